@@ -12,6 +12,7 @@ import { goodRecord } from '#test/fixtures/histories.ts'
 import { measure } from '#measure/measure.ts'
 import { DrillRefused } from '#drill/before.ts'
 import { loadRunbook } from '#runbook/validate.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drawRun, usualRate } from './draw.ts'
 import { runFuzz, type FuzzOptions, type FuzzResult, type Rig } from './run-fuzz.ts'
 
@@ -29,6 +30,12 @@ function laterJournal(): Journal {
 function badJournal(): Journal {
   const record = goodRecord()
   return measure({ ...record, faults: [], runbook: { ...record.runbook, objectives: { rpo: 0 } } })
+}
+
+/** As on a busy machine. */
+function lateJournal(): Journal {
+  const late = { name: 'load as planned', status: 'unknown', reason: 'na: 1 late by the client of 77' } as const
+  return { ...laterJournal(), checks: [late] }
 }
 
 describe('a session', () => {
@@ -77,7 +84,7 @@ describe('a session', () => {
       keepAll: false,
       remake: (why) => {
         made.push(why)
-        return Promise.resolve(world)
+        return Promise.resolve(createFakeWorld())
       },
       progress: { step: (_title, work) => work(() => {}) },
       print: (line) => lines.push(line),
@@ -127,6 +134,21 @@ describe('a session', () => {
     const { verdict } = await session([goodJournal()])
     assert.deepEqual(made, ['Redis of region a uses 255 MB of 256 MB'])
     assert.equal(verdict, 'pass')
+  })
+
+  test('goes on in the same world after a run that is unknown, and still knows its epochs', async () => {
+    const { runs } = await session([lateJournal(), goodJournal()])
+    assert.deepEqual(made, [])
+    assert.equal(runs[0]?.verdict, 'unknown')
+    assert.match(runs[1]?.violations.join() ?? '', /^epochs grow/)
+  })
+
+  test('that may not recreate its world after a violation ends there, as failed and with its summary', async () => {
+    const remake = (why: string): Promise<never> => Promise.reject(new EnvironmentError(`left as it is: ${why}`))
+    const { verdict } = await session([badJournal(), goodJournal()], { remake })
+    assert.equal(verdict, 'fail')
+    assert.ok(lines.includes('no further run: left as it is: run 1 ended as fail'))
+    assert.match(lines.join('\n'), /^1 of 2 runs in .*: 1 with violations/m)
   })
 
   test('keeps every folder if asked to', async () => {

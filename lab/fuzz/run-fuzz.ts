@@ -2,6 +2,7 @@
 import type { Verdict } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { CommitMode } from '#protocol/topology.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Progress } from '#drill/progress.ts'
@@ -54,27 +55,28 @@ export async function runFuzz(options: FuzzOptions, rig: Rig = realRig): Promise
   const { topology } = options.world
   const beganMs = performance.now()
   const done: FuzzRun[] = []
-  let world = await rig.ready(options.world, options)
+  let { world } = options
   let epochKnown: number | null = null
   for (const run of runs) {
     if (signal.aborted) break
     const drawn = drawRun({ seed, run, topology, rate })
-    const lacking = await rig.roomLackedBy(world, drawn.runbook)
-    if (lacking.length > 0) {
-      world = await options.remake(lacking.join('; '))
-      await demandRoom(world, drawn.runbook, rig)
-      epochKnown = null
+    try {
+      const next = await worldFor(drawn.runbook, done.at(-1), { ...options, world }, rig)
+      if (next !== world) epochKnown = null
+      world = next
+    } catch (error) {
+      // What the runs so far have shown is told all the same, and decides the verdict.
+      if (done.length === 0 || !(error instanceof EnvironmentError)) throw error
+      print(`no further run: ${error.message}`)
+      break
     }
+    if (signal.aborted) break
     const ended = await runOne({ ...options, world }, rig, { run, drawn, epochKnown })
     // What Ctrl-C has cut short is no run.
     if (signal.aborted) break
     done.push(ended)
     for (const line of describeRun(ended)) print(line)
     epochKnown = ended.journal === null ? epochKnown : (highestEpochOf(ended.journal) ?? epochKnown)
-    if (ended.verdict === 'pass' || run === runs.at(-1)) continue
-    // Whatever was wrong with this world must not be found again in the next run.
-    world = await options.remake(`run ${run} ended as ${ended.verdict}`)
-    epochKnown = null
   }
   const coverage = renderCoverage(coverageOf(done.map((each) => each.drawn)))
   const wallMs = performance.now() - beganMs
@@ -86,6 +88,27 @@ export async function runFuzz(options: FuzzOptions, rig: Rig = realRig): Promise
       done.length === runs.length,
     ),
   }
+}
+
+/**
+ * The world for the next run: the same one, unless it has shown a violation, can't be made healthy, or has no room.
+ * @throws EnvironmentError if a new one is needed and can't be had
+ */
+async function worldFor(
+  runbook: Runbook,
+  last: FuzzRun | undefined,
+  options: FuzzOptions,
+  rig: Rig,
+): Promise<RunningWorld> {
+  let { world } = options
+  // A violation must not be found again in the next run. An unknown says nothing against the world: a busy machine is enough for it.
+  if (last?.verdict === 'fail') world = await options.remake(`run ${last.run} ended as fail`)
+  else if (last?.verdict !== 'pass') world = await rig.ready(world, options)
+  const lacking = await rig.roomLackedBy(world, runbook)
+  if (lacking.length === 0) return world
+  world = await options.remake(lacking.join('; '))
+  await demandRoom(world, runbook, rig)
+  return world
 }
 
 function verdictOf(verdicts: readonly Verdict[], complete: boolean): Verdict {
