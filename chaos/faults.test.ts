@@ -212,3 +212,16 @@ for (const byMs of [3_600_000, -3_600_000])
     const tookMs = performance.now() - beganMs
     assert.ok(tookMs >= 300 && tookMs < 5000, `expected about 400 ms, saw ${tookMs}`)
   })
+
+void test('a power loss has Docker end one container at a time', async () => {
+  const world = createFakeWorld()
+  let [underWay, most] = [0, 0]
+  const kill: typeof world.kill = async (targets) => {
+    underWay += targets.length
+    most = Math.max(most, underWay)
+    await world.kill(targets)
+    underWay -= targets.length
+  }
+  await injectFault({ ...world, kill }, 'drill', faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region c' }))
+  assert.equal(most, 1)
+})

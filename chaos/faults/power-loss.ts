@@ -47,7 +47,9 @@ export const powerLoss: FaultHandler<'power-loss'> = {
   async inject(world, entry) {
     const region = regionOf(world.topology, entry.target)
     const firstNs = await changeLinks(world, cutChanges(entry))
-    await world.kill(containersOf(region))
+    // Docker 20.10 can deadlock when containers of one network end at once (moby/moby issue 46661). The region is dark already, so
+    // nobody outside of it sees that they end in turn.
+    for (const target of containersOf(region)) await world.kill([target])
     return { firstNs, lastNs: await clockNs(world) }
   },
 
