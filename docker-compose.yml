@@ -3,7 +3,8 @@
 # last octet 16j+h in every site's own /24 (protocol/layout.ts), and `extra_hosts` gives the names.
 # Written by `./firedrill compose`: change world/docker/compose-text.ts, not this file.
 
-x-environment: &environment
+# Every container has these, so any that is left tells how its world was made.
+x-settings: &settings
   FIREDRILL_WORLD: ${FIREDRILL_WORLD:-default}
   FIREDRILL_REGIONS: ${FIREDRILL_REGIONS:-a,b,c}
   FIREDRILL_AREAS: ${FIREDRILL_AREAS:-na:a,eu:b,ap:c}
@@ -22,13 +23,17 @@ x-environment: &environment
   FIREDRILL_DISK_BYTES: ${FIREDRILL_DISK_BYTES:-0}
   FIREDRILL_NETS: ${FIREDRILL_NET_A:-198.18.0},${FIREDRILL_NET_B:-198.18.1},${FIREDRILL_NET_C:-198.18.2},${FIREDRILL_NET_NA:-198.18.3},${FIREDRILL_NET_EU:-198.18.4},${FIREDRILL_NET_AP:-198.18.5}
   FIREDRILL_LOG_LEVEL: ${FIREDRILL_LOG_LEVEL:-info}
+  # Compose hands containers the proxies of ~/.docker/config.json; a world talks to nobody outside.
+  NO_PROXY: '*'
+  no_proxy: '*'
+
+# Not for an app of the user's own.
+x-environment: &environment
+  <<: *settings
   # Many small processes: young generations of 1 MiB, one allocator arena, few helper threads.
   NODE_OPTIONS: --max-semi-space-size=1 --max-old-space-size=128 --v8-pool-size=1
   UV_THREADPOOL_SIZE: '2'
   MALLOC_ARENA_MAX: '1'
-  # Compose hands containers the proxies of ~/.docker/config.json; a world talks to nobody outside.
-  NO_PROXY: '*'
-  no_proxy: '*'
 
 # Programs that judge by clocks have a wall clock that can be set (libfaketime, fault clock-skew): it shows the real time unless
 # the file says otherwise. The monotonic clock, by which they decide, stays the kernel's. Redis does not start with libfaketime, Kafka takes
@@ -382,12 +387,12 @@ services:
     command: [node, services/shop/main.ts]
     environment:
       <<: [*environment-a, *clock]
+      DATABASES: '1'
       PORT: '8080'
       PGHOST: postgres.a
       PGPORT: '5432'
       PGUSER: app
       PGDATABASE: firedrill
-      DATABASES: '1'
     cpu_shares: 4096
     labels: { <<: *labels-a, firedrill.service: app }
     extra_hosts: *hosts-a
@@ -482,12 +487,12 @@ services:
     command: [node, services/shop/main.ts]
     environment:
       <<: [*environment-b, *clock]
+      DATABASES: '1'
       PORT: '8080'
       PGHOST: postgres.b
       PGPORT: '5432'
       PGUSER: app
       PGDATABASE: firedrill
-      DATABASES: '1'
     cpu_shares: 4096
     labels: { <<: *labels-b, firedrill.service: app }
     extra_hosts: *hosts-b
@@ -582,12 +587,12 @@ services:
     command: [node, services/shop/main.ts]
     environment:
       <<: [*environment-c, *clock]
+      DATABASES: '1'
       PORT: '8080'
       PGHOST: postgres.c
       PGPORT: '5432'
       PGUSER: app
       PGDATABASE: firedrill
-      DATABASES: '1'
     cpu_shares: 4096
     labels: { <<: *labels-c, firedrill.service: app }
     extra_hosts: *hosts-c

@@ -22,18 +22,19 @@ const variables = Object.entries(
 ).map(([name, value]) => `${name}=${value}`)
 
 /** Containers that have all ended; nothing can be asked of them. */
-function dockerWith(count: number, environment: readonly string[], volumes = 14): Dockerode {
+function dockerWith(count: number, environment: readonly string[], appImage = 'image'): Dockerode {
   const containers = targets.slice(0, count).map(({ site, service }, index) => ({
     Id: `${index}`,
     Names: [`/${service}-${site}`],
     Image: `firedrill-${service}:latest`,
-    ImageID: 'image',
+    ImageID: service === 'app' ? appImage : 'image',
     State: 'exited',
     Labels: { [serviceLabel]: service, ...(site === null ? {} : { [siteLabel]: site }) },
   }))
   return {
     listContainers: async () => containers,
-    listVolumes: async () => ({ Volumes: Array.from({ length: volumes }, () => ({})) }),
+    listVolumes: async () => ({ Volumes: Array.from({ length: 14 }, () => ({})) }),
+    getImage: () => ({ inspect: async () => ({ Id: 'own, as last built' }) }),
     getContainer: () => ({ inspect: async () => ({ Config: { Env: environment } }) }),
   } as unknown as Dockerode
 }
@@ -69,6 +70,16 @@ test('what Docker has not, and how a world differs, is told by name', async () =
   assert.equal(other.recreate, './firedrill up --recreate --world x --set commit=async --set home=b')
   const older = await lookAtExisting(whole, 'x', topology, images('newer'))
   assert.equal(older.difference, 'its images are older than this checkout')
+})
+
+test('a world with an app of your own is as wanted until that image is built again', async () => {
+  const differenceTo = async (app: string | null, running: string): Promise<string | null> => {
+    const docker = dockerWith(targets.length, [...variables, 'FIREDRILL_APP=mine'], running)
+    return (await lookAtExisting(docker, 'x', topologyShape.parse({ app }), images('image'))).difference
+  }
+  assert.equal(await differenceTo('mine', 'own, as last built'), null)
+  assert.equal(await differenceTo('mine', 'own, as built before'), 'the image mine has changed')
+  assert.match((await differenceTo(null, 'own, as last built')) ?? '', /^app mine -> /)
 })
 
 test('a world of another version is told as that', async () => {

@@ -8,6 +8,7 @@ import { runIn } from './docker/docker-output.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import type { ExistingWorld } from './existing.ts'
 import { isAsMade } from './lost-disks.ts'
+import { imageId } from './images/base.ts'
 import type { BuiltImages } from './images/build-images.ts'
 import { byDataSet } from './view/by-data-set.ts'
 import { askController } from './view/ask.ts'
@@ -60,7 +61,8 @@ async function differenceOf(
   images: BuiltImages | null,
 ): Promise<string | null> {
   const known = new Set(images?.images.map(({ id }) => id))
-  if (images !== null && containers.some(({ image }) => !known.has(image)))
+  // The app has the image of the gates, or is the user's own.
+  if (images !== null && containers.some(({ service, image }) => service !== 'app' && !known.has(image)))
     return 'its images are older than this checkout'
   const wan = containers.find(({ service }) => service === 'wan')
   if (wan === undefined) return null
@@ -68,8 +70,11 @@ async function differenceOf(
   const seen = readTopology(facts.Config.Env)
   if (seen === null) return 'another version of firedrill made it'
   const changed = topologyDifferences(topology, seen)
-  if (changed.length === 0) return null
-  return changed.map(({ name, seen, wanted }) => `${name} ${seen} -> ${wanted}`).join(', ')
+  if (changed.length > 0) return changed.map(({ name, seen, wanted }) => `${name} ${seen} -> ${wanted}`).join(', ')
+  if (topology.app === null) return null
+  const built = await imageId(docker, topology.app)
+  const isStale = containers.some(({ service, image }) => service === 'app' && image !== built)
+  return isStale ? `the image ${topology.app} has changed` : null
 }
 
 /** Null: it can't be asked. */

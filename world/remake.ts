@@ -69,7 +69,7 @@ async function makingOf({ engine, config, world }: RemakeOptions, { made, facts,
     )
   if (facts === null)
     throw new EnvironmentError(
-      `world ${world} has volumes and no container, and another checkout made it: heal it there, or recreate it: ${recreateCommand(world, null)}`,
+      `world ${world} has no container that says how it was made, and another checkout made it: heal it there, or recreate it: ${recreateCommand(world, null)}`,
     )
   const topology = topologyOf(facts.Env)
   const { FIREDRILL_NETS: nets, FIREDRILL_REGIONS: regions } = variablesOf(facts.Env)
@@ -108,7 +108,8 @@ export async function remakeMissing(options: RemakeOptions): Promise<Remaking> {
   const { docker } = engine
   const { containers, topology: given } = await lookAtContainers(docker, world)
   const volumes = await labelsOfVolumes(docker, world)
-  const [first] = containers
+  // The app may be the user's own, whose image says nothing of the tag of ours.
+  const first = containers.find(({ service }) => service !== 'app')
   const facts = first === undefined ? null : (await docker.getContainer(first.id).inspect()).Config
   // All parts of a world have the same labels of it.
   const labels = facts?.Labels ?? volumes[0] ?? {}

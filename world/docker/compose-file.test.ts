@@ -223,3 +223,14 @@ test('a topology goes through the file into a container and back', () => {
   assert.equal(services['postgres-b']?.labels['failover_role'], 'primary')
   assert.equal(services['postgres-a']?.labels['failover_role'], 'standby')
 })
+
+test('an app of your own is told its world, port and database, and gets none of the tuning of our processes', () => {
+  const text = composeText(topology.parse({ app: 'mine' }))
+  const { services } = parse(text, { merge: true, maxAliasCount: -1 }) as { services: Record<string, Service> }
+  const names = Object.keys(services['app-a']?.environment ?? {}).toSorted()
+  assert.ok(names.includes('FIREDRILL_HOME'))
+  assert.deepEqual(
+    names.filter((name) => !name.startsWith('FIREDRILL_')),
+    ['NO_PROXY', 'PGDATABASE', 'PGHOST', 'PGPORT', 'PGUSER', 'PORT', 'no_proxy'],
+  )
+})

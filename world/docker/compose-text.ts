@@ -48,17 +48,22 @@ function head(topology: Topology): string {
 # last octet 16j+h in every site's own /24 (protocol/layout.ts), and \`extra_hosts\` gives the names.
 # Written by \`./firedrill compose\`: change world/docker/compose-text.ts, not this file.
 
-x-environment: &environment
+# Every container has these, so any that is left tells how its world was made.
+x-settings: &settings
   FIREDRILL_WORLD: ${v('WORLD', 'default')}
 ${settings.join('')}  FIREDRILL_NETS: ${planOf(topology).nets.join(',')}
   FIREDRILL_LOG_LEVEL: ${v('LOG_LEVEL', 'info')}
+  # Compose hands containers the proxies of ~/.docker/config.json; a world talks to nobody outside.
+  NO_PROXY: '*'
+  no_proxy: '*'
+
+# Not for an app of the user's own.
+x-environment: &environment
+  <<: *settings
   # Many small processes: young generations of 1 MiB, one allocator arena, few helper threads.
   NODE_OPTIONS: --max-semi-space-size=1 --max-old-space-size=128 --v8-pool-size=1
   UV_THREADPOOL_SIZE: '2'
   MALLOC_ARENA_MAX: '1'
-  # Compose hands containers the proxies of ~/.docker/config.json; a world talks to nobody outside.
-  NO_PROXY: '*'
-  no_proxy: '*'
 
 # Programs that judge by clocks have a wall clock that can be set (libfaketime, fault clock-skew): it shows the real time unless
 # the file says otherwise. The monotonic clock, by which they decide, stays the kernel's. Redis does not start with libfaketime, Kafka takes
@@ -178,17 +183,19 @@ function appOf({ app, 'more-data-sets': further }: Topology, region: Region): st
   const what =
     app === null
       ? `image: firedrill-node:${v('TAG', 'latest')}
-    command: [node, services/shop/main.ts]`
-      : `image: '${app}'`
-  return `${what}
+    command: [node, services/shop/main.ts]
     environment:
-      <<: ${app === null ? `[*environment-${region}, *clock]` : `*environment-${region}`}
+      <<: [*environment-${region}, *clock]
+      DATABASES: '${1 + Object.keys(further).length}'`
+      : `image: '${app}'
+    environment:
+      <<: *settings`
+  return `${what}
       PORT: '${ports.app}'
       PGHOST: postgres.${region}
       PGPORT: '${ports.postgres}'
       PGUSER: app
-      PGDATABASE: firedrill
-      DATABASES: '${1 + Object.keys(further).length}'`
+      PGDATABASE: firedrill`
 }
 
 function regionServices(layout: Topology, region: Region): string {
