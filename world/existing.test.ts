@@ -50,7 +50,7 @@ test('a world with data is removed only if that was said', () => {
   }
 })
 
-test('a world that lacks containers can be brought back; one that was built otherwise can’t', () => {
+test('a world that lacks containers can be brought back, also one that was built otherwise: both is told', () => {
   const words = (change: Partial<ExistingWorld>): string => {
     const course = courseFor({ ...healthy, ...change }, false)
     return course.does === 'refuse' ? course.why : ''
@@ -60,7 +60,10 @@ test('a world that lacks containers can be brought back; one that was built othe
     /Docker has no postgres\.b of it; bring it back: \.\/firedrill heal --world x; or/,
   )
   const otherwise = words({ absent: ['postgres.b'], difference: 'home a -> b' })
-  assert.match(otherwise, /^Docker has no postgres\.b of it; recreate it, which deletes/)
+  assert.match(
+    otherwise,
+    /^it was built otherwise \(home a -> b\), and Docker has no postgres\.b of it; bring it back: \.\/firedrill heal /,
+  )
 })
 
 test('nobody misses a world of another topology that nobody has written to', () => {

@@ -36,7 +36,7 @@ export function courseFor(world: ExistingWorld, mayGo: boolean): Course {
   if (beyond !== null) {
     if (world.orders === 0 && world.faults?.length === 0)
       return { does: 'make', instead: `${beyond}, and nobody has written to it` }
-    const heal = world.difference === null ? `bring it back: ./firedrill heal --world ${world.name}; or ` : ''
+    const heal = world.absent.length > 0 ? `bring it back: ./firedrill heal --world ${world.name}; or ` : ''
     return { does: 'refuse', why: `${beyond}; ${heal}${recreated(world)}` }
   }
   if (world.faults !== null && world.faults.length > 0)
@@ -60,8 +60,11 @@ export function deletes({ orders, faults }: Pick<ExistingWorld, 'orders' | 'faul
 }
 
 function beyondMending({ absent, difference }: ExistingWorld): string | null {
-  if (absent.length > 0) return `Docker has no ${absent.join(', ')} of it`
-  return difference === null ? null : `it was built otherwise (${difference})`
+  const reasons = [
+    ...(difference === null ? [] : [`it was built otherwise (${difference})`]),
+    ...(absent.length === 0 ? [] : [`Docker has no ${absent.join(', ')} of it`]),
+  ]
+  return reasons.length === 0 ? null : reasons.join(', and ')
 }
 
 function recreated(world: ExistingWorld): string {
