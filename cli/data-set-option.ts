@@ -16,5 +16,5 @@ export function viewsCalled(world: RunningWorld, name: string | undefined): read
   const named = views.filter(({ dataSet }) => dataSet.name === name)
   if (named.length > 0) return named
   const known = views.map(({ dataSet }) => dataSet.name).join(', ')
-  throw new EnvironmentError(`--data-set: expected one of ${known}, saw ${JSON.stringify(printable(name))}`)
+  throw new EnvironmentError(`--data-set: expected one of ${known}, saw ${printable(JSON.stringify(name))}`)
 }

@@ -133,7 +133,7 @@ function roomLine({ room, topology }: WorldStatus, region: Region): string {
     (disk !== null && disk.freeBytes < (topology.disk === null ? leastFreeBytes : (1 - nearlyFull) * disk.sizeBytes))
   return [
     redis === null
-      ? 'Redis does not say'
+      ? 'what Redis uses is not known'
       : `Redis uses ${inMegabytes(redis.usedBytes)} of ${inMegabytes(redis.limitBytes)}`,
     disk === null
       ? 'the disk is not known'

@@ -36,10 +36,14 @@ export function collect(value: string, previous: readonly string[]): readonly st
  * @throws RunbookInvalid for a file that can't be read, or is none
  */
 export async function topologyFrom(options: TopologyOptions): Promise<Topology> {
-  const values: Record<string, unknown> = { ...(options.topology && (await loadTopology(options.topology))) }
+  const values: Record<string, unknown> =
+    options.topology === undefined ? {} : { ...(await loadTopology(options.topology)) }
   for (const each of options.set) {
     const match = /^(?:topology\.)?([a-z-]+)=(.*)$/.exec(each)
-    if (match?.[1] === undefined) throw new EnvironmentError(`--set: expected key=value, saw ${JSON.stringify(each)}`)
+    if (match?.[1] === undefined)
+      throw new EnvironmentError(
+        `--set: expected key=value with a key of the topology, such as max-loss=2s, saw ${JSON.stringify(each)}`,
+      )
     values[match[1]] = valueOf(match[2] ?? '')
   }
   for (const key of ['commit', 'home', 'steering'] as const) if (options[key] !== undefined) values[key] = options[key]

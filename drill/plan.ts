@@ -128,7 +128,7 @@ export function renderPlan({ name, runbook }: LoadedRunbook): string {
     row('world', topologyWords(runbook.topology)),
     row(
       'load',
-      `${load.rate}/s, ${Math.round(load.reads * 100)} % reads, from ${load.from.join(', ')}; given up after ${exactMs(load.timeout)}`,
+      `${load.rate}/s, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}, from ${load.from.join(', ')}; given up after ${exactMs(load.timeout)}`,
     ),
     row('steady is', `success >= ${shareText(hypothesis['success-rate'])}, p99 <= ${exactMs(hypothesis.p99)}`),
     row('demanded', objectiveWords(runbook)),

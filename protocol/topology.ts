@@ -62,7 +62,7 @@ export const topology = z.strictObject({
   /** With `null` the order service that comes with every world. */
   app: z
     .string()
-    .regex(/^[a-z0-9][\w./:@-]{0,254}$/, 'expected the name of an image, such as my-app:latest')
+    .regex(/^[a-z0-9](?:[\w./:@-]{0,253}\w)?$/, 'expected the name of an image, such as my-app:latest')
     .nullable()
     .default(null)
     .meta({

@@ -189,8 +189,9 @@ export function parseValue(text: string): unknown {
   return parse(text, { logLevel: 'error' })
 }
 
-/** What is no YAML is text: a bound such as `>= 99%` means itself. */
+/** What is no YAML is text: a bound such as `>= 99%` means itself. So does nothing, as a variable that is not set leaves it: it is no `null`. */
 export function valueOf(text: string): unknown {
+  if (text.trim() === '') return text
   try {
     return parseValue(text)
   } catch {
@@ -228,6 +229,8 @@ function refuseKeys(map: YAMLMap, refuse: Refuse): void {
   for (const { key } of map.items) {
     if (!isScalar(key) && !isAlias(key)) refuse(startOf(key), 'expected text as a key, found a list or a mapping')
     if (!isScalar(key)) continue
+    // Schemas drop it without a word.
+    if (key.value === '__proto__') refuse(startOf(key), 'expected another key than __proto__')
     if (seen.has(key.value)) refuse(startOf(key), `expected each key once, found ${JSON.stringify(key.value)} again`)
     seen.add(key.value)
   }

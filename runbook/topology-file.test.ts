@@ -36,6 +36,14 @@ test('the command that recreates a world says each value that is not as usual, a
   )
 })
 
+test('a name that YAML would take for something else is quoted in that command', () => {
+  const { topology } = checkTopology({ regions: ['b', 'null', 'true'], areas: { na: 'true' }, home: 'null' })
+  assert.equal(
+    recreateCommand('x', topology),
+    `./firedrill up --recreate --world x --set 'regions=[b, "null", "true"]' --set 'areas={ na: "true" }' --set 'home="null"'`,
+  )
+})
+
 test('what a topology leaves out is of the regions that it states', () => {
   const { topology } = checkTopology({ regions: ['x', 'y', 'z'], areas: { here: 'y' } })
   assert.equal(topology?.home, 'x')
@@ -64,6 +72,11 @@ for (const [what, text, expected] of [
     /^world\.yaml:1:17: regions\[2\]: expected the name of a region .*, found "The West"$/,
   ],
   ['a pattern that is not built', 'pattern: cold-standby\n', /^world\.yaml:1:10: pattern: expected active-passive, /],
+  [
+    'a key that would vanish',
+    'areas: { __proto__: a, na: a }\n',
+    /^world\.yaml:1:10: expected another key than __proto__/,
+  ],
   ['no area', 'areas: {}\n', /^world\.yaml:1:8: areas: expected one client area at least/],
   [
     'an area called as a region',

@@ -1,4 +1,5 @@
 // A topology as the variables of docker-compose.yml, and back from what a running container was given.
+import { stringify } from 'yaml'
 import type { DataSet } from '#protocol/data-set.ts'
 import { regionAt, sitesOf } from '#protocol/layout.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
@@ -113,7 +114,7 @@ export function recreateCommand(world: string, topology: Topology | null): strin
 export function topologyOptions(topology: Topology): string {
   // As a shell takes it for one word.
   return settingsOf(topology)
-    .map((each) => ` --set ${/[[{ ]/.test(each) ? `'${each}'` : each}`)
+    .map((each) => ` --set ${/[[{ "]/.test(each) ? `'${each}'` : each}`)
     .join('')
 }
 
@@ -124,15 +125,19 @@ export function siteSettings(topology: Topology): readonly string[] {
     .map((each) => `topology.${each}`)
 }
 
+/** In quotes where YAML would not take it for text, such as a region called `null`. */
+const inYaml = (text: string): string => stringify(text).trimEnd()
+
 /** `name=value` of all that is not as usual. */
 function settingsOf(topology: Topology): readonly string[] {
   const textOf = (name: keyof Topology, word: string): string => {
-    if (name === 'regions') return `[${topology.regions.join(', ')}]`
+    if (name === 'regions') return `[${topology.regions.map(inYaml).join(', ')}]`
     if (name === 'areas' || name === 'more-data-sets')
       return `{ ${Object.entries(topology[name])
-        .map((pair) => pair.join(': '))
+        .map((pair) => pair.map(inYaml).join(': '))
         .join(', ')} }`
     if (name === 'disk') return `${Number(topology.disk) / 1024}KiB`
+    if (typeof topology[name] === 'string') return inYaml(word)
     return typeof topology[name] === 'number' ? `${word}ms` : word
   }
   // Home is the first region where nobody says otherwise.

@@ -105,17 +105,22 @@ async function refuseUnfit(engine: Engine, topology: Topology): Promise<void> {
   const hasImages = (await missingImages(engine)).length === 0
   const lacking = machineNeeds(engine, topology, hasImages).filter(({ verdict }) => verdict === 'problem')
   if (lacking.length > 0) throw new EnvironmentError(lacking.map(({ what, mend }) => `${what}; ${mend}`).join('; '))
-  const { app } = topology
-  if (app !== null && (await imageId(engine.docker, app)) === null)
+  await refuseMissingApp(engine.docker, topology)
+}
+
+async function refuseMissingApp(docker: Dockerode, { app }: Topology): Promise<void> {
+  if (app !== null && (await imageId(docker, app)) === null)
     throw new EnvironmentError(
       `expected the image ${app} of your app, saw none; build it: docker build --tag ${app} FOLDER`,
     )
 }
 
-/** What `bringUp` would do, as one sentence; it says nothing of images, which are built first. */
+/** What `bringUp` would do, as one sentence; it says nothing of our images, which are built first. @throws EnvironmentError without the app's */
 export async function planUp(docker: Dockerode, world: string, topology: Topology, mayGo: boolean): Promise<string> {
   const existing = await lookAtExisting(docker, world, topology, null)
-  return `world ${world} ${planWords(courseFor(existing, mayGo), existing)}`
+  const course = courseFor(existing, mayGo)
+  if (course.does === 'make') await refuseMissingApp(docker, topology)
+  return `world ${world} ${planWords(course, existing)}`
 }
 
 function planWords(course: Course, { containers, volumes }: ExistingWorld): string {

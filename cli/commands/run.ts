@@ -158,18 +158,19 @@ async function loadAll(
   return valid
 }
 
-/** In a world of other regions than the usual ones some make no sense, or have regions of their own: they are named and left out. */
+/** With `--topology`, and in a world of other regions than the usual ones, some make no sense, or have regions of their own: they are named and left out. */
 async function everyRunbook(how: Parameters<typeof loadRunbooks>[1]): Promise<readonly string[]> {
   const all = await shippedRunbooks()
-  const regions = JSON.stringify((how.world ?? how.topology)?.regions ?? standardLayout.regions)
-  if (regions === JSON.stringify(standardLayout.regions)) return all
+  const regions = JSON.stringify(how.world?.regions ?? standardLayout.regions)
+  if (how.topology === undefined && regions === JSON.stringify(standardLayout.regions)) return all
   // What is wrong with the settings is told of each.
   const plain = { ...how, set: [], canApprove: true }
   const isFit = async (name: string): Promise<boolean> =>
-    !(await statesRegions(name)) && (await loadRunbooks([name], plain)).problems.length === 0
+    (how.topology?.['regions'] !== undefined || !(await statesRegions(name))) &&
+    (await loadRunbooks([name], plain)).problems.length === 0
   const fit = await Promise.all(all.map(isFit))
   const left = all.filter((_, index) => fit[index] === false)
-  if (left.length > 0) say(`left out, since they are for other regions than ${regions}: ${left.join(', ')}`)
+  if (left.length > 0) say(`left out, since they are for another topology: ${left.join(', ')}`)
   return all.filter((_, index) => fit[index] === true)
 }
 

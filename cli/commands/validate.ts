@@ -1,11 +1,11 @@
 // `validate`: everything that is wrong with runbooks, before anything starts.
 import type { Command } from 'commander'
 import { runbookSchema } from '#runbook/schema.ts'
-import { checkTopology, loadTopology, topologyNotes } from '#runbook/topology-file.ts'
+import { loadTopology, topologyNotes } from '#runbook/topology-file.ts'
 import { loadRunbooks, RunbookInvalid } from '#runbook/validate.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { print, say } from '../shared.ts'
-import { addTopologyFile, collect } from '../topology-options.ts'
+import { addTopologyFile, collect, topologyFrom } from '../topology-options.ts'
 
 export function registerValidate(program: Command): void {
   const command = program
@@ -30,14 +30,13 @@ interface ValidateOptions {
 
 async function validate(names: readonly string[], options: ValidateOptions): Promise<void> {
   if (options.schema === true) return print(runbookSchema())
-  const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
-  if (names.length === 0 && topology === undefined)
+  if (names.length === 0 && options.topology === undefined)
     throw new EnvironmentError('expected a runbook, --topology or --schema, saw none')
   if (names.length === 0) {
-    const { topology: whole } = checkTopology(topology)
-    for (const note of whole === null ? [] : topologyNotes(whole)) say(note)
+    for (const note of topologyNotes(await topologyFrom(options))) say(note)
     return print(`${options.topology} is valid`)
   }
+  const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
   const { valid, problems, notes } = await loadRunbooks(names, { topology, set: options.set, canApprove: true })
   for (const note of notes) say(note)
   if (valid.length > 0) print(valid.map(({ file }) => `${file} is valid`).join('\n'))

@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { shippedTopologies } from '#runbook/topology-file.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { type Ended, run } from '#world/host/child-process.ts'
 
@@ -51,6 +52,14 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
   [['up', '--set', 'colour=red'], /colour/],
   [['up', '--world', '../other'], /--world: expected a world's name .* found "\.\.\/other"/],
   [['down', '--world', ''], /--world: expected a world's name .* found ""/],
+  // What a variable that is not set leaves must not mean the default.
+  [['compose', '--topology', ''], /--topology: expected one of .* found ""/],
+  [['compose', '--set', 'app='], /app: expected the name of an image.* found ""/],
+  [['validate', 'region-loss', '--set', 'topology.app='], /app: expected the name of an image.* found ""/],
+  [['compose', '--set', 'app=x@'], /app: expected the name of an image/],
+  [['compose', '--set', 'regions[1]=d'], /--set: expected key=value with a key of the topology/],
+  [['validate', '--topology', 'standard', '--set', 'commit=maybe'], /commit: expected .*quorum/],
+  [['up', '--world', 'nobody-has-this-one', '--dry-run', '--set', 'app=never-built'], /expected the image never-built/],
   [['logs', 'postgres.d'], /unknown target "postgres\.d"; expected one of wan, app\.a/],
   [['connect', 'mysql.a'], /unknown target/],
   [['logs'], /missing required argument 'target'/],
@@ -106,6 +115,14 @@ for (const [argv, expected] of badInputs) {
     assert.equal(stderr.trim().split('\n').length, 1, stderr)
   })
 }
+
+test('run --all takes every topology that ships, and names the runbooks that it leaves out', async () => {
+  for (const name of await shippedTopologies()) {
+    const { exitCode, stderr } = await firedrill('run', '--all', '--dry-run', '--topology', name)
+    assert.equal(exitCode, 0, stderr)
+    assert.match(stderr, /left out, since they are for another topology: /)
+  }
+})
 
 test('a compose file that would fill the memory, or take for ever, is refused by lint in one line', async (context) => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-lint-'))
