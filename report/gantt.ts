@@ -64,11 +64,16 @@ interface Move {
 
 const orders: ReadonlySet<IncidentCause> = new Set(['switchover', 'failover', 'failback'])
 
+/** An order, and a fault that takes effect at one instant, have no width. */
+function t0Words(t0: Journal['t0']): string {
+  return t0 === null || t0.widthMs === 0 ? 't0' : `t0; injecting it took ${formatMs(t0.widthMs)}`
+}
+
 function moveOf({ id, cause, t0, phases, firstWriteMs, restoredMs, longestGapMs }: Incident): Move {
   const begins = orders.has(cause) ? 'the order' : 'the first effect of the fault'
   return {
     title: `${cause === 'fault' ? 'The failover' : `The ${cause}`}: ${id}`,
-    caption: `From ${begins} (t0, known to ${formatMs(t0.widthMs)}); phases are contiguous, and add up to ${restoredMs === null ? 'the first ack' : 'restored'}.`,
+    caption: `From ${begins} (${t0Words(t0)}); phases are contiguous, and add up to ${restoredMs === null ? 'the first ack' : 'restored'}.`,
     phases,
     sums: [...sum('first write', firstWriteMs), ...sum('restored', restoredMs), ...sum('longest gap', longestGapMs)],
   }
@@ -80,7 +85,7 @@ function olderMoves({ rto, failback, t0, faults }: Journal): readonly Move[] {
   return [
     {
       title: isOrdered ? 'The move that was ordered' : 'The failover',
-      caption: `From ${isOrdered ? 'the order' : 'the first effect of the fault'} (t0${t0 === null ? '' : `, known to ${formatMs(t0.widthMs)}`}); phases are contiguous, and add up to ${rto.restoredMs === null ? 'the first ack' : 'restored'}.`,
+      caption: `From ${isOrdered ? 'the order' : 'the first effect of the fault'} (${t0Words(t0)}); phases are contiguous, and add up to ${rto.restoredMs === null ? 'the first ack' : 'restored'}.`,
       phases: rto.phases,
       sums: [...sum('first write', rto.firstWriteMs), ...sum('restored', rto.restoredMs)],
     },
