@@ -14,7 +14,10 @@ export function lsnToBigInt(text: string): bigint {
 /** Negative, zero or positive. */
 export function compareLsns(left: string, right: string): number {
   if (left === right) return 0
-  const [leftAt, rightAt] = [left.indexOf('/'), right.indexOf('/')]
+  const leftAt = left.indexOf('/')
+  const rightAt = right.indexOf('/')
+  // Digits in the same places compare as text does.
+  if (leftAt === rightAt && left.length === right.length) return left < right ? -1 : 1
   return (
     Number.parseInt(left.slice(0, leftAt), 16) - Number.parseInt(right.slice(0, rightAt), 16) ||
     Number.parseInt(left.slice(leftAt + 1), 16) - Number.parseInt(right.slice(rightAt + 1), 16)

@@ -22,14 +22,19 @@ export type Performer<Commands extends Record<keyof Commands, AnyFunction>> = {
   ) => ReturnType<Commands[Name]> | Promise<ReturnType<Commands[Name]>>
 }
 
+type Ask<Commands extends Record<keyof Commands, AnyFunction>> = <Name extends keyof Commands>(
+  name: Name,
+  ...args: Parameters<Commands[Name]>
+) => Procedure<Commands, ReturnType<Commands[Name]>>
+
+/** One for all: V8 gives each generator function a prototype of its own, and many of them make every `yield*` slow. */
+function* ask(name: PropertyKey, ...args: readonly unknown[]): Generator<unknown, unknown, unknown> {
+  return yield { name, args }
+}
+
 /** @returns what a procedure gives a command with: `const result = yield* ask('look')` */
-export function asks<Commands extends Record<keyof Commands, AnyFunction>>() {
-  return function* ask<Name extends keyof Commands>(
-    name: Name,
-    ...args: Parameters<Commands[Name]>
-  ): Procedure<Commands, ReturnType<Commands[Name]>> {
-    return (yield { name, args }) as ReturnType<Commands[Name]>
-  }
+export function asks<Commands extends Record<keyof Commands, AnyFunction>>(): Ask<Commands> {
+  return ask as Ask<Commands>
 }
 
 /** One command after another; one that fails is thrown into the procedure, which may go on. */

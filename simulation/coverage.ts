@@ -95,24 +95,26 @@ export const universe: Readonly<Record<string, readonly string[]>> = {
 export type Counts = Record<string, Record<string, number>>
 
 export class Coverage {
-  readonly counts: Counts = {}
+  readonly #groups = new Map<string, Map<string, number>>()
 
-  count(group: string, name: string): void {
-    const counts = (this.counts[group] ??= {})
-    counts[name] = (counts[name] ?? 0) + 1
+  get counts(): Counts {
+    return Object.fromEntries([...this.#groups].map(([group, names]) => [group, Object.fromEntries(names)]))
+  }
+
+  count(group: string, name: string, times = 1): void {
+    const names = this.#groups.get(group)
+    if (names === undefined) this.#groups.set(group, new Map([[name, times]]))
+    else names.set(name, (names.get(name) ?? 0) + times)
   }
 
   add(counts: Counts): void {
     for (const [group, names] of Object.entries(counts))
-      for (const [name, count] of Object.entries(names)) {
-        const own = (this.counts[group] ??= {})
-        own[name] = (own[name] ?? 0) + count
-      }
+      for (const [name, times] of Object.entries(names)) this.count(group, name, times)
   }
 
   neverReached(): readonly string[] {
     return Object.entries(universe).flatMap(([group, names]) =>
-      names.filter((name) => this.counts[group]?.[name] === undefined).map((name) => `${group}: ${name}`),
+      names.filter((name) => this.#groups.get(group)?.has(name) !== true).map((name) => `${group}: ${name}`),
     )
   }
 }

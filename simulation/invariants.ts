@@ -145,7 +145,8 @@ export class Checker {
         'one-primary',
         `${region} has the first commit of epoch ${epoch}, which was begun on ${begun?.region ?? 'none'}`,
       )
-    const keys = new Set(wal.filter((each) => each.kind === 'write').flatMap((each) => each.keys))
+    const keys = new Set<string>()
+    for (const record of wal) if (record.kind === 'write') for (const key of record.keys) keys.add(key)
     begun.isCommitted = true
     begun.keys = keys
     for (const ack of this.acks) if (ack.epoch < epoch && !keys.has(ack.key)) this.#lose(ack, epoch)

@@ -26,6 +26,7 @@ export class Network {
   readonly #cuts: Int16Array
   readonly #trouble = new Map<number, LinkTrouble>()
   #isTroubled = false
+  #cutCount = 0
 
   constructor(regionCount: number, areaCount: number, timeline: Timeline, chance: Chance) {
     this.#regionCount = regionCount
@@ -46,6 +47,7 @@ export class Network {
       if (kind === null || kind === each) {
         const at = this.#at(from, to, index)
         this.#cuts[at] = (this.#cuts[at] ?? 0) + by
+        this.#cutCount += by
       }
   }
 
@@ -62,7 +64,7 @@ export class Network {
   }
 
   isUp(from: number, to: number, kind: LinkClass): boolean {
-    return from === to || this.cuts(from, to, kind) === 0
+    return from === to || this.#cutCount === 0 || this.cuts(from, to, kind) === 0
   }
 
   #baseMs(from: number, to: number): number {

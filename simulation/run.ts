@@ -8,7 +8,7 @@ import { cut, inject, loseRegion, order, type Heal } from './faults/inject.ts'
 import type { Fault } from './faults/kinds.ts'
 import { sidesOf } from './faults/sides.ts'
 import type { Agent } from './models/agent.ts'
-import { missingEvents } from './models/kafka.ts'
+import { holdAll } from './models/kafka.ts'
 import { type Invariant, Violation } from './violation.ts'
 import { World } from './world.ts'
 
@@ -287,9 +287,10 @@ class Run {
           world.now,
           `order ${ack.key}, acked at ${ack.ackedMs} under epoch ${ack.epoch}, is gone`,
         )
-    const keys = [...(rows?.keys() ?? [])]
+    // The latest first: they are the ones that are still on their way.
+    const keys = [...(rows?.keys() ?? [])].toReversed()
     const kafkas = world.bridges.map(({ kafka }) => kafka)
-    this.#until('events', bounds.settle, 'every event in every Kafka', () => missingEvents(kafkas, keys).length === 0)
+    this.#until('events', bounds.settle, 'every event in every Kafka', () => holdAll(kafkas, keys))
   }
 
   #isSettled(): boolean {

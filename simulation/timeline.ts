@@ -10,19 +10,27 @@ interface Entry {
 
 const slotCount = 8192
 const pullEveryMs = 1024
+const emptySlots: readonly (Entry | null)[] = Array.from({ length: slotCount }, () => null)
 
 export class Timeline {
   now = 0
-  readonly #heads = Array.from<Entry | null>({ length: slotCount }).fill(null)
-  readonly #tails = Array.from<Entry | null>({ length: slotCount }).fill(null)
-  /** Too far ahead for the wheel. */
-  #far: { readonly atMs: number; readonly run: Task }[] = []
+  readonly #heads = emptySlots.slice()
+  readonly #tails = emptySlots.slice()
+  /** Too far ahead for the wheel, by the time at which each is pulled into it. */
+  readonly #far = new Map<number, { readonly atMs: number; readonly run: Task }[]>()
 
   /** Tasks of one millisecond run in the order in which they were given. */
   at(delayMs: number, run: Task): void {
     const delay = delayMs > 0 ? Math.round(delayMs) : 0
     if (delay < slotCount) this.#add(this.now + delay, run)
-    else this.#far.push({ atMs: this.now + delay, run })
+    else this.#postpone(this.now + delay, run)
+  }
+
+  #postpone(atMs: number, run: Task): void {
+    const pullMs = (Math.floor((atMs - slotCount) / pullEveryMs) + 1) * pullEveryMs
+    const waiting = this.#far.get(pullMs)
+    if (waiting === undefined) this.#far.set(pullMs, [{ atMs, run }])
+    else waiting.push({ atMs, run })
   }
 
   #add(atMs: number, run: Task): void {
@@ -41,8 +49,10 @@ export class Timeline {
       const isBusy = this.#heads[slot] !== null
       // A task may add others to this very millisecond.
       for (let entry = this.#heads[slot] ?? null; entry !== null; entry = entry.next) entry.run()
-      this.#heads[slot] = null
-      this.#tails[slot] = null
+      if (isBusy) {
+        this.#heads[slot] = null
+        this.#tails[slot] = null
+      }
       if (this.now >= endMs || (isBusy && done())) return
       this.now += 1
       if (this.now % pullEveryMs === 0) this.#pull()
@@ -50,9 +60,7 @@ export class Timeline {
   }
 
   #pull(): void {
-    if (this.#far.length === 0) return
-    const due = this.#far.filter((each) => each.atMs - this.now < slotCount)
-    this.#far = this.#far.filter((each) => each.atMs - this.now >= slotCount)
-    for (const { atMs, run } of due) this.#add(atMs, run)
+    for (const { atMs, run } of this.#far.get(this.now) ?? []) this.#add(atMs, run)
+    this.#far.delete(this.now)
   }
 }

@@ -221,13 +221,6 @@ export class Agent {
     const { kept, duty, epochCommitted } = this.#steps
     const lsn = postgres.role === 'primary' ? postgres.flushedLsn : postgres.replayedLsn
     const position = this.#steps.positionFrom(postgres.isUp ? lsnText(lsn) : null)
-    const followers =
-      duty.kind !== 'primary'
-        ? []
-        : postgres.followers().flatMap(({ name, flushLsn }) => {
-            const region = followerRegion(this.#ports.regions, name, duty.epoch)
-            return region === null || region === this.region ? [] : [{ region, flushLsn: lsnText(flushLsn) }]
-          })
     const history = position === null ? kept.history : effectiveHistory(kept.history, position.lsn)
     return {
       region: this.region,
@@ -242,10 +235,19 @@ export class Agent {
       following: streaming && duty.kind === 'follower' ? duty.primary : null,
       streaming,
       epochCommitted,
-      followers,
+      followers: duty.kind === 'primary' ? this.#followers(duty.epoch) : [],
       responsive: postgres.isUp,
       systemIdentifier: '1',
     }
+  }
+
+  #followers(epoch: number): AgentStatus['followers'] {
+    const followers: AgentStatus['followers'] = []
+    for (const { name, flushLsn } of this.postgres.followers()) {
+      const region = followerRegion(this.#ports.regions, name, epoch)
+      if (region !== null && region !== this.region) followers.push({ region, flushLsn: lsnText(flushLsn) })
+    }
+    return followers
   }
 
   #changed(): void {

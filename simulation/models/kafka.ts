@@ -18,22 +18,19 @@ export class Kafka {
   /** Topics of the Kafkas that were full then; null: it was never lost. */
   #filledFrom: ReadonlySet<string> | null = null
   #made = 1
+  topicId: string
   #listeners: (() => void)[] = []
 
   constructor(region: string) {
     this.region = region
-  }
-
-  get topicId(): string {
-    return `${this.region}-${this.#made}`
+    this.topicId = `${region}-${this.#made}`
   }
 
   /** @returns the offset of the last one */
   append(events: readonly Omit<KafkaEvent, 'offset'>[]): number {
-    for (const event of events) {
-      // Whoever appends it has made it for this log.
-      this.log.push(Object.assign(event, { offset: this.log.length }))
-      this.ids.add(event.id)
+    for (const { id, epoch, headers } of events) {
+      this.log.push({ offset: this.log.length, id, epoch, headers })
+      this.ids.add(id)
     }
     for (const listener of this.#listeners.splice(0)) listener()
     return this.log.length - 1
@@ -50,6 +47,7 @@ export class Kafka {
     this.isFull = false
     this.#filledFrom = new Set(others.filter((each) => each.isFull).map((each) => each.topicId))
     this.#made += 1
+    this.topicId = `${this.region}-${this.#made}`
   }
 
   /** All that the other one held has been brought. */
@@ -64,9 +62,7 @@ export class Kafka {
   }
 }
 
-/** Which of these events are missing, and where. */
-export function missingEvents(kafkas: readonly Kafka[], ids: readonly string[]): readonly string[] {
-  return kafkas.flatMap((kafka) =>
-    ids.filter((id) => !kafka.ids.has(id) && kafka.mustHold(id, kafkas)).map((id) => `${id} in ${kafka.region}`),
-  )
+/** Whether each of these events is in every Kafka that must hold it. */
+export function holdAll(kafkas: readonly Kafka[], ids: readonly string[]): boolean {
+  return ids.every((id) => kafkas.every((kafka) => kafka.ids.has(id) || !kafka.mustHold(id, kafkas)))
 }

@@ -107,12 +107,11 @@ export class Relay {
 
   #look(settled: bigint, without: readonly bigint[]): OutboxLook<Row> {
     const { outbox, openIds, lastId, flushedLsn, seenEpoch } = this.#ports.agent.postgres
-    const known = new Set(without)
-    const rows = [...outbox]
-      .map(([key, seq]) => ({ key, at: BigInt(seq) }))
-      .filter(({ at }) => at > settled && !known.has(at))
-      .sort((left, right) => (left.at < right.at ? -1 : 1))
-      .map(({ key, at }) => ({ key, seq: String(at) }))
+    const from = Number(settled)
+    const rows: Row[] = []
+    for (const [key, seq] of outbox)
+      if (seq > from && !without.includes(BigInt(seq))) rows.push({ key, seq: String(seq) })
+    rows.sort((left, right) => Number(left.seq) - Number(right.seq))
     const above = lastId + 1
     const xmin = BigInt(Math.min(above, ...openIds))
     return { epoch: seenEpoch.epoch, rows, xmin, xmax: BigInt(above), flushed: String(flushedLsn) }

@@ -19,8 +19,16 @@ export interface WalRecord {
 export const firstLsn = 0x1000
 export const recordBytes = 0x80
 
+/** All schedules use the same few thousand positions. */
+const texts = new Map<number, string>()
+
 export function lsnText(lsn: number): string {
-  return `0/${lsn.toString(16).toUpperCase()}`
+  let text = texts.get(lsn)
+  if (text === undefined) {
+    text = `0/${lsn.toString(16).toUpperCase()}`
+    texts.set(lsn, text)
+  }
+  return text
 }
 
 export function lsnNumber(text: string): number {

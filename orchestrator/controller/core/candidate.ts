@@ -104,7 +104,7 @@ function holdDownLeft(state: State, suspicion: Held): number {
 
 /** Regions that could lead a failover away from `primary` now, the first candidate first. */
 export function ableCandidates(state: State, primary: Region, now: number): readonly Region[] {
-  return candidates(state.settings, primary).filter((each) => {
+  return order(state.settings).filter((each) => {
     if (each === primary || !state.settings.regions.includes(each)) return false
     if (agentSilenceMs(state, each, now) > timings.reachableMs) return false
     if (each === state.settings.region) return state.etcdReachable
@@ -119,6 +119,10 @@ export function ableCandidates(state: State, primary: Region, now: number): read
  */
 export function leaderPlaces(state: State, primary: Region, now: number): readonly Region[] {
   const { electorate, regions, commit, leaderAvoids } = state.settings
+  const able = ableCandidates(state, primary, now)
+  const avoidance = (each: Region): number => Number(leaderAvoids?.includes(each) === true)
+  const places = able.some(avoidance) ? able.toSorted((left, right) => avoidance(left) - avoidance(right)) : able
+  if (!isPair(regions, commit)) return places
   const witnessing = electorate.filter(
     (each) =>
       !regions.includes(each) &&
@@ -127,13 +131,7 @@ export function leaderPlaces(state: State, primary: Region, now: number): readon
         ? state.etcdReachable
         : state.controllers[each]?.heartbeat.etcdReachable === true),
   )
-  const able = ableCandidates(state, primary, now)
-  const isAvoided = (each: Region): boolean => leaderAvoids?.includes(each) === true
-  return [
-    ...(isPair(regions, commit) ? witnessing : []),
-    ...able.filter((each) => !isAvoided(each)),
-    ...able.filter(isAvoided),
-  ]
+  return [...witnessing, ...places]
 }
 
 /**

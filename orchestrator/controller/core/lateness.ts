@@ -5,7 +5,7 @@ const windowMs = 1000
 export class Lateness {
   readonly #periodMs: number
   #expectedMs: number | null = null
-  #worst: { readonly atMs: number; readonly lateMs: number }[] = []
+  readonly #worst: { readonly atMs: number; readonly lateMs: number }[] = []
 
   constructor(periodMs: number) {
     this.#periodMs = periodMs
@@ -16,7 +16,8 @@ export class Lateness {
     const late = this.#expectedMs === null ? 0 : Math.max(0, now - this.#expectedMs)
     this.#expectedMs = now + this.#periodMs
     // Only the maxima that can still become the worst are kept.
-    this.#worst = this.#worst.filter((each) => now - each.atMs < windowMs && each.lateMs > late)
+    while ((this.#worst.at(-1)?.lateMs ?? Number.POSITIVE_INFINITY) <= late) this.#worst.pop()
+    while (now - (this.#worst[0]?.atMs ?? now) >= windowMs) this.#worst.shift()
     this.#worst.push({ atMs: now, lateMs: late })
     const worst = this.#worst[0]?.lateMs ?? 0
     // A few milliseconds are the timer's own grain.

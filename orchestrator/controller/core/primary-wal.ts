@@ -29,9 +29,9 @@ function remember(known: State['primaryWal'], received: ReceivedWal): State['pri
   if (!saysMore(received, last)) return known
   // The latest is always kept: it is where the loss ends.
   const isOneNode = last?.region === received.region && before?.region === received.region
-  if (isOneNode && last.receivedMs - before.receivedMs < sampleMs) return [...known.slice(0, -1), received]
+  if (isOneNode && last.receivedMs - before.receivedMs < sampleMs) return known.toSpliced(-1, 1, received)
   const isOld = known[0] !== undefined && received.receivedMs - known[0].receivedMs > keepMs
-  return [...(isOld ? known.slice(1) : known), received]
+  return (isOld ? known.slice(1) : known).concat([received])
 }
 
 /** A node that was rewound since says less than it had written, and others may tell what is known here. */

@@ -211,7 +211,7 @@ export interface State {
   /** When the record last became active, as seen here. */
   readonly activeSinceMs: number | null
   readonly suspicion: (Suspicion & { readonly sinceMs: number }) | null
-  /** A majority of nodes waits as consistent standbys since then; `all`: every node does. */
+  /** Before the first epoch: a majority of nodes waits as consistent standbys since then; `all`: every node does. */
   readonly standbysReady: { readonly all: boolean; readonly sinceMs: number } | null
   /** When each node was last told that its disk is its first one. */
   readonly originalMs: Readonly<Partial<Record<Region, number>>>

@@ -292,7 +292,7 @@ function lacksMajority(state: State, now: number): string | null {
 /** After every input: what is suspected, and whether to act on it. */
 function decide(turn: Turn): void {
   updateSuspicion(turn)
-  updateReadiness(turn)
+  if (turn.state.record?.record == null) updateReadiness(turn)
   const { state, now } = turn
   const lowRecord = (state.record?.record?.epoch ?? 0) < state.seenEpoch
   const covered = state.record !== null && state.record.askedMs >= state.seenEpochMs

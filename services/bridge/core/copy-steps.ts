@@ -169,7 +169,8 @@ export class CopySteps<Copied extends SourceRecord> {
   /** @param eventIds those of the batch so far */
   #copiesOf(state: BridgeCheckpoint, fetched: Fetched<Copied>, eventIds: Set<string>): readonly Copied[] {
     const { source, knowledge, isHeld, judged } = this.#facts
-    return fetched.records.flatMap((record) => {
+    const copies: Copied[] = []
+    for (const record of fetched.records) {
       const eventId = record.headers[eventHeaders.id] ?? ''
       const verdict = judge(record.headers, source, {
         epoch: knowledge.epoch,
@@ -178,12 +179,15 @@ export class CopySteps<Copied extends SourceRecord> {
       })
       judged(verdict)
       if (verdict === 'refused') knowledge.refused += 1
-      if (verdict !== 'copy') return []
+      if (verdict !== 'copy') continue
       eventIds.add(eventId)
       knowledge.epoch = Math.max(knowledge.epoch, Number(record.headers[eventHeaders.epoch]) || 0)
-      const trace = { [bridgeHeaders.topicId]: state.topicId, [bridgeHeaders.offset]: String(record.offset) }
-      return [{ ...record, headers: { ...record.headers, ...trace } }]
-    })
+      const headers = { ...record.headers }
+      headers[bridgeHeaders.topicId] = state.topicId
+      headers[bridgeHeaders.offset] = String(record.offset)
+      copies.push({ ...record, headers })
+    }
+    return copies
   }
 
   *#checkpoint(state: BridgeCheckpoint, isUrgent: boolean): Steps<Copied, void> {

@@ -65,6 +65,7 @@ export class Confirmations {
   /** Takes out what every other region has, oldest first. */
   takeDone(): string[] {
     const open = this.#batches.findIndex((batch) => !this.#isEverywhere(batch))
+    if (open === 0) return []
     const done = this.#batches.splice(0, open === -1 ? this.#batches.length : open).flatMap((batch) => batch.seqs)
     this.#count -= done.length
     return done
