@@ -1,5 +1,6 @@
 // journal.json of a drill. What scripts read comes first, and those names stay. Times in ms; `null` means not measured, never zero.
 import { z } from 'zod'
+import { linksInMs } from './links.ts'
 import { areaName, regionName } from './sites.ts'
 import { derivedStores, ofStores, storeNames } from './stores.ts'
 import { topology } from './topology.ts'
@@ -304,6 +305,7 @@ export const journal = z.object({
     regions: topology.shape.regions,
     areas: topology.shape.areas,
     witness: topology.shape.witness,
+    links: linksInMs.optional(),
     home: regionName,
   }),
   /** The values of the runbook's parameters. */

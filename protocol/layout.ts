@@ -1,6 +1,7 @@
 // Which sites a world has, in which order, and where they are: computed from its topology, never kept by a module.
 // Each site is a /24 of its world; host h of site j is seen from site k as last octet 16j+h in k's /24.
 import { z } from 'zod'
+import { type Links, linksInMs, statedDelayMs } from './links.ts'
 import {
   areaHosts,
   areaName,
@@ -21,6 +22,8 @@ export type Layout = Readonly<{
   areas: Readonly<Record<Area, Region>>
   /** A site that votes on who is primary and holds no data: a member of etcd and a controller, nothing else. Null: there is none. */
   witness: Region | null
+  /** Those that are not stated have the usual delays. */
+  links?: Links | undefined
 }>
 
 const mostRegions = 7
@@ -38,6 +41,7 @@ export const layoutShape = z.object({
     .refine((areas) => Object.keys(areas).length > 0, 'expected one client area at least')
     .refine((areas) => Object.keys(areas).length <= mostAreas, `expected at most ${mostAreas} client areas`),
   witness: regionName.nullable().default(null),
+  links: linksInMs.optional(),
 })
 
 /** The layout of a world of the usual topology: the one place that has its names. */
@@ -49,7 +53,7 @@ export const standardLayout: Layout = layoutShape.parse({
 /** A layout with its addresses. `nets`: the prefix of each site's network, such as `198.18.0`, in the order of `sitesOf`. */
 export type AddressPlan = Layout & Readonly<{ nets: readonly string[] }>
 
-/** One way, as the WAN has them. */
+/** One way, where a topology states nothing else. */
 const betweenRegionsMs = 40
 const areaToNearMs = 10
 const areaToOtherMs = 50
@@ -158,8 +162,10 @@ export function nearestRegion(layout: Layout, site: Site): Region {
   return isArea(layout, site) ? valueOf(layout.areas, site) : site
 }
 
-/** One-way delay of a link that nobody has changed, ms. */
+/** One-way delay of a link that no fault has changed, ms. */
 export function baseDelayMs(layout: Layout, from: Site, to: Site): number {
+  const stated = statedDelayMs(layout.links, from, to)
+  if (stated !== undefined) return stated
   if (!isArea(layout, from) && !isArea(layout, to)) return betweenRegionsMs
   const isNear = (area: Site, region: Site): boolean => isArea(layout, area) && layout.areas[area] === region
   return isNear(from, to) || isNear(to, from) ? areaToNearMs : areaToOtherMs

@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { dataSetName, mostFurtherDataSets } from './data-set.ts'
 import { layoutShape, majorityOf, regionAt, standardLayout } from './layout.ts'
+import { linksInText } from './links.ts'
 import { type Region, regionName } from './sites.ts'
 import { diskBytes, dnsTtlS, durationText, durationWithin, maxLossMs, memorySize } from './values.ts'
 
@@ -50,6 +51,10 @@ export const topology = z.strictObject({
     .meta({ description: 'The client areas, each with the region nearest to it.' }),
   witness: layoutShape.shape.witness.meta({
     description: 'A site beside an even number of regions that votes on who is primary, and holds no data.',
+  }),
+  links: linksInText.optional().meta({
+    description:
+      'One-way delays, such as `a <-> b: 35ms`: of all links between regions, and of all links of a client area. Without them regions are 40ms apart.',
   }),
   /** The region that is primary when all is well. */
   home: regionName

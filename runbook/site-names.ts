@@ -6,6 +6,7 @@ import { areasOf, entriesOf, isArea, isRegion, isSite, type Layout, namesOf, sit
 import { areaWords, regionWords } from '#protocol/sites.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 import { leastDiskBytes } from '#protocol/values.ts'
+import { linkProblems } from './link-problems.ts'
 import { pathText, type Path } from './method.ts'
 import type { Problem } from './problems.ts'
 
@@ -110,6 +111,7 @@ const checkedKeys = {
   regions: true,
   areas: true,
   witness: true,
+  links: true,
   commit: true,
   disk: true,
   app: true,
@@ -185,7 +187,8 @@ export function withSiteProblems(root: unknown, found: readonly Problem[]): read
   if (!parsed.success) return found
   const { topology } = parsed.data
   const { topology: block } = root as { readonly topology?: object }
-  const ofTopology = topologyProblems(topology, 'areas' in (block ?? {})).map((each) => ({
+  const ofSites = topologyProblems(topology, 'areas' in (block ?? {}))
+  const ofTopology = (ofSites.length > 0 ? ofSites : linkProblems(topology)).map((each) => ({
     ...each,
     path: ['topology', ...each.path],
   }))

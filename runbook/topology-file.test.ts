@@ -1,11 +1,13 @@
 // Topologies in files of their own: those that ship, and what is told of others.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { areasOf } from '#protocol/layout.ts'
-import { recreateCommand } from '#world/topology-environment.ts'
+import { areasOf, baseDelayMs } from '#protocol/layout.ts'
+import { a, b, c, na } from '#test/fixtures/layouts.ts'
+import { topologyDifferences } from '#world/topology-difference.ts'
+import { recreateCommand, settingVariables, topologyOf } from '#world/topology-environment.ts'
 import { RunbookInvalid } from './problems.ts'
 import { checkTopology, loadTopology, parseTopology, shippedTopologies, topologyNotes } from './topology-file.ts'
-import { loadRunbook } from './validate.ts'
+import { loadRunbook, loadRunbooks } from './validate.ts'
 
 function problems(text: string): readonly string[] {
   try {
@@ -62,7 +64,26 @@ test('an even number of votes is told: it bears no more losses than one vote les
 })
 
 const sites = 'regions: [x, y, z]\nareas: { here: y }\n'
+const between = 'links:\n  a <-> b: 35ms\n  a <-> c: 75ms\n'
+const ofArea = (...ms: readonly number[]): string =>
+  `links:\n  na <-> a: ${ms[0]}ms\n  b <-> na: ${ms[1]}ms\n  na <-> c: ${ms[2]}ms\n`
 for (const [what, text, expected] of [
+  ['a link that is missing', between, /^world\.yaml:2:3: links: expected all links between a, b, c, .*found no b <-> c$/],
+  ['a link of an area that is missing', 'links: { eu <-> b: 5ms }', /from eu to the regions, .*no eu <-> a, eu <-> c$/],
+  [
+    'a witness without links',
+    'regions: [a, b]\nareas: { na: a }\nwitness: w\nlinks: { a <-> b: 5ms }',
+    /^world\.yaml:4:8: .*found no a <-> w, b <-> w$/,
+  ],
+  ['a link to no site', `${between}  b <-> x: 5ms`, /^world\.yaml:4:3: .*expected sites of a, b, c, na, eu, ap, found/],
+  ['a link that stands twice', `${between}  b <-> a: 5ms`, /^world\.yaml:4:3: .*expected each link once/],
+  ['a link with one end', `${between}  b <-> b: 5ms`, /^world\.yaml:4:3: .*expected two different sites/],
+  ['a link that nothing crosses', 'links: { na <-> eu: 5ms }', /^world\.yaml:1:10: .*expected a region at one end/],
+  ['a link in one direction', `${between}  b -> c: 5ms`, /^world\.yaml:4:3: .*such as "a <-> b"/],
+  ['a delay without a unit', `${between}  b <-> c: 5`, /^world\.yaml:4:12: .*expected a duration/],
+  ['a delay that is too long', `${between}  b <-> c: 151ms`, /^world\.yaml:4:12: .*1ms to 150ms/],
+  ['an area with no region in reach', ofArea(101, 120, 130), /^world\.yaml:2:13: .*within 100ms of na, found 101ms$/],
+  ['a nearest region that is not', ofArea(20, 19, 30), /^world\.yaml:3:13: .*calls a nearest to na, found 19ms$/],
   ['no region', 'regions: []\n', /^world\.yaml:1:10: regions: expected one region at least, found \[\]$/],
   ['too many regions', 'regions: [a, b, c, d, e, f, g, h]\n', /^world\.yaml:1:10: regions: expected at most 7 regions/],
   ['a region that stands twice', 'regions: [a, b, a]\n', /^world\.yaml:1:10: regions: expected each region once/],
@@ -165,4 +186,24 @@ test('in a world of one region the role stays where it is', async () => {
   const load = async (name: string) => await loadRunbook(name, { topology, set: [], canApprove: true })
   assert.equal((await load('region-restart')).runbook.topology.regions.length, 1)
   assert.equal((await load('postgres-crash')).runbook.topology.regions.length, 1)
+})
+
+test('a world has the links of its topology, is known by them, and hands them on to its drills', async () => {
+  const links = { 'c <-> b': '90ms', 'a <-> b': '35ms', 'a <-> c': '75ms' }
+  const { topology } = checkTopology({ links })
+  const usual = topologyOf([])
+  assert.ok(topology)
+  const world = topologyOf(Object.entries(settingVariables(topology)).map((each) => each.join('=')))
+  assert.deepEqual([baseDelayMs(world, b, c), baseDelayMs(world, c, b), baseDelayMs(world, na, a)], [90, 90, 10])
+  assert.deepEqual(topologyDifferences(topology, world), [])
+  assert.deepEqual(topologyDifferences(usual, world), [{ name: 'links', wanted: 'as usual', seen: 'a-b:35,a-c:75,b-c:90' }])
+  assert.match(recreateCommand('x', world), / --set 'links=\{ a <-> b: 35ms, a <-> c: 75ms, b <-> c: 90ms \}'$/)
+  const { valid } = await loadRunbooks(['region-loss'], { world, set: [], canApprove: true })
+  assert.deepEqual(valid[0]?.runbook.topology.links, world.links)
+})
+
+test('a p99 that the stated links alone exceed is refused', async () => {
+  const topology = await loadTopology('three-continents')
+  const set = ['steady-state-hypothesis.p99=<= 220ms']
+  await assert.rejects(loadRunbook('region-loss', { topology, set, canApprove: true }), /more than 230 ?ms: a write of ap/)
 })

@@ -1,5 +1,6 @@
 // A topology in one line, for plans and reports.
 import { standardLayout } from '#protocol/layout.ts'
+import type { Links } from '#protocol/links.ts'
 import { valueWord } from '#world/topology-difference.ts'
 import { formatMs } from './objectives.ts'
 
@@ -8,7 +9,7 @@ function isTold(name: string, value: unknown, topology: Readonly<Record<string, 
   if (name === 'max-loss' || name === 'accept-data-loss') return topology['commit'] === 'async'
   if (name === 'dns-ttl') return topology['steering'] === 'dns'
   if (name === 'stream-ahead') return value === false
-  if (name === 'more-data-sets') return Object.keys(value as object).length > 0
+  if (name === 'more-data-sets' || name === 'links') return Object.keys(value as object).length > 0
   if (name === 'regions' || name === 'areas') return valueWord(value) !== valueWord(standardLayout[name])
   return value !== null
 }
@@ -18,6 +19,10 @@ export function topologyWords(topology: Readonly<Record<string, unknown>>): stri
   return Object.entries(topology)
     .filter(([name, value]) => isTold(name, value, topology))
     .map(([name, value]) => {
+      if (name === 'links')
+        return `links ${Object.entries(value as Links)
+          .map(([link, ms]) => `${link} ${formatMs(ms)}`)
+          .join(', ')}`
       if (typeof value !== 'number') return `${name} ${valueWord(value)}`
       return `${name} ${name === 'disk' ? `${value / 2 ** 20} MiB` : formatMs(value)}`
     })

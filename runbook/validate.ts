@@ -7,6 +7,7 @@ import { presentKind } from '#protocol/faults.ts'
 import { printable } from '#protocol/names.ts'
 import { runbook as runbookShape, type Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { statedLinks } from '#world/topology-environment.ts'
 import { meaningProblems } from './meaning.ts'
 import { pathText, type Path } from './method.ts'
 import { declaredNames, fillParameters, isDeclared, setParameter, usedIn } from './parameters.ts'
@@ -101,7 +102,8 @@ export async function sitesFor(nameOrPath: string, world: Topology): Promise<Sta
   const { regions, areas, witness, commit, 'more-data-sets': further } = world
   // One that states them itself, or can't have any, is of another world than this.
   const isOther = stated.hasIn(['topology', 'more-data-sets']) || stated.getIn(['topology', 'commit']) === 'async'
-  const sites = { regions, areas, witness, ...(isOther ? {} : { 'more-data-sets': further }) }
+  const links = stated.hasIn(['topology', 'links']) ? {} : statedLinks(world)
+  const sites = { regions, areas, witness, ...links, ...(isOther ? {} : { 'more-data-sets': further }) }
   // Of so few regions no majority is left once one is lost, so such a world has no other mode.
   return regions.length < 3 && witness === null ? { ...sites, commit } : sites
 }

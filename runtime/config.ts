@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { z } from 'zod'
 import { type DataSet, dataSetsOf } from '#protocol/data-set.ts'
 import { type AddressPlan, areasOf, electorateOf, layoutShape, regionAt, standardLayout } from '#protocol/layout.ts'
+import { linksInWord } from '#protocol/links.ts'
 import { worldName } from '#protocol/names.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
 import { commitModes, fencePaths, furtherDataSets, patterns, type Steering, steerings } from '#protocol/topology.ts'
@@ -26,6 +27,8 @@ const environment = z.object({
     .default('')
     .transform((name): unknown => name || null)
     .pipe(layoutShape.shape.witness),
+  /** `a-b:35,a-c:75`: one-way delays in ms. Empty: the usual ones. */
+  FIREDRILL_LINKS: linksInWord.default({}),
   FIREDRILL_HOME: z.string().optional(),
   /** `stock:b`: each further data set with its home region. Empty: `orders` is the only one. */
   FIREDRILL_DATA_SETS: z
@@ -153,6 +156,7 @@ export function loadWorldConfig(source: Source = process.env): WorldConfig {
     regions,
     areas: value.FIREDRILL_AREAS,
     witness: value.FIREDRILL_WITNESS,
+    links: value.FIREDRILL_LINKS,
     world: value.FIREDRILL_WORLD,
     home,
     dataSets: Object.freeze(dataSetsOf(home, further)),

@@ -1,5 +1,6 @@
 // How topologies differ, value by value, and what a value is called.
-import type { Topology } from '#protocol/topology.ts'
+import { linksWord } from '#protocol/links.ts'
+import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 
 /** One word: `quorum`, `a,b,c`, `na:a,eu:b,ap:c`. Two values are the same if their words are. */
 export function valueWord(value: unknown): string {
@@ -10,6 +11,10 @@ export function valueWord(value: unknown): string {
     .join(',')
 }
 
+function wordOf(topology: Topology, name: keyof Topology): string {
+  return name === 'links' ? linksWord(topology.links) || 'as usual' : valueWord(topology[name])
+}
+
 export interface TopologyDifference {
   readonly name: keyof Topology
   readonly wanted: string
@@ -17,8 +22,9 @@ export interface TopologyDifference {
 }
 
 export function topologyDifferences(wanted: Topology, seen: Topology): readonly TopologyDifference[] {
-  return (Object.keys(wanted) as (keyof Topology)[])
-    .map((name) => ({ name, wanted: valueWord(wanted[name]), seen: valueWord(seen[name]) }))
+  return topologyShape
+    .keyof()
+    .options.map((name) => ({ name, wanted: wordOf(wanted, name), seen: wordOf(seen, name) }))
     .filter((each) => each.wanted !== each.seen)
 }
 

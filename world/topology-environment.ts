@@ -1,7 +1,8 @@
 // A topology as the variables of docker-compose.yml, and back from what a running container was given.
 import { stringify } from 'yaml'
 import type { DataSet } from '#protocol/data-set.ts'
-import { regionAt, sitesOf } from '#protocol/layout.ts'
+import { type Layout, regionAt, sitesOf } from '#protocol/layout.ts'
+import { linksText, linksWord } from '#protocol/links.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
 import { designedRole } from './failover-roles.ts'
@@ -13,6 +14,7 @@ export function settingVariables(topology: Topology): Readonly<Record<string, st
     FIREDRILL_REGIONS: valueWord(topology.regions),
     FIREDRILL_AREAS: valueWord(topology.areas),
     FIREDRILL_WITNESS: topology.witness ?? '',
+    FIREDRILL_LINKS: linksWord(topology.links),
     FIREDRILL_HOME: topology.home,
     FIREDRILL_DATA_SETS: valueWord(topology['more-data-sets']),
     FIREDRILL_APP: topology.app ?? '',
@@ -74,6 +76,11 @@ export function variablesOf(variables: readonly string[]): Readonly<Partial<Reco
 const furtherOf = (dataSets: readonly DataSet[]): Topology['more-data-sets'] =>
   Object.fromEntries(dataSets.slice(1).map(({ name, home }) => [name, home]))
 
+/** The links of a world as a topology states them; nothing where all are as usual. */
+export function statedLinks({ links }: Layout): { readonly links?: Readonly<Record<string, string>> } {
+  return linksWord(links) === '' ? {} : { links: linksText(links) }
+}
+
 /** @param variables as `variablesOf` takes them */
 export function topologyOf(variables: readonly string[]): Topology {
   const config = loadWorldConfig(variablesOf(variables))
@@ -81,6 +88,7 @@ export function topologyOf(variables: readonly string[]): Topology {
     regions: config.regions,
     areas: config.areas,
     witness: config.witness,
+    ...statedLinks(config),
     pattern: config.pattern,
     steering: config.steering,
     commit: config.commit,
@@ -121,7 +129,7 @@ export function topologyOptions(topology: Topology): string {
 /** The sites of a world as settings of a runbook, each `topology.name=value`; none for the usual ones. */
 export function siteSettings(topology: Topology): readonly string[] {
   return settingsOf(topology)
-    .filter((each) => /^(regions|areas|witness|more-data-sets)=/.test(each))
+    .filter((each) => /^(regions|areas|witness|links|more-data-sets)=/.test(each))
     .map((each) => `topology.${each}`)
 }
 
@@ -132,8 +140,8 @@ const inYaml = (text: string): string => stringify(text).trimEnd()
 function settingsOf(topology: Topology): readonly string[] {
   const textOf = (name: keyof Topology, word: string): string => {
     if (name === 'regions') return `[${topology.regions.map(inYaml).join(', ')}]`
-    if (name === 'areas' || name === 'more-data-sets')
-      return `{ ${Object.entries(topology[name])
+    if (name === 'areas' || name === 'more-data-sets' || name === 'links')
+      return `{ ${Object.entries(name === 'links' ? linksText(topology.links) : topology[name])
         .map((pair) => pair.map(inYaml).join(': '))
         .join(', ')} }`
     if (name === 'disk') return `${Number(topology.disk) / 1024}KiB`

@@ -1,5 +1,5 @@
 // Which region a name stands for, decided from health alone. Pure: the DNS server and its tests run the same code.
-import { entriesOf, type Layout, nearestRegion, otherRegions, valueOf } from '#protocol/layout.ts'
+import { baseDelayMs, entriesOf, type Layout, nearestRegion, otherRegions, valueOf } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 
 /** `stale`: the region answers, and says itself that it may be cut off. */
@@ -12,10 +12,11 @@ export interface RegionHealth {
 }
 export type Health = Readonly<Record<Region, RegionHealth>>
 
-/** Regions as seen from a site: the nearest first, then in their order. */
+/** Regions as seen from a site: the nearest first; those that are equally far in their order. */
 export function regionsByDistance(layout: Layout, site: Site): readonly Region[] {
   const nearest = nearestRegion(layout, site)
-  return [nearest, ...otherRegions(layout, nearest)]
+  const delayMs = (region: Region): number => baseDelayMs(layout, site, region)
+  return [nearest, ...otherRegions(layout, nearest).toSorted((left, right) => delayMs(left) - delayMs(right))]
 }
 
 /**

@@ -1,8 +1,8 @@
 #!/bin/sh
 # Writes HAProxy's configuration for one client area and becomes HAProxy. Environment: FIREDRILL_REGIONS (`a,b,c`), FIREDRILL_AREAS
 # (`na:a,eu:b`: each area with the region nearest to it), FIREDRILL_SITE (this area), FIREDRILL_HOME (the write region until a check has
-# spoken), FIREDRILL_DATA_SETS (`stock:b`: further data sets with their homes; each has ports of its own, protocol/data-set.ts). The names
-# gate.<region> stand in /etc/hosts.
+# spoken), FIREDRILL_DATA_SETS (`stock:b`: further data sets with their homes; each has ports of its own, protocol/data-set.ts).
+# FIREDRILL_LINKS (`a-na:10,b-na:45`) has the delays that a topology states. The names gate.<region> stand in /etc/hosts.
 set -eu
 : "${FIREDRILL_REGIONS:?expected the world's regions, such as a,b,c, saw nothing}"
 : "${FIREDRILL_AREAS:?expected the world's client areas, such as na:a,eu:b, saw nothing}"
@@ -17,9 +17,19 @@ if [ -z "$near" ]; then
   echo "environment variable FIREDRILL_SITE: expected one of $areas, saw '${FIREDRILL_SITE:-}'; set it to this container's client area" >&2
   exit 3
 fi
-# The nearest first, then in their order.
+# A line for each region: the delay of its link from here, or 0 where none is stated, and its name.
+distances() {
+  for region in $(echo "$FIREDRILL_REGIONS" | tr , ' '); do
+    ms=0
+    for link in $(echo "${FIREDRILL_LINKS:-}" | tr , ' '); do
+      case "${link%:*}" in "$FIREDRILL_SITE-$region" | "$region-$FIREDRILL_SITE") ms=${link#*:} ;; esac
+    done
+    echo "$ms $region"
+  done
+}
+# The nearest first; those that are equally far in their order.
 order=$near
-for region in $(echo "$FIREDRILL_REGIONS" | tr , ' '); do
+for region in $(distances | sort -s -n -k 1,1 | cut -d ' ' -f 2); do
   if [ "$region" != "$near" ]; then order="$order $region"; fi
 done
 case " $order " in
