@@ -3,23 +3,25 @@ import { join } from 'node:path'
 import { Argument, type Command, Option } from 'commander'
 import { benchKinds, type BenchKind } from '#lab/bench/bench.ts'
 import { runBench } from '#lab/bench/run-bench.ts'
-import { benched } from '#lab/bench/failover.ts'
+import { allBenched } from '#lab/bench/failover.ts'
 import { guardTopology } from '#lab/bench/guard.ts'
 import { faultKinds } from '#protocol/faults.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import { topology as topologyShape } from '#protocol/topology.ts'
+import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 import { parseDuration } from '#protocol/values.ts'
+import { loadTopology } from '#runbook/topology-file.ts'
 import { lockWorld } from '#world/holds/busy-lock.ts'
 import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { hostConfig, interruption, print, say, wholeNumber, worldOption } from '../shared.ts'
-import { collect } from '../topology-options.ts'
+import { addTopologyFile, collect, topologyFrom } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
 
 interface BenchOptions extends RecreateOptions {
   readonly world: string
+  readonly topology?: string
   readonly runs: number
   readonly runbook: readonly string[]
   readonly duration: number
@@ -27,6 +29,8 @@ interface BenchOptions extends RecreateOptions {
   readonly kind: readonly string[]
   readonly json?: true
 }
+
+const ofAnyWorld: readonly BenchKind[] = ['failover', 'wan', 'footprint']
 
 export function registerBench(program: Command): void {
   const command = program
@@ -48,20 +52,21 @@ export function registerBench(program: Command): void {
     .option('--json', 'print the figures as JSON')
     .addHelpText(
       'after',
-      '\nAn interrupted failover bench goes on where it was, if the same is asked again of the same images. Exit code: 0 all passed, 1 one failed, 2 one unknown, 3 usage or environment.',
+      `\n--topology is for ${ofAnyWorld.join(', ')}. An interrupted failover bench goes on where it was, if the same is asked again of the same images. Exit code: 0 all passed, 1 one failed, 2 one unknown, 3 usage or environment.`,
     )
-  addRecreateOption(command).action(bench)
+  addRecreateOption(addTopologyFile(command)).action(bench)
 }
 
 async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
   const config = hostConfig()
-  // A wrong name is told before a world is brought up for it.
-  for (const name of options.runbook) await benched(name)
+  // What is wrong is told before a world is brought up for it.
+  const topology = await topologyFor(kind, options.topology)
+  const stated = options.topology === undefined ? {} : await loadTopology(options.topology)
+  const runbooks = kind === 'failover' || options.runbook.length > 0 ? await allBenched(options.runbook, stated) : []
   const interrupted = interruption('healing what the bench has broken')
   const engine = await connectEngine(config, say)
   await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing: `bench ${kind}`, say })
   const signal = AbortSignal.any([interrupted, lock.lost])
-  const topology = topologyShape.parse(kind === 'guard' ? guardTopology : {})
   await using keeper = new WorldKeeper({ ...options, engine, config, name: options.world, signal: interrupted, lock })
   const stateFile = join(stateFolder, 'bench', `${kind}-${options.world}.json`)
   const world = await keeper.ready(topology, signal)
@@ -76,7 +81,7 @@ async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
       return remade
     },
     runs: options.runs,
-    runbooks: options.runbook,
+    runbooks,
     durationMs: options.duration,
     rate: options.rate,
     kinds: options.kind,
@@ -88,6 +93,18 @@ async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
   print(options.json === true ? JSON.stringify(result.json, null, 2) : result.screen)
   if (kind === 'failover') say(`every run, with its drill's folder: ${stateFile}`)
   process.exitCode = signal.aborted ? exitCodes.unknown : exitCodes[result.verdict]
+}
+
+async function topologyFor(kind: BenchKind, file: string | undefined): Promise<Topology> {
+  if (file === undefined) return topologyShape.parse(kind === 'guard' ? guardTopology : {})
+  if (!ofAnyWorld.includes(kind))
+    throw new EnvironmentError(
+      `--topology: expected it with one of ${ofAnyWorld.join(', ')}, saw ${kind}, which measures the standard world; leave it out`,
+    )
+  const topology = await topologyFrom({ topology: file, set: [] })
+  if (kind === 'wan' && topology.regions.length < 2)
+    throw new EnvironmentError('--topology: expected two regions, whose link is measured, saw one; name another topology')
+  return topology
 }
 
 function faultKindFrom(text: string, previous: readonly string[]): readonly string[] {

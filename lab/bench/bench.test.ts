@@ -84,7 +84,7 @@ void test('what an order takes is what has grown since the first look, on the di
   assert.deepEqual(perOrder(standardLayout, first, last), { redis: 450, disk: 3 * (100 + 100 + 10) })
 })
 
-const asked = { runs: 2, runbooks: ['a-drill'], images: ['firedrill-node:one'] }
+const asked = { runs: 2, runbooks: ['a-drill'], images: ['firedrill-node:one'], topology: '' }
 
 void test('runs of an interrupted bench survive; a finished one, or another question, begins again', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-bench-'))

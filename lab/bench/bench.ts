@@ -1,6 +1,7 @@
 // What each bench is given, and what it gives.
 import type { Progress } from '#drill/progress.ts'
 import type { Verdict } from '#protocol/journal.ts'
+import type { LoadedRunbook } from '#runbook/validate.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 
 export const benchKinds = ['failover', 'steady', 'wan', 'footprint', 'growth', 'guard', 'gate'] as const
@@ -11,8 +12,8 @@ export interface BenchOptions {
   readonly world: RunningWorld
   /** failover: runs of each runbook. */
   readonly runs: number
-  /** failover: which runbooks; empty for all five. */
-  readonly runbooks: readonly string[]
+  /** failover: what is run. */
+  readonly runbooks: readonly LoadedRunbook[]
   /** steady, growth: how long, ms. */
   readonly durationMs: number
   /** growth: operations per second. */

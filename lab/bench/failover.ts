@@ -7,6 +7,8 @@ import { notKnownText } from '#report/compare.ts'
 import { reasonOf } from '#report/figures.ts'
 import { many } from '#report/words.ts'
 import { runDrill } from '#drill/run-drill.ts'
+import type { StatedTopology } from '#runbook/topology-file.ts'
+import { topologyOptions } from '#world/topology-environment.ts'
 import { loadRunbook, type LoadedRunbook } from '#runbook/validate.ts'
 import { distribution, renderTable, type Distribution } from '#report/distribution.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
@@ -99,19 +101,25 @@ function brokenRun(runbook: string, error: unknown): FinishedRun {
 const benchedRate = 'load.rate=100/s'
 
 /** A runbook as it is benched; one of yours keeps its own rate. */
-export async function benched(name: string): Promise<LoadedRunbook> {
+export async function benched(name: string, topology: StatedTopology = {}): Promise<LoadedRunbook> {
   const set = benchedRunbooks.includes(name) ? [benchedRate] : []
-  const loaded = await loadRunbook(name, { set, canApprove: false })
+  const loaded = await loadRunbook(name, { set, topology, canApprove: false })
   return { ...loaded, runbook: { ...loaded.runbook, method: [...shorten(loaded.runbook.method)] } }
+}
+
+/** @param names empty: the usual five. @throws RunbookInvalid for the first that can't be run in this topology */
+export async function allBenched(names: readonly string[], topology: StatedTopology): Promise<readonly LoadedRunbook[]> {
+  const books: LoadedRunbook[] = []
+  for (const name of names.length > 0 ? names : benchedRunbooks) books.push(await benched(name, topology))
+  return books
 }
 
 /** Runbooks take turns, so that what changes on the machine meanwhile touches all of them. */
 export async function benchFailover(options: BenchOptions): Promise<BenchResult> {
-  const { stateFile, signal } = options
-  const names = options.runbooks.length > 0 ? options.runbooks : benchedRunbooks
-  const books = await Promise.all(names.map(benched))
+  const { runbooks: books, stateFile, signal } = options
   const images = [...new Set((await options.world.containers()).map((each) => each.image))].sort()
-  const asked = { runs: options.runs, runbooks: books.map((each) => each.name), images }
+  const topology = topologyOptions(options.world.topology).trim()
+  const asked = { runs: options.runs, runbooks: books.map((each) => each.name), images, topology }
   let finished = await resumeState(stateFile, asked)
   let { world } = options
   const save = (complete: boolean): Promise<void> =>

@@ -1,7 +1,7 @@
 // How exact the WAN's delay is under load, and how much one link carries on an idle world.
 import { z } from 'zod'
 import { runbook } from '#protocol/runbook.ts'
-import { areasOf, regionAt } from '#protocol/layout.ts'
+import { areasOf, baseDelayMs, regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { clockNs } from '#world/view/wan-calls.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -13,7 +13,6 @@ import { distribution } from '#report/distribution.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 import { runScript } from './run-script.ts'
 
-const nominalRttMs = 80
 const pings = 500
 /** So many connections are open at once at the most. */
 const pingBatch = 100
@@ -112,7 +111,7 @@ export async function benchWan(options: BenchOptions): Promise<BenchResult> {
   )
   const book = runbook.parse({
     title: 'Load for the WAN bench',
-    load: { rate: '100/s' },
+    load: { rate: '100/s', from: areasOf(world.topology) },
     'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },
     method: [{ hold: '1s' }],
   })
@@ -127,6 +126,7 @@ export async function benchWan(options: BenchOptions): Promise<BenchResult> {
       await stopLoad(world, areas)
     }
   })
+  const nominalRttMs = 2 * baseDelayMs(world.topology, ...endsOf(world))
   const errors = rtts.map((rtt) => Math.abs(rtt - nominalRttMs))
   const json = {
     nominalRttMs,

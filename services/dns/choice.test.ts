@@ -70,3 +70,8 @@ void describe('read region', () => {
     for (const site of sites) assert.deepEqual([...regionsByDistance(standardLayout, site)].sort(), [...regions])
   })
 })
+
+void it('tries the other regions in the order of the delays that a topology states', () => {
+  const links = { 'a <-> eu': 100, 'eu <-> b': 10, 'eu <-> c': 20 }
+  assert.deepEqual(regionsByDistance({ ...standardLayout, links }, eu), [b, c, a])
+})

@@ -30,8 +30,8 @@ void describe('the point of presence of eu', () => {
     const region = (response.headers['x-region'] as string | undefined) ?? null
     return { status: response.statusCode, region, body: JSON.parse(text), key }
   }
-  const readRegion = async (): Promise<string | null> => {
-    const response = await request(`http://${authority}/orders/none`, { dispatcher: connections })
+  const readRegion = async (at = authority): Promise<string | null> => {
+    const response = await request(`http://${at}/orders/none`, { dispatcher: connections })
     await response.body.dump()
     return (response.headers['x-region'] as string | undefined) ?? null
   }
@@ -118,6 +118,20 @@ void describe('the point of presence of eu', () => {
     await eventually('reads reach a', async () => (await readRegion()) === 'a')
     await fake(a).set({ reads: false })
     await eventually('reads reach c', async () => (await readRegion()) === 'c')
+    await setAll({ reads: true })
+    await eventually('reads come back to b', async () => (await readRegion()) === 'b')
+  })
+
+  void it('tries the other regions in the order of the delays that a topology states', async () => {
+    await using other = await rig.start({
+      image: 'glb',
+      octet: lastOctet(standardLayout, eu, siteHosts.bridge - 2),
+      environment: { FIREDRILL_SITE: 'eu', FIREDRILL_LINKS: 'a-eu:100,a-na:5,b-eu:10,c-eu:20' },
+      ports: [8080],
+    })
+    const at = await other.at(8080)
+    await fake(b).set({ reads: false })
+    await eventually('reads reach c, not a', async () => (await readRegion(at).catch(() => null)) === 'c')
     await setAll({ reads: true })
     await eventually('reads come back to b', async () => (await readRegion()) === 'b')
   })
