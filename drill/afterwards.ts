@@ -64,8 +64,7 @@ async function finalStores({ drill, collector, signal, before, world }: LookedAt
     live: world.topology.regions.filter((region) =>
       facts.some((each) => each.site === region && each.state === 'running'),
     ),
-    baseline: before.baseline,
-    unstoredBefore: before.unstored,
+    readers: before.readers,
     givenUpBelow: givenUpBelow(collector),
     ackedIds: [...acked],
     withinMs: storesWithinMs,

@@ -1,7 +1,6 @@
 // What a drill begins with: a world that is healthy and nobody else's, and what its stores hold by then.
 import type { Check } from '#protocol/journal.ts'
-import { kafkaBaseline, type KafkaBaseline } from '#measure/final-reads/kafka.ts'
-import { unstoredOrders } from '#measure/final-reads/unstored.ts'
+import { prepareReaders, type Readers } from '#measure/final-reads/readers.ts'
 import type { LoadedRunbook } from '#runbook/validate.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { ToldError } from '#runtime/told-error.ts'
@@ -23,8 +22,7 @@ export class DrillRefused extends ToldError {
 /** Of one data set. */
 export interface BeforeLane {
   readonly epoch: { readonly epoch: number; readonly region: string | null } | null
-  readonly baseline: KafkaBaseline
-  readonly unstored: ReadonlySet<string>
+  readonly readers: Readers
 }
 
 export interface Before {
@@ -70,14 +68,13 @@ export async function refuseOrDescribe(
     throw new DrillRefused(
       `load of another drill runs in world ${world.name} (from ${[...busy].join(', ')}): wait for it, or end what a killed drill left with ./firedrill heal --world ${world.name}`,
     )
-  const stores = new Map<string, Pick<BeforeLane, 'baseline' | 'unstored'>>()
+  const prepared = new Map<string, Readers>()
   const look = async (view: RunningWorld): Promise<readonly string[]> => {
-    const { home } = view.topology
+    const { home, regions } = view.topology
     const missing = missingForFresh(await viewWorld(view), home)
     if (missing.length > 0) return missing
     try {
-      const [baseline, unstored] = await Promise.all([kafkaBaseline(view), unstoredOrders(view, home)])
-      stores.set(view.dataSet.name, { baseline, unstored })
+      prepared.set(view.dataSet.name, await prepareReaders(view, home, regions))
       return []
     } catch (error) {
       return [`the stores do not say what they hold: ${messageOf(error)}`]
@@ -88,7 +85,7 @@ export async function refuseOrDescribe(
   const lanes = views.map(async (view): Promise<BeforeLane> => {
     const record = currentEpoch(await viewWorld(view))
     const epoch = record === null ? null : { epoch: record.epoch, region: record.primary }
-    return { baseline: new Map(), unstored: new Set(), ...stores.get(view.dataSet.name), epoch }
+    return { readers: prepared.get(view.dataSet.name) as Readers, epoch }
   })
   return { lanes: await Promise.all(lanes), carried: await wanCarried(world), clock: await timesOfOneClock(world) }
 }

@@ -11,7 +11,7 @@ import { byDataSet } from '#world/view/by-data-set.ts'
 import { clockNs } from '#world/view/wan-calls.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { type Afterwards, lookAfterwards } from './afterwards.ts'
-import { type Before, type BeforeLane, DrillRefused, refuseOrDescribe, wanCarried } from './before.ts'
+import { type Before, type BeforeLane, type BeforeLane, DrillRefused, refuseOrDescribe, wanCarried } from './before.ts'
 import { Collector } from './collector.ts'
 import { conduct, type Conduct, type Conducted, type Lane, seedOf, whyEnded } from './conduct.ts'
 import { LiveDrillFile, type Ask } from './live-drill.ts'
@@ -170,7 +170,7 @@ async function prepare({ options, drill, folder, originNs, live, before }: Prepa
       world: view,
       runbook: place === 0 ? options.loaded.runbook : runbookFor(options.loaded.runbook, view),
       folder: place === 0 ? folder : await openDrillFolder(join(folder.path, view.dataSet.name)),
-      before: before.lanes[place] ?? { epoch: null, baseline: new Map(), unstored: new Set() },
+      before: before.lanes[place] as BeforeLane,
       originNs,
     })
   const first = await laneOf(options.world, 0)

@@ -11,7 +11,7 @@ import { unreadWords } from './loss.ts'
 import { saturatedWords } from './machine.ts'
 import { isUnproven, type Cause } from './causes.ts'
 import { formatMs, formatTiming } from '#runbook/objectives.ts'
-import { derivedStores, storeNames } from '#protocol/stores.ts'
+import { derivedStores, storeNames, stores } from '#protocol/stores.ts'
 import type { DrillRecord, StoreAgreement } from './record/record.ts'
 import { windowMs, type Thresholds } from './service.ts'
 import { worstOf } from '#runbook/timing.ts'
@@ -273,8 +273,6 @@ function agreementOf({ regions }: Layout, { differing, unread, regions: compared
   return unread !== null || compared.length < regions.length ? 'unknown' : 'pass'
 }
 
-/** What is compared of each; Kafka keeps its events for a while only. */
-const comparedThings = { postgres: 'rows', kafka: 'events since the drill began', redis: 'projections' } as const
 const orderId = /\border ([\w-]+)/
 
 /**
@@ -302,7 +300,7 @@ export function storesAgree(
   const told = agreement.map((each) => {
     const { store, regions: compared, rows, differing, differences, unread } = each
     if (unread !== null) return `${store}: not compared: ${unread}`
-    const head = `${store} of ${compared.join(', ')}: ${rows} ${comparedThings[store]}`
+    const head = `${store} of ${compared.join(', ')}: ${rows} ${stores[store].compared}`
     if (differing === 0) return `${head} agree`
     if (isExplained(each)) return `${head}, ${differing} of orders that Postgres lost`
     return `${head}, ${differing} differ: ${differences.slice(0, 3).join('; ')}`

@@ -10,7 +10,7 @@ import {
   type StoreLoss,
 } from '#protocol/journal.ts'
 import type { ActionSpec } from '#protocol/runbook.ts'
-import { derivedStores, ofStores, type StoreName, storeNames } from '#protocol/stores.ts'
+import { derivedStores, ofStores, storeLabels, type StoreName, storeNames } from '#protocol/stores.ts'
 import { allLeaves, methodLeaves } from '#runbook/method.ts'
 import { parameterValues } from '#runbook/parameters.ts'
 import {
@@ -403,7 +403,7 @@ export function measure(record: DrillRecord): Journal {
   const stores = demandedStores(figures)
   const split = countedWith(missing, acks.length === 0 ? null : figures.split.count, 'no write was acked')
   for (const name of ['delivered', 'appliedTwice'] as const)
-    if (duplicated[name] === null) reasons.unknown[`duplicates.${name}`] = 'Kafka or Redis was not read'
+    if (duplicated[name] === null) reasons.unknown[`duplicates.${name}`] = `${derivedStores.map((store) => storeLabels[store]).join(' or ')} was not read`
   const journal: Journal = {
     schemaVersion: 1,
     verdict,

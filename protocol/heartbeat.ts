@@ -5,6 +5,7 @@ import { agentStatus } from './agent.ts'
 import { position } from './epoch.ts'
 import { hybridStamp } from './hybrid-stamp.ts'
 import { regionName } from './sites.ts'
+import { ofStores, storeNames } from './stores.ts'
 
 export const heartbeatIntervalMs = 100
 
@@ -46,7 +47,7 @@ export const controllerHeartbeat = z.object({
     })
     .nullable(),
   /** Deep probes of the sender's own region. */
-  local: z.object({ app: z.boolean(), postgres: z.boolean(), redis: z.boolean(), kafka: z.boolean() }),
+  local: z.object({ app: z.boolean(), ...ofStores(storeNames, () => z.boolean()) }),
 })
 
 export const heartbeat = z.discriminatedUnion('from', [agentHeartbeat, controllerHeartbeat])

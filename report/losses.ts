@@ -4,26 +4,21 @@ import { formatMs } from '#runbook/objectives.ts'
 import { escapeMarkup } from './escape.ts'
 import { failbackGapOf, figureOf, longestGapOf, requestsOf, type Figure } from './figures.ts'
 import { figure, idList, known, table, words } from './markup.ts'
-import { storeNames } from '#protocol/stores.ts'
+import { type DerivedStore, derivedStores, eventStores, storeLabels, storeNames, stores } from '#protocol/stores.ts'
 
 function inWords({ text, why }: Figure): string {
   return why === null ? text : `${text} (${why})`
 }
 
-function stores(journal: Journal): string {
+function lossTable(journal: Journal): string {
   const { rpo } = journal
-  const what = {
-    postgres: 'acknowledged orders',
-    kafka: 'their events, in any live region',
-    redis: 'their projections',
-  }
   return table({
     caption:
       'Acknowledged writes that the final reads did not find. Window: from the oldest lost ack to the fault or order that struck then, or to the newest lost ack after it; the largest of all incidents.',
     heads: ['store', 'what was looked for', 'lost', 'window'],
     rows: storeNames.map((store) => [
       words(store),
-      words(what[store]),
+      words(store === 'postgres' ? 'acknowledged orders' : `their ${stores[store].holds}s, in any live region`),
       known(figureOf(journal, `rpo.${store}.lostCount`, rpo[store].lostCount)),
       rpo[store].lostCount === 0
         ? figure('none')
@@ -60,11 +55,11 @@ function exportsText({ exports }: Journal): string {
   ].join('\n')
 }
 
-function regional(what: string, missing: Journal['lost']['kafka']): string {
+function regional(store: DerivedStore, missing: Journal['lost'][DerivedStore]): string {
   return missing.length === 0
     ? ''
     : idList(
-        what,
+        `Orders whose ${stores[store].holds} is missing in a region’s ${storeLabels[store]}`,
         missing.map(({ region, orderId }) => `${region} ${orderId}`),
       )
 }
@@ -73,8 +68,7 @@ export function renderLosses(journal: Journal): string {
   const { lost, duplicated, divergent, refusedButPresent, duplicates } = journal
   const items = [
     lost.postgres.length === 0 ? '' : idList('Acknowledged orders that are gone from Postgres', lost.postgres),
-    regional('Orders whose event is missing in a region’s Kafka', lost.kafka),
-    regional('Orders whose projection is missing in a region’s Redis', lost.redis),
+    ...derivedStores.map((store) => regional(store, lost[store])),
     divergent.length === 0
       ? ''
       : idList(
@@ -91,14 +85,14 @@ export function renderLosses(journal: Journal): string {
     duplicated.length === 0
       ? ''
       : idList(
-          'Events that a region’s Kafka holds more than once',
+          `Events that a region’s ${eventStores.map((store) => storeLabels[store]).join(' or ')} holds more than once`,
           duplicated.map(({ region, eventId, times }) => `${region} ${eventId} ${times} times`),
         ),
   ].filter((each) => each !== '')
   const delivered = inWords(figureOf(journal, 'duplicates.delivered', duplicates.delivered))
   const applied = inWords(figureOf(journal, 'duplicates.appliedTwice', duplicates.appliedTwice))
   const twice = `Events delivered twice: ${delivered}, which an at-least-once bus may do. Applied twice: ${applied}, which must be 0.`
-  return [stores(journal), `<p>${escapeMarkup(twice)}</p>`, ...items].join('\n')
+  return [lossTable(journal), `<p>${escapeMarkup(twice)}</p>`, ...items].join('\n')
 }
 
 export function renderMoreFigures(journal: Journal): string {

@@ -16,6 +16,11 @@ const columns = 'id::text AS id, customer, item, quantity, region, epoch::intege
 
 const fields = order.keyof().options
 
+interface ComparingRedis extends Comparing {
+  /** Orders that Postgres did not have when the drill began, though a region had projected them. */
+  readonly unstoredBefore: ReadonlySet<string>
+}
+
 interface Place {
   readonly region: Region
   readonly id: string
@@ -28,7 +33,7 @@ interface Pair extends Place {
 }
 
 /** @param full why some orders can't have a projection; null: all can */
-export async function compareRedis(comparing: Comparing, full: string | null): Promise<StoreAgreement> {
+export async function compareRedis(comparing: ComparingRedis, full: string | null): Promise<StoreAgreement> {
   const compared: Compared = {
     regions: [],
     rows: 0,
@@ -48,7 +53,7 @@ export async function compareRedis(comparing: Comparing, full: string | null): P
 }
 
 class Projections {
-  readonly #comparing: Comparing
+  readonly #comparing: ComparingRedis
   readonly #postgres: RegionPostgres
   readonly #redises: ReadonlyMap<Region, Kept<RegionRedis>>
   readonly #compared: Compared
@@ -57,7 +62,7 @@ class Projections {
   readonly #found = new Map<Region, number>()
 
   constructor(
-    comparing: Comparing,
+    comparing: ComparingRedis,
     postgres: RegionPostgres,
     redises: ReadonlyMap<Region, Kept<RegionRedis>>,
     compared: Compared,

@@ -11,8 +11,6 @@ export interface Comparing {
   readonly world: StoresOf
   readonly primary: Region | null
   readonly live: readonly Region[]
-  /** Orders that Postgres did not have when the drill began, though a region had projected them. */
-  readonly unstoredBefore: ReadonlySet<string>
   /** In this epoch controllers went on without what lost disks had held, by an order's word: Postgres may lack orders of lower ones. 0: in none. */
   readonly givenUpBelow: number
   /** A question that fails is asked again for so long. */

@@ -1,16 +1,14 @@
-// What is asked of a derived store at the end of a drill, in every live region.
+// What is asked of a derived store before a drill and at its end, in every live region.
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { Interrupted } from '#runtime/wait.ts'
 import type { Held, StoreAgreement } from '../record/record.ts'
 import type { Comparing } from './comparing.ts'
-import type { KafkaBaseline } from './kafka.ts'
 import type { StoresOf } from './region-postgres.ts'
 
 export interface Wanted {
   readonly world: StoresOf
   readonly live: readonly Region[]
-  readonly baseline: KafkaBaseline
   /** Orders that are waited for. */
   readonly awaitedIds: readonly string[]
   /** Other acked ones: looked for, and not waited for. */
@@ -38,6 +36,13 @@ export interface DerivedReader extends AsyncDisposable {
    */
   compare(comparing: Comparing, unread: string | null): Promise<StoreAgreement>
 }
+
+/**
+ * Notes what earlier drills have left in a store, so that it does not count for the next one.
+ * @returns what makes its reader, after that drill
+ * @throws Error if the store does not answer in one of `regions`
+ */
+export type PrepareReader = (world: StoresOf, primary: Region, regions: readonly Region[]) => Promise<() => DerivedReader>
 
 /** Names the region in what goes wrong. */
 export async function ofRegion<Answer>(region: Region, asking: Promise<Answer>): Promise<Answer> {

@@ -7,7 +7,9 @@ import { messageOf } from '#runtime/message-of.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { everyStoreRead, FinalStores, stillToCome, type FinalReadOptions } from './final-reads.ts'
+import { KafkaFinalReads } from './kafka-reads.ts'
 import { Outstanding } from './outstanding.ts'
+import { RedisFinalReads } from './redis-reads.ts'
 import type { StoresOf } from './region-postgres.ts'
 
 void test('no event of an order that Postgres has lost is waited for; where Postgres was not read, all are', () => {
@@ -62,8 +64,7 @@ function storesOf(options: Pick<FinalReadOptions, 'primary' | 'live'>): FinalSto
   return new FinalStores({
     world: silent,
     drill: 'd',
-    baseline: new Map(),
-    unstoredBefore: new Set(),
+    readers: { kafka: () => new KafkaFinalReads(new Map()), redis: () => new RedisFinalReads(new Set()) },
     givenUpBelow: 0,
     ackedIds: ['one'],
     signal,

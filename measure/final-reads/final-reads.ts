@@ -9,16 +9,9 @@ import type { FinalReads, StoreAgreement } from '../record/record.ts'
 import { comparePostgres } from './compare-postgres.ts'
 import { absent, noPrimary, type Comparing } from './comparing.ts'
 import { type DerivedReader, type Read, StoreFull, type Wanted } from './derived-reader.ts'
-import type { KafkaBaseline } from './kafka.ts'
-import { KafkaFinalReads } from './kafka-reads.ts'
 import { readPostgres } from './postgres.ts'
-import { RedisFinalReads } from './redis-reads.ts'
+import type { Readers } from './readers.ts'
 import { RegionPostgres, type StoresOf } from './region-postgres.ts'
-
-const readers: Readonly<Record<DerivedStore, new () => DerivedReader>> = {
-  kafka: KafkaFinalReads,
-  redis: RedisFinalReads,
-}
 
 export const nothingRead: FinalReads = { postgres: null, ...ofStores(derivedStores, () => null) }
 
@@ -27,9 +20,8 @@ export interface FinalReadOptions {
   readonly drill: string
   readonly primary: Region | null
   readonly live: readonly Region[]
-  readonly baseline: KafkaBaseline
-  /** Both as of `Comparing`. */
-  readonly unstoredBefore: ReadonlySet<string>
+  readonly readers: Readers
+  /** As of `Comparing`. */
   readonly givenUpBelow: number
   readonly ackedIds: readonly string[]
   /** For what is missing, and for each question that fails. */
@@ -48,12 +40,13 @@ export class FinalStores implements AsyncDisposable {
   readonly #options: FinalReadOptions
   readonly #problems: Failure[] = []
   readonly #open = new AsyncDisposableStack()
-  readonly #derived = ofStores(derivedStores, (store) => this.#open.use(new readers[store]()))
+  readonly #derived: Readonly<Record<DerivedStore, DerivedReader>>
   /** Why a store was not read. */
   readonly #unread = new Map<StoreName, string>()
 
   constructor(options: FinalReadOptions) {
     this.#options = options
+    this.#derived = ofStores(derivedStores, (store) => this.#open.use(options.readers[store]()))
   }
 
   /** What was not read, and why; empty: every store of every region was. */
@@ -84,9 +77,9 @@ export class FinalStores implements AsyncDisposable {
 
   /** After the reads. Never rejects: what could not be compared says so. */
   async compare(note: Note): Promise<readonly StoreAgreement[]> {
-    const { world, primary, live, unstoredBefore, givenUpBelow, withinMs, settleWithinMs, signal } = this.#options
+    const { world, primary, live, givenUpBelow, withinMs, settleWithinMs, signal } = this.#options
     const times = { answerWithinMs: withinMs, settleWithinMs }
-    const comparing: Comparing = { world, primary, live, unstoredBefore, givenUpBelow, ...times, signal, note }
+    const comparing: Comparing = { world, primary, live, givenUpBelow, ...times, signal, note }
     return Promise.all([
       comparePostgres(comparing),
       ...derivedStores.map((store) => this.#derived[store].compare(comparing, this.#unread.get(store) ?? null)),

@@ -1,26 +1,38 @@
 // Kafka at the end of a drill: the events of all regions since the drill began, and whether they are the same.
+import type { Region } from '#protocol/sites.ts'
 import type { StoreAgreement } from '../record/record.ts'
 import { until, untilAnswered } from '#runtime/wait.ts'
 import { compareKafka, type KafkaReads } from './compare-kafka.ts'
 import type { Comparing } from './comparing.ts'
-import { type DerivedReader, ofRegion, type Read, type Wanted } from './derived-reader.ts'
+import { type DerivedReader, ofRegion, type PrepareReader, type Read, type Wanted } from './derived-reader.ts'
 import { EventTable } from './event-table.ts'
-import { KafkaReader, type TopicEnd } from './kafka.ts'
+import { KafkaReader, topicEnd, type TopicEnd } from './kafka.ts'
 import { Outstanding } from './outstanding.ts'
 
 const fromTheStart: TopicEnd = { topicId: '', offsets: new Map() }
 
+export const prepareKafka: PrepareReader = async (world, _primary, regions) => {
+  const ends = await Promise.all(regions.map(async (region) => [region, await topicEnd(world, region)] as const))
+  return () => new KafkaFinalReads(new Map(ends))
+}
+
 export class KafkaFinalReads implements DerivedReader {
   readonly #open = new AsyncDisposableStack()
   #reads: KafkaReads | null = null
+  readonly #before: ReadonlyMap<Region, TopicEnd>
+
+  /** @param before where each region's topic ended when the drill began */
+  constructor(before: ReadonlyMap<Region, TopicEnd>) {
+    this.#before = before
+  }
 
   async read(
-    { awaitedIds, baseline, live, signal, withinMs, world }: Wanted,
+    { awaitedIds, live, signal, withinMs, world }: Wanted,
     note: (text: string) => void,
   ): Promise<Read> {
     const events = new EventTable(live)
     const readers = live.map((region) =>
-      this.#open.use(new KafkaReader(world, region, baseline.get(region) ?? fromTheStart, events)),
+      this.#open.use(new KafkaReader(world, region, this.#before.get(region) ?? fromTheStart, events)),
     )
     this.#reads = { readers, events }
     const outstanding = readers.map(() => new Outstanding(awaitedIds))

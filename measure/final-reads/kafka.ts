@@ -35,14 +35,6 @@ export async function topicEnd(world: StoresOf, region: Region): Promise<TopicEn
   return await offsetsOf(opened.session, 'end')
 }
 
-/** Ends of the regions' topics before the load. */
-export type KafkaBaseline = ReadonlyMap<Region, TopicEnd>
-
-export async function kafkaBaseline(world: StoresOf): Promise<KafkaBaseline> {
-  const ends = world.topology.regions.map(async (region) => [region, await topicEnd(world, region)] as const)
-  return new Map(await Promise.all(ends))
-}
-
 /** A broker whose connection is lost is connected to again, and read on where the reading had got to. */
 export class KafkaReader implements AsyncDisposable {
   readonly region: Region

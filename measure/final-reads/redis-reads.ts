@@ -5,13 +5,24 @@ import { until } from '#runtime/wait.ts'
 import { roomOf } from '#world/view/room.ts'
 import { compareRedis } from './compare-redis.ts'
 import type { Comparing } from './comparing.ts'
-import { type DerivedReader, ofRegion, type Read, StoreFull, type Wanted } from './derived-reader.ts'
+import { type DerivedReader, ofRegion, type PrepareReader, type Read, StoreFull, type Wanted } from './derived-reader.ts'
 import { Kept } from './kept.ts'
 import { Outstanding } from './outstanding.ts'
 import { RegionRedis } from './redis.ts'
+import { unstoredOrders } from './unstored.ts'
+
+export const prepareRedis: PrepareReader = async (world, primary, regions) => {
+  const unstored = await unstoredOrders(world, primary, regions)
+  return () => new RedisFinalReads(unstored)
+}
 
 export class RedisFinalReads implements DerivedReader {
   #full: string | null = null
+  readonly #unstoredBefore: ReadonlySet<string>
+
+  constructor(unstoredBefore: ReadonlySet<string>) {
+    this.#unstoredBefore = unstoredBefore
+  }
 
   async read(wanted: Wanted, note: (text: string) => void): Promise<Read> {
     const { awaitedIds, live, otherIds, signal, withinMs, world } = wanted
@@ -54,7 +65,7 @@ export class RedisFinalReads implements DerivedReader {
 
   /** Asks again, also where the reads failed: its projections are all there still. */
   compare(comparing: Comparing): Promise<StoreAgreement> {
-    return compareRedis(comparing, this.#full)
+    return compareRedis({ ...comparing, unstoredBefore: this.#unstoredBefore }, this.#full)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {}

@@ -11,7 +11,7 @@ import { RegionPostgres, type StoresOf } from './region-postgres.ts'
 export async function unstoredOrders(
   world: StoresOf,
   primary: Region,
-  among: readonly Region[] = world.topology.regions,
+  among: readonly Region[],
 ): Promise<ReadonlySet<string>> {
   await using postgres = new RegionPostgres(world, primary)
   const rows = await postgres.ask('SELECT id::text AS id FROM orders')

@@ -1,16 +1,12 @@
-// Deep probes of the own region: app, Redis and Kafka side by side, each with a deadline of its own.
+// Deep probes of the own region: the app and the derived stores side by side, each with a deadline of its own.
 import { connect, type Socket } from 'node:net'
 import { Agent, request } from 'undici'
 import { ports, type Region } from '#protocol/sites.ts'
+import { type DerivedStore, derivedStores, ofStores, stores } from '#protocol/stores.ts'
 
 /** Long beside the period: a busy machine is slow to answer, and a slow app is not a dead one. A refusal is noticed at once. */
 const deadlineMs = 1500
 const dispatcher = new Agent({ connect: { timeout: deadlineMs }, keepAliveTimeout: 30_000 })
-
-/** Redis's inline PING. */
-const redisPing = Buffer.from('PING\r\n')
-/** Kafka's ApiVersions request, version 0, correlation id 1, no client id (size, api key 18, version, correlation, null string). */
-const kafkaApiVersions = Buffer.from([0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff])
 
 /** Asks one question over a kept connection; any answer within the deadline counts. */
 export class SocketProbe {
@@ -65,28 +61,29 @@ async function appAlive(region: Region, port: number): Promise<boolean> {
 }
 
 export interface LocalProbes {
-  ask(): Promise<{ readonly app: boolean; readonly redis: boolean; readonly kafka: boolean }>
+  ask(): Promise<Readonly<Record<'app' | DerivedStore, boolean>>>
   close(): void
 }
 
 /** Of a witness, which has none of them. */
 export const nothingToProbe: LocalProbes = {
-  ask: () => Promise.resolve({ app: false, redis: false, kafka: false }),
+  ask: () => Promise.resolve({ app: false, ...ofStores(derivedStores, () => false) }),
   close: () => undefined,
 }
 
 /** @param appPort of the data set's gate */
 export function createLocalProbes(region: Region, appPort: number): LocalProbes {
-  const redis = new SocketProbe(`redis.${region}`, ports.redis, redisPing)
-  const kafka = new SocketProbe(`kafka.${region}`, ports.kafka, kafkaApiVersions)
+  const probes = ofStores(
+    derivedStores,
+    (store) => new SocketProbe(`${store}.${region}`, ports[store], Buffer.from(stores[store].probe.question, 'latin1')),
+  )
   return {
     async ask() {
-      const [app, redisAlive, kafkaAlive] = await Promise.all([appAlive(region, appPort), redis.ask(), kafka.ask()])
-      return { app, redis: redisAlive, kafka: kafkaAlive }
+      const [app, ...alive] = await Promise.all([appAlive(region, appPort), ...derivedStores.map((store) => probes[store].ask())])
+      return { app, ...ofStores(derivedStores, (store) => alive[derivedStores.indexOf(store)] === true) }
     },
     close() {
-      redis.close()
-      kafka.close()
+      for (const store of derivedStores) probes[store].close()
     },
   }
 }

@@ -15,6 +15,7 @@ import type { History } from '#protocol/epoch.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { PermitRequest } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
+import { ofStores, storeNames } from '#protocol/stores.ts'
 import { call } from '../calls.ts'
 import { type Ending, simulate, type Simulated } from '../carry-out.ts'
 import type { Chance } from '#runtime/chance.ts'
@@ -33,6 +34,9 @@ import { Waits } from '../waits.ts'
 import { lsnNumber } from './wal.ts'
 
 type ReceivedHeartbeat = Extract<Input, { readonly kind: 'agent-heartbeat' | 'controller-heartbeat' }>
+
+/** A store without a model always answers. */
+const allAnswer = { app: true, ...ofStores(storeNames, () => true) }
 
 export type Phase = 'idle' | 'suspecting' | 'holding' | 'steered' | NonNullable<State['move']>['phase']
 
@@ -203,7 +207,7 @@ export class Controller {
     const app = this.#ports.gates()[site]?.process.isAtWork === true
     const kafka = this.#ports.bridges()[site]?.process.isAtWork === true
     const postgres = isPostgresWell(this.#state, this.#now())
-    this.take({ kind: 'local', probes: { app, redis: true, kafka, postgres } })
+    this.take({ kind: 'local', probes: { ...allAnswer, app, kafka, postgres } })
   }
 
   // ---- etcd

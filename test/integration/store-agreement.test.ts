@@ -13,7 +13,8 @@ import { standardLayout, valueOf } from '#protocol/layout.ts'
 import { eventHeaders, ordersTopic, redisKeys } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { type KafkaBaseline, topicEnd } from '#measure/final-reads/kafka.ts'
+import { prepareReaders, type Readers } from '#measure/final-reads/readers.ts'
+import { RedisFinalReads } from '#measure/final-reads/redis-reads.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { eventOf, KafkaBox, PostgresBox, RedisBox } from '../rigs/bus-rig.ts'
 
@@ -34,7 +35,7 @@ describe('the stores of two regions', () => {
   let kafka: TwoOf<KafkaBox>
   let raw: TwoOf<Redis>
   let world: StoresOf
-  let baseline: KafkaBaseline
+  let readers: Readers
   let ids: string[]
   const both = [a, b]
 
@@ -97,7 +98,7 @@ describe('the stores of two regions', () => {
       await project(region, ids)
     }
     await Promise.all(both.map((region) => valueOf(kafka, region).publish(a, 1, ['before'], { atATime: 1 })))
-    baseline = new Map(await Promise.all(both.map(async (region) => [region, await topicEnd(world, region)] as const)))
+    readers = await prepareReaders(world, a, both)
     for (const region of both) await valueOf(kafka, region).publish(a, 1, ids, { atATime: 300 })
   })
 
@@ -107,8 +108,7 @@ describe('the stores of two regions', () => {
       drill: 'drill',
       primary: a,
       live: both,
-      baseline,
-      unstoredBefore: new Set(),
+      readers,
       givenUpBelow: 0,
       ackedIds: ids,
       withinMs: 300,
@@ -123,7 +123,7 @@ describe('the stores of two regions', () => {
     unstoredBefore: ReadonlySet<string> = new Set(),
     givenUpBelow = 0,
   ): Promise<Record<StoreAgreement['store'], StoreAgreement>> {
-    await using stores = finalStores({ unstoredBefore, givenUpBelow })
+    await using stores = finalStores({ readers: { ...readers, redis: () => new RedisFinalReads(unstoredBefore) }, givenUpBelow })
     const reads = await stores.read(() => {})
     assert.equal(reads.postgres?.keys.size, (await valueOf(postgres, a).sql('SELECT 1 FROM orders')).length)
     const agreement = await stores.compare(() => {})

@@ -4,6 +4,7 @@ import type { ControllerStatus } from '#protocol/controller.ts'
 import { lsnToBigInt, type EpochRecord } from '#protocol/epoch.ts'
 import { entriesOf, namesOf, valueOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
+import { type DerivedStore, storeLabels } from '#protocol/stores.ts'
 
 /** Null for whoever did not answer. */
 export interface WorldView {
@@ -13,8 +14,8 @@ export interface WorldView {
   /** Answers of the apps' readiness checks. */
   readonly readyForReads: Readonly<Record<Region, boolean>>
   readonly readyForWrites: Readonly<Record<Region, boolean>>
-  /** Whether Kafka takes connections and Redis answers. */
-  readonly busUp: Readonly<Record<Region, boolean>>
+  /** Those that did not answer their probe, or said that they are not ready. */
+  readonly unreadyStores: Readonly<Record<Region, readonly DerivedStore[]>>
   /** Age of the oldest event that a region's relay has sent and that isn't known in every region's Kafka; null: none is relayed. */
   readonly relayBehindMs: Readonly<Record<Region, number | null>>
 }
@@ -47,7 +48,7 @@ function missingOf(view: WorldView, region: Region, primary: Region, primaryStat
   const agent = valueOf(view.agents, region)
   const missing: string[] = []
   if (!view.readyForReads[region]) missing.push(`gate.${region} is not ready`)
-  if (!view.busUp[region]) missing.push(`Kafka or Redis of ${region} does not answer`)
+  for (const store of valueOf(view.unreadyStores, region)) missing.push(`${storeLabels[store]} of ${region} is not ready`)
   if (agent === null) return [...missing, `the agent of ${region} does not answer`]
   if (region === primary) return missing
   if (!agent.consistent) missing.push(`Postgres of ${region} is incomplete`)

@@ -1,4 +1,4 @@
-// What a look at a world takes for an answer of Redis.
+// What a look at a world takes for an answer of a store.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -10,7 +10,7 @@ import type { RunningWorld } from '../running-world.ts'
 import { viewWorld } from './view-world.ts'
 
 /** Every port of this world takes connections, and says this to whoever sends something. Nothing else answers. */
-async function busUpWith(answer: string): Promise<boolean | undefined> {
+async function unreadyWith(answer: string): Promise<readonly string[] | undefined> {
   const open = new Set<Socket>()
   const server = createServer((socket) => {
     open.add(socket)
@@ -31,11 +31,14 @@ async function busUpWith(answer: string): Promise<boolean | undefined> {
   for (const each of open) each.destroy()
   server.close()
   await tunnels.destroy()
-  return view.busUp[a]
+  return view.unreadyStores[a]
 }
 
 void test('a Redis that takes connections is up only if it answers PING with PONG', async () => {
-  assert.equal(await busUpWith('+PONG\r\n'), true)
-  assert.equal(await busUpWith('-LOADING Redis is loading the dataset in memory\r\n'), false)
-  assert.equal(await busUpWith(''), false)
+  assert.deepEqual(await unreadyWith('+PONG\r\n'), [])
+  assert.deepEqual(await unreadyWith('-LOADING Redis is loading the dataset in memory\r\n'), ['redis'])
+})
+
+void test('no store is ready that takes connections and says nothing', async () => {
+  assert.deepEqual(await unreadyWith(''), ['kafka', 'redis'])
 })

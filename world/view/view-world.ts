@@ -1,7 +1,8 @@
-// Looks at a running world: asks controllers, agents, apps, Kafka and Redis of all regions side by side.
+// Looks at a running world: asks controllers, agents, apps and stores of all regions side by side.
 import { busReply } from '#protocol/bus.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
+import { type DerivedStore, derivedStores, stores } from '#protocol/stores.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { askAgent, askController } from './ask.ts'
 import type { WorldView } from './conditions.ts'
@@ -9,21 +10,19 @@ import { getFromSite } from './site-http.ts'
 
 const timeoutMs = 1500
 
-async function reachKafka(world: RunningWorld, region: Region): Promise<void> {
-  const stream = await world.gateway.connect(`kafka.${region}`, ports.kafka, timeoutMs)
-  stream.destroy()
+/** To take a connection is not enough: the kernel does that for a frozen process too. @throws Error if no answer comes */
+async function isReady(world: RunningWorld, store: DerivedStore, region: Region): Promise<boolean> {
+  const { question, ready } = stores[store].probe
+  const stream = await world.gateway.connect(`${store}.${region}`, ports[store], timeoutMs)
+  stream.setTimeout(timeoutMs, () => stream.destroy(new Error('no answer')))
+  stream.write(question, 'latin1')
+  for await (const answer of stream) return (answer as Buffer).toString('latin1').startsWith(ready)
+  return false
 }
 
-/** One that still loads its data takes connections too, and answers otherwise. */
-async function pingRedis(world: RunningWorld, region: Region): Promise<void> {
-  const stream = await world.gateway.connect(`redis.${region}`, ports.redis, timeoutMs)
-  stream.setTimeout(timeoutMs, () => stream.destroy(new Error('no answer to PING')))
-  stream.write('PING\r\n')
-  for await (const answer of stream) {
-    if (String(answer).startsWith('+PONG')) return
-    throw new Error(`expected PONG, saw ${String(answer).trim()}`)
-  }
-  throw new Error('expected PONG, saw the connection end')
+async function unreadyIn(world: RunningWorld, region: Region): Promise<readonly DerivedStore[]> {
+  const ready = await Promise.all(derivedStores.map((store) => isReady(world, store, region).catch(() => false)))
+  return derivedStores.filter((_, index) => ready[index] !== true)
 }
 
 /** Never rejects: who does not answer in time is null or false. */
@@ -38,19 +37,16 @@ export async function viewWorld(world: RunningWorld): Promise<WorldView> {
   }
   const ready = (path: string) => async (region: Region) =>
     (await getFromSite(world, `gate.${region}`, 'app', path, timeoutMs)).status === 200
-  const [controllers, agents, readyForReads, readyForWrites, busUp, relayBehindMs] = await Promise.all([
+  const [controllers, agents, readyForReads, readyForWrites, unreadyStores, relayBehindMs] = await Promise.all([
     byRegion((region) => askController(world, region, timeoutMs), null, electorateOf(world.topology)),
     byRegion((region) => askAgent(world, region, timeoutMs), null),
     byRegion(ready('/readyz'), false),
     byRegion(ready('/readyz?for=writes'), false),
-    byRegion(async (region) => {
-      await Promise.all([reachKafka(world, region), pingRedis(world, region)])
-      return true
-    }, false),
+    byRegion((region) => unreadyIn(world, region), derivedStores),
     byRegion(async (region) => {
       const call = { method: 'GET', path: '/bus', timeoutMs, reply: busReply } as const
       return (await world.gateway.control(`gate.${region}`, call)).relay.behindMs
     }, null),
   ])
-  return { controllers, agents, readyForReads, readyForWrites, busUp, relayBehindMs }
+  return { controllers, agents, readyForReads, readyForWrites, unreadyStores, relayBehindMs }
 }

@@ -5,6 +5,7 @@ import type { EpochRecord, History, Position } from '#protocol/epoch.ts'
 import type { PermitRequest } from '#protocol/permit.ts'
 import { tableOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
+import { ofStores, storeNames } from '#protocol/stores.ts'
 import type { Effect } from './effects.ts'
 import type { Alone, Attachment, Begun, Claim, Fence, Promotion, Replaced, WeightedPromise } from './evidence.ts'
 import type { ReceivedController } from './inputs.ts'
@@ -235,7 +236,7 @@ export function initialState(settings: Settings, now: number): State {
     lateMs: 0,
     agents: tableOf(settings.regions, () => undefined),
     controllers: tableOf(settings.electorate, () => undefined),
-    local: { app: false, postgres: false, redis: false, kafka: false },
+    local: { app: false, ...ofStores(storeNames, () => false) },
     record: null,
     etcdReachable: false,
     etcdLeader: null,

@@ -1,0 +1,17 @@
+// The reader of each derived store.
+import type { Region } from '#protocol/sites.ts'
+import { type DerivedStore, derivedStores } from '#protocol/stores.ts'
+import type { DerivedReader, PrepareReader } from './derived-reader.ts'
+import { prepareKafka } from './kafka-reads.ts'
+import { prepareRedis } from './redis-reads.ts'
+import type { StoresOf } from './region-postgres.ts'
+
+const prepare: Readonly<Record<DerivedStore, PrepareReader>> = { kafka: prepareKafka, redis: prepareRedis }
+
+export type Readers = Readonly<Record<DerivedStore, () => DerivedReader>>
+
+/** Before a drill. @throws Error if a store does not answer */
+export async function prepareReaders(world: StoresOf, primary: Region, regions: readonly Region[]): Promise<Readers> {
+  const prepared = derivedStores.map(async (store) => [store, await prepare[store](world, primary, regions)] as const)
+  return Object.fromEntries(await Promise.all(prepared)) as Readers
+}
