@@ -66,6 +66,8 @@ export interface Share {
   readonly offset: number
   readonly stride: number
   readonly progress?: Progress
+  /** Shared, by `offset`: at which schedule each worker has found a violation. Nobody goes beyond the first. */
+  readonly firstFound?: Int32Array<SharedArrayBuffer>
 }
 
 /** A schedule has thousands of errors that a process expects: their stacks would take a tenth of its time. */
@@ -84,11 +86,12 @@ function runQuickly(schedule: Schedule): Outcome {
 }
 
 /** @param told is given each violation at once */
-function searchHere({ options, offset, stride, progress }: Share, told: (found: Found) => void): Searched {
+function searchHere({ options, offset, stride, progress, firstFound }: Share, told: (found: Found) => void): Searched {
   const found: Found[] = []
   const sizes: Record<number, Size> = {}
   const coverage = new Coverage()
   for (let at = offset; at < options.schedules && found.length < options.mostFound; at += stride) {
+    if (firstFound?.some((_, worker) => Atomics.load(firstFound, worker) < at) === true) break
     const seed = options.firstSeed + at
     const schedule = drawSchedule(seed, options)
     const beganMs = performance.now()
@@ -109,6 +112,7 @@ function searchHere({ options, offset, stride, progress }: Share, told: (found: 
     if (outcome.violation === null) continue
     const each = { seed, violation: outcome.violation }
     found.push(each)
+    if (firstFound !== undefined) Atomics.store(firstFound, offset, at)
     told(each)
   }
   return { found, sizes, counts: coverage.counts }

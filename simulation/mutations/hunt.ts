@@ -19,8 +19,6 @@ export interface Hunted {
 }
 
 const firstSeed = 1
-/** Seeds that each processor runs before the others are asked whether they have found something: few at first. */
-const shareOfRound = [4, 16, 64]
 
 /** The seed that is found is the smallest that breaks an invariant, on however many processors. */
 export async function hunt(
@@ -47,20 +45,11 @@ async function searchCopy(
   signal?: AbortSignal,
 ): Promise<Found | null> {
   const script = pathToFileURL(join(folder, 'simulation/search.ts'))
-  let done = 0
-  for (let round = 0; done < most; round += 1) {
-    const share = shareOfRound[Math.min(round, shareOfRound.length - 1)] ?? 1
-    const schedules = Math.min(share * workers, most - done)
-    const options: SearchOptions = { ...draw, firstSeed: firstSeed + done, schedules, mostFound: 1 }
-    const shares = Array.from({ length: workers }, (_, offset) => ({ options, offset, stride: workers }))
-    const searched = await Promise.all(
-      shares.map(async (share) => await inWorker(script, share, () => undefined, signal)),
-    )
-    const found = searched.flatMap((each) => each.found).sort((left, right) => left.seed - right.seed)[0]
-    if (found !== undefined) return found
-    done += schedules
-  }
-  return null
+  const options: SearchOptions = { ...draw, firstSeed, schedules: most, mostFound: 1 }
+  const firstFound = new Int32Array(new SharedArrayBuffer(4 * workers)).fill(most)
+  const shares = Array.from({ length: workers }, (_, offset) => ({ options, offset, stride: workers, firstFound }))
+  const searched = await Promise.all(shares.map(async (share) => await inWorker(script, share, () => undefined, signal)))
+  return searched.flatMap((each) => each.found).sort((left, right) => left.seed - right.seed)[0] ?? null
 }
 
 /** @param told is given the schedule before it runs */
