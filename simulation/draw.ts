@@ -11,11 +11,10 @@ export interface Schedule {
   readonly regionCount: number
   /** The last of them votes only. */
   readonly hasWitness: boolean
-  /**
-   * The data set is not the world's first one: it is at home in the second region, and its controllers don't say near which region etcd's leader lives.
-   * Data sets don't meet in the cores, so a schedule has one.
-   */
-  readonly isFurther: boolean
+  /** Each is at home in the region after that of the one before. */
+  readonly dataSetCount: number
+  /** The place of the data set at which faults are aimed. They hit all that run in the same containers. */
+  readonly aimedAt: number
   readonly commit: 'quorum' | 'async'
   readonly acceptDataLoss: boolean
   readonly maxLossMs: number
@@ -42,6 +41,8 @@ export interface DrawOptions {
   readonly commit: 'quorum' | 'async' | null
   /** Absent: drawn. */
   readonly hasWitness?: boolean
+  /** More than one needs `commit: quorum`. Absent: drawn where the regions are, else one. */
+  readonly dataSetCount?: number | undefined
 }
 
 /** Streams of chance: options and faults here, the run's own delays there. */
@@ -73,8 +74,7 @@ export function drawSchedule(seed: number, options: DrawOptions): Schedule {
     seed,
     regionCount,
     hasWitness: drawWitness(seed, regionCount, options.hasWitness),
-    // Further data sets are offered with `commit: quorum` alone.
-    isFurther: commit === 'quorum' && new Chance(seed, dataSetStream).is(0.25),
+    ...drawDataSets(seed, commit, options),
     commit,
     acceptDataLoss: commit === 'async' && chance.is(0.1),
     maxLossMs: chance.pick([0, 500, 5000, 60_000]),
@@ -94,6 +94,13 @@ export function drawSchedule(seed: number, options: DrawOptions): Schedule {
 function drawFew(seed: number, commit: DrawOptions['commit']): number | null {
   const chance = new Chance(seed, fewStream)
   return commit !== 'quorum' && chance.is(0.04) ? chance.pick([1, 2]) : null
+}
+
+function drawDataSets(seed: number, commit: Schedule['commit'], options: DrawOptions): Pick<Schedule, 'dataSetCount' | 'aimedAt'> {
+  const chance = new Chance(seed, dataSetStream)
+  const hasSeveral = commit === 'quorum' && options.regionCount === null && chance.is(0.25)
+  const dataSetCount = options.dataSetCount ?? (hasSeveral ? chance.pick([2, 2, 2, 2, 3, 4]) : 1)
+  return { dataSetCount, aimedAt: chance.between(0, dataSetCount - 1) }
 }
 
 /** Beside an even number of Postgres. */

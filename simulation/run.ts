@@ -7,6 +7,7 @@ import { aimed } from './faults/aim.ts'
 import { cut, inject, loseRegion, order, type Heal } from './faults/inject.ts'
 import type { Fault } from './faults/kinds.ts'
 import { sidesOf } from './faults/sides.ts'
+import type { Lane } from './lane.ts'
 import type { Agent } from './models/agent.ts'
 import { holdAll } from './models/kafka.ts'
 import { type Invariant, Violation } from './violation.ts'
@@ -47,7 +48,7 @@ export function runSchedule(schedule: Schedule, transcript: ((line: string) => v
   let violation: Outcome['violation'] = null
   try {
     run.all()
-    if (world.checker.violation !== null) throw world.checker.violation
+    for (const { checker } of world.lanes) if (checker.violation !== null) throw checker.violation
   } catch (error) {
     if (!(error instanceof Violation)) throw error
     const { invariant, atMs, message } = error
@@ -58,7 +59,7 @@ export function runSchedule(schedule: Schedule, transcript: ((line: string) => v
     violation,
     simulatedMs: world.now,
     faults: run.injected,
-    acks: world.checker.acks.length,
+    acks: world.lanes.reduce((sum, { checker }) => sum + checker.acks.length, 0),
     counts: coverage.counts,
   }
 }
@@ -78,17 +79,18 @@ class Run {
 
   all(): void {
     const world = this.#world
+    world.coverage.count('data sets', String(world.lanes.length))
     world.boot()
-    this.#until('comes-back', bounds.firstEpoch, 'a first epoch', () => world.etcd.record?.state === 'active')
+    this.#until('comes-back', bounds.firstEpoch, 'a first epoch', ({ record }) => record?.state === 'active')
     const startMs = world.now
     const { faults, chaosMs } = this.#schedule
     for (const fault of faults) world.timeline.at(fault.begin.atMs, () => this.#await(fault))
-    world.timeline.at(chaosMs * latestShare, () => world.runWaiting())
+    world.timeline.at(chaosMs * latestShare, () => world.lane.runWaiting())
     world.timeline.run(startMs + chaosMs)
     this.#isChaos = false
     this.#healAll()
     this.#rest()
-    this.#comeHome()
+    for (const lane of world.lanes) this.#comeHome(lane)
     if (world.now < shortestMs) world.timeline.run(shortestMs)
     this.#finish()
   }
@@ -97,7 +99,7 @@ class Run {
     const { phase, delayMs } = fault.begin
     const begin = (): void => this.#world.timeline.at(delayMs, () => this.#inject(fault))
     if (phase === null) begin()
-    else this.#world.when(phase, begin)
+    else this.#world.lane.when(phase, begin)
   }
 
   #inject(drawn: Fault): void {
@@ -107,7 +109,7 @@ class Run {
     if (fault.aim === 'primary') this.#struck = fault.site
     this.injected += 1
     world.coverage.count('fault', fault.kind)
-    world.coverage.count('fault in phase', `${fault.kind} while ${world.phase()}`)
+    world.coverage.count('fault in phase', `${fault.kind} while ${world.lane.phase()}`)
     world.trace(fault.site, `FAULT ${fault.kind} for ${fault.forMs} ms${world.isTraced ? ` ${describe(fault)}` : ''}`)
     const heal = inject(world, fault)
     this.#heals.push(heal)
@@ -136,39 +138,36 @@ class Run {
     const world = this.#world
     for (const process of world.processesOf(site)) process.thaw()
     if (world.isReturning(site)) return
-    if (world.controllers[site]?.process.isUp !== true) world.startController(site)
-    if (world.agents[site]?.process.isUp !== true) world.startAgent(site)
-    if (world.gates[site]?.process.isUp !== true) world.startGate(site)
-    if (world.bridges[site]?.process.isUp !== true) world.startBridge(site)
-    if (world.members[site]?.isUp !== true) world.startEtcd(site)
+    for (const container of ['controller', 'postgres', 'gate', 'bridge', 'etcd'] as const)
+      if (world.processesIn(container, site).some((each) => !each.isUp)) world.start(container, site)
   }
 
-  #until(invariant: Invariant, withinMs: number, what: string, condition: () => boolean): void {
-    const { timeline } = this.#world
+  /** Until it holds for all data sets at once. */
+  #until(invariant: Invariant, withinMs: number, what: string, condition: (lane: Lane) => boolean): void {
+    const { timeline, lanes } = this.#world
     let lookMs = timeline.now
     timeline.run(timeline.now + withinMs, () => {
       if (timeline.now < lookMs) return false
       lookMs = timeline.now + lookEveryMs
-      return condition()
+      return lanes.every(condition)
     })
-    if (!condition())
-      throw new Violation(invariant, timeline.now, `expected ${what} within ${withinMs} ms, saw ${this.#state()}`)
+    const failing = lanes.find((lane) => !condition(lane))
+    if (failing !== undefined)
+      throw new Violation(invariant, timeline.now, `expected ${what} within ${withinMs} ms, saw ${this.#state(failing)}`)
   }
 
-  #state(): string {
-    const { etcd, controllers, agents } = this.#world
-    const record = etcd.record
+  #state({ name, record, controllers, agents, gates }: Lane): string {
     const held = controllers.map((each) => `${each.region} ${each.phase}`).join(', ')
     const nodes = agents.map((each) => {
       const { state, promised, streaming, following, consistent } = each.status()
       return `${each.region} ${state} ${promised}${streaming ? ` streaming from ${following}` : ''}${consistent ? '' : ' incomplete'}`
     })
     const ahead = agents.filter((each) => !each.isConsistent).map((each) => each.region)
-    const draining = this.#world.gates.filter((each) => each.isDraining).map((each) => each.region)
+    const draining = gates.filter((each) => each.isDraining).map((each) => each.region)
     const ends = agents.map((each) => each.postgres.flushedLsn).join(' ')
     const rest = `; WAL to ${ends}; not consistent: ${ahead.join(', ')}; draining: ${draining.join(', ')}; fenced: ${this.#world.fence.fenced.join(', ')}`
     const alone = record?.alone == null ? '' : ` alone ${record.alone}`
-    return `epoch ${record?.epoch} ${record?.state} primary ${record?.primary}${alone}; controllers: ${held}; nodes: ${nodes.join(', ')}${rest}`
+    return `${name} in epoch ${record?.epoch} ${record?.state} primary ${record?.primary}${alone}; controllers: ${held}; nodes: ${nodes.join(', ')}${rest}`
   }
 
   /** A minority stays lost: writes come back without it. */
@@ -176,7 +175,7 @@ class Run {
     const world = this.#world
     const { rest, restCrash } = this.#schedule
     // Those that were just mended must be consistent before others may go: else what is left is no majority of consistent nodes.
-    this.#acceptLossAgain()
+    for (const lane of world.lanes) this.#acceptLossAgain(lane)
     if (rest.length > 0 || restCrash) this.#becomesHealthy()
     if (isPair(world.replicas, world.commit)) {
       // Of two nodes one is no minority while it is behind, which is noticed a little later.
@@ -192,12 +191,12 @@ class Run {
     if (restCrash) this.#crashPrimary()
     const sinceMs = world.now
     const alive = world.regions.length - rest.length
-    const nodeCount = world.agents.length
-    const nodes = world.agents.filter((_, site) => !rest.includes(site)).length
+    const nodeCount = world.replicas.length
+    const nodes = world.replicas.filter((_, site) => !rest.includes(site)).length
     const needed = world.commit === 'quorum' && !isPair(world.replicas, world.commit) ? majorityOf(nodeCount) : 1
     if (alive >= majorityOf(world.regions.length) && nodes >= needed) {
-      this.#until('comes-back', bounds.comesBack, 'an acked write', () =>
-        world.checker.acks.slice(-20).some((ack) => ack.sentMs > sinceMs),
+      this.#until('comes-back', bounds.comesBack, 'an acked write', ({ checker }) =>
+        checker.acks.slice(-20).some((ack) => ack.sentMs > sinceMs),
       )
     }
     for (const heal of heals) heal()
@@ -205,7 +204,8 @@ class Run {
 
   /** A crash of Postgres costs no node: the minority that is lost stays one, if the others are consistent by then. */
   #crashPrimary(): void {
-    const { agents, commit, replicas, timeline } = this.#world
+    const { lane, commit, replicas, timeline } = this.#world
+    const { agents } = lane
     const able = (): readonly Agent[] =>
       agents.filter(
         (each) => each.process.isAtWork && each.isConsistent && (each.isStreaming || each.status().epochCommitted),
@@ -221,21 +221,20 @@ class Run {
   }
 
   /** What an operator does before a gate that refuses. */
-  #acceptLossAgain(): void {
+  #acceptLossAgain(lane: Lane): void {
     const world = this.#world
     const ask = (): void => {
-      const fencing = world.controllers.find((each) => each.process.isAtWork && each.state.move?.phase === 'fencing')
+      const fencing = lane.controllers.find((each) => each.process.isAtWork && each.state.move?.phase === 'fencing')
       const isRefused = fencing?.state.move?.phase === 'fencing' && fencing.state.move.refused
       if (fencing !== undefined && isRefused)
-        order(world, fencing.process.site, { kind: 'failover', to: null, acceptDataLoss: true })
+        order(world, fencing.process.site, { kind: 'failover', to: null, acceptDataLoss: true }, lane)
       world.timeline.at(1000, ask)
     }
     world.timeline.at(1000, ask)
   }
 
-  #isHealthy(): boolean {
-    const { etcd, agents, controllers, fence, gates } = this.#world
-    const record = etcd.record
+  #isHealthy({ record, agents, controllers, gates }: Lane): boolean {
+    const { etcd, fence } = this.#world
     if (record?.state !== 'active' || record.primary === null || !etcd.isWhole) return false
     if (controllers.some((each) => each.state.move !== null)) return false
     const { commit, regions, replicas } = this.#world
@@ -254,49 +253,48 @@ class Run {
   }
 
   #becomesHealthy(): void {
-    this.#until('as-fresh', bounds.healthy, 'a healthy world', () => this.#isHealthy())
+    this.#until('as-fresh', bounds.healthy, 'a healthy world', (lane) => this.#isHealthy(lane))
   }
 
-  #comeHome(): void {
+  #comeHome(lane: Lane): void {
     const world = this.#world
-    const { home } = world
+    const { home } = lane
     const to = world.regions.indexOf(home)
     const startMs = world.now
     for (;;) {
       this.#becomesHealthy()
-      if (world.etcd.record?.primary === home) return
+      if (lane.record?.primary === home) return
       if (world.now - startMs > bounds.healthy + bounds.failback)
-        throw new Violation('as-fresh', world.now, `expected the role to be back in ${home}, saw ${this.#state()}`)
-      order(world, to, { kind: 'switchover', to })
-      const before = world.etcd.record?.epoch
-      world.timeline.run(world.now + 8000, () => world.etcd.record?.epoch !== before && this.#isHealthy())
+        throw new Violation('as-fresh', world.now, `expected the role to be back in ${home}, saw ${this.#state(lane)}`)
+      order(world, to, { kind: 'switchover', to }, lane)
+      const before = lane.record?.epoch
+      world.timeline.run(world.now + 8000, () => lane.record?.epoch !== before && this.#isHealthy(lane))
     }
   }
 
   /** Clients rest, and everything must be alike everywhere. */
   #finish(): void {
-    const world = this.#world
-    for (const area of world.areas) area.isWriting = false
-    this.#until('as-fresh', bounds.settle, 'no write under way and the same WAL everywhere', () => this.#isSettled())
-    const primary = world.agents.find((each) => each.isPrimary)
-    const rows = primary?.postgres.rows
-    for (const ack of world.checker.acks)
-      if (rows?.has(ack.key) !== true && !world.checker.lost.has(ack.key))
-        throw new Violation(
-          'no-loss',
-          world.now,
-          `order ${ack.key}, acked at ${ack.ackedMs} under epoch ${ack.epoch}, is gone`,
-        )
-    // The latest first: they are the ones that are still on their way.
-    const keys = [...(rows?.keys() ?? [])].toReversed()
-    const kafkas = world.bridges.map(({ kafka }) => kafka)
-    this.#until('events', bounds.settle, 'every event in every Kafka', () => holdAll(kafkas, keys))
+    const { lanes } = this.#world
+    for (const { areas } of lanes) for (const area of areas) area.isWriting = false
+    this.#until('as-fresh', bounds.settle, 'no write under way and the same WAL everywhere', (lane) => this.#isSettled(lane))
+    const kept = new Map(lanes.map((lane) => [lane, this.#keptOrders(lane)]))
+    this.#until('events', bounds.settle, 'every event in every Kafka', (lane) =>
+      holdAll(lane.bridges.map(({ kafka }) => kafka), kept.get(lane) ?? []),
+    )
   }
 
-  #isSettled(): boolean {
-    const { agents } = this.#world
-    const ends = agents.map((each) => each.postgres.flushedLsn)
-    return this.#isHealthy() && ends.every((end) => end === ends[0])
+  /** The latest first: their events are the ones that are still on their way. @throws Violation if an acked one is gone */
+  #keptOrders({ agents, checker }: Lane): readonly string[] {
+    const rows = agents.find((each) => each.isPrimary)?.postgres.rows
+    for (const ack of checker.acks)
+      if (rows?.has(ack.key) !== true && !checker.lost.has(ack.key))
+        throw new Violation('no-loss', this.#world.now, `order ${ack.key}, acked at ${ack.ackedMs} under epoch ${ack.epoch}, is gone`)
+    return [...(rows?.keys() ?? [])].toReversed()
+  }
+
+  #isSettled(lane: Lane): boolean {
+    const ends = lane.agents.map((each) => each.postgres.flushedLsn)
+    return this.#isHealthy(lane) && ends.every((end) => end === ends[0])
   }
 }
 

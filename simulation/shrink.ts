@@ -89,7 +89,8 @@ function without(schedule: Schedule, site: number): Schedule {
 
 const plain: readonly ((schedule: Schedule) => Schedule)[] = [
   (schedule) => ({ ...schedule, hasWitness: false }),
-  (schedule) => ({ ...schedule, isFurther: false }),
+  (schedule) => ({ ...schedule, dataSetCount: schedule.aimedAt + 1 }),
+  (schedule) => ({ ...schedule, dataSetCount: 1, aimedAt: 0 }),
   (schedule) => ({ ...schedule, clockPpm: schedule.clockPpm.map(() => 0) }),
   (schedule) => ({ ...schedule, tickMs: 100 }),
   (schedule) => ({ ...schedule, writeEveryMs: 1000 }),

@@ -37,7 +37,7 @@ function lose({ world }: StoryWorld, region: Region): Heal {
 
 function loseDisk(story: StoryWorld, region: Region): void {
   story.node(region).loseDisk()
-  story.world.startAgent(site(region))
+  story.world.start('postgres', site(region))
 }
 
 suite('stories of the control plane', () => {
@@ -48,6 +48,19 @@ suite('stories of the control plane', () => {
     assert.ok(story.isPrimary(a))
     matches(context, 'first-start', story.transcript())
   })
+
+  for (const [lost, epochs] of [[a, [2, 1]], [b, [1, 2]]] as const)
+    test(`two data sets: losing ${lost} moves only the one at home there, and costs etcd no election`, () => {
+      const story = StoryWorld.steady({ dataSetCount: 2 })
+      const { lanes, etcd } = story.world
+      assert.equal(etcd.leader, c)
+      const lostMs = story.now
+      lose(story, lost)
+      story.run(5000)
+      assert.deepEqual(lanes.map(({ record }) => record?.epoch), epochs)
+      for (const { checker } of lanes) assert.ok(checker.acks.some(({ sentMs }) => sentMs > lostMs))
+      assert.equal(etcd.leader, c)
+    })
 
   test('first start: home is waited for, also if the other two nodes are quicker', () => {
     for (const commit of ['quorum', 'async'] as const) {
@@ -152,7 +165,7 @@ suite('stories of the control plane', () => {
   test('a planned switchover to b', (context) => {
     const story = StoryWorld.steady()
     const startMs = story.now
-    const notDone = (): number => story.world.areas.reduce((sum, each) => sum + each.failed + each.unknown, 0)
+    const notDone = (): number => story.world.lane.areas.reduce((sum, each) => sum + each.failed + each.unknown, 0)
     const before = notDone()
     story.order(b, { kind: 'switchover', to: site(b) })
     story.until('b primary', () => story.isPrimary(b), 3000)
@@ -163,7 +176,7 @@ suite('stories of the control plane', () => {
     )
     // A drain taken back before the old primary's app has word of the new epoch would open its door to writes again.
     assert.ok(!story.effects.some(({ effect }) => effect.kind === 'undrain'))
-    assert.ok(!story.world.gates.some((each) => each.isDraining))
+    assert.ok(!story.world.lane.gates.some((each) => each.isDraining))
     assert.equal(notDone(), before)
     matches(context, 'switchover', story.transcript(startMs))
   })
@@ -174,7 +187,7 @@ suite('stories of the control plane', () => {
     lost.until('b primary', () => lost.isPrimary(b), 3000)
     assert.deepEqual(lost.world.fence.fenced, [a])
     const ill = StoryWorld.steady({ hasWitness: true, commit: 'async' })
-    ill.world.gates[site(a)]?.process.kill()
+    ill.world.lane.gates[site(a)]?.process.kill()
     ill.until('b primary', () => ill.isPrimary(b), 2 * timings.unwellMs)
   })
 
@@ -188,7 +201,7 @@ suite('stories of the control plane', () => {
     ] as const) {
       const lostMs = story.now
       const heal = lose(story, gone)
-      const isAcked = (): boolean => (story.world.checker.acks.at(-1)?.sentMs ?? 0) > lostMs
+      const isAcked = (): boolean => (story.world.lane.checker.acks.at(-1)?.sentMs ?? 0) > lostMs
       story.until(`${left} commits alone`, () => story.record?.alone === left && isAcked(), 3000)
       assert.ok(story.isPrimary(left))
       heal()
@@ -204,7 +217,7 @@ suite('stories of the control plane', () => {
       const story = StoryWorld.steady({ regionCount })
       for (let lost = 3; lost < regionCount; lost += 1) loseRegion(story.world, lost)
       story.run(8000)
-      const notDone = (): number => story.world.areas.reduce((sum, each) => sum + each.failed + each.unknown, 0)
+      const notDone = (): number => story.world.lane.areas.reduce((sum, each) => sum + each.failed + each.unknown, 0)
       const before = notDone()
       story.order(b, { kind: 'switchover', to: site(b) })
       story.until('b primary', () => story.isPrimary(b), 3000)
@@ -225,7 +238,7 @@ suite('stories of the control plane', () => {
   test('the owner restarts while Postgres is well: a new epoch for the same region, no amnesia', (context) => {
     const story = StoryWorld.steady()
     const startMs = story.now
-    story.world.startController(site(a))
+    story.world.start('controller', site(a))
     story.until('a fresh epoch', () => story.record?.epoch === 2 && story.record.state === 'active', 5000)
     story.run(3000)
     assert.ok(story.isPrimary(a))
@@ -240,14 +253,14 @@ suite('stories of the control plane', () => {
     story.run(2000)
     assert.notEqual(story.record?.primary, 'a')
     // That no ack of epoch 1 comes after the first one of epoch 2 is one of the invariants.
-    assert.ok(story.world.checker.acks.some((each) => each.epoch === 2))
+    assert.ok(story.world.lane.checker.acks.some((each) => each.epoch === 2))
   })
 
   test('all controllers and etcd die, then Postgres of a; when they are back, service returns by itself', () => {
     const story = StoryWorld.steady()
-    const { acks } = story.world.checker
+    const { acks } = story.world.lane.checker
     for (const region of all) {
-      story.world.controllers[site(region)]?.process.kill()
+      story.world.lane.controllers[site(region)]?.process.kill()
       story.world.members[site(region)]?.kill()
     }
     const before = acks.length
@@ -259,8 +272,8 @@ suite('stories of the control plane', () => {
     story.run(3000)
     assert.equal(acks.length, stopped, 'nothing is acked without a primary')
     for (const region of all) {
-      story.world.startEtcd(site(region))
-      story.world.startController(site(region))
+      story.world.start('etcd', site(region))
+      story.world.start('controller', site(region))
     }
     story.until('service', () => acks.length > stopped, 15_000)
     assert.ok((story.record?.epoch ?? 0) > 1)
@@ -275,7 +288,7 @@ suite('stories of the control plane', () => {
     story.run(8000)
     assert.equal(story.record?.epoch, 2)
     assert.ok(story.node(a).isStreaming)
-    assert.equal(story.world.controllers[site(a)]?.state.hold, null)
+    assert.equal(story.world.lane.controllers[site(a)]?.state.hold, null)
   })
 
   test('an ordered failover that no majority of consistent nodes could follow is refused, and the primary goes on', () => {
@@ -300,7 +313,7 @@ suite('stories of the control plane', () => {
     const startMs = story.now
     story.run(1000)
     assert.equal(story.record?.epoch, 1)
-    assert.ok(story.world.checker.acks.some((each) => each.ackedMs > startMs && each.epoch === 1))
+    assert.ok(story.world.lane.checker.acks.some((each) => each.ackedMs > startMs && each.epoch === 1))
     story.order(b, { kind: 'failover', to: null, acceptDataLoss: false })
     story.until('the failover done', () => story.answers.length > 1)
     assert.deepEqual(story.answers.at(-1)?.done, true)
@@ -311,7 +324,7 @@ suite('stories of the control plane', () => {
     for (const region of [b, c]) story.node(region).kill()
     story.run(4000)
     lose(story, a)
-    for (const region of [b, c]) story.world.startAgent(site(region))
+    for (const region of [b, c]) story.world.start('postgres', site(region))
     story.until('a refusal', () => / refused: /.test(story.transcript()), 15_000)
     story.run(5000)
     assert.equal(story.record?.state, 'claimed')
@@ -382,7 +395,7 @@ suite('stories of the control plane', () => {
     const epoch = story.record?.epoch
     const fromMs = story.now
     story.run(15_000)
-    const acked = story.world.checker.acks.map(({ ackedMs }) => ackedMs).filter((ms) => ms > fromMs)
+    const acked = story.world.lane.checker.acks.map(({ ackedMs }) => ackedMs).filter((ms) => ms > fromMs)
     const longestGapMs = Math.max(...[...acked, story.now].map((ms, index) => ms - (acked[index - 1] ?? fromMs)))
     assert.ok(longestGapMs < 1500, `expected acks all the time, saw none for ${longestGapMs} ms`)
     assert.equal(story.record?.epoch, epoch)
@@ -392,7 +405,7 @@ suite('stories of the control plane', () => {
     const story = StoryWorld.steady({ commit: 'async', acceptDataLoss: true })
     lose(story, a)
     story.until('b primary', () => story.isPrimary(b))
-    story.world.startController(site(b))
+    story.world.start('controller', site(b))
     story.until('another epoch', () => (story.record?.epoch ?? 0) > 2 && story.record?.state === 'active')
     const epoch = story.record?.epoch
     story.until('the links of a to be given back', () =>

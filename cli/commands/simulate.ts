@@ -1,5 +1,6 @@
 // `simulate`: the real cores in a simulated world, many schedules of faults from seeds; or one of them, replayed with its transcript.
 import { Option, type Command } from 'commander'
+import { mostFurtherDataSets } from '#protocol/data-set.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { Coverage, universe } from '#simulation/coverage.ts'
 import { type DrawOptions, drawSchedule, type Schedule } from '#simulation/draw.ts'
@@ -17,6 +18,7 @@ interface Options {
   readonly seed?: number
   readonly shrink?: true
   readonly regions?: number
+  readonly dataSets?: number
   readonly commit?: 'quorum' | 'async'
   readonly mutations?: true
   readonly only?: string
@@ -39,6 +41,7 @@ export function registerSimulate(program: Command): void {
     .option('--seed <n>', 'replay one schedule and print its transcript', wholeNumber('--seed', 0, 2 ** 52))
     .option('--shrink', 'with --seed: replay the smallest schedule that breaks the same invariant')
     .option('--regions <n>', 'how many regions; 2: beside a witness (default: drawn)', wholeNumber('--regions', 1, 7))
+    .option('--data-sets <n>', 'how many data sets (default: drawn; with --regions: 1)', wholeNumber('--data-sets', 1, 1 + mostFurtherDataSets))
     .addOption(new Option('--commit <mode>', 'what confirms an ack (default: drawn)').choices(['quorum', 'async']))
     .option(
       '--mutations',
@@ -53,14 +56,21 @@ export function registerSimulate(program: Command): void {
       }
       if (options.only !== undefined || options.json === true)
         throw new EnvironmentError('--only and --json: expected --mutations beside them')
-      if (options.regions === 1 && options.commit === 'quorum')
-        throw new EnvironmentError('--commit: expected async beside --regions 1: a quorum needs more, saw quorum')
-      const draw = { ...sizeOf(options.regions), commit: options.commit ?? null }
+      const draw = drawOf(options)
       process.exitCode =
         options.seed === undefined
           ? await searchAll(options, draw)
           : replay(options.seed, draw, options.shrink === true)
     })
+}
+
+function drawOf({ regions, commit, dataSets }: Options): DrawOptions {
+  if (regions === 1 && commit === 'quorum')
+    throw new EnvironmentError('--commit: expected async beside --regions 1: a quorum needs more, saw quorum')
+  const hasSeveral = dataSets !== undefined && dataSets > 1
+  if (hasSeveral && (regions === 1 || commit === 'async'))
+    throw new EnvironmentError(`--data-sets: expected 1 beside --regions 1 or --commit async: several need a quorum, saw ${dataSets}`)
+  return { ...sizeOf(regions), commit: hasSeveral ? 'quorum' : (commit ?? null), dataSetCount: dataSets }
 }
 
 function sizeOf(regions: number | undefined): Pick<DrawOptions, 'regionCount' | 'hasWitness'> {
@@ -117,7 +127,9 @@ async function searchAll(options: Options, draw: DrawOptions): Promise<number> {
   print(`${searched.found.length} violations in ${seconds} s`)
   const first = searched.found[0]
   if (first === undefined) return 0
-  const drawn = `${options.regions === undefined ? '' : ` --regions ${options.regions}`}${options.commit === undefined ? '' : ` --commit ${options.commit}`}`
+  const drawn = Object.entries({ regions: options.regions, commit: options.commit, 'data-sets': options.dataSets })
+    .map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`))
+    .join('')
   print(
     `the first one, made smaller, is told below; replay: ./firedrill simulate --seed ${first.seed}${drawn} [--shrink]`,
   )

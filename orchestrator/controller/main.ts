@@ -9,7 +9,7 @@ import { Etcd } from '#runtime/etcd.ts'
 import { WarmConnections } from '#runtime/http.ts'
 import { EventLog } from '#runtime/event-log.ts'
 import { createLog } from '#runtime/log.ts'
-import type { Settings } from './core/settings.ts'
+import { leaderAvoidsOf, type Settings } from './core/settings.ts'
 import { Heartbeats } from './heartbeats.ts'
 import { createLocalProbes, nothingToProbe } from './probes.ts'
 import { Calls } from './calls.ts'
@@ -35,7 +35,7 @@ async function startController(dataSet: DataSet): Promise<void> {
     region,
     incarnation,
     dataSet: dataSet.name,
-    leaderAvoids: dataSet.place === 0 ? config.dataSets.slice(1).map((other) => other.home) : null,
+    leaderAvoids: leaderAvoidsOf(dataSet, config.dataSets),
     home: dataSet.home,
     commit: config.commit,
     maxLossMs: config.maxLossMs,

@@ -18,10 +18,10 @@ function target(world: World, { aim, site, other }: Fault, struck: number | null
     primary: () => primary(world),
     standby: () => ((primary(world) ?? site) + other - site + count) % count,
     successor: () =>
-      found(world.agents.findIndex((each, at) => at !== struck && each.status().state === 'promoting')) ??
-      found(world.agents.findIndex((each, at) => at !== struck && each.isPrimary)) ??
+      found(world.lane.agents.findIndex((each, at) => at !== struck && each.status().state === 'promoting')) ??
+      found(world.lane.agents.findIndex((each, at) => at !== struck && each.isPrimary)) ??
       primary(world),
-    mover: () => found(world.controllers.findIndex((each) => each.process.isAtWork && each.state.move !== null)),
+    mover: () => found(world.lane.controllers.findIndex((each) => each.process.isAtWork && each.state.move !== null)),
   }
   return parts[aim]() ?? site
 }
@@ -31,7 +31,7 @@ function found(at: number): number | null {
 }
 
 /** The one that the record names, or named last. */
-function primary({ etcd, regions }: World): number | null {
-  const region = etcd.record?.primary ?? etcd.record?.previous ?? null
+function primary({ lane, regions }: World): number | null {
+  const region = lane.record?.primary ?? lane.record?.previous ?? null
   return region === null ? null : regions.indexOf(region)
 }

@@ -1,8 +1,9 @@
 // Each kind of fault in a simulated world: how it begins, and how it is healed.
 import { majorityOf } from '#orchestrator/controller/core/settings.ts'
+import type { Lane } from '../lane.ts'
 import type { LinkClass } from '../network.ts'
 import type { Process } from '../process.ts'
-import type { World } from '../world.ts'
+import type { Container, World } from '../world.ts'
 import type { Fault, FaultKind } from './kinds.ts'
 import { type Sides, sidesOf } from './sides.ts'
 
@@ -20,42 +21,34 @@ const cutting =
   (world, fault) =>
     cut(world, links(world, fault), fault.linkClass)
 
-const freezing =
-  (processes: (world: World, site: number) => readonly (Process | undefined)[]): Injection =>
+const killing =
+  (container: Container): Injection =>
+  (world, { site }) => {
+    world.kill(container, site)
+    return () => world.start(container, site)
+  }
+
+const pausing =
+  (container: Container): Injection =>
   (world, { site }) =>
-    freeze(processes(world, site))
+    freeze(world.processesIn(container, site))
 
 const injections: Readonly<Record<FaultKind, Injection>> = {
-  'container-kill controller': (world, { site }) => {
-    world.controllers[site]?.process.kill()
-    return () => world.startController(site)
-  },
-  'container-kill postgres': (world, { site }) => {
-    world.agents[site]?.kill()
-    return () => world.startAgent(site)
-  },
-  'container-kill gate': (world, { site }) => {
-    world.gates[site]?.process.kill()
-    return () => world.startGate(site)
-  },
-  'container-kill etcd': (world, { site }) => {
-    world.members[site]?.kill()
-    return () => world.startEtcd(site)
-  },
-  'container-kill bridge': (world, { site }) => {
-    world.bridges[site]?.process.kill()
-    return () => world.startBridge(site)
-  },
+  'container-kill controller': killing('controller'),
+  'container-kill postgres': killing('postgres'),
+  'container-kill gate': killing('gate'),
+  'container-kill etcd': killing('etcd'),
+  'container-kill bridge': killing('bridge'),
   'postgres-crash': (world, { site }) => {
-    world.agents[site]?.crashPostgres()
+    for (const agent of world.lane.agentsIn(site)) agent.crashPostgres()
     return nothing
   },
   'power-loss': (world, { site }) => loseRegion(world, site),
-  'container-pause controller': freezing((world, site) => [world.controllers[site]?.process]),
-  'container-pause postgres': freezing((world, site) => [world.agents[site]?.process]),
-  'container-pause gate': freezing((world, site) => [world.gates[site]?.process]),
-  'container-pause etcd': freezing((world, site) => [world.members[site]]),
-  'region-freeze': freezing((world, site) => world.processesOf(site)),
+  'container-pause controller': pausing('controller'),
+  'container-pause postgres': pausing('postgres'),
+  'container-pause gate': pausing('gate'),
+  'container-pause etcd': pausing('etcd'),
+  'region-freeze': (world, { site }) => freeze(world.processesOf(site)),
   'partition one-way': cutting((_, { site, other }) => [[site, other]]),
   'partition pair': cutting((_, { site, other }) => sidesOf.pair(site, other)),
   'partition region': (world, { site }) => cut(world, sidesOf.isolate(world, site), null),
@@ -71,22 +64,20 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
   },
   'slow-disk': (world, { site, amountMs }) => {
     const slow = (byMs: number): void => {
-      const postgres = world.agents[site]?.postgres
-      if (postgres !== undefined) postgres.slowDiskMs = byMs
+      for (const { postgres } of world.lane.agentsIn(site)) postgres.slowDiskMs = byMs
     }
     slow(Math.min(amountMs, 1500))
     return () => slow(0)
   },
   'cpu-starvation': (world, { site, variant, amountMs }) => {
-    const slow = variant ? [world.controllers[site]?.process] : world.processesOf(site)
-    for (const each of slow) if (each !== undefined) each.lagMs = Math.min(amountMs, 800)
+    const slow = variant ? world.processesIn('controller', site) : world.processesOf(site)
+    for (const each of slow) each.lagMs = Math.min(amountMs, 800)
     return () => {
-      for (const each of slow) if (each !== undefined) each.lagMs = 0
+      for (const each of slow) each.lagMs = 0
     }
   },
   'replication-lag': (world, { site, forMs }) => {
-    const postgres = world.agents[site]?.postgres
-    if (postgres !== undefined) postgres.replayPausedUntilMs = world.now + Math.min(forMs, 10_000)
+    for (const { postgres } of world.lane.agentsIn(site)) postgres.replayPausedUntilMs = world.now + Math.min(forMs, 10_000)
     return nothing
   },
   'fence-break': (world, { variant }) => {
@@ -98,28 +89,28 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     return () => (world.etcd.losesAnswers = 0)
   },
   'cancel-waits': (world, { site }) => {
-    world.agents[site]?.postgres.endWaits('unconfirmed')
+    world.lane.agents[site]?.postgres.endWaits('unconfirmed')
     return nothing
   },
   'terminate-waits': (world, { site }) => {
-    world.agents[site]?.postgres.endWaits('broken')
+    world.lane.agents[site]?.postgres.endWaits('broken')
     return nothing
   },
   'kafka-loss': (world, { site }) => {
-    world.bridges[site]?.loseKafka()
+    for (const { bridges } of world.lanes) bridges[site]?.loseKafka()
     return nothing
   },
   'disk-loss postgres': (world, { site, variant }) => {
     // A minority, mostly: with more than that nobody but an operator can go on.
-    if (variant || losesMinority(world, site)) world.agents[site]?.loseDisk()
-    else world.agents[site]?.kill()
-    return () => world.startAgent(site)
+    if (variant || losesMinority(world, site)) for (const agent of world.lane.agentsIn(site)) agent.loseDisk()
+    else world.kill('postgres', site)
+    return () => world.start('postgres', site)
   },
   'disk-loss etcd': (world, { site }) => {
-    world.members[site]?.kill()
+    world.kill('etcd', site)
     // Who is cut off by the fence device is as good as lost to etcd: with the disk of another no majority would be left to lift the fence.
     if (world.commit === 'quorum') world.etcd.loseDisk(site)
-    return () => world.startEtcd(site)
+    return () => world.start('etcd', site)
   },
   'order switchover': (world, { site }) => {
     order(world, site, { kind: 'switchover', to: site })
@@ -137,9 +128,9 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
   },
 }
 
-function losesMinority({ agents, regions }: World, site: number): boolean {
-  const unfit = agents.filter((each, at) => at === site || !each.isConsistent)
-  return unfit.length < majorityOf(regions.length)
+function losesMinority({ lanes, regions }: World, site: number): boolean {
+  const unfit = lanes.map(({ agents }) => agents.filter((each, at) => at === site || !each.isConsistent))
+  return unfit.every(({ length }) => length < majorityOf(regions.length))
 }
 
 /** @returns how it is healed */
@@ -154,8 +145,9 @@ export function order(
   command:
     | { readonly kind: 'switchover'; readonly to: number }
     | { readonly kind: 'failover'; readonly to: World['regions'][number] | null; readonly acceptDataLoss: boolean },
+  lane: Lane = world.lane,
 ): void {
-  const controller = world.controllers[site]
+  const controller = lane.controllers[site]
   if (controller === undefined) return
   const request = `${command.kind}-${world.now}`
   controller.process.deliver(() => {
@@ -180,10 +172,10 @@ export function loseRegion(world: World, site: number): Heal {
   }
 }
 
-function freeze(processes: readonly (Process | undefined)[]): Heal {
-  for (const each of processes) each?.freeze()
+function freeze(processes: readonly Process[]): Heal {
+  for (const each of processes) each.freeze()
   return () => {
-    for (const each of processes) each?.thaw()
+    for (const each of processes) each.thaw()
   }
 }
 

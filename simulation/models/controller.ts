@@ -28,7 +28,7 @@ import type { Timeline } from '../timeline.ts'
 import type { Agent } from './agent.ts'
 import type { Gate } from './gate.ts'
 import type { Bridge } from './bridge.ts'
-import type { Etcd } from './etcd.ts'
+import type { Etcd, Keys } from './etcd.ts'
 import type { FenceDevice } from './fence-device.ts'
 import { Waits } from '../waits.ts'
 import { lsnNumber } from './wal.ts'
@@ -51,6 +51,7 @@ export interface ControllerPorts {
   readonly coverage: Coverage
   readonly checker: Checker
   readonly etcd: Etcd
+  readonly keys: Keys
   readonly fence: FenceDevice
   readonly controllers: () => readonly Controller[]
   readonly agents: () => readonly Agent[]
@@ -216,7 +217,7 @@ export class Controller {
     if (this.#isReading) return
     this.#isReading = true
     const askedMs = this.#now()
-    this.#ports.etcd.read(this.process, callLimits.etcdMs, (reading, reason) => {
+    this.#ports.etcd.read(this.process, this.#ports.keys, callLimits.etcdMs, (reading, reason) => {
       this.#isReading = false
       if (reading === null) this.take({ kind: 'record-unreadable', reason })
       else this.take({ kind: 'record', askedMs, ...reading })
@@ -244,7 +245,7 @@ export class Controller {
   }
 
   #simulatedLease(): Simulated<LeaseCommands> {
-    const { etcd } = this.#ports
+    const { etcd, keys } = this.#ports
     const { process } = this
     const { etcdMs, swapMs } = callLimits
     const orFail =
@@ -254,7 +255,7 @@ export class Controller {
     return {
       grant: (end) => etcd.grant(process, etcdMs, orFail(end)),
       keepAlive: (end, leaseId) => etcd.keepAlive(process, leaseId, etcdMs, orFail(end)),
-      swap: (end, change) => etcd.swap(process, change, swapMs, end),
+      swap: (end, change) => etcd.swap(process, keys, change, swapMs, end),
       until: (end, condition) => this.#waits.until(end, condition, Number.POSITIVE_INFINITY),
     }
   }
@@ -290,7 +291,7 @@ export class Controller {
   }
 
   #simulated(): Simulated<ControllerCommands> {
-    const { etcd, fence, network } = this.#ports
+    const { etcd, keys, fence, network } = this.#ports
     const { process } = this
     const { confirmMs, etcdMs, fenceMs, followMs, permitMs, promiseMs, promoteMs, reachGraceMs, undrainMs } = callLimits
     return {
@@ -298,7 +299,7 @@ export class Controller {
       activate: (end, record, expect) => simulate(this.#lease.activate(record, expect), this.#leaseCommands, end),
       attachHolder: (end, epoch, revision) =>
         simulate(this.#lease.attachHolder(epoch, this.region, revision), this.#leaseCommands, () => end()),
-      releaseHolder: (_end, epoch) => etcd.removeHolder(process, epoch, etcdMs),
+      releaseHolder: (_end, epoch) => etcd.removeHolder(process, keys, epoch, etcdMs),
       readRecord: () => this.#read(),
       askLeader: () => this.#askLeader(),
       moveLeader: (_end, _from, to) => etcd.moveLeader(process, to, 2 * etcdMs),

@@ -19,6 +19,15 @@ export interface Reading {
   readonly holders: readonly { readonly epoch: number; readonly leaseId: string }[]
 }
 
+/** What etcd keeps below the prefix of one data set. */
+export interface Keys {
+  record: EpochRecord | null
+  revision: number
+  /** The lease of each epoch's holder. */
+  readonly holders: Map<number, string>
+  readonly checker: Checker
+}
+
 export interface EtcdPorts {
   readonly regions: readonly Region[]
   readonly members: readonly Process[]
@@ -26,7 +35,6 @@ export interface EtcdPorts {
   readonly timeline: Timeline
   readonly chance: Chance
   readonly clocks: Clocks
-  readonly checker: Checker
   readonly trace: (site: number, text: string) => void
 }
 
@@ -45,12 +53,11 @@ export class Etcd {
   #isServing = true
   #leaderLostMs: number | null = null
   #revision = 0
-  #record: { value: EpochRecord | null; revision: number } = { value: null, revision: 0 }
+  readonly #keys: Keys[] = []
   /** When a member that had lost its leader serves again; null: it is out of the leader's sight. */
   readonly #readyMs: (number | null)[]
   /** Of a member that has lost its disk: it votes for nothing until it has been removed and added again. When that is done; null: not yet. */
   readonly #lost = new Map<number, number | null>()
-  readonly #holders = new Map<number, string>()
   readonly #leases = new Map<string, number>()
   #leaseCount = 0
   /** The answers of so many next changes get lost. */
@@ -67,17 +74,15 @@ export class Etcd {
     look()
   }
 
-  get record(): EpochRecord | null {
-    return this.#record.value
+  /** For one more data set. @param checker is told each change of its record */
+  addKeys(checker: Checker): Keys {
+    const keys: Keys = { record: null, revision: 0, holders: new Map(), checker }
+    this.#keys.push(keys)
+    return keys
   }
 
   get leader(): Region | null {
     return this.#isServing ? (this.#ports.regions[this.#leader] ?? null) : null
-  }
-
-  get holders(): ReadonlyMap<number, string> {
-    this.#expire()
-    return this.#holders
   }
 
   #hasQuorum(member: number): boolean {
@@ -161,7 +166,7 @@ export class Etcd {
     for (const [lease, endMs] of this.#leases) {
       if (endMs > this.#ports.timeline.now) continue
       this.#leases.delete(lease)
-      for (const [epoch, each] of this.#holders) if (each === lease) this.#holders.delete(epoch)
+      for (const { holders } of this.#keys) for (const [epoch, each] of holders) if (each === lease) holders.delete(epoch)
     }
   }
 
@@ -226,42 +231,42 @@ export class Etcd {
     return 80 + this.#ports.chance.between(0, 10)
   }
 
-  read(from: Process, timeoutMs: number, done: (reading: Reading | null, reason: string) => void): void {
+  read(from: Process, keys: Keys, timeoutMs: number, done: (reading: Reading | null, reason: string) => void): void {
     this.#ask(
       from,
       hedgeMs,
-      () => this.#reading(),
+      () => this.#reading(keys),
       (reading, reason) => {
         const others = this.#ports.members.filter((each) => each.site !== from.site)
         if (reading !== null || others.length === 0) return done(reading, reason)
-        this.#askMember(this.#ports.chance.pick(others), from, timeoutMs - hedgeMs, () => this.#reading(), done)
+        this.#askMember(this.#ports.chance.pick(others), from, timeoutMs - hedgeMs, () => this.#reading(keys), done)
       },
     )
   }
 
-  #reading(): Reading {
-    const { value, revision } = this.#record
+  #reading({ record, revision, holders }: Keys): Reading {
     return {
-      record: value,
+      record,
       revision: String(revision),
-      holders: [...this.#holders].map(([epoch, leaseId]) => ({ epoch, leaseId })),
+      holders: [...holders].map(([epoch, leaseId]) => ({ epoch, leaseId })),
     }
   }
 
   /** Compare-and-swap on the record; with `holder`, this lease's holder key is put in the same transaction. */
-  swap(from: Process, change: Change, timeoutMs: number, done: (outcome: SwapOutcome) => void): void {
+  swap(from: Process, keys: Keys, change: Change, timeoutMs: number, done: (outcome: SwapOutcome) => void): void {
     const { expect, record, holder, leaseId } = change
     const work = (): SwapOutcome => {
       // A key can't hang on a lease that has run out: the whole transaction fails.
       if (holder !== null && !this.#leases.has(leaseId)) return { result: 'unknown', reason: 'lease not found' }
-      if (String(this.#record.revision) !== expect) return { result: 'lost' }
+      if (String(keys.revision) !== expect) return { result: 'lost' }
       this.#revision += 1
       if (record !== null) {
-        this.#ports.checker.recordChanged(this.#record.value, record)
-        this.#record = { value: record, revision: this.#revision }
+        keys.checker.recordChanged(keys.record, record)
+        keys.record = record
+        keys.revision = this.#revision
       }
-      if (holder !== null) this.#holders.set(holder, leaseId)
-      return { result: 'won', revision: String(this.#record.revision), leaseId }
+      if (holder !== null) keys.holders.set(holder, leaseId)
+      return { result: 'won', revision: String(keys.revision), leaseId }
     }
     this.#ask(from, timeoutMs, work, (outcome, reason) => done(outcome ?? { result: 'unknown', reason }))
   }
@@ -286,11 +291,11 @@ export class Etcd {
     this.#ask(from, timeoutMs, work, done)
   }
 
-  removeHolder(from: Process, epoch: number, timeoutMs: number): void {
+  removeHolder(from: Process, keys: Keys, epoch: number, timeoutMs: number): void {
     this.#ask(
       from,
       timeoutMs,
-      () => this.#holders.delete(epoch),
+      () => keys.holders.delete(epoch),
       () => undefined,
     )
   }

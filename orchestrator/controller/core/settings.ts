@@ -1,4 +1,5 @@
 // The numbers that the control plane decides by, in one frozen object, and what a controller knows of itself.
+import type { DataSet } from '#protocol/data-set.ts'
 import { permitRenewMs, permitValidMs } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
@@ -134,6 +135,11 @@ export interface Settings {
   readonly commit: CommitMode
   readonly maxLossMs: number
   readonly acceptDataLoss: boolean
+}
+
+/** @param all the data sets of its world */
+export function leaderAvoidsOf({ place }: DataSet, all: readonly DataSet[]): Settings['leaderAvoids'] {
+  return place === 0 ? all.slice(1).map((other) => other.home) : null
 }
 
 export function majorityOf(count: number): number {

@@ -1,0 +1,216 @@
+// One data set of a simulated world: the real cores in every region, the models around them, its clients, and the checker that watches.
+import { leaderAvoidsOf } from '#orchestrator/controller/core/settings.ts'
+import type { AgentStatus } from '#protocol/agent.ts'
+import type { DataSet } from '#protocol/data-set.ts'
+import type { EpochRecord } from '#protocol/epoch.ts'
+import { areasOf, standardLayout } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import type { Chance } from '#runtime/chance.ts'
+import type { Clocks } from './clocks.ts'
+import type { Coverage } from './coverage.ts'
+import type { Schedule } from './draw.ts'
+import { Checker } from './invariants.ts'
+import { Agent } from './models/agent.ts'
+import { Area } from './models/area.ts'
+import { Bridge } from './models/bridge.ts'
+import { Controller } from './models/controller.ts'
+import type { Etcd, Keys } from './models/etcd.ts'
+import type { FenceDevice } from './models/fence-device.ts'
+import { Gate } from './models/gate.ts'
+import { Relay } from './models/relay.ts'
+import type { Network } from './network.ts'
+import type { WorldPhase } from './phases.ts'
+import type { Timeline } from './timeline.ts'
+
+export const areaNames = areasOf(standardLayout)
+
+/** What all data sets of a world share. */
+export interface Ground {
+  readonly regions: readonly Region[]
+  readonly replicas: readonly Region[]
+  readonly timeline: Timeline
+  readonly chance: Chance
+  readonly network: Network
+  readonly clocks: Clocks
+  readonly coverage: Coverage
+  readonly etcd: Etcd
+  readonly fence: FenceDevice
+  trace(site: number, text: string): void
+}
+
+function latestHeartbeatMs({ faults }: Schedule): number {
+  const late = faults.map(({ kind, trouble, amountMs }) =>
+    kind === 'link-degrade' ? trouble.delayMs + trouble.jitterMs : kind === 'cpu-starvation' ? amountMs : 0,
+  )
+  return Math.max(0, ...late)
+}
+
+export class Lane {
+  readonly name: string
+  readonly home: Region
+  readonly checker: Checker
+  readonly controllers: readonly Controller[]
+  readonly agents: readonly Agent[]
+  readonly gates: readonly Gate[]
+  readonly relays: readonly Relay[]
+  readonly bridges: readonly Bridge[]
+  readonly areas: readonly Area[]
+  readonly answers: { readonly request: string; readonly done: boolean; readonly reason: string }[] = []
+  #waiting: { readonly phase: WorldPhase; readonly run: () => void }[] = []
+  readonly #ground: Ground
+  readonly #keys: Keys
+  #seq = 0
+
+  constructor(ground: Ground, schedule: Schedule, dataSet: DataSet, all: readonly DataSet[]) {
+    const { regions, replicas, timeline, chance, network, clocks, coverage, etcd, fence } = ground
+    this.#ground = ground
+    this.name = dataSet.name
+    this.home = dataSet.home
+    this.checker = new Checker(schedule.commit, schedule.maxLossMs, latestHeartbeatMs(schedule), () => timeline.now)
+    this.#keys = etcd.addKeys(this.checker)
+    const prefix = all.length === 1 ? '' : `[${dataSet.name}] `
+    const shared = {
+      regions: replicas,
+      network,
+      timeline,
+      chance,
+      clocks,
+      coverage,
+      checker: this.checker,
+      dataSet: dataSet.name,
+      commit: schedule.commit,
+      walKept: schedule.walKept,
+      trace: (site: number, text: string) => ground.trace(site, prefix + text),
+      controllers: () => this.controllers,
+      agents: () => this.agents,
+      gates: () => this.gates,
+      bridges: () => this.bridges,
+    }
+    const each = <Value>(make: (site: number, region: Region) => Value): readonly Value[] =>
+      replicas.map((region, site) => make(site, region))
+    this.bridges = each((site) => new Bridge({ ...shared, site }))
+    this.agents = each(
+      (site) =>
+        new Agent({
+          ...shared,
+          site,
+          nodeOf: (region) => this.agents[regions.indexOf(region)] as Agent,
+          sendHeartbeat: (status) => this.#sendAgentHeartbeat(site, status),
+        }),
+    )
+    this.gates = each(
+      (site) =>
+        new Gate({ ...shared, site, agent: this.agents[site] as Agent, ready: (region) => this.#tellAreas(region) }),
+    )
+    this.relays = each((site, region) => {
+      const gate = this.gates[site] as Gate
+      return new Relay({
+        ...shared,
+        region,
+        process: gate.process,
+        agent: this.agents[site] as Agent,
+        permittedEpoch: () => gate.permittedEpoch,
+      })
+    })
+    const settings = {
+      regions: replicas,
+      electorate: regions,
+      dataSet: dataSet.name,
+      leaderAvoids: leaderAvoidsOf(dataSet, all),
+      home: this.home,
+      commit: schedule.commit,
+      maxLossMs: schedule.maxLossMs,
+      acceptDataLoss: schedule.acceptDataLoss,
+    }
+    this.controllers = regions.map(
+      (_, site) =>
+        new Controller({
+          ...shared,
+          settings,
+          site,
+          tickMs: schedule.tickMs,
+          etcd, keys: this.#keys,
+          fence,
+          phaseChanged: () => this.#phaseChanged(),
+          answered: (request, done, reason) => this.answers.push({ request, done, reason }),
+        }),
+    )
+    this.areas = areaNames.map(
+      (name, at) =>
+        new Area({
+          ...shared,
+          home: this.home,
+          name,
+          site: schedule.regionCount + at,
+          writeEveryMs: schedule.writeEveryMs,
+        }),
+    )
+  }
+
+  boot(): void {
+    for (const site of this.controllers.keys()) {
+      this.agents[site]?.boot()
+      this.controllers[site]?.boot()
+      this.bridges[site]?.boot()
+      this.gates[site]?.boot()
+      this.relays[site]?.boot()
+    }
+    for (const area of this.areas) area.boot()
+  }
+
+  get record(): EpochRecord | null {
+    return this.#keys.record
+  }
+
+  // ---- between the parts
+
+  #sendAgentHeartbeat(site: number, status: AgentStatus): void {
+    const input = { kind: 'agent-heartbeat', region: status.region, status } as const
+    this.#seq += 1
+    const seq = this.#seq
+    for (const controller of this.controllers)
+      this.#ground.network.datagram(site, controller.process.site, 'postgres', () =>
+        controller.process.deliver(() => controller.receive(seq, input)),
+      )
+  }
+
+  #tellAreas(region: Region): void {
+    const site = this.#ground.regions.indexOf(region)
+    for (const area of this.areas)
+      this.#ground.network.message(site, area.process.site, 'app', () => area.process.deliver(() => area.receive(region)), 1000)
+  }
+
+  // ---- phases
+
+  phase(): WorldPhase {
+    const moving = this.controllers.map((each) => (each.process.isUp ? each.state.move?.phase : undefined))
+    for (const phase of ['claiming', 'preparing', 'draining', 'fencing', 'promoting'] as const)
+      if (moving.includes(phase)) return phase
+    const live = this.controllers.filter((each) => each.process.isUp)
+    if (live.some((each) => each.phase === 'holding')) return 'holding'
+    if (live.some((each) => each.phase === 'suspecting')) return 'suspecting'
+    if (this.agents.some((each) => each.isRebuilding)) return 'rebuilding'
+    return live.some((each) => each.phase === 'steered') ? 'steady' : 'leaderless'
+  }
+
+  /** Runs once the control plane enters the phase. */
+  when(phase: WorldPhase, run: () => void): void {
+    if (this.phase() === phase) this.#ground.timeline.at(0, run)
+    else this.#waiting.push({ phase, run })
+  }
+
+  #phaseChanged(): void {
+    if (this.#waiting.length === 0) return
+    const phase = this.phase()
+    const due = this.#waiting.filter((each) => each.phase === phase)
+    this.#waiting = this.#waiting.filter((each) => each.phase !== phase)
+    for (const each of due) this.#ground.timeline.at(0, each.run)
+  }
+
+  /** What still waits for a phase waits no longer. */
+  runWaiting(): void {
+    const due = this.#waiting
+    this.#waiting = []
+    for (const each of due) this.#ground.timeline.at(0, each.run)
+  }
+}
