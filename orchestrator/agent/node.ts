@@ -80,10 +80,10 @@ export class Node {
     const { server } = this
     return {
       save: (kept: Kept) => saveState(cluster.state, kept),
-      configure: async (commit, quorumEpoch, follow, start) => {
+      configure: async (commit, standbys, follow, start) => {
         const source = follow === null ? null : sourceOf(region, follow)
         link.setSource(source, start)
-        await writeSettings(cluster, { regions, region, commit, quorumEpoch, source })
+        await writeSettings(cluster, { region, commit, standbys, source })
       },
       start: () => server.start(),
       stop: (how) => server.stop(how),

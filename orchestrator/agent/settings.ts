@@ -1,6 +1,6 @@
 // The settings that differ by node or change while Postgres runs. Kept outside the cluster, rewritten before each start.
 import { rename, writeFile } from 'node:fs/promises'
-import { followerName, quorumStandbys } from './core/decisions.ts'
+import { followerName } from './core/decisions.ts'
 import { startupPacket } from './core/replication-framing.ts'
 import { type AddressPlan, addressOf } from '#protocol/layout.ts'
 import { regionHosts, type Region } from '#protocol/sites.ts'
@@ -15,12 +15,11 @@ export function sourceOf(region: Region, order: { epoch: number; primary: Region
   return { epoch: order.epoch, primary: order.primary, applicationName: followerName(region, order.epoch) }
 }
 
-/** `quorumEpoch`: 0 while the node is no primary. */
+/** `standbys`: as `synchronous_standby_names` takes them. */
 export type Settings = {
-  regions: readonly Region[]
   region: Region
   commit: CommitMode
-  quorumEpoch: number
+  standbys: string
   source: Source | null
 }
 
@@ -78,13 +77,11 @@ export async function writeSettings(cluster: Cluster, settings: Settings): Promi
           `application_name=${source.applicationName}`,
         ]
   await replaceFile(cluster.services, `${entry.join('\n')}\n`)
-  const standbys =
-    settings.commit === 'quorum' ? quorumStandbys(settings.regions, settings.region, settings.quorumEpoch) : ''
   const lines = [
     // What firedrill.begin_write() asks (services/postgres/schema.sql).
     `firedrill.region = '${settings.region}'`,
     `firedrill.commit = '${settings.commit}'`,
-    `synchronous_standby_names = '${standbys}'`,
+    `synchronous_standby_names = '${settings.standbys}'`,
     `primary_conninfo = '${source === null ? '' : `service=${serviceName(source.epoch)}`}'`,
   ]
   await replaceFile(cluster.settings, `${lines.join('\n')}\n`)

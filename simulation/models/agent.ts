@@ -3,7 +3,6 @@
 import {
   followerName,
   followerRegion,
-  quorumStandbys,
   type ConfirmOrder,
   type FollowOrder,
   type Kept,
@@ -57,8 +56,7 @@ const historyEntries = 4
 
 /** What Postgres finds when it reads its settings. */
 interface Settings {
-  readonly commit: CommitMode
-  readonly quorumEpoch: number
+  readonly standbys: string
   readonly follow: FollowOrder | null
 }
 
@@ -94,7 +92,7 @@ export class Agent {
     this.disk = new Disk(this.region)
     this.process = new Process(ports.site, `postgres.${this.region}`, ports.timeline, ports.chance)
     this.#waits = new Waits(this.process)
-    this.#settings = { commit: ports.commit, quorumEpoch: 0, follow: null }
+    this.#settings = { standbys: '', follow: null }
     this.postgres = new Postgres({
       site: ports.site,
       process: this.process,
@@ -324,8 +322,8 @@ export class Agent {
     const { process, postgres } = this
     return {
       save: taking(process, (kept) => this.#save(kept)),
-      configure: (end, commit, quorumEpoch, follow) => {
-        this.#settings = { commit, quorumEpoch, follow }
+      configure: (end, _commit, standbys, follow) => {
+        this.#settings = { standbys, follow }
         end()
       },
       start: (end) => {
@@ -358,17 +356,12 @@ export class Agent {
   }
 
   #readSettings(): void {
-    const { commit, quorumEpoch, follow } = this.#settings
-    this.#setNames(commit, quorumEpoch)
+    const { standbys, follow } = this.#settings
+    this.postgres.setStandbyNames(standbys)
     this.#hasReceiver ||= follow !== null
     if (follow === null) return this.postgres.setSource(null)
     const { postgres } = this.#ports.nodeOf(follow.primary)
     this.postgres.setSource({ postgres, name: followerName(this.region, follow.epoch) })
-  }
-
-  #setNames(commit: CommitMode, epoch: number): void {
-    const { regions } = this.#ports
-    this.postgres.setStandbyNames(commit === 'quorum' ? quorumStandbys(regions, this.region, epoch) : '')
   }
 
   #start(): void {

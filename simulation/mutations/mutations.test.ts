@@ -17,8 +17,6 @@ const ofEnvironment = [
   'retry-after-first-commit',
   'unconfirmed-acked',
 ]
-/** What it breaks ships in text that the simulator has a copy of: the settings of Postgres. */
-const ofCopies = ['sets-shrink']
 
 /** Far more than each needs: a change of the models shifts which seed finds it. */
 const most = 400
@@ -35,7 +33,7 @@ suite('mutations', () => {
 
   test('each takes its rule out of what ships, but for those that are known not to', () => {
     const others = mutations.filter((each) => filesOf(each).some((file) => file.startsWith('simulation/')))
-    assert.deepEqual(new Set(others.map((each) => each.name)), new Set([...ofEnvironment, ...ofCopies]))
+    assert.deepEqual(new Set(others.map((each) => each.name)), new Set(ofEnvironment))
   })
 
   test('a patch whose text occurs twice or not at all names its mutation and its file', () => {

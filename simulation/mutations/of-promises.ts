@@ -2,7 +2,6 @@
 import { decisions, evidence, type Mutation, quorumOfThree, steps } from './mutation.ts'
 
 const history = 'orchestrator/agent/core/history.ts'
-const agent = 'simulation/models/agent.ts'
 
 export const promiseMutations: readonly Mutation[] = [
   {
@@ -236,25 +235,39 @@ import { beginFencing, askPromises, `,
   },
   {
     name: 'sets-shrink',
-    what: 'A primary names only the followers that stream from it now.',
+    what: 'A primary stops naming its followers once they have confirmed nothing for a second.',
     breaks: 'docs/safety.md, step 6: a primary names all nodes of its epoch, always',
     patches: [
       {
-        file: agent,
-        before:
-          "    this.postgres.setStandbyNames(commit === 'quorum' ? quorumStandbys(regions, this.region, epoch) : '')\n",
-        after: `    const streaming = this.postgres.followers().map(({ name }) => followerRegion(regions, name, epoch))
-    const members = regions.filter((each) => each === this.region || streaming.includes(each))
-    this.postgres.setStandbyNames(commit === 'quorum' ? quorumStandbys(members, this.region, epoch) : '')
+        file: steps,
+        before: '    this.#first = { epoch, result: null }\n',
+        after: `    this.#first = { epoch, result: null }
+    this.#ports.begin(this.#shrink(epoch, this.#background.signal))
 `,
       },
       {
-        file: agent,
-        before: '    this.#status = null\n    if (this.#isHeartbeatDue',
-        after: `    this.#status = null
-    const { duty } = this.#steps
-    if (duty.kind === 'primary') this.#setNames(this.#ports.commit, duty.epoch)
-    if (this.#isHeartbeatDue`,
+        file: steps,
+        before: '  // ---- promotion\n',
+        after: `  *#shrink(epoch, signal) {
+    const seen = { isConfirmed: true }
+    while (seen.isConfirmed && !signal.aborted) {
+      seen.isConfirmed = false
+      this.#ports.begin(this.#probe(epoch, signal, seen))
+      yield* this.#ask('pause', 1000)
+    }
+    if (signal.aborted) return
+    const { region, reload } = this.#ports
+    yield* this.#ask('configure', this.#commit, quorumStandbys([region], region, epoch), null, null)
+    reload()
+  }
+
+  *#probe(epoch, signal, seen) {
+    try {
+      yield* this.#ask('commitEpoch', epoch, signal)
+      seen.isConfirmed = true
+    } catch {}
+  }
+`,
       },
     ],
     namedBy: ['no-loss', 'epoch-order', 'no-phantom'],

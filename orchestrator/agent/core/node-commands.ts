@@ -26,10 +26,10 @@ export interface NodeCommands<Signal extends StopSignal> {
   /** Returns once it is on disk. */
   save(kept: Kept): void
   /**
-   * Settings that Postgres reads at its start, or at `reload`. `quorumEpoch`: the followers of which epoch confirm commits; 0 while the
-   * node is no primary. `follow`: from whom to take WAL; `start`: what Postgres will ask for, where that is certain.
+   * Settings that Postgres reads at its start, or at `reload`. `standbys`: who confirms commits, as `synchronous_standby_names`.
+   * `follow`: from whom to take WAL; `start`: what Postgres will ask for, where that is certain.
    */
-  configure(commit: CommitMode, quorumEpoch: number, follow: FollowOrder | null, start: StreamStart | null): void
+  configure(commit: CommitMode, standbys: string, follow: FollowOrder | null, start: StreamStart | null): void
   /** As a standby. Returns once the process runs. */
   start(): void
   /** `immediate`: no goodbye to anybody, as a fence must be; `fast`: a clean end. */

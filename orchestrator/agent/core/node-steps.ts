@@ -11,6 +11,7 @@ import {
   decideFollow,
   decidePromise,
   decidePromote,
+  quorumStandbys,
   rebuildSteps,
   resolveAhead,
   rewoundFarEnough,
@@ -28,6 +29,7 @@ import {
 import { positionAt } from './history.ts'
 import type { Begun, NodeCommands, NodePorts, Steps, Stop, StopSignal } from './node-commands.ts'
 import { Refused, Superseded } from './refused.ts'
+import type { StreamStart } from './replication-anticipation.ts'
 import { Straying } from './straying.ts'
 import { Turns } from './turns.ts'
 
@@ -305,7 +307,7 @@ export class NodeSteps<Signal extends StopSignal> {
     const { serverState } = this.#ports
     this.#endLsn = null
     this.#forgetStream()
-    yield* this.#ask('configure', this.#commit, 0, null, null)
+    yield* this.#configure(0, null, null)
     if (serverState() === 'up') {
       this.#ports.reload()
       try {
@@ -357,6 +359,12 @@ export class NodeSteps<Signal extends StopSignal> {
     if (search !== null) yield* this.#turns.until(() => search.isOver, withinMs, signal)
   }
 
+  /** @param epoch whose followers confirm commits; 0 while the node is no primary */
+  #configure(epoch: number, follow: FollowOrder | null, start: StreamStart | null): Steps<Signal, void> {
+    const standbys = this.#commit === 'quorum' ? quorumStandbys(this.#ports.regions, this.#ports.region, epoch) : ''
+    return this.#ask('configure', this.#commit, standbys, follow, start)
+  }
+
   // ---- promotion
 
   *#becomePrimary(
@@ -369,7 +377,7 @@ export class NodeSteps<Signal extends StopSignal> {
     // Not a byte of the epoch may be on disk before its beginning is.
     yield* this.#turns.sideBySide(
       this.#keep({ history, begun: epoch, empty: false }),
-      this.#ask('configure', this.#commit, epoch, null, null),
+      this.#configure(epoch, null, null),
     )
     this.#duty = { kind: 'primary', epoch }
     this.#isPromoting = true
@@ -445,7 +453,7 @@ export class NodeSteps<Signal extends StopSignal> {
     yield* this.#keep({ history: order.history, ahead: order.ahead ? { epoch: order.epoch, timeline } : null })
     this.#beginFollowing(order)
     const start = order.ahead ? null : yield* this.#ask('expectTimeline', order.epoch, endLsn, signal)
-    yield* this.#ask('configure', this.#commit, 0, order, start)
+    yield* this.#configure(0, order, start)
     this.#ports.reload()
     this.#ports.note('agent-attach', order.epoch, `takes WAL from ${order.primary}: its own is a prefix`)
   }
@@ -521,7 +529,7 @@ export class NodeSteps<Signal extends StopSignal> {
     const isRewound = forkLsn !== null && rewoundFarEnough(yield* this.#ask('rewind', primary, signal), forkLsn)
     if (!isRewound) yield* this.#ask('baseBackup', primary, signal)
     signal.throwIfAborted()
-    yield* this.#ask('configure', this.#commit, 0, order, null)
+    yield* this.#configure(0, order, null)
     yield* this.#ask('start')
     yield* this.#ask('ready', this.#straying.isLeftBehind, signal)
   }
