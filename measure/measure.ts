@@ -403,7 +403,9 @@ export function measure(record: DrillRecord): Journal {
   const stores = demandedStores(figures)
   const split = countedWith(missing, acks.length === 0 ? null : figures.split.count, 'no write was acked')
   for (const name of ['delivered', 'appliedTwice'] as const)
-    if (duplicated[name] === null) reasons.unknown[`duplicates.${name}`] = `${derivedStores.map((store) => storeLabels[store]).join(' or ')} was not read`
+    if (duplicated[name] === null)
+      reasons.unknown[`duplicates.${name}`] =
+        `${derivedStores.map((store) => storeLabels[store]).join(' or ')} was not read`
   const journal: Journal = {
     schemaVersion: 1,
     verdict,

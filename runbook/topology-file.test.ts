@@ -68,7 +68,11 @@ const between = 'links:\n  a <-> b: 35ms\n  a <-> c: 75ms\n'
 const ofArea = (...ms: readonly number[]): string =>
   `links:\n  na <-> a: ${ms[0]}ms\n  b <-> na: ${ms[1]}ms\n  na <-> c: ${ms[2]}ms\n`
 for (const [what, text, expected] of [
-  ['a link that is missing', between, /^world\.yaml:2:3: links: expected all links between a, b, c, .*found no b <-> c$/],
+  [
+    'a link that is missing',
+    between,
+    /^world\.yaml:2:3: links: expected all links between a, b, c, .*found no b <-> c$/,
+  ],
   ['a link of an area that is missing', 'links: { eu <-> b: 5ms }', /from eu to the regions, .*no eu <-> a, eu <-> c$/],
   [
     'a witness without links',
@@ -196,7 +200,9 @@ test('a world has the links of its topology, is known by them, and hands them on
   const world = topologyOf(Object.entries(settingVariables(topology)).map((each) => each.join('=')))
   assert.deepEqual([baseDelayMs(world, b, c), baseDelayMs(world, c, b), baseDelayMs(world, na, a)], [90, 90, 10])
   assert.deepEqual(topologyDifferences(topology, world), [])
-  assert.deepEqual(topologyDifferences(usual, world), [{ name: 'links', wanted: 'as usual', seen: 'a-b:35,a-c:75,b-c:90' }])
+  assert.deepEqual(topologyDifferences(usual, world), [
+    { name: 'links', wanted: 'as usual', seen: 'a-b:35,a-c:75,b-c:90' },
+  ])
   assert.match(recreateCommand('x', world), / --set 'links=\{ a <-> b: 35ms, a <-> c: 75ms, b <-> c: 90ms \}'$/)
   const { valid } = await loadRunbooks(['region-loss'], { world, set: [], canApprove: true })
   assert.deepEqual(valid[0]?.runbook.topology.links, world.links)
@@ -205,5 +211,8 @@ test('a world has the links of its topology, is known by them, and hands them on
 test('a p99 that the stated links alone exceed is refused', async () => {
   const topology = await loadTopology('three-continents')
   const set = ['steady-state-hypothesis.p99=<= 220ms']
-  await assert.rejects(loadRunbook('region-loss', { topology, set, canApprove: true }), /more than 230 ?ms: a write of ap/)
+  await assert.rejects(
+    loadRunbook('region-loss', { topology, set, canApprove: true }),
+    /more than 230 ?ms: a write of ap/,
+  )
 })

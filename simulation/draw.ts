@@ -96,7 +96,11 @@ function drawFew(seed: number, commit: DrawOptions['commit']): number | null {
   return commit !== 'quorum' && chance.is(0.04) ? chance.pick([1, 2]) : null
 }
 
-function drawDataSets(seed: number, commit: Schedule['commit'], options: DrawOptions): Pick<Schedule, 'dataSetCount' | 'aimedAt'> {
+function drawDataSets(
+  seed: number,
+  commit: Schedule['commit'],
+  options: DrawOptions,
+): Pick<Schedule, 'dataSetCount' | 'aimedAt'> {
   const chance = new Chance(seed, dataSetStream)
   const hasSeveral = commit === 'quorum' && options.regionCount === null && chance.is(0.25)
   const dataSetCount = options.dataSetCount ?? (hasSeveral ? chance.pick([2, 2, 2, 2, 3, 4]) : 1)

@@ -129,7 +129,8 @@ export class Lane {
           settings,
           site,
           tickMs: schedule.tickMs,
-          etcd, keys: this.#keys,
+          etcd,
+          keys: this.#keys,
           fence,
           phaseChanged: () => this.#phaseChanged(),
           answered: (request, done, reason) => this.answers.push({ request, done, reason }),
@@ -177,7 +178,13 @@ export class Lane {
   #tellAreas(region: Region): void {
     const site = this.#ground.regions.indexOf(region)
     for (const area of this.areas)
-      this.#ground.network.message(site, area.process.site, 'app', () => area.process.deliver(() => area.receive(region)), 1000)
+      this.#ground.network.message(
+        site,
+        area.process.site,
+        'app',
+        () => area.process.deliver(() => area.receive(region)),
+        1000,
+      )
   }
 
   // ---- phases

@@ -153,7 +153,11 @@ class Run {
     })
     const failing = lanes.find((lane) => !condition(lane))
     if (failing !== undefined)
-      throw new Violation(invariant, timeline.now, `expected ${what} within ${withinMs} ms, saw ${this.#state(failing)}`)
+      throw new Violation(
+        invariant,
+        timeline.now,
+        `expected ${what} within ${withinMs} ms, saw ${this.#state(failing)}`,
+      )
   }
 
   #state({ name, record, controllers, agents, gates }: Lane): string {
@@ -276,10 +280,15 @@ class Run {
   #finish(): void {
     const { lanes } = this.#world
     for (const { areas } of lanes) for (const area of areas) area.isWriting = false
-    this.#until('as-fresh', bounds.settle, 'no write under way and the same WAL everywhere', (lane) => this.#isSettled(lane))
+    this.#until('as-fresh', bounds.settle, 'no write under way and the same WAL everywhere', (lane) =>
+      this.#isSettled(lane),
+    )
     const kept = new Map(lanes.map((lane) => [lane, this.#keptOrders(lane)]))
     this.#until('events', bounds.settle, 'every event in every Kafka', (lane) =>
-      holdAll(lane.bridges.map(({ kafka }) => kafka), kept.get(lane) ?? []),
+      holdAll(
+        lane.bridges.map(({ kafka }) => kafka),
+        kept.get(lane) ?? [],
+      ),
     )
   }
 
@@ -288,7 +297,11 @@ class Run {
     const rows = agents.find((each) => each.isPrimary)?.postgres.rows
     for (const ack of checker.acks)
       if (rows?.has(ack.key) !== true && !checker.lost.has(ack.key))
-        throw new Violation('no-loss', this.#world.now, `order ${ack.key}, acked at ${ack.ackedMs} under epoch ${ack.epoch}, is gone`)
+        throw new Violation(
+          'no-loss',
+          this.#world.now,
+          `order ${ack.key}, acked at ${ack.ackedMs} under epoch ${ack.epoch}, is gone`,
+        )
     return [...(rows?.keys() ?? [])].toReversed()
   }
 

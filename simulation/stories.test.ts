@@ -49,7 +49,10 @@ suite('stories of the control plane', () => {
     matches(context, 'first-start', story.transcript())
   })
 
-  for (const [lost, epochs] of [[a, [2, 1]], [b, [1, 2]]] as const)
+  for (const [lost, epochs] of [
+    [a, [2, 1]],
+    [b, [1, 2]],
+  ] as const)
     test(`two data sets: losing ${lost} moves only the one at home there, and costs etcd no election`, () => {
       const story = StoryWorld.steady({ dataSetCount: 2 })
       const { lanes, etcd } = story.world
@@ -57,7 +60,10 @@ suite('stories of the control plane', () => {
       const lostMs = story.now
       lose(story, lost)
       story.run(5000)
-      assert.deepEqual(lanes.map(({ record }) => record?.epoch), epochs)
+      assert.deepEqual(
+        lanes.map(({ record }) => record?.epoch),
+        epochs,
+      )
       for (const { checker } of lanes) assert.ok(checker.acks.some(({ sentMs }) => sentMs > lostMs))
       assert.equal(etcd.leader, c)
     })

@@ -72,7 +72,15 @@ export class World implements Ground {
     for (const [site, originMs] of schedule.clockOriginMs.entries()) this.clocks.setOrigin(site, originMs)
     this.members = this.regions.map((region, site) => new Process(site, `etcd.${region}`, timeline, this.chance))
     const { regions, members, network, chance, clocks } = this
-    this.etcd = new Etcd({ regions, members, network, timeline, chance, clocks, trace: (site, text) => this.trace(site, text) })
+    this.etcd = new Etcd({
+      regions,
+      members,
+      network,
+      timeline,
+      chance,
+      clocks,
+      trace: (site, text) => this.trace(site, text),
+    })
     this.fence = new FenceDevice(this.regions)
     const further = furtherNames.slice(0, schedule.dataSetCount - 1)
     const homes = further.map((name, at) => [name, regionAt(replicas, (at + 1) % replicas.length)] as const)

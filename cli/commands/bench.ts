@@ -103,7 +103,9 @@ async function topologyFor(kind: BenchKind, file: string | undefined): Promise<T
     )
   const topology = await topologyFrom({ topology: file, set: [] })
   if (kind === 'wan' && topology.regions.length < 2)
-    throw new EnvironmentError('--topology: expected two regions, whose link is measured, saw one; name another topology')
+    throw new EnvironmentError(
+      '--topology: expected two regions, whose link is measured, saw one; name another topology',
+    )
   return topology
 }
 

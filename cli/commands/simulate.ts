@@ -41,7 +41,11 @@ export function registerSimulate(program: Command): void {
     .option('--seed <n>', 'replay one schedule and print its transcript', wholeNumber('--seed', 0, 2 ** 52))
     .option('--shrink', 'with --seed: replay the smallest schedule that breaks the same invariant')
     .option('--regions <n>', 'how many regions; 2: beside a witness (default: drawn)', wholeNumber('--regions', 1, 7))
-    .option('--data-sets <n>', 'how many data sets (default: drawn; with --regions: 1)', wholeNumber('--data-sets', 1, 1 + mostFurtherDataSets))
+    .option(
+      '--data-sets <n>',
+      'how many data sets (default: drawn; with --regions: 1)',
+      wholeNumber('--data-sets', 1, 1 + mostFurtherDataSets),
+    )
     .addOption(new Option('--commit <mode>', 'what confirms an ack (default: drawn)').choices(['quorum', 'async']))
     .option(
       '--mutations',
@@ -69,7 +73,9 @@ function drawOf({ regions, commit, dataSets }: Options): DrawOptions {
     throw new EnvironmentError('--commit: expected async beside --regions 1: a quorum needs more, saw quorum')
   const hasSeveral = dataSets !== undefined && dataSets > 1
   if (hasSeveral && (regions === 1 || commit === 'async'))
-    throw new EnvironmentError(`--data-sets: expected 1 beside --regions 1 or --commit async: several need a quorum, saw ${dataSets}`)
+    throw new EnvironmentError(
+      `--data-sets: expected 1 beside --regions 1 or --commit async: several need a quorum, saw ${dataSets}`,
+    )
   return { ...sizeOf(regions), commit: hasSeveral ? 'quorum' : (commit ?? null), dataSetCount: dataSets }
 }
 

@@ -108,7 +108,10 @@ export async function benched(name: string, topology: StatedTopology = {}): Prom
 }
 
 /** @param names empty: the usual five. @throws RunbookInvalid for the first that can't be run in this topology */
-export async function allBenched(names: readonly string[], topology: StatedTopology): Promise<readonly LoadedRunbook[]> {
+export async function allBenched(
+  names: readonly string[],
+  topology: StatedTopology,
+): Promise<readonly LoadedRunbook[]> {
   const books: LoadedRunbook[] = []
   for (const name of names.length > 0 ? names : benchedRunbooks) books.push(await benched(name, topology))
   return books

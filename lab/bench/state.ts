@@ -35,7 +35,12 @@ export const finishedRun = z.object({
 export type FinishedRun = z.infer<typeof finishedRun>
 
 /** What was asked for, of which images and in which topology. Only the same question goes on; any other begins again. */
-const question = z.object({ runs: z.number(), runbooks: z.array(z.string()), images: z.array(z.string()), topology: z.string() })
+const question = z.object({
+  runs: z.number(),
+  runbooks: z.array(z.string()),
+  images: z.array(z.string()),
+  topology: z.string(),
+})
 export type BenchQuestion = z.infer<typeof question>
 
 const benchState = z.object({ asked: question, complete: z.boolean(), runs: z.array(finishedRun) })

@@ -42,7 +42,11 @@ export interface DerivedReader extends AsyncDisposable {
  * @returns what makes its reader, after that drill
  * @throws Error if the store does not answer in one of `regions`
  */
-export type PrepareReader = (world: StoresOf, primary: Region, regions: readonly Region[]) => Promise<() => DerivedReader>
+export type PrepareReader = (
+  world: StoresOf,
+  primary: Region,
+  regions: readonly Region[],
+) => Promise<() => DerivedReader>
 
 /** Names the region in what goes wrong. */
 export async function ofRegion<Answer>(region: Region, asking: Promise<Answer>): Promise<Answer> {

@@ -26,10 +26,7 @@ export class KafkaFinalReads implements DerivedReader {
     this.#before = before
   }
 
-  async read(
-    { awaitedIds, live, signal, withinMs, world }: Wanted,
-    note: (text: string) => void,
-  ): Promise<Read> {
+  async read({ awaitedIds, live, signal, withinMs, world }: Wanted, note: (text: string) => void): Promise<Read> {
     const events = new EventTable(live)
     const readers = live.map((region) =>
       this.#open.use(new KafkaReader(world, region, this.#before.get(region) ?? fromTheStart, events)),

@@ -5,7 +5,14 @@ import { until } from '#runtime/wait.ts'
 import { roomOf } from '#world/view/room.ts'
 import { compareRedis } from './compare-redis.ts'
 import type { Comparing } from './comparing.ts'
-import { type DerivedReader, ofRegion, type PrepareReader, type Read, StoreFull, type Wanted } from './derived-reader.ts'
+import {
+  type DerivedReader,
+  ofRegion,
+  type PrepareReader,
+  type Read,
+  StoreFull,
+  type Wanted,
+} from './derived-reader.ts'
 import { Kept } from './kept.ts'
 import { Outstanding } from './outstanding.ts'
 import { RegionRedis } from './redis.ts'

@@ -76,7 +76,7 @@ export class Node {
 
   /** What the steps ask for, on the real Postgres. */
   #commands(): Performer<NodeCommands<AbortSignal>> {
-    const { cluster, regions, region, log, link, appPassword, tell } = this.#options
+    const { cluster, region, log, link, appPassword, tell } = this.#options
     const { server } = this
     return {
       save: (kept: Kept) => saveState(cluster.state, kept),

@@ -79,7 +79,10 @@ export function createLocalProbes(region: Region, appPort: number): LocalProbes 
   )
   return {
     async ask() {
-      const [app, ...alive] = await Promise.all([appAlive(region, appPort), ...derivedStores.map((store) => probes[store].ask())])
+      const [app, ...alive] = await Promise.all([
+        appAlive(region, appPort),
+        ...derivedStores.map((store) => probes[store].ask()),
+      ])
       return { app, ...ofStores(derivedStores, (store) => alive[derivedStores.indexOf(store)] === true) }
     },
     close() {

@@ -40,7 +40,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
   'container-kill etcd': killing('etcd'),
   'container-kill bridge': killing('bridge'),
   'postgres-crash': (world, { site }) => {
-    for (const agent of world.lane.agentsIn(site)) agent.crashPostgres()
+    for (const agent of world.agentsIn(site)) agent.crashPostgres()
     return nothing
   },
   'power-loss': (world, { site }) => loseRegion(world, site),
@@ -64,7 +64,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
   },
   'slow-disk': (world, { site, amountMs }) => {
     const slow = (byMs: number): void => {
-      for (const { postgres } of world.lane.agentsIn(site)) postgres.slowDiskMs = byMs
+      for (const { postgres } of world.agentsIn(site)) postgres.slowDiskMs = byMs
     }
     slow(Math.min(amountMs, 1500))
     return () => slow(0)
@@ -77,7 +77,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     }
   },
   'replication-lag': (world, { site, forMs }) => {
-    for (const { postgres } of world.lane.agentsIn(site)) postgres.replayPausedUntilMs = world.now + Math.min(forMs, 10_000)
+    for (const { postgres } of world.agentsIn(site)) postgres.replayPausedUntilMs = world.now + Math.min(forMs, 10_000)
     return nothing
   },
   'fence-break': (world, { variant }) => {
@@ -102,7 +102,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
   },
   'disk-loss postgres': (world, { site, variant }) => {
     // A minority, mostly: with more than that nobody but an operator can go on.
-    if (variant || losesMinority(world, site)) for (const agent of world.lane.agentsIn(site)) agent.loseDisk()
+    if (variant || losesMinority(world, site)) for (const agent of world.agentsIn(site)) agent.loseDisk()
     else world.kill('postgres', site)
     return () => world.start('postgres', site)
   },

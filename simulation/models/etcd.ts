@@ -166,7 +166,8 @@ export class Etcd {
     for (const [lease, endMs] of this.#leases) {
       if (endMs > this.#ports.timeline.now) continue
       this.#leases.delete(lease)
-      for (const { holders } of this.#keys) for (const [epoch, each] of holders) if (each === lease) holders.delete(epoch)
+      for (const { holders } of this.#keys)
+        for (const [epoch, each] of holders) if (each === lease) holders.delete(epoch)
     }
   }
 

@@ -48,7 +48,9 @@ async function searchCopy(
   const options: SearchOptions = { ...draw, firstSeed, schedules: most, mostFound: 1 }
   const firstFound = new Int32Array(new SharedArrayBuffer(4 * workers)).fill(most)
   const shares = Array.from({ length: workers }, (_, offset) => ({ options, offset, stride: workers, firstFound }))
-  const searched = await Promise.all(shares.map(async (share) => await inWorker(script, share, () => undefined, signal)))
+  const searched = await Promise.all(
+    shares.map(async (share) => await inWorker(script, share, () => undefined, signal)),
+  )
   return searched.flatMap((each) => each.found).sort((left, right) => left.seed - right.seed)[0] ?? null
 }
 

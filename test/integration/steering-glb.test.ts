@@ -123,7 +123,7 @@ void describe('the point of presence of eu', () => {
   })
 
   void it('tries the other regions in the order of the delays that a topology states', async () => {
-    await using other = await rig.start({
+    const other = await rig.start({
       image: 'glb',
       octet: lastOctet(standardLayout, eu, siteHosts.bridge - 2),
       environment: { FIREDRILL_SITE: 'eu', FIREDRILL_LINKS: 'a-eu:100,a-na:5,b-eu:10,c-eu:20' },
@@ -132,6 +132,7 @@ void describe('the point of presence of eu', () => {
     const at = await other.at(8080)
     await fake(b).set({ reads: false })
     await eventually('reads reach c, not a', async () => (await readRegion(at).catch(() => null)) === 'c')
+    await other.kill()
     await setAll({ reads: true })
     await eventually('reads come back to b', async () => (await readRegion()) === 'b')
   })

@@ -123,7 +123,10 @@ describe('the stores of two regions', () => {
     unstoredBefore: ReadonlySet<string> = new Set(),
     givenUpBelow = 0,
   ): Promise<Record<StoreAgreement['store'], StoreAgreement>> {
-    await using stores = finalStores({ readers: { ...readers, redis: () => new RedisFinalReads(unstoredBefore) }, givenUpBelow })
+    await using stores = finalStores({
+      readers: { ...readers, redis: () => new RedisFinalReads(unstoredBefore) },
+      givenUpBelow,
+    })
     const reads = await stores.read(() => {})
     assert.equal(reads.postgres?.keys.size, (await valueOf(postgres, a).sql('SELECT 1 FROM orders')).length)
     const agreement = await stores.compare(() => {})

@@ -29,7 +29,11 @@ const troubles: readonly (readonly [string, (view: WorldView) => WorldView, RegE
     (view) => ({ ...view, relayBehindMs: { [a]: 9000, [b]: null, [c]: null } }),
     /lacks events of the last 9 s/,
   ],
-  ['a dead Redis', (view) => ({ ...view, unreadyStores: { ...view.unreadyStores, [b]: ['redis'] } }), /^Redis of b is not ready/],
+  [
+    'a dead Redis',
+    (view) => ({ ...view, unreadyStores: { ...view.unreadyStores, [b]: ['redis'] } }),
+    /^Redis of b is not ready/,
+  ],
   [
     'a standby that follows nobody',
     (view) => ({

@@ -48,7 +48,8 @@ function missingOf(view: WorldView, region: Region, primary: Region, primaryStat
   const agent = valueOf(view.agents, region)
   const missing: string[] = []
   if (!view.readyForReads[region]) missing.push(`gate.${region} is not ready`)
-  for (const store of valueOf(view.unreadyStores, region)) missing.push(`${storeLabels[store]} of ${region} is not ready`)
+  for (const store of valueOf(view.unreadyStores, region))
+    missing.push(`${storeLabels[store]} of ${region} is not ready`)
   if (agent === null) return [...missing, `the agent of ${region} does not answer`]
   if (region === primary) return missing
   if (!agent.consistent) missing.push(`Postgres of ${region} is incomplete`)

@@ -2,7 +2,6 @@
 // one order at a time. The agent carries them out, and so does the simulator.
 import type { FollowReply, NodeState } from '#protocol/agent.ts'
 import type { History, Position } from '#protocol/epoch.ts'
-import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import { asks } from '#runtime/procedure.ts'
 import { Confirming } from './confirming.ts'
@@ -37,9 +36,6 @@ import { Turns } from './turns.ts'
 const cutTimeoutMs = 1000
 /** A promise is answered without a position if the end of the WAL isn't known by then; at once, where Postgres has to start for it. */
 const positionTimeoutMs = 2000
-/** How often a new copy is looked at until it streams, and after how many looks its source is asked whether it is at work. */
-const streamLookMs = 20
-const looksBetweenQuestions = 50
 const primaryLookMs = 100
 
 type Copying = 'rewind' | 'basebackup'
@@ -515,7 +511,7 @@ export class NodeSteps<Signal extends StopSignal> {
         yield* this.#becomeCopy(order, step.forkLsn, signal)
         return
       case 'await-stream':
-        yield* this.#awaitStream(primary, signal)
+        yield* this.#straying.awaitStream(primary, signal)
         return
       case 'unmark':
         yield* this.#keep({ incomplete: null, empty: false, history, ahead: null })
@@ -532,16 +528,5 @@ export class NodeSteps<Signal extends StopSignal> {
     yield* this.#configure(0, order, null)
     yield* this.#ask('start')
     yield* this.#ask('ready', this.#straying.isLeftBehind, signal)
-  }
-
-  /** Fails if the copy is of no use: its source may have no more of the WAL from which it would go on. */
-  *#awaitStream(primary: Region, signal: Signal): Steps<Signal, void> {
-    for (let looks = 1; !this.#ports.isStreaming(); looks += 1) {
-      signal.throwIfAborted()
-      if (this.#ports.serverState() !== 'up') throw new Error('Postgres ended before it streamed')
-      if (looks % looksBetweenQuestions === 0 && (yield* this.#straying.isLost(primary, signal)))
-        throw new Error(`${primary} is at work, and the copy does not stream from it`)
-      yield* this.#ask('pause', streamLookMs)
-    }
   }
 }
