@@ -6,8 +6,9 @@ import { timings } from '#orchestrator/controller/core/settings.ts'
 import type { Region } from '#protocol/sites.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { site, StoryWorld } from '#test/fixtures/story-world.ts'
-import { inject, loseRegion, type Heal } from './faults/inject.ts'
+import { cut, inject, loseRegion, type Heal } from './faults/inject.ts'
 import type { Fault } from './faults/kinds.ts'
+import { sidesOf } from './faults/sides.ts'
 
 const all: readonly Region[] = [a, b, c]
 
@@ -216,6 +217,17 @@ suite('stories of the control plane', () => {
       story.run(6000)
     }
     assert.equal(story.record?.epoch, 2)
+  })
+
+  test("two regions: etcd's leader stays with a witness whose controller is down, so a cut between them stops no writes", () => {
+    const story = StoryWorld.steady({ hasWitness: true })
+    const { world } = story
+    world.kill('controller', site(c))
+    story.run(15_000)
+    const cutMs = story.now
+    cut(world, sidesOf.pair(site(a), site(b)), null)
+    story.until('an acked write', () => world.lane.checker.acks.some(({ sentMs }) => sentMs > cutMs), 3000)
+    assert.equal(world.etcd.leader, c)
   })
 
   for (const regionCount of [4, 5])
