@@ -11,13 +11,16 @@ const longestLinkMs = 150
 
 const name = z
   .string()
-  .regex(new RegExp(`^${siteWord} <-> ${siteWord}$`), 'expected the two sites of a link, such as "a <-> b"')
+  .regex(
+    new RegExp(`^${siteWord} <-> ${siteWord}$`),
+    'expected the two sites of a link, such as "a <-> b", with spaces around the two-way arrow',
+  )
 const bounds = `expected a one-way delay of 1ms to ${longestLinkMs}ms, which is half of a round trip`
 const delayMs = z.number().min(1, bounds).max(longestLinkMs, bounds)
 
 export const linksInMs = z.record(name, delayMs)
 /** As people write them: `{ a <-> b: 35ms }`. */
-export const linksInText = z.record(name, durationWithin(delayMs))
+export const linksInText = z.record(name, z.string({ error: bounds }).pipe(durationWithin(delayMs)))
 
 export function linkName(one: string, other: string): string {
   return `${one} <-> ${other}`

@@ -61,9 +61,8 @@ function wrongDistances(layout: Layout): readonly Problem[] {
     if (ms > reachMs) return [{ ...told, expected: `expected a region within ${reachMs}ms of ${area}` }]
     const nearestMs = baseDelayMs(layout, area, nearest)
     if (ms >= nearestMs) return []
-    return [
-      { ...told, expected: `expected ${nearestMs}ms at least, since "areas" calls ${nearest} nearest to ${area}` },
-    ]
+    const expected = `expected "areas" to name the nearest region of ${area}: it names region ${nearest}, ${nearestMs}ms away`
+    return [{ ...told, expected }]
   })
 }
 

@@ -84,10 +84,14 @@ for (const [what, text, expected] of [
   ['a link with one end', `${between}  b <-> b: 5ms`, /^world\.yaml:4:3: .*expected two different sites/],
   ['a link that nothing crosses', 'links: { na <-> eu: 5ms }', /^world\.yaml:1:10: .*expected a region at one end/],
   ['a link in one direction', `${between}  b -> c: 5ms`, /^world\.yaml:4:3: .*such as "a <-> b"/],
-  ['a delay without a unit', `${between}  b <-> c: 5`, /^world\.yaml:4:12: .*expected a duration/],
+  ['a delay without a unit', `${between}  b <-> c: 5`, /^world\.yaml:4:12: .*1ms to 150ms/],
   ['a delay that is too long', `${between}  b <-> c: 151ms`, /^world\.yaml:4:12: .*1ms to 150ms/],
   ['an area with no region in reach', ofArea(101, 120, 130), /^world\.yaml:2:13: .*within 100ms of na, found 101ms$/],
-  ['a nearest region that is not', ofArea(20, 19, 30), /^world\.yaml:3:13: .*calls a nearest to na, found 19ms$/],
+  [
+    'a nearest region that is not',
+    ofArea(20, 19, 30),
+    /^world\.yaml:3:13: .*it names region a, 20ms away, found 19ms$/,
+  ],
   ['no region', 'regions: []\n', /^world\.yaml:1:10: regions: expected one region at least, found \[\]$/],
   ['too many regions', 'regions: [a, b, c, d, e, f, g, h]\n', /^world\.yaml:1:10: regions: expected at most 7 regions/],
   ['a region that stands twice', 'regions: [a, b, a]\n', /^world\.yaml:1:10: regions: expected each region once/],
@@ -215,4 +219,14 @@ test('a p99 that the stated links alone exceed is refused', async () => {
     loadRunbook('region-loss', { topology, set, canApprove: true }),
     /more than 230 ?ms: a write of ap/,
   )
+})
+
+test('one link is set by its path', async () => {
+  const options = {
+    topology: await loadTopology('three-continents'),
+    set: ['topology.links.a <-> b=20ms'],
+    canApprove: true,
+  }
+  const { topology } = (await loadRunbook('region-loss', options)).runbook
+  assert.deepEqual([baseDelayMs(topology, a, b), baseDelayMs(topology, a, c)], [20, 75])
 })

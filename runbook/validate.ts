@@ -207,12 +207,12 @@ function applySettings(document: Document, settings: readonly string[]): Readonl
     const shown = cut(setting)
     if (setting.length > longestSetting)
       throw new RunbookInvalid([`--set ${shown}: expected at most ${longestSetting} letters, found ${setting.length}`])
-    const match = /^([\w-]+(?:\.[\w-]+|\[\d+\])*)=(.*)$/s.exec(setting)
+    const match = /^([\w-]+(?:\.[\w-]+(?: <-> \w+)?|\[\d+\])*)=(.*)$/s.exec(setting)
     if (match === null)
       throw new RunbookInvalid([
         `--set: expected path=value such as topology.commit=async or method[0].hold=5s, found ${JSON.stringify(shown)}`,
       ])
-    const keys = [...(match[1] ?? '').matchAll(/\[(\d+)\]|[\w-]+/g)]
+    const keys = [...(match[1] ?? '').matchAll(/\[(\d+)\]|[\w-]+(?: <-> \w+)?/g)]
     const path = keys.map(([key, index]) => (index === undefined ? key : Number(index)))
     changed.set(applyOne(document, path, match[2] ?? '', shown), `--set ${shown}`)
   }

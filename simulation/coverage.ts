@@ -88,7 +88,7 @@ export const universe: Readonly<Record<string, readonly string[]>> = {
   door: ['open', 'hold', 'forward', 'elsewhere'],
   drain: ['accepted', 'refused'],
   bridge: ['copy', 'foreign', 'refused'],
-  'data sets': ['1', '2', '3', '4'],
+  'data sets': ['one', 'several'],
   fault: faultKinds,
   'fault in phase': faultKinds.flatMap((kind) => phases.map((phase) => `${kind} while ${phase}`)),
 }

@@ -79,7 +79,7 @@ class Run {
 
   all(): void {
     const world = this.#world
-    world.coverage.count('data sets', String(world.lanes.length))
+    world.coverage.count('data sets', world.lanes.length === 1 ? 'one' : 'several')
     world.boot()
     this.#until('comes-back', bounds.firstEpoch, 'a first epoch', ({ record }) => record?.state === 'active')
     const startMs = world.now

@@ -43,7 +43,7 @@ export function registerSimulate(program: Command): void {
     .option('--regions <n>', 'how many regions; 2: beside a witness (default: drawn)', wholeNumber('--regions', 1, 7))
     .option(
       '--data-sets <n>',
-      'how many data sets (default: drawn; with --regions: 1)',
+      'how many data sets, 1 to 4; several have commit: quorum (default: drawn; with --regions: 1)',
       wholeNumber('--data-sets', 1, 1 + mostFurtherDataSets),
     )
     .addOption(new Option('--commit <mode>', 'what confirms an ack (default: drawn)').choices(['quorum', 'async']))
