@@ -1,5 +1,6 @@
 # Regions at unequal distances: a in North America, b in Europe, c in East Asia. The delays are examples. For your own, halve the round
-# trips that you measure. While a is lost, each commit has to cross the longest link.
+# trips that you measure. While a is lost, each commit has to cross the longest link, and writes from ap miss the usual p99 of
+# 500 ms: region-loss fails here, unless you allow more with --set 'steady-state-hypothesis.p99=<= 800ms'.
 regions: [a, b, c]
 areas: { na: a, eu: b, ap: c }
 links:

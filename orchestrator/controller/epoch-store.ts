@@ -94,7 +94,8 @@ export class EpochStore {
     const member = this.#members.get(to)
     if (member === undefined)
       throw new Error(`expected etcd to know a member named ${to}, saw ${[...this.#members.keys()].join(', ')}`)
-    await this.#etcd.checkMember(this.#endpointOf(to), timeoutMs)
+    // Four round trips: to connect, to ask, from that member to the leader, and to the leader's quorum. Each may take 300 ms.
+    await this.#etcd.checkMember(this.#endpointOf(to), timeoutMs * 2)
     await this.#etcd.transferLeadership(this.#endpointOf(from), member, timeoutMs * 2)
   }
 
