@@ -12,6 +12,8 @@ x-settings: &settings
   FIREDRILL_LINKS: ${FIREDRILL_LINKS:-}
   FIREDRILL_HOME: ${FIREDRILL_HOME:-a}
   FIREDRILL_DATA_SETS: ${FIREDRILL_DATA_SETS:-}
+  FIREDRILL_REPLICAS: ${FIREDRILL_REPLICAS:-}
+  FIREDRILL_STORES: ${FIREDRILL_STORES:-}
   FIREDRILL_APP: ${FIREDRILL_APP:-}
   FIREDRILL_COMMIT: ${FIREDRILL_COMMIT:-quorum}
   FIREDRILL_PATTERN: ${FIREDRILL_PATTERN:-active-passive}
@@ -388,7 +390,7 @@ services:
     command: [node, services/shop/main.ts]
     environment:
       <<: [*environment-a, *clock]
-      DATABASES: '1'
+      DATABASES: '0'
       PORT: '8080'
       PGHOST: postgres.a
       PGPORT: '5432'
@@ -488,7 +490,7 @@ services:
     command: [node, services/shop/main.ts]
     environment:
       <<: [*environment-b, *clock]
-      DATABASES: '1'
+      DATABASES: '0'
       PORT: '8080'
       PGHOST: postgres.b
       PGPORT: '5432'
@@ -588,7 +590,7 @@ services:
     command: [node, services/shop/main.ts]
     environment:
       <<: [*environment-c, *clock]
-      DATABASES: '1'
+      DATABASES: '0'
       PORT: '8080'
       PGHOST: postgres.c
       PGPORT: '5432'
@@ -834,14 +836,14 @@ volumes:
   secrets: { labels: { <<: *labels, failover_role: wan } }
   wan: { labels: { <<: *labels, failover_role: wan } }
   postgres-a: { labels: { <<: *labels-a } }
-  redis-a: { labels: { <<: *labels-a } }
   kafka-a: { labels: { <<: *labels-a } }
+  redis-a: { labels: { <<: *labels-a } }
   postgres-b: { labels: { <<: *labels-b } }
-  redis-b: { labels: { <<: *labels-b } }
   kafka-b: { labels: { <<: *labels-b } }
+  redis-b: { labels: { <<: *labels-b } }
   postgres-c: { labels: { <<: *labels-c } }
-  redis-c: { labels: { <<: *labels-c } }
   kafka-c: { labels: { <<: *labels-c } }
+  redis-c: { labels: { <<: *labels-c } }
   etcd-a: { labels: { <<: *labels-a, failover_role: quorum-member } }
   etcd-b: { labels: { <<: *labels-b, failover_role: quorum-member } }
   etcd-c: { labels: { <<: *labels-c, failover_role: quorum-member } }

@@ -6,7 +6,8 @@ import { regionsOfServices } from './proof/targets.ts'
 
 /** @throws RangeError for a kind or a target that is not understood */
 export function regionsHit(
-  layout: Layout,
+  // A target may name containers of which the data set that is looked at uses none.
+  { stores: _stores, ...layout }: Layout,
   { kind, target }: { readonly kind: string; readonly target: string },
 ): readonly Region[] {
   if (!kind.startsWith('docker-')) return handlerOf(kind).hits?.(layout, target) ?? []

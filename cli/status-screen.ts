@@ -1,7 +1,7 @@
 // A world's status as one screen of text.
 import { designedRole } from '#world/failover-roles.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
-import { areasOf } from '#protocol/layout.ts'
+import { areasOf, regionsWith } from '#protocol/layout.ts'
 import { inMegabytes } from '#protocol/room.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { faultRow, textColumns } from './fault-screen.ts'
@@ -60,7 +60,7 @@ function dataSetLines({ dataSet, controllers }: WorldStatus['others'][number], r
   return [
     `  ${dataSet.name}${designed}`,
     `    controller  ${controllerLine(controller)}`,
-    `    postgres    ${postgresLine({ controllers }, region)}`,
+    `    postgres    ${dataSet.replicas.includes(region) ? postgresLine({ controllers }, region) : 'no replica here'}`,
   ]
 }
 
@@ -128,13 +128,12 @@ const leastFreeBytes = 2 * 2 ** 30
 /** How far the stores that only grow are from what they may use. */
 function roomLine({ room, topology }: WorldStatus, region: Region): string {
   const { redis = null, disk = null } = room?.[region] ?? {}
+  const unknown = regionsWith(topology, 'redis').includes(region) ? 'what Redis uses is not known' : 'no Redis here'
   const isNear =
     (redis !== null && redis.usedBytes > nearlyFull * redis.limitBytes) ||
     (disk !== null && disk.freeBytes < (topology.disk === null ? leastFreeBytes : (1 - nearlyFull) * disk.sizeBytes))
   return [
-    redis === null
-      ? 'what Redis uses is not known'
-      : `Redis uses ${inMegabytes(redis.usedBytes)} of ${inMegabytes(redis.limitBytes)}`,
+    redis === null ? unknown : `Redis uses ${inMegabytes(redis.usedBytes)} of ${inMegabytes(redis.limitBytes)}`,
     disk === null
       ? 'the disk is not known'
       : `disk has ${inMegabytes(disk.freeBytes)} free of ${inMegabytes(disk.sizeBytes)}`,

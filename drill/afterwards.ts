@@ -61,7 +61,7 @@ async function finalStores({ drill, collector, signal, before, world }: LookedAt
     world,
     drill,
     primary: currentPrimary(await viewWorld(world)),
-    live: world.topology.regions.filter((region) =>
+    live: world.dataSet.replicas.filter((region) =>
       facts.some((each) => each.site === region && each.state === 'running'),
     ),
     readers: before.readers,

@@ -70,11 +70,11 @@ export async function refuseOrDescribe(
     )
   const prepared = new Map<string, Readers>()
   const look = async (view: RunningWorld): Promise<readonly string[]> => {
-    const { home, regions } = view.topology
+    const { home } = view.topology
     const missing = missingForFresh(await viewWorld(view), home)
     if (missing.length > 0) return missing
     try {
-      prepared.set(view.dataSet.name, await prepareReaders(view, home, regions))
+      prepared.set(view.dataSet.name, await prepareReaders(view, home))
       return []
     } catch (error) {
       return [`the stores do not say what they hold: ${messageOf(error)}`]

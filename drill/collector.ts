@@ -208,7 +208,7 @@ export class Collector {
       const { exports } = await this.#world.gateway.control(`postgres.${region}`, call)
       for (const name of exports) await look(`${region}/${name}`, region, name)
     }
-    await Promise.all(this.#world.topology.regions.map((region) => ofRegion(region).catch(() => {})))
+    await Promise.all(this.#world.dataSet.replicas.map((region) => ofRegion(region).catch(() => {})))
   }
 
   async #sample(): Promise<void> {

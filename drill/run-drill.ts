@@ -1,6 +1,7 @@
 // One drill from steady state to report: load, steps, heal, final reads, check, files. Each data set of the world has a lane of its own,
 // and leaves a record of its own.
 import { basename, join, resolve } from 'node:path'
+import { seenThrough } from '#protocol/topology.ts'
 import type { Check, DataSetFigures, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { regionsHit } from '#chaos/hits.ts'
@@ -202,8 +203,8 @@ async function prepare({ options, drill, folder, originNs, live, before }: Prepa
 }
 
 /** As if a further data set were the only one. What a runbook expects of its holds, it expects of `orders`. */
-function runbookFor(runbook: Runbook, { dataSet, topology: { home } }: RunningWorld): Runbook {
-  const topology = { ...runbook.topology, home, 'more-data-sets': {} }
+function runbookFor(runbook: Runbook, { dataSet }: RunningWorld): Runbook {
+  const topology = seenThrough(runbook.topology, dataSet)
   const method = withoutExpectations(runbook.method) as Runbook['method']
   return { ...runbook, title: `${runbook.title}: data set ${dataSet.name}`, topology, method }
 }

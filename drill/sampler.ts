@@ -32,7 +32,7 @@ export async function takeSample(world: RunningWorld, machine: MachineLoad): Pro
     .wan({ method: 'GET', path: '/processors', reply: processorTimes, timeoutMs })
     .catch(() => null)
   const nodes = await Promise.all(
-    world.topology.regions.map(async (region) => {
+    world.dataSet.replicas.map(async (region) => {
       const status = await askAgent(world, region, timeoutMs).catch(() => null)
       return status === null ? null : ([region, nodeOf(status)] as const)
     }),

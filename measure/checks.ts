@@ -1,6 +1,6 @@
 // The checks of every drill that are made from its record: what may never be, whatever the runbook demands.
 import type { Check, FaultRecord, Journal } from '#protocol/journal.ts'
-import type { Layout } from '#protocol/layout.ts'
+import { type Layout, regionsWith, storesIn } from '#protocol/layout.ts'
 import { methodLeaves } from '#runbook/method.ts'
 import { endsInOutage, type Noise } from './breakdowns.ts'
 import { unplannedShare, type Account } from './collection.ts'
@@ -268,9 +268,9 @@ export function serviceIsBack(
   return [checkOf('service is back in the end', told, { passed: 'no outage went on when the load ended' })]
 }
 
-function agreementOf({ regions }: Layout, { differing, unread, regions: compared }: StoreAgreement): Check['status'] {
+function agreementOf(layout: Layout, { store, differing, unread, regions: compared }: StoreAgreement): Check['status'] {
   if (differing > 0 && unread === null) return 'fail'
-  return unread !== null || compared.length < regions.length ? 'unknown' : 'pass'
+  return unread !== null || compared.length < regionsWith(layout, store).length ? 'unknown' : 'pass'
 }
 
 const orderId = /\border ([\w-]+)/
@@ -294,7 +294,9 @@ export function storesAgree(
     return isPlausible && ordersOf(each).every((id) => gone.has(id))
   }
   const states = agreement.map((each) => (isExplained(each) ? 'pass' : agreementOf(runbook.topology, each)))
-  const absent = storeNames.filter((store) => agreement.every((each) => each.store !== store))
+  const absent = storesIn(runbook.topology, storeNames).filter((store) =>
+    agreement.every((each) => each.store !== store),
+  )
   if (absent.length > 0) states.push('unknown')
   const status = (['fail', 'unknown', 'pass'] as const).find((each) => states.includes(each)) ?? 'unknown'
   const told = agreement.map((each) => {

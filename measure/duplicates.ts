@@ -1,4 +1,5 @@
 // Events that a region got more than once, and events that it applied more than once.
+import { regionsWith } from '#protocol/layout.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { type DerivedStore, derivedStores, eventStores } from '#protocol/stores.ts'
 import type { DrillRecord, Held } from './record/record.ts'
@@ -15,7 +16,7 @@ export function duplicates({
 }: Pick<DrillRecord, 'finalReads' | 'runbook'>): Journal['duplicates'] {
   const sumOver = (stores: readonly DerivedStore[], count: (held: Held) => number | null): number | null => {
     const counts = stores.flatMap((store) =>
-      runbook.topology.regions.map((region) => {
+      regionsWith(runbook.topology, store).map((region) => {
         const held = finalReads[store]?.get(region)
         return held === undefined ? null : count(held)
       }),

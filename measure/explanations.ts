@@ -1,6 +1,6 @@
 // Which faults can move the primary role, and so explain an epoch: those that take the primary's region, or a majority of regions.
 import type { FaultRecord } from '#protocol/journal.ts'
-import { isRegion, type Layout, majorityOf } from '#protocol/layout.ts'
+import { isRegion, type Layout, majorityOf, regionsWith } from '#protocol/layout.ts'
 import { regionsHit } from '#chaos/hits.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { unlessUnread } from '#chaos/proof/targets.ts'
@@ -43,5 +43,7 @@ export function canMoveRole(
       ),
   )
   if (primary === null || !isRegion(layout, primary)) return hit.size > 0
-  return hit.has(primary) || hit.size >= majorityOf(layout)
+  const regions = regionsWith(layout, 'postgres')
+  const replicasHit = regions.filter((region) => hit.has(region)).length
+  return hit.has(primary) || hit.size >= majorityOf(layout) || replicasHit >= majorityOf({ regions })
 }

@@ -1,7 +1,15 @@
 // The figures of a drill, from its record: incidents, losses, epochs, counts. What they become in the journal is measure.ts's.
+import { regionsWith } from '#protocol/layout.ts'
 import { type EpochSeen, type FaultRecord, type Journal } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type DerivedStore, derivedStores, ofStores, type StoreName, storeNames } from '#protocol/stores.ts'
+import {
+  type DerivedStore,
+  derivedStores,
+  ofStores,
+  storeLabels,
+  type StoreName,
+  storeNames,
+} from '#protocol/stores.ts'
 import { breakdownIncidents, healAftermathMs, noisyAreas, type Noise } from './breakdowns.ts'
 import { causesOf, faultEnds, faultSpans, isUnproven, withOwnIds, type Cause } from './causes.ts'
 import { outsideWords, unheardWords } from './checks.ts'
@@ -82,7 +90,9 @@ function measureLosses(
     byRegion === null ? null : new Map([...byRegion].map(([region, each]) => [region, each.orderIds]))
   return {
     postgres: postgresLoss(acks, postgres?.ids ?? null, causes),
-    ...ofStores(derivedStores, (store) => regionalLoss(runbook.topology, acks, ids(finalReads[store]), causes)),
+    ...ofStores(derivedStores, (store) =>
+      regionalLoss(regionsWith(runbook.topology, store), acks, ids(finalReads[store]), causes),
+    ),
     refused: postgres === null ? null : refusedButPresent(operations, postgres.keys),
   }
 }
@@ -243,7 +253,11 @@ export function computeFigures(record: DrillRecord): Figures {
     missing,
     unsure: {
       postgres: missing,
-      ...ofStores(derivedStores, (store) => missing ?? unreadWords(record, store)),
+      ...ofStores(derivedStores, (store) =>
+        regionsWith(record.runbook.topology, store).length === 0
+          ? `the topology has no ${storeLabels[store]} for it`
+          : (missing ?? unreadWords(record, store)),
+      ),
     },
   }
 }

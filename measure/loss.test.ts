@@ -1,8 +1,10 @@
 // By which fault or order acked writes were lost, and of how long a time.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Region } from '#protocol/sites.ts'
+import { a, b } from '#test/fixtures/layouts.ts'
 import type { Journal } from '#protocol/journal.ts'
-import { recordOf, regularOperations, write } from '#test/fixtures/histories.ts'
+import { goodRecord, recordOf, regularOperations, write } from '#test/fixtures/histories.ts'
 import type { ClientOperation } from './history.ts'
 import { measure } from './measure.ts'
 import type { DrillRecord } from './record/record.ts'
@@ -134,4 +136,23 @@ void test('a loss is told of its own incident, also where another one would be c
     ],
   )
   assert.equal(new Set(incidents.map(({ id }) => id)).size, incidents.length)
+})
+
+void test('a store is asked for in the regions that have it: no more, and no fewer', () => {
+  const good = goodRecord()
+  const measured = (redis: readonly Region[], read: readonly Region[]): Journal => {
+    const held = [...(good.finalReads.redis ?? [])].filter(([region]) => read.includes(region))
+    const compared = good.agreement.map((each) => (each.store === 'redis' ? { ...each, regions: read } : each))
+    return measure({
+      ...good,
+      runbook: { ...good.runbook, topology: { ...good.runbook.topology, stores: { redis } } },
+      finalReads: { ...good.finalReads, redis: read.length === 0 ? null : new Map(held) },
+      agreement: compared.filter(({ regions }) => regions.length > 0),
+    })
+  }
+  const seen = (journal: Journal): unknown => [journal.rpo.redis.lostCount, judgedRpo(journal), journal.verdict]
+  assert.deepEqual(seen(measured([a, b], [a, b])), [0, 'met', 'pass'])
+  assert.deepEqual(seen(measured([a, b], [a])), [null, 'unknown', 'fail'])
+  assert.deepEqual(seen(measured([], [])), [null, 'met', 'pass'])
+  assert.match(measured([], []).unknown['rpo.redis.lostCount'] ?? '', /the topology has no Redis/)
 })

@@ -1,6 +1,6 @@
 // What was acknowledged and is gone. Unknown writes are never asked for, so they can't count as lost.
 import type { StoreLoss } from '#protocol/journal.ts'
-import type { Layout } from '#protocol/layout.ts'
+import { regionsWith } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, storeLabels } from '#protocol/stores.ts'
 import type { Cause } from './causes.ts'
@@ -14,7 +14,7 @@ export function unreadWords(
   { finalReads, runbook }: Pick<DrillRecord, 'finalReads' | 'runbook'>,
   store: DerivedStore,
 ): string | null {
-  const unread = runbook.topology.regions.filter((region) => finalReads[store]?.has(region) !== true)
+  const unread = regionsWith(runbook.topology, store).filter((region) => finalReads[store]?.has(region) !== true)
   return unread.length === 0 ? null : `${storeLabels[store]} of ${unread.join(', ')} was not read`
 }
 
@@ -129,15 +129,16 @@ export interface RegionalLossReport extends LossReport {
 /**
  * Kafka, Redis: an acked order counts once, whichever regions miss it. Nothing is known where a region was not read: what the others lack
  * may still come from there.
+ * @param regions those that have the store
  * @param present order ids by region; null: not read
  */
 export function regionalLoss(
-  layout: Layout,
+  regions: readonly Region[],
   acks: readonly AckedWrite[],
   present: ReadonlyMap<Region, ReadonlySet<string>> | null,
   causes: readonly Cause[],
 ): RegionalLossReport {
-  const isWhole = layout.regions.every((region) => present?.has(region))
+  const isWhole = regions.every((region) => present?.has(region))
   if (present === null || !isWhole || acks.length === 0) return { ...nothingKnown, missing: [] }
   const missing = [...present].flatMap(([region, ids]) =>
     acks.filter((ack) => !ids.has(ack.orderId)).map((ack) => ({ region, orderId: ack.orderId })),

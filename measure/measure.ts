@@ -1,4 +1,5 @@
 // From a drill's record to its journal. Pure: the same record gives the same journal. What each figure means is in docs/measuring.md.
+import { storesIn } from '#protocol/layout.ts'
 import {
   exitCodes,
   noPhases,
@@ -76,7 +77,7 @@ function judgedObjectives(record: DrillRecord, figures: Figures): readonly Objec
     incidents: incidents.map((each) => demandedIncident(figures, each)),
     longestGap: figures.longest.timing,
     longestGapDisturbedBy: figures.longest.disturbedBy,
-    stores: demandedStores(figures),
+    stores: ofStores(storesIn(record.runbook.topology, storeNames), (store) => demandedStores(figures)[store]),
     interruption: record.interruption,
     hasOneRegion: record.runbook.topology.regions.length === 1,
     isSpared: {

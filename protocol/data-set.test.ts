@@ -17,7 +17,7 @@ void test('each data set listens at ports that no other one has, but for what se
 })
 
 void test('orders is the first one and at home; the others keep their order, and have topics of their own', () => {
-  const sets = dataSetsOf(a, { stock: b, users: c })
+  const sets = dataSetsOf({ regions: [a, b, c], home: a, 'more-data-sets': { stock: b, users: c } })
   assert.deepEqual(
     sets.map(({ name, home }) => `${name} ${home}`),
     ['orders a', 'stock b', 'users c'],

@@ -1,12 +1,15 @@
 // A data set is what has one primary at a time. All data sets of a world live on the same hosts, and each has ports of its own there
 // (docs/decisions/009).
 import { z } from 'zod'
+import type { Placement } from './placement.ts'
 import { ports, type Region, siteWord } from './sites.ts'
 
 export type DataSet = Readonly<{
   name: string
   /** The region that is its primary when all is well. */
   home: Region
+  /** The regions that hold it, home among them, in the order of the world's. */
+  replicas: readonly Region[]
   /** Among those of its world, from 0. */
   place: number
 }>
@@ -27,15 +30,32 @@ export const dataSetName = z
   )
 export const mostFurtherDataSets = 3
 
-/** The one that every world has. */
-export function firstOf({ home }: { readonly home: Region }): DataSet {
-  return { name: firstDataSet, home, place: 0 }
+/** What a topology says of its data sets. */
+export interface StatedDataSets {
+  readonly regions: readonly Region[]
+  readonly home: Region
+  /** Each with its home, in their order. */
+  readonly 'more-data-sets': Readonly<Record<string, Region>>
+  /** Of those that are not in every region. */
+  readonly replicas?: Placement | undefined
 }
 
-/** @param further each with its home, in their order */
-export function dataSetsOf(home: Region, further: Readonly<Record<string, Region>>): readonly DataSet[] {
-  const others = Object.entries(further).map(([name, each], index) => ({ name, home: each, place: index + 1 }))
-  return [firstOf({ home }), ...others]
+/** The one that every world has, in every region. */
+export function firstOf({ home, regions }: Pick<StatedDataSets, 'home' | 'regions'>): DataSet {
+  return { name: firstDataSet, home, replicas: regions, place: 0 }
+}
+
+export function dataSetsOf(stated: StatedDataSets): readonly DataSet[] {
+  const others = Object.entries(stated['more-data-sets']).map(([name, home], index) => {
+    const replicas = stated.regions.filter((region) => stated.replicas?.[name]?.includes(region) ?? true)
+    return { name, home, replicas, place: index + 1 }
+  })
+  return [firstOf(stated), ...others]
+}
+
+/** Those that a region holds. */
+export function heldIn(dataSets: readonly DataSet[], region: Region): readonly DataSet[] {
+  return dataSets.filter(({ replicas }) => replicas.includes(region))
 }
 
 export type Ports = Readonly<Record<keyof typeof ports, number>>

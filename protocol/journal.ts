@@ -306,6 +306,7 @@ export const journal = z.object({
     areas: topology.shape.areas,
     witness: topology.shape.witness,
     links: linksInMs.optional(),
+    stores: topology.shape.stores,
     home: regionName,
   }),
   /** The values of the runbook's parameters. */

@@ -2,6 +2,7 @@
 // Each site is a /24 of its world; host h of site j is seen from site k as last octet 16j+h in k's /24.
 import { z } from 'zod'
 import { type Links, linksInMs, statedDelayMs } from './links.ts'
+import { type Placement, storesShape } from './placement.ts'
 import {
   areaHosts,
   areaName,
@@ -14,6 +15,7 @@ import {
   type Site,
   witnessHosts,
 } from './sites.ts'
+import { type StoreName, storeNames, stores } from './stores.ts'
 
 export type Layout = Readonly<{
   /** In their order. */
@@ -24,6 +26,8 @@ export type Layout = Readonly<{
   witness: Region | null
   /** Those that are not stated have the usual delays. */
   links?: Links | undefined
+  /** Of those that are not in every region. In a world that is seen through one data set: where they hold that one. */
+  stores?: Placement<StoreName> | undefined
 }>
 
 const mostRegions = 7
@@ -42,6 +46,7 @@ export const layoutShape = z.object({
     .refine((areas) => Object.keys(areas).length <= mostAreas, `expected at most ${mostAreas} client areas`),
   witness: regionName.nullable().default(null),
   links: linksInMs.optional(),
+  stores: storesShape.optional(),
 })
 
 /** The layout of a world of the usual topology: the one place that has its names. */
@@ -109,10 +114,28 @@ export function sitesOf(layout: Layout): readonly Site[] {
   return [...electorateOf(layout), ...areasOf(layout)]
 }
 
+/** The regions that have a store, in their order. */
+export function regionsWith(layout: Pick<Layout, 'regions' | 'stores'>, store: StoreName): readonly Region[] {
+  const stated = layout.stores?.[store]
+  return stated === undefined ? layout.regions : layout.regions.filter((region) => stated.includes(region))
+}
+
+/** Those of these stores that some region has. */
+export function storesIn<Name extends StoreName>(
+  layout: Pick<Layout, 'regions' | 'stores'>,
+  names: readonly Name[],
+): readonly Name[] {
+  return names.filter((store) => regionsWith(layout, store).length > 0)
+}
+
 /** The services of a site and their host numbers. */
 export function hostsOf(layout: Layout, site: Site): Readonly<Record<string, number>> {
   if (isArea(layout, site)) return areaHosts
-  return site === layout.witness ? witnessHosts : regionHosts
+  if (site === layout.witness) return witnessHosts
+  const absent = storeNames.flatMap((store): readonly string[] =>
+    regionsWith(layout, store).includes(site) ? [] : stores[store].hosts,
+  )
+  return Object.fromEntries(Object.entries(regionHosts).filter(([host]) => !absent.includes(host)))
 }
 
 export function isRegion(layout: Layout, name: string): name is Region {

@@ -1,9 +1,11 @@
 // The topology of a world, as runbooks state it and as containers get it in their environment.
 import { z } from 'zod'
-import { dataSetName, mostFurtherDataSets } from './data-set.ts'
-import { layoutShape, majorityOf, regionAt, standardLayout } from './layout.ts'
+import { type DataSet, dataSetName, mostFurtherDataSets } from './data-set.ts'
+import { layoutShape, majorityOf, regionAt, regionsWith, standardLayout } from './layout.ts'
 import { linksInText } from './links.ts'
+import { replicasShape } from './placement.ts'
 import { type Region, regionName } from './sites.ts'
+import { ofStores, storeNames } from './stores.ts'
 import { diskBytes, dnsTtlS, durationText, durationWithin, maxLossMs, memorySize } from './values.ts'
 
 export const patterns = ['cold-standby', 'pilot-light', 'warm-standby', 'active-passive', 'active-active'] as const
@@ -64,6 +66,14 @@ export const topology = z.strictObject({
   'more-data-sets': furtherDataSets.default({}).meta({
     description: 'Further data sets on the same hosts, each with its home region. `orders` is always there, at home.',
   }),
+  replicas: replicasShape.optional().meta({
+    description:
+      'The regions that hold a further data set, such as `stock: [b, c, d]`. One that is not named is in every region.',
+  }),
+  stores: layoutShape.shape.stores.meta({
+    description:
+      'The regions in which a store runs, such as `redis: [a, b]`. One that is not named runs in every region.',
+  }),
   /** With `null` the order service that comes with every world. */
   app: z
     .string()
@@ -106,3 +116,11 @@ export const topology = z.strictObject({
   }),
 })
 export type Topology = z.infer<typeof topology>
+
+/** A world as if this data set were its only one: all sites stay, and a region that does not hold it has no store. */
+export function seenThrough({ replicas: _stated, ...world }: Topology, { home, replicas }: DataSet): Topology {
+  const alone = { ...world, home, 'more-data-sets': {} }
+  if (replicas.length === world.regions.length) return alone
+  const stores = ofStores(storeNames, (store) => regionsWith(world, store).filter((each) => replicas.includes(each)))
+  return { ...alone, stores }
+}

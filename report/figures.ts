@@ -1,4 +1,5 @@
 // A figure as people read it: what it is with its resolution, or that it is unknown and why. Every kind of report asks here.
+import { storesIn } from '#protocol/layout.ts'
 import type { AreaRto, Incident, Journal } from '#protocol/journal.ts'
 import { formatMeasured, formatMs } from '#runbook/objectives.ts'
 import { nameOfFigure } from './figure-names.ts'
@@ -124,7 +125,7 @@ export function failbackGapOf(journal: Journal): Figure {
 
 /** What all stores lost, one after another; `0` where none lost anything. */
 export function lostOf(journal: Journal, path: string, rpo: Incident['rpo']): Figure {
-  const each = storeNames.map((store) => {
+  const each = storesIn(journal.topology, storeNames).map((store) => {
     const { lostCount, windowMs } = rpo[store]
     const format = (value: number): string =>
       value === 0 || windowMs === null ? String(value) : `${value} (${formatMs(windowMs)})`

@@ -1,7 +1,7 @@
 // What clients and replicas saw over time: lanes for primary, faults and orders; below them, on the same axis, success rate and
 // latency of each client area, and the WAL lag of each standby.
 import type { Journal } from '#protocol/journal.ts'
-import { areasOf, nearestRegion } from '#protocol/layout.ts'
+import { areasOf, nearestRegion, regionsWith } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { gridPath, hatchPath, laneRows, linePath, panelRows, ticksRow, xOf } from './chart.ts'
@@ -99,7 +99,7 @@ function areaPanels(journal: Journal, area: Area, seen: AreaSeen, frame: Frame):
 
 function lagPanel({ journal, samples }: ReportInput, { axis, clock, behind }: Frame): string {
   if (samples.length === 0) return ''
-  const { regions } = journal.topology
+  const regions = regionsWith(journal.topology, 'postgres')
   const level = (bytes: number): number => onLog(bytes, 100, 1e9)
   const lines = regions.map((region, index) => {
     const points = samples.map((sample) => {
@@ -159,7 +159,9 @@ function legend(journal: Journal, hasSamples: boolean): string {
     sample(stroke('p99'), 'p99 latency (the slowest, in a slice of fewer than 100)'),
     sample('<path class="floor" d="M1 6H25"/>', `bound of the steady state, p99 ${formatMs(journal.thresholds.p99Ms)}`),
     ...(hasSamples
-      ? journal.topology.regions.map((region, index) => sample(stroke(`lag-${index}`), `WAL lag of ${region}`))
+      ? regionsWith(journal.topology, 'postgres').map((region, index) =>
+          sample(stroke(`lag-${index}`), `WAL lag of ${region}`),
+        )
       : []),
     ...(journal.faults.length > 0 ? [sample('<rect class="shade" width="26" height="12"/>', 'a fault lasts')] : []),
     ...(journal.incidents.length > 0

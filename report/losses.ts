@@ -1,4 +1,5 @@
 // What was lost, held twice or differs between stores: the figures, and each item by its id.
+import { storesIn } from '#protocol/layout.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { escapeMarkup } from './escape.ts'
@@ -16,7 +17,7 @@ function lossTable(journal: Journal): string {
     caption:
       'Acknowledged writes that the final reads did not find. Window: from the oldest lost ack to the fault or order that struck then, or to the newest lost ack after it; the largest of all incidents.',
     heads: ['store', 'what was looked for', 'lost', 'window'],
-    rows: storeNames.map((store) => [
+    rows: storesIn(journal.topology, storeNames).map((store) => [
       words(store),
       words(store === 'postgres' ? 'acknowledged orders' : `their ${stores[store].holds}s, in any live region`),
       known(figureOf(journal, `rpo.${store}.lostCount`, rpo[store].lostCount)),

@@ -1,4 +1,5 @@
 // One screen that says how a drill went.
+import { storesIn } from '#protocol/layout.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { printable } from '#protocol/names.ts'
 import { renderTable } from './distribution.ts'
@@ -143,7 +144,12 @@ function countRows(journal: Journal): readonly string[] {
   const isWithout = failback.outageMs === null && failback.failed === null && gap === failed
   return [
     row('failback', isWithout ? gap : `gap ${gap}, ${failed} operations without success`),
-    row('RPO', storeNames.map((store) => lossText(journal, store)).join('   ')),
+    row(
+      'RPO',
+      storesIn(journal.topology, storeNames)
+        .map((store) => lossText(journal, store))
+        .join('   '),
+    ),
     row('split brain', split),
     row(
       'duplicates',

@@ -1,4 +1,5 @@
 // A drill in a few sentences, for readers who read nothing else.
+import { storesIn } from '#protocol/layout.ts'
 import type { AreaRto, Journal } from '#protocol/journal.ts'
 import { formatMeasured, formatMs } from '#runbook/objectives.ts'
 import { figureOf, movedIn, reasonOf, restoredOf } from './figures.ts'
@@ -84,8 +85,8 @@ function recovery(journal: Journal): string {
 
 function losses(journal: Journal): string {
   const { rpo, splitBrain } = journal
-  const lost = storeNames.filter((store) => (rpo[store].lostCount ?? 0) > 0)
-  const unread = storeNames.filter((store) => rpo[store].lostCount === null)
+  const lost = storesIn(journal.topology, storeNames).filter((store) => (rpo[store].lostCount ?? 0) > 0)
+  const unread = storesIn(journal.topology, storeNames).filter((store) => rpo[store].lostCount === null)
   const reasons = Map.groupBy(unread, (store) => {
     const { text, why } = figureOf(journal, `rpo.${store}.lostCount`, null)
     return `lost is ${text}${why === null ? '' : `: ${why}`}.`

@@ -1,5 +1,5 @@
 // The topology as small maps: regions and their roles, who takes WAL from whom, which links are cut, where each area's writes went.
-import { areasOf, type Layout, nearestRegion } from '#protocol/layout.ts'
+import { areasOf, type Layout, nearestRegion, regionsWith } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { topologyWords } from '#runbook/topology-words.ts'
 import { escapeMarkup } from './escape.ts'
@@ -96,7 +96,8 @@ function regionLinks({ sample, ground: { layout, placeOf } }: Shown): readonly s
   })
 }
 
-function roleOf({ sample, primary }: Shown, region: Region): { readonly text: string; readonly kind: string } {
+function roleOf({ sample, primary, ground }: Shown, region: Region): { readonly text: string; readonly kind: string } {
+  if (!regionsWith(ground.layout, 'postgres').includes(region)) return { text: 'no replica', kind: '' }
   const node = sample.nodes[region]
   if (node === undefined) return { text: 'silent', kind: 'dead' }
   if (region === primary) return { text: `primary, epoch ${node.epoch ?? '?'}`, kind: 'primary' }

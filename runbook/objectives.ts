@@ -39,7 +39,8 @@ export interface DemandedFigures {
   readonly longestGap: Timing
   /** As of an incident. */
   readonly longestGapDisturbedBy: string | null
-  readonly stores: Readonly<Record<StoreName, DemandedStore>>
+  /** Those that the topology has. */
+  readonly stores: Readonly<Partial<Record<StoreName, DemandedStore>> & { postgres: DemandedStore }>
   /** Why the drill ended early; null: it did not. */
   readonly interruption: string | null
   /** The world has no second region, so the role is always at home. */

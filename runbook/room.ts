@@ -1,5 +1,6 @@
 // Whether a world has room for what a drill will write: a full Redis projects nothing, and a full disk ends Postgres and Kafka, so a
 // drill on such a world would tell of the world's age. Pure.
+import { regionsWith } from '#protocol/layout.ts'
 import { dataSetsOf } from '#protocol/data-set.ts'
 import { inMegabytes, orderBytes, redisLimitBytes } from '#protocol/room.ts'
 import type { Runbook } from '#protocol/runbook.ts'
@@ -24,7 +25,7 @@ const recordedOperationBytes = 600
 
 /** Each data set has the whole load. */
 function perSecond({ load, topology }: Runbook): number {
-  return load.rate * dataSetsOf(topology.home, topology['more-data-sets']).length
+  return load.rate * dataSetsOf(topology).length
 }
 
 /** What a drill's folder takes. */
@@ -74,7 +75,7 @@ export function fullRedises(room: WorldRoom): readonly string[] {
 export function loadProblems(runbook: Runbook): readonly Problem[] {
   const most = Math.floor((redisLimitBytes - redisBaseBytes) / orderBytes.redis)
   const writes = leastWrites(runbook)
-  if (writes <= most) return []
+  if (writes <= most || regionsWith(runbook.topology, 'redis').length === 0) return []
   return [
     {
       path: ['load', 'rate'],

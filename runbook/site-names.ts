@@ -8,6 +8,7 @@ import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 import { leastDiskBytes } from '#protocol/values.ts'
 import { linkProblems } from './link-problems.ts'
 import { pathText, type Path } from './method.ts'
+import { placementProblems } from './placement-problems.ts'
 import type { Problem } from './problems.ts'
 
 type Told = Pick<Problem, 'expected' | 'found'>
@@ -116,6 +117,8 @@ const checkedKeys = {
   disk: true,
   app: true,
   'more-data-sets': true,
+  replicas: true,
+  stores: true,
 } as const
 
 /** What is wrong with how the values of a topology fit together; paths are from the topology on. */
@@ -188,10 +191,12 @@ export function withSiteProblems(root: unknown, found: readonly Problem[]): read
   const { topology } = parsed.data
   const { topology: block } = root as { readonly topology?: object }
   const ofSites = topologyProblems(topology, 'areas' in (block ?? {}))
-  const ofTopology = (ofSites.length > 0 ? ofSites : linkProblems(topology)).map((each) => ({
-    ...each,
-    path: ['topology', ...each.path],
-  }))
+  const ofTopology = (ofSites.length > 0 ? ofSites : [...linkProblems(topology), ...placementProblems(topology)]).map(
+    (each) => ({
+      ...each,
+      path: ['topology', ...each.path],
+    }),
+  )
   if (ofTopology.length > 0) return [...found, ...ofTopology]
   const told = new Set(found.map(({ path }) => pathText(path)))
   const unknown = textsIn(root, []).flatMap((text): Problem[] => {

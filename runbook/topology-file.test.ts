@@ -230,3 +230,33 @@ test('one link is set by its path', async () => {
   const { topology } = (await loadRunbook('region-loss', options)).runbook
   assert.deepEqual([baseDelayMs(topology, a, b), baseDelayMs(topology, a, c)], [20, 75])
 })
+
+test('replicas and stores that do not fit are refused at their place, each in one line', () => {
+  const told = (line: string): string =>
+    problems(`regions: [a, b, c, d]\nmore-data-sets: { stock: b }\n${line}`).join('\n')
+  assert.match(
+    told('replicas: { stock: [a, c, d] }'),
+    /^world.yaml:3:20: .*its home, b, among its replicas.*\[a, c, d\]$/,
+  )
+  assert.match(told('replicas: { stock: [b, c] }'), /^world.yaml:3:20: .*or two in a world with a witness.*$/)
+  assert.equal(told('replicas: { stock: [b, c] }\nwitness: w'), '')
+  assert.match(told('replicas: { stock: [b] }\nwitness: w'), /expected three replicas/)
+  assert.match(told('replicas: { stock: [b, c, w] }\nwitness: w'), /^world.yaml:3:27: .*one of a, b, c, d.*"w"$/)
+  assert.match(told('replicas: { stock: [b, c, c] }'), /each region once/)
+  assert.match(told('replicas: { orders: [a, b, c] }'), /^world.yaml:3:13: .*every region holds orders.*$/)
+  assert.match(told('replicas: { toString: [a, b, c] }'), /a name from more-data-sets/)
+  assert.match(told('stores: { kafka: [a, b] }'), /^world.yaml:3:18: .*every workload needs it.*none in c, d$/)
+  assert.match(told('stores: { postgres: [] }'), /expected Postgres in every region/)
+  assert.match(told('stores: { reddis: [a] }'), /^world.yaml:3:11: .*redis.*$/)
+  assert.equal(told('stores: { redis: [] }'), '')
+})
+
+test('a world tells where its data is, and the command that recreates it says so too', async () => {
+  const { topology } = checkTopology({ ...(await loadTopology('placed-data')), stores: { redis: [] } })
+  assert.ok(topology !== null)
+  assert.deepEqual(topologyOf(Object.entries(settingVariables(topology)).map((each) => each.join('='))), topology)
+  assert.match(
+    recreateCommand('x', topology),
+    /--set 'replicas={ stock: \[ b, c, d \] }' --set 'stores={ redis: \[\] }'$/,
+  )
+})

@@ -1,4 +1,5 @@
 // A topology in one line, for plans and reports.
+import type { Placement } from '#protocol/placement.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Links } from '#protocol/links.ts'
 import { valueWord } from '#world/topology-difference.ts'
@@ -9,7 +10,7 @@ function isTold(name: string, value: unknown, topology: Readonly<Record<string, 
   if (name === 'max-loss' || name === 'accept-data-loss') return topology['commit'] === 'async'
   if (name === 'dns-ttl') return topology['steering'] === 'dns'
   if (name === 'stream-ahead') return value === false
-  if (name === 'more-data-sets' || name === 'links') return Object.keys(value as object).length > 0
+  if (['more-data-sets', 'links', 'replicas', 'stores'].includes(name)) return Object.keys(value as object).length > 0
   if (name === 'regions' || name === 'areas') return valueWord(value) !== valueWord(standardLayout[name])
   return value !== null
 }
@@ -23,6 +24,10 @@ export function topologyWords(topology: Readonly<Record<string, unknown>>): stri
         return `links ${Object.entries(value as Links)
           .map(([link, ms]) => `${link} ${formatMs(ms)}`)
           .join(', ')}`
+      if (name === 'replicas' || name === 'stores')
+        return Object.entries(value as Placement)
+          .map(([what, regions = []]) => `${what} in ${regions.join(',') || 'no region'}`)
+          .join('; ')
       if (typeof value !== 'number') return `${name} ${valueWord(value)}`
       return `${name} ${name === 'disk' ? `${value / 2 ** 20} MiB` : formatMs(value)}`
     })

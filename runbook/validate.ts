@@ -7,7 +7,7 @@ import { presentKind } from '#protocol/faults.ts'
 import { printable } from '#protocol/names.ts'
 import { runbook as runbookShape, type Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { statedLinks } from '#world/topology-environment.ts'
+import { statedLinks, statedPlacement } from '#world/topology-environment.ts'
 import { meaningProblems } from './meaning.ts'
 import { pathText, type Path } from './method.ts'
 import { declaredNames, fillParameters, isDeclared, setParameter, usedIn } from './parameters.ts'
@@ -103,7 +103,9 @@ export async function sitesFor(nameOrPath: string, world: Topology): Promise<Sta
   // One that states them itself, or can't have any, is of another world than this.
   const isOther = stated.hasIn(['topology', 'more-data-sets']) || stated.getIn(['topology', 'commit']) === 'async'
   const links = stated.hasIn(['topology', 'links']) ? {} : statedLinks(world)
-  const sites = { regions, areas, witness, ...links, ...(isOther ? {} : { 'more-data-sets': further }) }
+  const placed = (key: 'replicas' | 'stores') => (stated.hasIn(['topology', key]) ? {} : statedPlacement(key, world))
+  const dataSets = isOther ? {} : { 'more-data-sets': further, ...placed('replicas') }
+  const sites = { regions, areas, witness, ...links, ...placed('stores'), ...dataSets }
   // Of so few regions no majority is left once one is lost, so such a world has no other mode.
   return regions.length < 3 && witness === null ? { ...sites, commit } : sites
 }

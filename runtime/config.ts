@@ -5,6 +5,7 @@ import { type DataSet, dataSetsOf } from '#protocol/data-set.ts'
 import { type AddressPlan, areasOf, electorateOf, layoutShape, regionAt, standardLayout } from '#protocol/layout.ts'
 import { linksInWord } from '#protocol/links.ts'
 import { worldName } from '#protocol/names.ts'
+import { type Placement, placementInWord, replicasShape, storesShape } from '#protocol/placement.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
 import { commitModes, fencePaths, furtherDataSets, patterns, type Steering, steerings } from '#protocol/topology.ts'
 import { diskBytes, dnsTtlS, maxLossMs } from '#protocol/values.ts'
@@ -37,6 +38,10 @@ const environment = z.object({
     .or(paired)
     .pipe(furtherDataSets)
     .default({}),
+  /** `stock:b+c+d`: the regions of each data set that is not in all of them. */
+  FIREDRILL_REPLICAS: placementInWord.pipe(replicasShape).default({}),
+  /** `redis:a+b`: the same of stores. */
+  FIREDRILL_STORES: placementInWord.pipe(storesShape).default({}),
   /** The image of an app of the user's own; empty: the order service. */
   FIREDRILL_APP: z
     .string()
@@ -79,6 +84,8 @@ export type WorldConfig = AddressPlan &
     home: Region
     /** The first one is at `home`. */
     dataSets: readonly DataSet[]
+    /** As the topology states them. */
+    replicas: Placement
     app: string | null
     commit: z.infer<typeof environment>['FIREDRILL_COMMIT']
     pattern: z.infer<typeof environment>['FIREDRILL_PATTERN']
@@ -151,15 +158,18 @@ export function loadWorldConfig(source: Source = process.env): WorldConfig {
   const regions = value.FIREDRILL_REGIONS
   const home = siteIn('FIREDRILL_HOME', value.FIREDRILL_HOME ?? regionAt(regions, 0), regions)
   const further = value.FIREDRILL_DATA_SETS
-  for (const each of Object.values(further)) siteIn('FIREDRILL_DATA_SETS', each, regions)
+  const replicas = value.FIREDRILL_REPLICAS
+  for (const [name, each] of Object.entries(further)) siteIn('FIREDRILL_DATA_SETS', each, replicas[name] ?? regions)
   return Object.freeze({
     regions,
     areas: value.FIREDRILL_AREAS,
     witness: value.FIREDRILL_WITNESS,
     links: value.FIREDRILL_LINKS,
+    stores: value.FIREDRILL_STORES,
+    replicas,
     world: value.FIREDRILL_WORLD,
     home,
-    dataSets: Object.freeze(dataSetsOf(home, further)),
+    dataSets: Object.freeze(dataSetsOf({ regions, home, 'more-data-sets': further, replicas })),
     app: value.FIREDRILL_APP,
     commit: value.FIREDRILL_COMMIT,
     pattern: value.FIREDRILL_PATTERN,

@@ -88,7 +88,7 @@ export const universe: Readonly<Record<string, readonly string[]>> = {
   door: ['open', 'hold', 'forward', 'elsewhere'],
   drain: ['accepted', 'refused'],
   bridge: ['copy', 'foreign', 'refused'],
-  'data sets': ['one', 'several'],
+  'data sets': ['one', 'several', 'in some regions only'],
   fault: faultKinds,
   'fault in phase': faultKinds.flatMap((kind) => phases.map((phase) => `${kind} while ${phase}`)),
 }

@@ -13,6 +13,8 @@ export interface Schedule {
   readonly hasWitness: boolean
   /** Each is at home in the region after that of the one before. */
   readonly dataSetCount: number
+  /** Each but the first is held by so many regions, from its home on; null: by all. */
+  readonly replicaCount: number | null
   /** The place of the data set at which faults are aimed. They hit all that run in the same containers. */
   readonly aimedAt: number
   readonly commit: 'quorum' | 'async'
@@ -51,6 +53,7 @@ export const runStream = 2
 const witnessStream = 3
 const dataSetStream = 4
 const fewStream = 5
+const replicaStream = 6
 
 const longestPpm = 500
 const longestUptimeMs = 30 * 24 * 3_600_000
@@ -70,10 +73,12 @@ export function drawSchedule(seed: number, options: DrawOptions): Schedule {
   const rest = chance
     .shuffle(Array.from({ length: regionCount }, (_, at) => at))
     .slice(0, chance.between(0, survivable))
+  const hasWitness = drawWitness(seed, regionCount, options.hasWitness)
   return {
     seed,
     regionCount,
-    hasWitness: drawWitness(seed, regionCount, options.hasWitness),
+    hasWitness,
+    replicaCount: drawReplicas(seed, regionCount, hasWitness),
     ...drawDataSets(seed, commit, options),
     commit,
     acceptDataLoss: commit === 'async' && chance.is(0.1),
@@ -105,6 +110,13 @@ function drawDataSets(
   const hasSeveral = commit === 'quorum' && options.regionCount === null && chance.is(0.25)
   const dataSetCount = options.dataSetCount ?? (hasSeveral ? chance.pick([2, 2, 2, 2, 3, 4]) : 1)
   return { dataSetCount, aimedAt: chance.between(0, dataSetCount - 1) }
+}
+
+/** As a topology may state them: three at least, or two where there is a witness. */
+function drawReplicas(seed: number, regionCount: number, hasWitness: boolean): number | null {
+  const chance = new Chance(seed, replicaStream)
+  const [fewest, all] = hasWitness ? [2, regionCount - 1] : [3, regionCount]
+  return fewest < all && chance.is(0.7) ? chance.between(fewest, all - 1) : null
 }
 
 /** Beside an even number of Postgres. */

@@ -1,10 +1,11 @@
 // One data set of a simulated world: the real cores in every region, the models around them, its clients, and the checker that watches.
-import { leaderAvoidsOf } from '#orchestrator/controller/core/settings.ts'
+import { dataSetSettings } from '#orchestrator/controller/core/settings.ts'
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { DataSet } from '#protocol/data-set.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { areasOf, standardLayout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
+import { isPair } from '#protocol/topology.ts'
 import type { Chance } from '#runtime/chance.ts'
 import type { Clocks } from './clocks.ts'
 import type { Coverage } from './coverage.ts'
@@ -20,6 +21,7 @@ import { Gate } from './models/gate.ts'
 import { Relay } from './models/relay.ts'
 import type { Network } from './network.ts'
 import type { WorldPhase } from './phases.ts'
+import { inSite } from './process.ts'
 import type { Timeline } from './timeline.ts'
 
 export const areaNames = areasOf(standardLayout)
@@ -27,7 +29,6 @@ export const areaNames = areasOf(standardLayout)
 /** What all data sets of a world share. */
 export interface Ground {
   readonly regions: readonly Region[]
-  readonly replicas: readonly Region[]
   readonly timeline: Timeline
   readonly chance: Chance
   readonly network: Network
@@ -48,8 +49,11 @@ function latestHeartbeatMs({ faults }: Schedule): number {
 export class Lane {
   readonly name: string
   readonly home: Region
+  readonly replicas: readonly Region[]
+  readonly isPair: boolean
   readonly checker: Checker
   readonly controllers: readonly Controller[]
+  /** From here to the bridges: one for each replica, in their order. */
   readonly agents: readonly Agent[]
   readonly gates: readonly Gate[]
   readonly relays: readonly Relay[]
@@ -62,8 +66,11 @@ export class Lane {
   #seq = 0
 
   constructor(ground: Ground, schedule: Schedule, dataSet: DataSet, all: readonly DataSet[]) {
-    const { regions, replicas, timeline, chance, network, clocks, coverage, etcd, fence } = ground
+    const { regions, timeline, chance, network, clocks, coverage, etcd, fence } = ground
+    const { replicas } = dataSet
     this.#ground = ground
+    this.replicas = replicas
+    this.isPair = isPair(replicas, schedule.commit)
     this.name = dataSet.name
     this.home = dataSet.home
     this.checker = new Checker(schedule.commit, schedule.maxLossMs, latestHeartbeatMs(schedule), () => timeline.now)
@@ -87,38 +94,41 @@ export class Lane {
       bridges: () => this.bridges,
     }
     const each = <Value>(make: (site: number, region: Region) => Value): readonly Value[] =>
-      replicas.map((region, site) => make(site, region))
-    this.bridges = each((site) => new Bridge({ ...shared, site }))
+      replicas.map((region) => make(regions.indexOf(region), region))
+    this.bridges = each((site, region) => new Bridge({ ...shared, site, region }))
     this.agents = each(
-      (site) =>
+      (site, region) =>
         new Agent({
           ...shared,
+          region,
           site,
-          nodeOf: (region) => this.agents[regions.indexOf(region)] as Agent,
+          nodeOf: (other) => this.agents[replicas.indexOf(other)] as Agent,
           sendHeartbeat: (status) => this.#sendAgentHeartbeat(site, status),
         }),
     )
     this.gates = each(
-      (site) =>
-        new Gate({ ...shared, site, agent: this.agents[site] as Agent, ready: (region) => this.#tellAreas(region) }),
+      (site, region) =>
+        new Gate({
+          ...shared,
+          region,
+          site,
+          agent: inSite(this.agents, site) as Agent,
+          ready: () => this.#tellAreas(region),
+        }),
     )
     this.relays = each((site, region) => {
-      const gate = this.gates[site] as Gate
+      const gate = inSite(this.gates, site) as Gate
       return new Relay({
         ...shared,
         region,
         process: gate.process,
-        agent: this.agents[site] as Agent,
+        agent: inSite(this.agents, site) as Agent,
         permittedEpoch: () => gate.permittedEpoch,
       })
     })
     const settings = {
-      regions: replicas,
+      ...dataSetSettings(dataSet, all, schedule.commit),
       electorate: regions,
-      dataSet: dataSet.name,
-      leaderAvoids: leaderAvoidsOf(dataSet, all),
-      home: this.home,
-      commit: schedule.commit,
       maxLossMs: schedule.maxLossMs,
       acceptDataLoss: schedule.acceptDataLoss,
     }
@@ -150,11 +160,11 @@ export class Lane {
 
   boot(): void {
     for (const site of this.controllers.keys()) {
-      this.agents[site]?.boot()
+      inSite(this.agents, site)?.boot()
       this.controllers[site]?.boot()
-      this.bridges[site]?.boot()
-      this.gates[site]?.boot()
-      this.relays[site]?.boot()
+      inSite(this.bridges, site)?.boot()
+      inSite(this.gates, site)?.boot()
+      inSite(this.relays, site)?.boot()
     }
     for (const area of this.areas) area.boot()
   }

@@ -113,3 +113,11 @@ export class Process {
     })
   }
 }
+
+/** The one of these that runs in a site. */
+export function inSite<Part extends { readonly process: Process }>(
+  parts: readonly Part[],
+  site: number,
+): Part | undefined {
+  return parts.find(({ process }) => process.site === site)
+}

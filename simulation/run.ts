@@ -1,5 +1,5 @@
 // Runs one schedule: start, load and faults, a survivable rest, everything healed, home again, as fresh.
-import { isPair } from '#protocol/topology.ts'
+import { nodesToWrite } from '#protocol/topology.ts'
 import { majorityOf } from '#orchestrator/controller/core/settings.ts'
 import { Coverage, type Counts } from './coverage.ts'
 import type { Schedule } from './draw.ts'
@@ -80,6 +80,8 @@ class Run {
   all(): void {
     const world = this.#world
     world.coverage.count('data sets', world.lanes.length === 1 ? 'one' : 'several')
+    if (new Set(world.lanes.map(({ replicas }) => replicas.length)).size > 1)
+      world.coverage.count('data sets', 'in some regions only')
     world.boot()
     this.#until('comes-back', bounds.firstEpoch, 'a first epoch', ({ record }) => record?.state === 'active')
     const startMs = world.now
@@ -181,40 +183,39 @@ class Run {
     // Those that were just mended must be consistent before others may go: else what is left is no majority of consistent nodes.
     for (const lane of world.lanes) this.#acceptLossAgain(lane)
     if (rest.length > 0 || restCrash) this.#becomesHealthy()
-    if (isPair(world.replicas, world.commit)) {
+    if (world.lanes.some((lane) => lane.isPair)) {
       // Of two nodes one is no minority while it is behind, which is noticed a little later.
       this.#becomesHealthy()
       world.timeline.run(world.now + keptUpMs)
       this.#becomesHealthy()
     }
-    const isPairCut = isPair(world.replicas, world.commit) && rest.length === 0
+    const isPairCut = world.lane.isPair && rest.length === 0
+    const [one = 0, other = 0] = world.lane.agents.map(({ process }) => process.site)
     // Both ways, or one.
-    const sides = ([sidesOf.pair(0, 1), [[0, 1]], [[1, 0]]] as const)[this.#schedule.seed % 3] ?? []
+    const sides = ([sidesOf.pair(one, other), [[one, other]], [[other, one]]] as const)[this.#schedule.seed % 3] ?? []
     const heals = isPairCut ? [cut(world, sides, null)] : rest.map((site) => loseRegion(world, site))
     if (rest.length > 0) world.trace(-1, `REST: ${rest.map((site) => world.regions[site]).join(', ')} lost`)
     if (restCrash) this.#crashPrimary()
     const sinceMs = world.now
-    const alive = world.regions.length - rest.length
-    const nodeCount = world.replicas.length
-    const nodes = world.replicas.filter((_, site) => !rest.includes(site)).length
-    const needed = world.commit === 'quorum' && !isPair(world.replicas, world.commit) ? majorityOf(nodeCount) : 1
-    if (alive >= majorityOf(world.regions.length) && nodes >= needed) {
-      this.#until('comes-back', bounds.comesBack, 'an acked write', ({ checker }) =>
-        checker.acks.slice(-20).some((ack) => ack.sentMs > sinceMs),
-      )
-    }
+    // A minority of the world may be most of a data set that some regions only hold.
+    const lacksNodes = ({ agents, replicas }: Lane): boolean =>
+      agents.filter(({ process }) => !rest.includes(process.site)).length <
+      nodesToWrite({ regions: replicas, commit: world.commit })
+    const isBack = ({ checker }: Lane): boolean => checker.acks.slice(-20).some((ack) => ack.sentMs > sinceMs)
+    if (world.regions.length - rest.length >= majorityOf(world.regions.length))
+      this.#until('comes-back', bounds.comesBack, 'an acked write', (lane) => lacksNodes(lane) || isBack(lane))
     for (const heal of heals) heal()
   }
 
   /** A crash of Postgres costs no node: the minority that is lost stays one, if the others are consistent by then. */
   #crashPrimary(): void {
-    const { lane, commit, replicas, timeline } = this.#world
+    const { lane, timeline } = this.#world
     const { agents } = lane
     const able = (): readonly Agent[] =>
       agents.filter(
         (each) => each.process.isAtWork && each.isConsistent && (each.isStreaming || each.status().epochCommitted),
       )
-    const needed = isPair(replicas, commit) ? 1 : majorityOf(agents.length)
+    const needed = lane.isPair ? 1 : majorityOf(agents.length)
     const isSurvivable = (): boolean => able().length >= needed && able().some((each) => each.isPrimary)
     timeline.run(this.#world.now + crashAfterMs)
     timeline.run(this.#world.now + bounds.comesBack, isSurvivable)
@@ -237,12 +238,11 @@ class Run {
     world.timeline.at(1000, ask)
   }
 
-  #isHealthy({ record, agents, controllers, gates }: Lane): boolean {
-    const { etcd, fence } = this.#world
+  #isHealthy({ record, agents, controllers, gates, isPair }: Lane): boolean {
+    const { etcd, fence, regions } = this.#world
     if (record?.state !== 'active' || record.primary === null || !etcd.isWhole) return false
     if (controllers.some((each) => each.state.move !== null)) return false
-    const { commit, regions, replicas } = this.#world
-    if (isPair(replicas, commit) && (record.alone !== null || etcd.leader !== regions.at(-1))) return false
+    if (isPair && (record.alone !== null || etcd.leader !== regions.at(-1))) return false
     const held = controllers.filter(
       (each) => each.phase === 'steered' && each.state.hold?.promotion.fence.claim.epoch === record.epoch,
     )

@@ -77,6 +77,7 @@ function without(schedule: Schedule, site: number): Schedule {
     ...schedule,
     regionCount,
     hasWitness: false,
+    replicaCount: null,
     clockPpm: schedule.clockPpm.filter((_, each) => each !== site),
     rest: all(schedule.rest).slice(0, regionCount - majority),
     faults: schedule.faults.map((fault) => {
@@ -88,7 +89,8 @@ function without(schedule: Schedule, site: number): Schedule {
 }
 
 const plain: readonly ((schedule: Schedule) => Schedule)[] = [
-  (schedule) => ({ ...schedule, hasWitness: false }),
+  (schedule) => ({ ...schedule, replicaCount: null }),
+  (schedule) => ({ ...schedule, hasWitness: false, replicaCount: null }),
   (schedule) => ({ ...schedule, dataSetCount: schedule.aimedAt + 1 }),
   (schedule) => ({ ...schedule, dataSetCount: 1, aimedAt: 0 }),
   (schedule) => ({ ...schedule, clockPpm: schedule.clockPpm.map(() => 0) }),

@@ -1,5 +1,5 @@
 // A simulated world: its sites, links, clocks and etcd, and the containers in which the processes of all its data sets run.
-import { dataSetsOf } from '#protocol/data-set.ts'
+import { type DataSet, dataSetsOf } from '#protocol/data-set.ts'
 import { regionAt, standardLayout } from '#protocol/layout.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import { Chance } from '#runtime/chance.ts'
@@ -11,7 +11,7 @@ import type { Agent } from './models/agent.ts'
 import { Etcd } from './models/etcd.ts'
 import { FenceDevice } from './models/fence-device.ts'
 import { Network } from './network.ts'
-import { Process } from './process.ts'
+import { inSite, Process } from './process.ts'
 import { Timeline } from './timeline.ts'
 
 /** The usual ones first; the cores are told which there are. */
@@ -27,6 +27,7 @@ const longestStartMs = 2600
 const containers = ['etcd', 'controller', 'postgres', 'bridge', 'gate'] as const
 export type Container = (typeof containers)[number]
 const parts = { controller: 'controllers', postgres: 'agents', bridge: 'bridges', gate: 'gates' } as const
+type Part = Lane[(typeof parts)[keyof typeof parts]][number]
 
 export interface Watch {
   readonly coverage: Coverage
@@ -34,12 +35,19 @@ export interface Watch {
   readonly transcript: ((line: string) => void) | null
 }
 
+function dataSetsIn({ dataSetCount, replicaCount }: Schedule, regions: readonly Region[]): readonly DataSet[] {
+  const around = (place: number): Region => regionAt(regions, place % regions.length)
+  const ofFurther = <Value>(valueAt: (place: number) => Value): Record<string, Value> =>
+    Object.fromEntries(furtherNames.slice(0, dataSetCount - 1).map((name, at) => [name, valueAt(at + 1)]))
+  const length = replicaCount ?? regions.length
+  const replicas = ofFurther((place) => Array.from({ length }, (_, at) => around(place + at)))
+  return dataSetsOf({ regions, home: around(0), 'more-data-sets': ofFurther(around), replicas })
+}
+
 export class World implements Ground {
   readonly timeline = new Timeline()
   /** All that vote, by site; a witness, which has no Postgres and no app, is the last one. */
   readonly regions: readonly Region[]
-  /** Those with a Postgres. */
-  readonly replicas: readonly Region[]
   readonly commit: Schedule['commit']
   readonly chance: Chance
   readonly network: Network
@@ -61,8 +69,6 @@ export class World implements Ground {
     this.#transcript = watch.transcript
     this.coverage = watch.coverage
     this.regions = names.slice(0, schedule.regionCount)
-    const replicas = schedule.hasWitness ? this.regions.slice(0, -1) : this.regions
-    this.replicas = replicas
     this.commit = schedule.commit
     this.#returns = this.regions.map(() => null)
     this.chance = new Chance(schedule.seed, runStream)
@@ -82,9 +88,7 @@ export class World implements Ground {
       trace: (site, text) => this.trace(site, text),
     })
     this.fence = new FenceDevice(this.regions)
-    const further = furtherNames.slice(0, schedule.dataSetCount - 1)
-    const homes = further.map((name, at) => [name, regionAt(replicas, (at + 1) % replicas.length)] as const)
-    const dataSets = dataSetsOf(regionAt(replicas, 0), Object.fromEntries(homes))
+    const dataSets = dataSetsIn(schedule, schedule.hasWitness ? regions.slice(0, -1) : regions)
     this.lanes = dataSets.map((dataSet) => new Lane(this, schedule, dataSet, dataSets))
     this.lane = this.lanes[schedule.aimedAt] as Lane
   }
@@ -108,10 +112,10 @@ export class World implements Ground {
 
   // ---- containers
 
-  /** What runs in one container: a process for each data set. None in a witness, but for its controller and etcd. */
+  /** What runs in one container: a process for each data set that the region holds. None in a witness, but for its controller and etcd. */
   processesIn(container: Container, site: number): readonly Process[] {
     if (container === 'etcd') return [this.members[site] as Process]
-    return this.lanes.flatMap((lane) => lane[parts[container]][site]?.process ?? [])
+    return this.lanes.flatMap((lane) => inSite<Part>(lane[parts[container]], site)?.process ?? [])
   }
 
   processesOf(site: number): readonly Process[] {
@@ -119,7 +123,7 @@ export class World implements Ground {
   }
 
   agentsIn(site: number): readonly Agent[] {
-    return this.lanes.flatMap((lane) => lane.agents[site] ?? [])
+    return this.lanes.flatMap((lane) => inSite(lane.agents, site) ?? [])
   }
 
   kill(container: Container, site: number): void {
@@ -133,8 +137,8 @@ export class World implements Ground {
     for (const each of processes) each.start()
     if (container === 'etcd') return
     for (const lane of this.lanes) {
-      lane[parts[container]][site]?.boot()
-      if (container === 'gate') lane.relays[site]?.boot()
+      inSite<Part>(lane[parts[container]], site)?.boot()
+      if (container === 'gate') inSite(lane.relays, site)?.boot()
     }
   }
 

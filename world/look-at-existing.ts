@@ -1,7 +1,6 @@
 // What there is of a world, as `up` and `run` have to know it before they touch it: from Docker, its ledger and its Postgres.
 import type Dockerode from 'dockerode'
-import { type DataSet, dataSetsOf, portsOf } from '#protocol/data-set.ts'
-import type { Region } from '#protocol/sites.ts'
+import { dataSetsOf, heldIn, portsOf } from '#protocol/data-set.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { ledgerReply } from '#protocol/wan.ts'
 import { runIn } from './docker/docker-output.ts'
@@ -30,14 +29,13 @@ export async function lookAtExisting(
   images: BuiltImages | null,
 ): Promise<ExistingWorld> {
   const { containers, topology: given } = await lookAtContainers(docker, name)
-  const { regions, home, 'more-data-sets': further } = given ?? topology
   const { Volumes: volumes } = await docker.listVolumes({ filters: { label: [`${worldLabel}=${name}`] } })
   const inState = (...states: readonly ContainerFacts['state'][]): readonly string[] =>
     containers.filter(({ state }) => states.includes(state)).map(targetName)
   const [difference, asked, counts] = await Promise.all([
     differenceOf(docker, containers, topology, images),
     askWorld(docker, name, containers),
-    countsOf(docker, regions, dataSetsOf(home, further), containers),
+    countsOf(docker, given ?? topology, containers),
   ])
   return {
     name,
@@ -103,13 +101,13 @@ async function askWorld(
 /** By region, of all data sets together; null: a Postgres of it does not answer. */
 async function countsOf(
   docker: Dockerode,
-  regions: readonly Region[],
-  dataSets: readonly DataSet[],
+  topology: Topology,
   containers: readonly ContainerFacts[],
 ): Promise<readonly (number | null)[]> {
   const running = containers.filter(({ service, state }) => service === 'postgres' && state === 'running')
   return await Promise.all(
-    regions.map(async (region) => {
+    topology.regions.map(async (region) => {
+      const dataSets = heldIn(dataSetsOf(topology), region)
       const found = running.find(({ site }) => site === region)
       if (found === undefined) return null
       const counts = await Promise.all(dataSets.map((each) => countOrders(docker, found.id, portsOf(each).postgres)))

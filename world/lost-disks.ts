@@ -1,4 +1,5 @@
 // Which Postgres have lost their disks, as the controllers tell it, and when an operator must decide what becomes of that.
+import { dataSetsOf } from '#protocol/data-set.ts'
 import type { ControllerStatus } from '#protocol/controller.ts'
 import type { Layout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -28,7 +29,10 @@ export function lacksPromotable({
   others,
   topology,
 }: Pick<WorldStatus, 'controllers' | 'others' | 'topology'>): boolean {
-  return [controllers, ...others.map((each) => each.controllers)].some((each) => lacksVotes(topology, each))
+  const all = [controllers, ...others.map((each) => each.controllers)]
+  return dataSetsOf(topology).some(({ replicas, place }) =>
+    lacksVotes({ ...topology, regions: [...replicas] }, all[place] ?? []),
+  )
 }
 
 /**

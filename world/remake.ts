@@ -1,6 +1,6 @@
 // Containers of a world that Docker has no more, as after `docker container prune`, made again as they were: with the volumes that are left.
 import type Dockerode from 'dockerode'
-import { electorateOf, type Layout, majorityOf, standardLayout } from '#protocol/layout.ts'
+import { electorateOf, type Layout, majorityOf, servicesCalled, standardLayout } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { bringCompose, composeUp, freeProjectName, keptVariables, writeComposeFiles } from './docker/compose.ts'
@@ -179,13 +179,13 @@ export function lostForGood(remade: readonly Remade[], world: string, topology: 
 }
 
 /** In words, for `heal`. */
-export function remadeWords({ regions }: Layout, remade: readonly Remade[]): readonly string[] {
+export function remadeWords(layout: Layout, remade: readonly Remade[]): readonly string[] {
   const emptied = new Set(remade.filter(({ isEmpty }) => isEmpty).map(({ container }) => container))
   return remade.map(({ container }) => {
     if (!emptied.has(container)) return `${container} made again`
     if (container === 'wan') return 'wan made again; what it knew of faults is gone with its disk'
-    const [service] = container.split('.')
-    const isFilled = regions.some((region) => !emptied.has(`${service}.${region}`))
+    const [service = ''] = container.split('.')
+    const isFilled = servicesCalled(layout, [service]).some(({ site }) => !emptied.has(`${service}.${site}`))
     return `${container} made again; its disk was gone, ${isFilled ? 'so it is empty until it is filled' : 'as in all regions'}`
   })
 }

@@ -1,4 +1,5 @@
 // How topologies differ, value by value, and what a value is called.
+import { placementWord } from '#protocol/placement.ts'
 import { linksWord } from '#protocol/links.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 
@@ -12,6 +13,7 @@ export function valueWord(value: unknown): string {
 }
 
 function wordOf(topology: Topology, name: keyof Topology): string {
+  if (name === 'replicas' || name === 'stores') return placementWord(topology[name]) || 'in every region'
   return name === 'links' ? linksWord(topology.links) || 'as usual' : valueWord(topology[name])
 }
 
@@ -30,6 +32,6 @@ export function topologyDifferences(wanted: Topology, seen: Topology): readonly 
 
 export function hasSameSites(left: Topology, right: Topology): boolean {
   return topologyDifferences(left, right).every(
-    ({ name }) => !['regions', 'areas', 'witness', 'more-data-sets'].includes(name),
+    ({ name }) => !['regions', 'areas', 'witness', 'more-data-sets', 'replicas', 'stores'].includes(name),
   )
 }

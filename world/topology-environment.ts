@@ -1,5 +1,6 @@
 // A topology as the variables of docker-compose.yml, and back from what a running container was given.
 import { stringify } from 'yaml'
+import { type Placement, placementWord } from '#protocol/placement.ts'
 import type { DataSet } from '#protocol/data-set.ts'
 import { type Layout, regionAt, sitesOf } from '#protocol/layout.ts'
 import { linksText, linksWord } from '#protocol/links.ts'
@@ -17,6 +18,8 @@ export function settingVariables(topology: Topology): Readonly<Record<string, st
     FIREDRILL_LINKS: linksWord(topology.links),
     FIREDRILL_HOME: topology.home,
     FIREDRILL_DATA_SETS: valueWord(topology['more-data-sets']),
+    FIREDRILL_REPLICAS: placementWord(topology.replicas),
+    FIREDRILL_STORES: placementWord(topology.stores),
     FIREDRILL_APP: topology.app ?? '',
     FIREDRILL_COMMIT: topology.commit,
     FIREDRILL_PATTERN: topology.pattern,
@@ -81,6 +84,14 @@ export function statedLinks({ links }: Layout): { readonly links?: Readonly<Reco
   return linksWord(links) === '' ? {} : { links: linksText(links) }
 }
 
+/** The same of its replicas or its stores. */
+export function statedPlacement<Key extends 'replicas' | 'stores'>(
+  key: Key,
+  world: Partial<Record<Key, Placement | undefined>>,
+): Readonly<Record<string, Placement | undefined>> {
+  return placementWord(world[key]) === '' ? {} : { [key]: world[key] }
+}
+
 /** @param variables as `variablesOf` takes them */
 export function topologyOf(variables: readonly string[]): Topology {
   const config = loadWorldConfig(variablesOf(variables))
@@ -94,6 +105,8 @@ export function topologyOf(variables: readonly string[]): Topology {
     commit: config.commit,
     home: config.home,
     'more-data-sets': furtherOf(config.dataSets),
+    ...statedPlacement('replicas', config),
+    ...statedPlacement('stores', config),
     app: config.app,
     'max-loss': `${config.maxLossMs}ms`,
     'accept-data-loss': config.acceptDataLoss,
@@ -129,7 +142,7 @@ export function topologyOptions(topology: Topology): string {
 /** The sites of a world as settings of a runbook, each `topology.name=value`; none for the usual ones. */
 export function siteSettings(topology: Topology): readonly string[] {
   return settingsOf(topology)
-    .filter((each) => /^(regions|areas|witness|links|more-data-sets)=/.test(each))
+    .filter((each) => /^(regions|areas|witness|links|more-data-sets|replicas|stores)=/.test(each))
     .map((each) => `topology.${each}`)
 }
 
@@ -144,6 +157,8 @@ function settingsOf(topology: Topology): readonly string[] {
       return `{ ${Object.entries(name === 'links' ? linksText(topology.links) : topology[name])
         .map((pair) => pair.map(inYaml).join(': '))
         .join(', ')} }`
+    if (name === 'replicas' || name === 'stores')
+      return stringify(topology[name], { collectionStyle: 'flow', lineWidth: 0 }).trimEnd()
     if (name === 'disk') return `${Number(topology.disk) / 1024}KiB`
     if (typeof topology[name] === 'string') return inYaml(word)
     return typeof topology[name] === 'number' ? `${word}ms` : word

@@ -45,7 +45,9 @@ async function isBack(
   running: ReadonlySet<string>,
 ): Promise<string | null> {
   if (site === null || !isElector(world.topology, site)) return null
-  return service === 'etcd' ? memberIsBack(world, site, running) : shownInEach(world, (view) => nodeIsBack(view, site))
+  return service === 'etcd'
+    ? memberIsBack(world, site, running)
+    : shownInEach(world, site, (view) => nodeIsBack(view, site))
 }
 
 export const diskLoss: FaultHandler<'disk-loss'> = {

@@ -41,7 +41,9 @@ async function listens(world: RunningWorld, target: Target): Promise<boolean> {
 /** How the region's bridge stands to the regions that it can reach: a sentence once it has all that they had; null before. */
 async function caughtUp(world: RunningWorld, region: Region, running: ReadonlySet<string>): Promise<string | null> {
   if (!running.has(`bridge.${region}`)) return `it is filled when bridge.${region} runs again`
-  const sources = (await reachableRegions(world, region, 'kafka')).filter((each) => running.has(`kafka.${each}`))
+  const sources = (await reachableRegions(world, region, 'kafka')).filter(
+    (each) => world.dataSet.replicas.includes(each) && running.has(`kafka.${each}`),
+  )
   if (sources.length === 0) return 'it is filled when another Kafka can be reached'
   const ends = await Promise.all(sources.map((each) => ordersEnds(world, each)))
   const call = { method: 'GET', path: '/positions', reply: positionsReply, timeoutMs: askTimeoutMs } as const
@@ -114,7 +116,7 @@ export const kafkaLoss: FaultHandler<'kafka-loss'> = {
     const brokers = servicesOf(world.topology, target)
     const seen = await Promise.all(
       released(brokers, 'dead', held).map((each) =>
-        shownInEach(world, (view) => isBack(view, each, data, running)).catch(() => null),
+        shownInEach(world, each.site, (view) => isBack(view, each, data, running)).catch(() => null),
       ),
     )
     return backWords(seen, brokers, 'dead', held)

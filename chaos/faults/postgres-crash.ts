@@ -5,7 +5,7 @@ import { postgresIsBack } from '../proof/containers.ts'
 import { FaultUnproven, NothingToBreak, type FaultHandler } from '../fault.ts'
 import { regionOf } from '../proof/targets.ts'
 import { askAgent } from '#world/view/ask.ts'
-import { byDataSet } from '#world/view/by-data-set.ts'
+import { heldBy } from '#world/view/by-data-set.ts'
 import { between } from '#world/view/wan-calls.ts'
 
 /** A node that is rewound or copied in full has no postmaster meanwhile, and an incomplete one none until it finds a primary. */
@@ -82,7 +82,7 @@ export const postgresCrash: FaultHandler<'postgres-crash'> = {
     const { region } = crashDetail.parse(entry.detail)
     const deadline = performance.now() + seenWithinMs
     for (;;) {
-      const statuses = await Promise.all(byDataSet(world).map((view) => askAgent(view, region, 3000)))
+      const statuses = await Promise.all(heldBy(world, region).map((view) => askAgent(view, region, 3000)))
       const states = [...new Set(statuses.map(({ state }) => state))]
       if (!states.includes('primary')) return `the agent of region ${region} lives and says ${states.join(', ')}`
       if (performance.now() > deadline)

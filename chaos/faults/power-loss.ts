@@ -35,12 +35,12 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     `${spec.target} is dark: nothing in it runs or is reached; if it was primary and there is another region, that takes over`,
   touches: (layout, spec) => {
     const links = eachLink(cutOf(layout, spec.target, 'cut').cut).map(linkName)
-    return [...containersOf(regionOf(layout, spec.target)).map(nameOf), ...links]
+    return [...containersOf(layout, regionOf(layout, spec.target)).map(nameOf), ...links]
   },
 
   hits: (layout, target) => [regionOf(layout, target)],
   takesRegion: 'dead',
-  holds: (layout, target) => containersOf(regionOf(layout, target)).map(holdOn('dead')),
+  holds: (layout, target) => containersOf(layout, regionOf(layout, target)).map(holdOn('dead')),
 
   detail: (layout, spec) => describeCut(cutOf(layout, spec.target, 'cut'), { expiresInMs: lastsMs(spec) }),
 
@@ -49,7 +49,7 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     const firstNs = await changeLinks(world, cutChanges(entry))
     // Docker 20.10 can deadlock when containers of one network end at once (moby/moby issue 46661). The region is dark already, so
     // nobody outside of it sees that they end in turn.
-    for (const target of containersOf(region)) await world.kill([target])
+    for (const target of containersOf(world.topology, region)) await world.kill([target])
     return { firstNs, lastNs: await clockNs(world) }
   },
 
@@ -68,17 +68,17 @@ export const powerLoss: FaultHandler<'power-loss'> = {
   endedIn: (layout, entry, sight) =>
     together([
       linksStay(entry, cutChanges(entry).length, sight),
-      containersStay(containersOf(regionOf(layout, entry.target)), 'dead', sight),
+      containersStay(containersOf(layout, regionOf(layout, entry.target)), 'dead', sight),
     ]),
 
   async heal(world, entry, held = nothingHeld) {
     await removeLinkChange(world, entry.id)
-    await world.start(released(containersOf(regionOf(world.topology, entry.target)), 'dead', held))
+    await world.start(released(containersOf(world.topology, regionOf(world.topology, entry.target)), 'dead', held))
   },
 
   async isHealed(world, entry, held = nothingHeld) {
     const region = regionOf(world.topology, entry.target)
-    const all = containersOf(region)
+    const all = containersOf(world.topology, region)
     const free = released(all, 'dead', held)
     if ((await notRunning(world, free)) !== null) return null
     const changes = await linkChanges(world)

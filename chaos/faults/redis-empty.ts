@@ -106,7 +106,7 @@ export const redisEmpty: FaultHandler<'redis-empty'> = {
     const running = await runningNames(world)
     const seen = await Promise.all(
       servicesOf(world.topology, emptyDetail.parse(entry.detail).target).map((target) =>
-        shownInEach(world, (view) => rebuilt(view, target, running)).catch(() => null),
+        shownInEach(world, target.site, (view) => rebuilt(view, target, running)).catch(() => null),
       ),
     )
     return seen.includes(null) ? null : seen.join('; ')

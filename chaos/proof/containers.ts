@@ -60,14 +60,14 @@ export async function nodeStatus(world: RunningWorld, region: Region): Promise<A
 
 /** The agent of the primary of the latest epoch; null if there is none that answers. */
 export async function findPrimary(world: RunningWorld): Promise<AgentStatus | null> {
-  const all = await Promise.all(world.topology.regions.map((region) => nodeStatus(world, region)))
+  const all = await Promise.all(world.dataSet.replicas.map((region) => nodeStatus(world, region)))
   const primaries = all.filter((each) => each?.state === 'primary').filter((each) => each !== null)
   return primaries.toSorted((left, right) => right.promised - left.promised)[0] ?? null
 }
 
 /** What shows that a region's Postgres is back after a crash, that of each data set; null while one is not. */
 export function postgresIsBack(world: RunningWorld, region: Region): Promise<string | null> {
-  return shownInEach(world, (view) => isBackIn(view, region))
+  return shownInEach(world, region, (view) => isBackIn(view, region))
 }
 
 async function isBackIn(view: RunningWorld, region: Region): Promise<string | null> {

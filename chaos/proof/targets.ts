@@ -1,6 +1,7 @@
 // From the words of a runbook to regions, containers and links.
 import {
   areasOf,
+  hostsOf,
   isElector,
   isRegion,
   isSite,
@@ -9,7 +10,7 @@ import {
   servicesCalled,
   sitesOf,
 } from '#protocol/layout.ts'
-import { regionHosts, type Region, type Site } from '#protocol/sites.ts'
+import type { Region, Site } from '#protocol/sites.ts'
 import type { ServiceName, Target } from '#world/running-world.ts'
 
 const oneOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })
@@ -33,8 +34,8 @@ export function unlessUnread<Value>(read: () => Value, otherwise: Value): Value 
 }
 
 /** All containers of a region. */
-export function containersOf(region: Region): readonly Target[] {
-  return Object.keys(regionHosts).map((service) => ({ site: region, service: service as ServiceName }))
+export function containersOf(layout: Layout, region: Region): readonly Target[] {
+  return Object.keys(hostsOf(layout, region)).map((service) => ({ site: region, service: service as ServiceName }))
 }
 
 /** `controller.*, etcd.a` to containers. @throws RangeError for a service that its site does not have */
@@ -44,6 +45,7 @@ export function servicesOf(layout: Layout, target: string): readonly Target[] {
     const all = servicesCalled(layout, [service]) as readonly Target[]
     const found = site === '*' ? all : all.filter((one) => one.site === site)
     if (found.length > 0) return found
+    if (all.length === 0) throw new RangeError(`expected a service that this topology has, saw ${JSON.stringify(each)}`)
     const sites = all.map((one) => one.site)
     throw new RangeError(`expected "${service}.X" with X one of ${sites.join(', ')}, saw ${JSON.stringify(each)}`)
   })

@@ -147,7 +147,7 @@ function printSizes({ sizes }: Searched): void {
     const perMinute = Math.round(size.schedules / (size.wallMs / 60_000))
     const each = (total: number): string => (total / size.schedules).toFixed(1)
     print(
-      `${regions} regions: ${size.schedules} schedules, ${perMinute} a minute and core; each on average ${each(size.simulatedMs / 1000)} s simulated, ${each(size.faults)} faults, ${each(size.acks)} acked writes, and at least ${(size.shortestMs / 1000).toFixed(1)} s and ${size.fewestFaults} faults`,
+      `${regions} voting sites: ${size.schedules} schedules, ${perMinute} a minute and core; each on average ${each(size.simulatedMs / 1000)} s simulated, ${each(size.faults)} faults, ${each(size.acks)} acked writes, and at least ${(size.shortestMs / 1000).toFixed(1)} s and ${size.fewestFaults} faults`,
     )
   }
 }

@@ -18,7 +18,7 @@ export async function compareKafka(comparing: Comparing, reads: KafkaReads | Err
     regions: [],
     rows: 0,
     differences: new Differences(),
-    unread: [...absent(comparing.world.topology, comparing.live)],
+    unread: [...absent(comparing.world.topology, 'kafka', comparing.live)],
   }
   return agreementOf('kafka', compared, async () => {
     if (reads instanceof Error) throw reads

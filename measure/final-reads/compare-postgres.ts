@@ -18,7 +18,7 @@ export async function comparePostgres(comparing: Comparing): Promise<StoreAgreem
     regions: [],
     rows: 0,
     differences: new Differences(),
-    unread: [...absent(comparing.world.topology, comparing.live)],
+    unread: [...absent(comparing.world.topology, 'postgres', comparing.live)],
   }
   return agreementOf('postgres', compared, () => compareTables(comparing, compared))
 }

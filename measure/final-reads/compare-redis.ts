@@ -38,7 +38,7 @@ export async function compareRedis(comparing: ComparingRedis, full: string | nul
     regions: [],
     rows: 0,
     differences: new Differences(),
-    unread: [...absent(comparing.world.topology, comparing.live)],
+    unread: [...absent(comparing.world.topology, 'redis', comparing.live)],
   }
   return agreementOf('redis', compared, async () => {
     if (full !== null) throw new Error(full)

@@ -1,5 +1,6 @@
 // What the comparisons of the stores have in common: whose copies, how long, and what becomes of a store that can't be read.
-import type { Layout } from '#protocol/layout.ts'
+import type { StoreName } from '#protocol/stores.ts'
+import { type Layout, regionsWith } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { StoreAgreement } from '../record/record.ts'
@@ -23,9 +24,9 @@ export interface Comparing {
 
 export const noPrimary = 'no region is primary in an active epoch'
 
-/** A sentence for each region that does not run. */
-export function absent({ regions }: Layout, live: readonly Region[]): readonly string[] {
-  return regions
+/** A sentence for each region with this store that does not run. */
+export function absent(layout: Layout, store: StoreName, live: readonly Region[]): readonly string[] {
+  return regionsWith(layout, store)
     .filter((region) => !live.includes(region))
     .map((region) => `region ${region} is not live: none of its containers runs`)
 }

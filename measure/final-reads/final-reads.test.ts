@@ -1,11 +1,10 @@
 // What the final reads wait for, and what becomes of a store that was not read.
-import { firstOf } from '#protocol/data-set.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Failure } from '#runtime/failure.ts'
-import { a, b, c } from '#test/fixtures/layouts.ts'
+import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { everyStoreRead, FinalStores, stillToCome, type FinalReadOptions } from './final-reads.ts'
 import { KafkaFinalReads } from './kafka-reads.ts'
 import { Outstanding } from './outstanding.ts'
@@ -53,7 +52,7 @@ const silent = {
       throw new Error('no agent')
     },
   },
-  dataSet: firstOf({ home: a }),
+  dataSet: ordersDataSet,
   secrets: { postgres: 'unused' },
   topology: standardLayout,
 } as unknown as StoresOf

@@ -1,5 +1,6 @@
 // The final reads of a drill: every store of every live region, until nothing is missing or 30 s after the end of the load; then the
 // stores of all regions against each other.
+import { regionsWith, storesIn } from '#protocol/layout.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, ofStores, storeLabels, type StoreName } from '#protocol/stores.ts'
@@ -60,7 +61,7 @@ export class FinalStores implements AsyncDisposable {
    */
   async read(note: Note): Promise<FinalReads> {
     const { world, drill, primary, live, ackedIds, withinMs, signal } = this.#options
-    this.#problems.push(...absent(world.topology, live).map((reason) => ({ reason, isExcused: false })))
+    this.#problems.push(...absent(world.topology, 'postgres', live).map((reason) => ({ reason, isExcused: false })))
     // After a long outage the app may hold every session that Postgres has to give; idle ones are closed in 20 s.
     const postgres = await this.#attempt('postgres', async () => {
       if (primary === null) throw new Error(noPrimary)
@@ -70,7 +71,9 @@ export class FinalStores implements AsyncDisposable {
     const awaitedIds = stillToCome(ackedIds, postgres?.ids ?? null)
     const awaited = new Set(awaitedIds)
     const wanted = { ...this.#options, awaitedIds, otherIds: ackedIds.filter((id) => !awaited.has(id)) }
-    const derived = derivedStores.map(async (store) => [store, await this.#readDerived(store, wanted, note)] as const)
+    const derived = storesIn(world.topology, derivedStores).map(
+      async (store) => [store, await this.#readDerived(store, wanted, note)] as const,
+    )
     const held = new Map(await Promise.all(derived))
     return { postgres, ...ofStores(derivedStores, (store) => held.get(store) ?? null) }
   }
@@ -82,7 +85,9 @@ export class FinalStores implements AsyncDisposable {
     const comparing: Comparing = { world, primary, live, givenUpBelow, ...times, signal, note }
     return Promise.all([
       comparePostgres(comparing),
-      ...derivedStores.map((store) => this.#derived[store].compare(comparing, this.#unread.get(store) ?? null)),
+      ...storesIn(world.topology, derivedStores).map((store) =>
+        this.#derived[store].compare({ ...comparing, live: this.#liveWith(store) }, this.#unread.get(store) ?? null),
+      ),
     ])
   }
 
@@ -90,9 +95,14 @@ export class FinalStores implements AsyncDisposable {
     await this.#open[Symbol.asyncDispose]()
   }
 
+  #liveWith(store: DerivedStore): readonly Region[] {
+    const { world, live } = this.#options
+    return live.filter((region) => regionsWith(world.topology, store).includes(region))
+  }
+
   async #readDerived(store: DerivedStore, wanted: Wanted, note: Note): Promise<Read['held'] | null> {
     return this.#attempt(store, async () => {
-      const { held, left } = await this.#derived[store].read(wanted, note)
+      const { held, left } = await this.#derived[store].read({ ...wanted, live: this.#liveWith(store) }, note)
       await this.#mustBeOver(left)
       return held
     })
@@ -139,6 +149,6 @@ export function stillToCome(ackedIds: readonly string[], present: ReadonlySet<st
 
 export function everyStoreRead(problems: readonly Failure[], isInterrupted: boolean): Check {
   const derived = derivedStores.map((store) => storeLabels[store]).join(' and ')
-  const passed = `${storeLabels.postgres} of the primary, ${derived} of every region`
+  const passed = `${storeLabels.postgres} of the primary, ${derived} of every region that has them`
   return checkOf('every store was read', problems, { passed, isInterrupted })
 }

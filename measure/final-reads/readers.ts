@@ -1,4 +1,5 @@
 // The reader of each derived store.
+import { regionsWith } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores } from '#protocol/stores.ts'
 import type { DerivedReader, PrepareReader } from './derived-reader.ts'
@@ -11,7 +12,9 @@ const prepare: Readonly<Record<DerivedStore, PrepareReader>> = { kafka: prepareK
 export type Readers = Readonly<Record<DerivedStore, () => DerivedReader>>
 
 /** Before a drill. @throws Error if a store does not answer */
-export async function prepareReaders(world: StoresOf, primary: Region, regions: readonly Region[]): Promise<Readers> {
-  const prepared = derivedStores.map(async (store) => [store, await prepare[store](world, primary, regions)] as const)
+export async function prepareReaders(world: StoresOf, primary: Region): Promise<Readers> {
+  const prepared = derivedStores.map(
+    async (store) => [store, await prepare[store](world, primary, regionsWith(world.topology, store))] as const,
+  )
   return Object.fromEntries(await Promise.all(prepared)) as Readers
 }

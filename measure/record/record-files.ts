@@ -25,6 +25,7 @@ const validatedRunbook = z.looseObject({
     home: regionName,
     regions: topology.shape.regions,
     areas: topology.shape.areas,
+    stores: topology.shape.stores,
   }),
   objectives: z.record(z.string(), z.unknown()),
   load: z.looseObject({ from: z.array(z.string()), rate: z.number().positive().max(mostPerSecond) }),

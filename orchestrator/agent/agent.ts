@@ -57,14 +57,15 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   await killPostgres(cluster, 10_000)
   const kept = await prepareVolume(cluster, account, log)
   await writeClusterConfig(cluster)
-  await writeHostRules(cluster, region, config)
+  const regions = dataSet.replicas
+  await writeHostRules(cluster, region, regions, config)
   const events = new EventLog('agent', region, dataSet.name, log)
   const link = await ReplicationLink.listen(paths.link, cluster.port, account, events, config.streamAhead)
   let heartbeats: Heartbeats | null = null
-  const peers = new Peers(otherRegions(config, region), dataSet, secrets.control, log)
+  const peers = new Peers(otherRegions({ regions }, region), dataSet, secrets.control, log)
   const node = new Node({
     cluster,
-    regions: config.regions,
+    regions,
     region,
     commit: config.commit,
     appPassword: secrets.postgres,
@@ -85,7 +86,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const server = createRoutes({
     token: secrets.control,
     dataSet: dataSet.name,
-    regions: config.regions,
+    regions,
     cluster,
     node,
     events,
@@ -120,12 +121,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 }
 
 function statusTeller(
-  { config, incarnation, room }: AgentOptions,
+  { config, dataSet, incarnation, room }: AgentOptions,
   node: Node,
   found: Kept,
   cluster: Cluster,
 ): () => AgentStatus {
-  const { site: region, regions } = config
+  const { site: region } = config
+  const regions = dataSet.replicas
   const systemIdentifier = found.incomplete === null ? readSystemIdentifier(cluster) : ''
   return () => {
     const { kept, duty, sample, state, epochCommitted } = node.view()

@@ -1,6 +1,6 @@
-// The process beside the Postgres of a region: an agent for each data set.
+// The process beside the Postgres of a region: an agent for each data set that the region holds.
 import { randomUUID } from 'node:crypto'
-import type { DataSet } from '#protocol/data-set.ts'
+import { type DataSet, heldIn } from '#protocol/data-set.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
 import { createLog } from '#runtime/log.ts'
 import { type Agent, startAgent } from './agent.ts'
@@ -15,7 +15,8 @@ async function main(): Promise<void> {
   const incarnation = randomUUID()
   await widenFirstWindow(log)
   const agents: Agent[] = []
-  const room = new Room(paths.volume, config.dataSets.length, () => {
+  const dataSets = heldIn(config.dataSets, config.site)
+  const room = new Room(paths.volume, dataSets.length, () => {
     for (const agent of agents) agent.roomChanged()
   })
   const end = async (): Promise<void> => {
@@ -35,7 +36,7 @@ async function main(): Promise<void> {
       own.fatal({ err: error }, (error as Error).message)
     }
   }
-  await Promise.all(config.dataSets.map(start))
+  await Promise.all(dataSets.map(start))
   // One that can't start takes no other with it.
   if (agents.length === 0) process.exit(1)
 }

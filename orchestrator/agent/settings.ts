@@ -102,12 +102,17 @@ export async function writeClusterConfig(cluster: Cluster): Promise<void> {
 }
 
 /**
- * Who may log in. Only the Postgres hosts of the regions may as `agent`, by address and without a password: SCRAM would add
+ * Who may log in. Only the Postgres hosts of its replicas may as `agent`, by address and without a password: SCRAM would add
  * two round trips over the WAN to each reattachment, on the way of every failover. So may the region's app as `app`: it may be anybody's
  * program, which is told no secret of the world. The gate needs its password.
  */
-export async function writeHostRules(cluster: Cluster, region: Region, plan: AddressPlan): Promise<void> {
-  const peers = plan.regions.map((each) => `${addressOf(plan, region, each, regionHosts.postgres)}/32`)
+export async function writeHostRules(
+  cluster: Cluster,
+  region: Region,
+  replicas: readonly Region[],
+  plan: AddressPlan,
+): Promise<void> {
+  const peers = replicas.map((each) => `${addressOf(plan, region, each, regionHosts.postgres)}/32`)
   const lines = [
     'local all all trust',
     'local replication agent trust',

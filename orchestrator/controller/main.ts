@@ -9,7 +9,7 @@ import { Etcd } from '#runtime/etcd.ts'
 import { WarmConnections } from '#runtime/http.ts'
 import { EventLog } from '#runtime/event-log.ts'
 import { createLog } from '#runtime/log.ts'
-import { leaderAvoidsOf, type Settings } from './core/settings.ts'
+import { dataSetSettings, type Settings } from './core/settings.ts'
 import { Heartbeats } from './heartbeats.ts'
 import { createLocalProbes, nothingToProbe } from './probes.ts'
 import { Calls } from './calls.ts'
@@ -30,14 +30,10 @@ async function startController(dataSet: DataSet): Promise<void> {
   const log = createLog('controller', config.logLevel, { site: region, dataSet: dataSet.name })
   const own = portsOf(dataSet)
   const settings: Settings = Object.freeze({
-    regions,
+    ...dataSetSettings(dataSet, config.dataSets, config.commit),
     electorate: electorateOf(config),
     region,
     incarnation,
-    dataSet: dataSet.name,
-    leaderAvoids: leaderAvoidsOf(dataSet, config.dataSets),
-    home: dataSet.home,
-    commit: config.commit,
     maxLossMs: config.maxLossMs,
     acceptDataLoss: config.acceptDataLoss,
   })
@@ -54,7 +50,7 @@ async function startController(dataSet: DataSet): Promise<void> {
   const controller: Controller = new Controller(settings, {
     heartbeats,
     calls: new Calls({
-      regions,
+      regions: dataSet.replicas,
       dataSet,
       commit: settings.commit,
       controlToken: secrets.control,
@@ -70,7 +66,7 @@ async function startController(dataSet: DataSet): Promise<void> {
       onTaken: (epoch, primary) => controller.steered(epoch, primary),
       onFailed: (host, reason) => log.debug({ host, reason }, 'not told'),
     }),
-    probes: region === config.witness ? nothingToProbe : createLocalProbes(region, own.app),
+    probes: dataSet.replicas.includes(region) ? createLocalProbes(config, region, own.app) : nothingToProbe,
     events,
     log,
   })

@@ -1,6 +1,7 @@
 // Deep probes of the own region: the app and the derived stores side by side, each with a deadline of its own.
 import { connect, type Socket } from 'node:net'
 import { Agent, request } from 'undici'
+import { type Layout, regionsWith } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, ofStores, stores } from '#protocol/stores.ts'
 
@@ -65,14 +66,14 @@ export interface LocalProbes {
   close(): void
 }
 
-/** Of a witness, which has none of them. */
+/** Of a site that only votes on the data set. */
 export const nothingToProbe: LocalProbes = {
   ask: () => Promise.resolve({ app: false, ...ofStores(derivedStores, () => false) }),
   close: () => undefined,
 }
 
 /** @param appPort of the data set's gate */
-export function createLocalProbes(region: Region, appPort: number): LocalProbes {
+export function createLocalProbes(layout: Layout, region: Region, appPort: number): LocalProbes {
   const probes = ofStores(
     derivedStores,
     (store) => new SocketProbe(`${store}.${region}`, ports[store], Buffer.from(stores[store].probe.question, 'latin1')),
@@ -81,7 +82,9 @@ export function createLocalProbes(region: Region, appPort: number): LocalProbes 
     async ask() {
       const [app, ...alive] = await Promise.all([
         appAlive(region, appPort),
-        ...derivedStores.map((store) => probes[store].ask()),
+        ...derivedStores.map((store) =>
+          regionsWith(layout, store).includes(region) ? probes[store].ask() : Promise.resolve(false),
+        ),
       ])
       return { app, ...ofStores(derivedStores, (store) => alive[derivedStores.indexOf(store)] === true) }
     },

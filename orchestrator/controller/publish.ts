@@ -8,6 +8,7 @@ import { z } from 'zod'
 import { callLimits } from './core/settings.ts'
 
 export interface PublishOptions {
+  /** All of the world: a region that does not hold the data set has a DNS server all the same. */
   readonly regions: readonly Region[]
   readonly dataSet: DataSet
   readonly token: string
@@ -29,7 +30,7 @@ export class Publisher {
     const body = { dataSet: dataSet.name, epoch, region }
     const taken = (): void => this.#options.onTaken(epoch, region)
     for (const site of [region, ...otherRegions(this.#options, region)])
-      for (const host of ['gate', 'bridge', 'dns'] as const)
+      for (const host of dataSet.replicas.includes(site) ? (['gate', 'bridge', 'dns'] as const) : (['dns'] as const))
         this.#put(
           host,
           site,

@@ -1,5 +1,5 @@
 // The bridges' process: for each data set, copies the other regions' orders into this region's Kafka, and tells how far it is.
-import { type DataSet, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
+import { type DataSet, heldIn, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
 import { writeRegion } from '#protocol/permit.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
@@ -17,7 +17,7 @@ const secrets = await loadSecrets(config)
 async function startBridge(dataSet: DataSet): Promise<void> {
   const log = createLog('bridge', config.logLevel, { site, dataSet: dataSet.name })
   const open = openKafkaWith(topicPrefixOf(dataSet), openKafka)
-  const bridge = new Bridge({ region: site, sources: otherRegions(config, site), open, log })
+  const bridge = new Bridge({ region: site, sources: otherRegions({ regions: dataSet.replicas }, site), open, log })
   const control = createControlListener(secrets.control)
   control.get('/positions', async () => bridge.positions())
   control.put('/write-region', async (incoming, reply) => {
@@ -34,5 +34,5 @@ async function startBridge(dataSet: DataSet): Promise<void> {
   log.info('bridging')
 }
 
-for (const dataSet of config.dataSets) await startBridge(dataSet)
+for (const dataSet of heldIn(config.dataSets, site)) await startBridge(dataSet)
 process.on('SIGTERM', () => process.exit(0))

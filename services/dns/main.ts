@@ -19,9 +19,7 @@ const { site } = config
 const secrets = await loadSecrets(config)
 const log = createLog('dns', config.logLevel, { site })
 
-const steered = config.dataSets.map(
-  (dataSet) => new Steered(dataSet, config.regions, log.child({ dataSet: dataSet.name })),
-)
+const steered = config.dataSets.map((dataSet) => new Steered(dataSet, log.child({ dataSet: dataSet.name })))
 const failure = new Failure<ReadonlyMap<string, Steering>>()
 const now = (): ReadonlyMap<string, Steering> => new Map(steered.map((each) => [each.dataSet.name, each.now]))
 
@@ -45,12 +43,12 @@ await listenDns('0.0.0.0', ports.dns, (message, transport, askerAddress) => {
 const control = createControlListener(secrets.control)
 control.put('/write-region', async (incoming, reply) => {
   const told = expectShape(writeRegion, incoming.body)
-  expectSite(config.regions, 'region', told.region)
   const concerned = steered.find(({ dataSet }) => dataSet.name === told.dataSet)
   if (concerned === undefined) {
     const known = steered.map(({ dataSet }) => dataSet.name).join(', ')
     throw new Malformed(`field dataSet: expected one of ${known}, saw ${JSON.stringify(told.dataSet)}`)
   }
+  expectSite(concerned.dataSet.replicas, 'region', told.region)
   const higher = concerned.publish(told)
   if (higher === null) return told
   const reason = `expected epoch ${higher} or above, saw ${told.epoch}`

@@ -20,7 +20,8 @@ export class Steered {
   #published: WriteRegion | null = null
   #now: Steering
 
-  constructor(dataSet: DataSet, regions: readonly Region[], log: Log) {
+  constructor(dataSet: DataSet, log: Log) {
+    const regions = dataSet.replicas
     this.dataSet = dataSet
     this.#log = log
     this.#now = { writeRegion: dataSet.home, readable: new Set(regions) }

@@ -43,7 +43,8 @@ export interface GateOptions {
   readonly openPostgres: (duty: string) => Promise<Session>
   readonly openKafka: OpenKafka
   readonly kafka: string
-  readonly redis: string
+  /** Null: the region has none, and so neither cache nor projection. */
+  readonly redis: string | null
   readonly bridge: (region: Region) => string
   readonly gate: (region: Region) => string
   /** The region's own. */
@@ -68,10 +69,10 @@ export class Gate implements PublicDuties, ControlDuties {
   readonly #watch: PostgresWatch
   readonly #waiting = new Waiting()
   readonly #app: RegionApp
-  readonly #cache: Cache
+  readonly #cache: Cache | null = null
   readonly #relay: Relay
-  readonly #projection: Projection
-  readonly #redis: readonly RedisPort[]
+  readonly #projection: Projection | null = null
+  readonly #redis: readonly RedisPort[] = []
   /** Until the first look it is taken to answer. */
   #isServing = true
   #looking: Promise<boolean> | null = null
@@ -83,19 +84,21 @@ export class Gate implements PublicDuties, ControlDuties {
     this.#options = options
     this.events = new EventLog('gate', region, dataSet.name, log)
     this.regions = [region, ...options.others]
-    const cacheRedis = connectRedis(options.redis, dataSet.place, 250)
-    const projectionRedis = connectRedis(options.redis, dataSet.place, 5000)
-    this.#redis = [cacheRedis, projectionRedis]
+    if (options.redis !== null) {
+      const cacheRedis = connectRedis(options.redis, dataSet.place, 250)
+      const projectionRedis = connectRedis(options.redis, dataSet.place, 5000)
+      this.#redis = [cacheRedis, projectionRedis]
+      this.#cache = new Cache(cacheRedis)
+      this.#projection = new Projection({ ...options, redis: projectionRedis })
+    }
     this.#watch = new PostgresWatch(options.openPostgres)
     this.#app = new RegionApp(options.app)
-    this.#cache = new Cache(cacheRedis)
     this.#commands = this.#performer()
     this.#steps = this.#newSteps()
     this.#relay = new Relay({
       ...options,
       permittedEpoch: () => (this.#steps.mayWrite ? this.#steps.permittedEpoch : null),
     })
-    this.#projection = new Projection({ ...options, redis: projectionRedis })
     this.#metrics = createMetrics({
       bus: async () => await this.bus(),
       epoch: () => this.epoch(),
@@ -159,7 +162,7 @@ export class Gate implements PublicDuties, ControlDuties {
     void this.#carryOut(this.#steps.watch())
     void this.#watchApp()
     this.#relay.start()
-    this.#projection.start()
+    this.#projection?.start()
   }
 
   async #watchApp(): Promise<void> {
@@ -187,7 +190,7 @@ export class Gate implements PublicDuties, ControlDuties {
     await this.controlListener.close()
     this.#isStopped = true
     this.#watch.close()
-    await Promise.all([this.#relay.stop(), this.#projection.stop()])
+    await Promise.all([this.#relay.stop(), this.#projection?.stop()])
     await this.#app.close()
     for (const redis of this.#redis) redis.disconnect()
   }
@@ -240,13 +243,13 @@ export class Gate implements PublicDuties, ControlDuties {
     // Even a read may make Postgres write (hint bits); and the Postgres of a region that is drained is about to stop.
     const early = isForwarded || this.#steps.drainingTo === null ? null : await this.#readElsewhere(path)
     if (early !== null && early.status !== 404) return found(early, 'forwarded')
-    const cached = epoch === null ? null : await this.#cache.get(path, epoch)
+    const cached = epoch === null || this.#cache === null ? null : await this.#cache.get(path, epoch)
     if (cached !== null) return found(cached, 'cache')
     let here: Page | null = null
     let reason: unknown = new Error('it is not here, and no region that would know of it can be asked')
     try {
       here = await this.#app.read(path)
-      if (epoch !== null && here.status === 200 && here.maxAgeS > 0) void this.#cache.put(path, here, epoch)
+      if (epoch !== null && here.status === 200 && here.maxAgeS > 0) void this.#cache?.put(path, here, epoch)
     } catch (error) {
       reason = error
       void this.#lookAtApp()
@@ -299,7 +302,7 @@ export class Gate implements PublicDuties, ControlDuties {
   async bus(): Promise<BusReply> {
     return {
       region: this.#options.region,
-      projection: await this.#projection.counts(),
+      projection: (await this.#projection?.counts()) ?? null,
       relay: this.#relay.status(),
     }
   }

@@ -1,6 +1,6 @@
 // The process of a region's gates: one for each data set.
-import { type DataSet, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
-import { otherRegions } from '#protocol/layout.ts'
+import { type DataSet, heldIn, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
+import { otherRegions, regionsWith } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
 import { openKafkaWith } from '#runtime/kafka.ts'
@@ -18,7 +18,7 @@ async function startGate(dataSet: DataSet): Promise<void> {
   const own = portsOf(dataSet)
   const gate = new Gate({
     region: site,
-    others: otherRegions(config, site),
+    others: otherRegions({ regions: dataSet.replicas }, site),
     dataSet,
     commit: config.commit,
     token: secrets.control,
@@ -35,7 +35,7 @@ async function startGate(dataSet: DataSet): Promise<void> {
       }),
     openKafka: openKafkaWith(topicPrefixOf(dataSet), openKafka),
     kafka: `kafka.${site}:${ports.kafka}`,
-    redis: `redis.${site}:${ports.redis}`,
+    redis: regionsWith(config, 'redis').includes(site) ? `redis.${site}:${ports.redis}` : null,
     bridge: (region) => `bridge.${region}:${own.control}`,
     gate: (region) => `gate.${region}:${own.app}`,
     app: `app.${site}:${own.app}`,
@@ -46,5 +46,5 @@ async function startGate(dataSet: DataSet): Promise<void> {
   log.info({ commit: config.commit }, 'open')
 }
 
-for (const dataSet of config.dataSets) await startGate(dataSet)
+for (const dataSet of heldIn(config.dataSets, site)) await startGate(dataSet)
 process.on('SIGTERM', () => process.exit(0))

@@ -2,6 +2,7 @@
 # Writes HAProxy's configuration for one client area and becomes HAProxy. Environment: FIREDRILL_REGIONS (`a,b,c`), FIREDRILL_AREAS
 # (`na:a,eu:b`: each area with the region nearest to it), FIREDRILL_SITE (this area), FIREDRILL_HOME (the write region until a check has
 # spoken), FIREDRILL_DATA_SETS (`stock:b`: further data sets with their homes; each has ports of its own, protocol/data-set.ts).
+# FIREDRILL_REPLICAS (`stock:b+c+d`) has the regions of those that are not in all.
 # FIREDRILL_LINKS (`a-na:10,b-na:45`) has the delays that a topology states. The names gate.<region> stand in /etc/hosts.
 set -eu
 : "${FIREDRILL_REGIONS:?expected the world's regions, such as a,b,c, saw nothing}"
@@ -40,12 +41,21 @@ case " $order " in
     ;;
 esac
 
+# The regions that hold a data set, the nearest first.
+everywhere=$order
+replicas_of() { # name
+  stated=$(echo "${FIREDRILL_REPLICAS:-}" | tr , '\n' | sed -n "s/^$1://p")
+  for region in $everywhere; do
+    case "+${stated:-$region}+" in *"+$region+"*) printf '%s ' "$region" ;; esac
+  done
+}
+
 # Each data set in turn: what belongs to one has its name at the end, and that of the first (orders) has none.
 for_each_data_set() { # command
-  name='' set='' port=8080 home=$FIREDRILL_HOME
+  name='' set='' port=8080 home=$FIREDRILL_HOME order=$everywhere
   "$1"
   for pair in $(echo "${FIREDRILL_DATA_SETS:-}" | tr , ' '); do
-    name="_${pair%%:*}" set="-${pair%%:*}" port=$((port + 100)) home=${pair#*:}
+    name="_${pair%%:*}" set="-${pair%%:*}" port=$((port + 100)) home=${pair#*:} order=$(replicas_of "${pair%%:*}")
     "$1"
   done
 }
@@ -138,7 +148,7 @@ forward_backends() {
 # What is known before a check has spoken.
 first_choice() {
   echo "  set-var proc.write_region$name str($home)"
-  echo "  set-var proc.read_region$name str($near)"
+  echo "  set-var proc.read_region$name str(${order%% *})"
   for region in $order; do echo "  set-var proc.was_down_$region$name str(no)"; done
 }
 

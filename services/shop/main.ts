@@ -2,10 +2,11 @@
 import { openPools } from './pools.ts'
 import { createShop } from './shop.ts'
 
-const { PORT = '8080', PGPORT = '5432', DATABASES = '1' } = process.env
+const { PORT = '8080', PGPORT = '5432', DATABASES = '0' } = process.env
 
-// In a world of several data sets each has a database of its own, and an order service, 100 ports further.
-for (let further = 0; further < 100 * Number(DATABASES); further += 100) {
+// In a world of several data sets each has a database of its own, and an order service. DATABASES lists how many ports
+// further each is: `0,100`.
+for (const further of DATABASES.split(',').map(Number)) {
   const shop = createShop(openPools({ port: Number(PGPORT) + further }))
   await shop.listen({ host: '0.0.0.0', port: Number(PORT) + further })
 }

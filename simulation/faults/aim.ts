@@ -1,4 +1,5 @@
 // Whom a fault hits: the region that was drawn, or one that plays a part when the fault begins.
+import type { Process } from '../process.ts'
 import type { World } from '../world.ts'
 import type { Aim, Fault } from './kinds.ts'
 
@@ -18,16 +19,16 @@ function target(world: World, { aim, site, other }: Fault, struck: number | null
     primary: () => primary(world),
     standby: () => ((primary(world) ?? site) + other - site + count) % count,
     successor: () =>
-      found(world.lane.agents.findIndex((each, at) => at !== struck && each.status().state === 'promoting')) ??
-      found(world.lane.agents.findIndex((each, at) => at !== struck && each.isPrimary)) ??
+      found(world.lane.agents.find((each) => each.process.site !== struck && each.status().state === 'promoting')) ??
+      found(world.lane.agents.find((each) => each.process.site !== struck && each.isPrimary)) ??
       primary(world),
-    mover: () => found(world.lane.controllers.findIndex((each) => each.process.isAtWork && each.state.move !== null)),
+    mover: () => found(world.lane.controllers.find((each) => each.process.isAtWork && each.state.move !== null)),
   }
   return parts[aim]() ?? site
 }
 
-function found(at: number): number | null {
-  return at === -1 ? null : at
+function found(part: { readonly process: Process } | undefined): number | null {
+  return part?.process.site ?? null
 }
 
 /** The one that the record names, or named last. */

@@ -2,7 +2,8 @@
 import { majorityOf } from '#orchestrator/controller/core/settings.ts'
 import type { Lane } from '../lane.ts'
 import type { LinkClass } from '../network.ts'
-import type { Process } from '../process.ts'
+import type { Agent } from '../models/agent.ts'
+import { inSite, type Process } from '../process.ts'
 import type { Container, World } from '../world.ts'
 import type { Fault, FaultKind } from './kinds.ts'
 import { type Sides, sidesOf } from './sides.ts'
@@ -89,15 +90,15 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     return () => (world.etcd.losesAnswers = 0)
   },
   'cancel-waits': (world, { site }) => {
-    world.lane.agents[site]?.postgres.endWaits('unconfirmed')
+    inSite(world.lane.agents, site)?.postgres.endWaits('unconfirmed')
     return nothing
   },
   'terminate-waits': (world, { site }) => {
-    world.lane.agents[site]?.postgres.endWaits('broken')
+    inSite(world.lane.agents, site)?.postgres.endWaits('broken')
     return nothing
   },
   'kafka-loss': (world, { site }) => {
-    for (const { bridges } of world.lanes) bridges[site]?.loseKafka()
+    for (const { bridges } of world.lanes) inSite(bridges, site)?.loseKafka()
     return nothing
   },
   'disk-loss postgres': (world, { site, variant }) => {
@@ -128,9 +129,9 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
   },
 }
 
-function losesMinority({ lanes, regions }: World, site: number): boolean {
-  const unfit = lanes.map(({ agents }) => agents.filter((each, at) => at === site || !each.isConsistent))
-  return unfit.every(({ length }) => length < majorityOf(regions.length))
+function losesMinority({ lanes }: World, site: number): boolean {
+  const isUnfit = (agent: Agent): boolean => agent.process.site === site || !agent.isConsistent
+  return lanes.every(({ agents }) => agents.filter(isUnfit).length < majorityOf(agents.length))
 }
 
 /** @returns how it is healed */

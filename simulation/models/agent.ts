@@ -19,7 +19,6 @@ import { NodeSteps } from '#orchestrator/agent/core/node-steps.ts'
 import { Refused } from '#orchestrator/agent/core/refused.ts'
 import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/agent.ts'
 import type { History } from '#protocol/epoch.ts'
-import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import type { Chance } from '#runtime/chance.ts'
@@ -37,6 +36,7 @@ import { lsnText, type WalRecord } from './wal.ts'
 
 export interface AgentPorts {
   readonly regions: readonly Region[]
+  readonly region: Region
   readonly site: number
   readonly commit: CommitMode
   readonly walKept: number | null
@@ -88,7 +88,7 @@ export class Agent {
 
   constructor(ports: AgentPorts) {
     this.#ports = ports
-    this.region = regionAt(ports.regions, ports.site)
+    this.region = ports.region
     this.disk = new Disk(this.region)
     this.process = new Process(ports.site, `postgres.${this.region}`, ports.timeline, ports.chance)
     this.#waits = new Waits(this.process)
@@ -455,7 +455,7 @@ export class Agent {
     const attempt = (): void => {
       if (stop.aborted) return
       if (!this.postgres.isUp) return this.process.after(20, attempt)
-      const record = this.postgres.insert('epoch', [String(this.#ports.site)], epoch)
+      const record = this.postgres.insert('epoch', [String(this.#ports.regions.indexOf(this.region))], epoch)
       this.postgres.commit(record, (how) => {
         if (how !== 'confirmed') return this.process.after(20, attempt)
         if (stop.aborted) return

@@ -1,7 +1,6 @@
 // The bus of one region: its Kafka and its bridge, which carries out the steps that ship (services/bridge/core/copy-steps.ts): it copies
 // what was born in the other regions, and fills a Kafka that was lost.
 import type { BridgeCheckpoint, PositionsReply } from '#protocol/bus.ts'
-import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Chance } from '#runtime/chance.ts'
 import { type CopyCommands, CopySteps, type Fetched, type Knowledge } from '#services/bridge/core/copy-steps.ts'
@@ -15,6 +14,7 @@ import { Kafka, type KafkaEvent } from './kafka.ts'
 
 export interface BridgePorts {
   readonly regions: readonly Region[]
+  readonly region: Region
   readonly site: number
   readonly network: Network
   readonly timeline: Timeline
@@ -44,7 +44,7 @@ export class Bridge {
 
   constructor(ports: BridgePorts) {
     this.#ports = ports
-    this.region = regionAt(ports.regions, ports.site)
+    this.region = ports.region
     this.kafka = new Kafka(this.region)
     this.process = new Process(ports.site, `bridge.${this.region}`, ports.timeline, ports.chance)
   }

@@ -23,7 +23,7 @@ import type { Clocks } from '../clocks.ts'
 import type { Coverage } from '../coverage.ts'
 import type { Checker } from '../invariants.ts'
 import type { Network } from '../network.ts'
-import { Process } from '../process.ts'
+import { inSite, Process } from '../process.ts'
 import type { Timeline } from '../timeline.ts'
 import type { Agent } from './agent.ts'
 import type { Gate } from './gate.ts'
@@ -205,8 +205,8 @@ export class Controller {
 
   #probe(): void {
     const { site } = this.#ports
-    const app = this.#ports.gates()[site]?.process.isAtWork === true
-    const kafka = this.#ports.bridges()[site]?.process.isAtWork === true
+    const app = inSite(this.#ports.gates(), site)?.process.isAtWork === true
+    const kafka = inSite(this.#ports.bridges(), site)?.process.isAtWork === true
     const postgres = isPostgresWell(this.#state, this.#now())
     this.take({ kind: 'local', probes: { ...allAnswer, app, kafka, postgres } })
   }

@@ -1,6 +1,5 @@
 // The gate of one region: the steps that ship (services/gate/core/gate-steps.ts), and what they meet: the region's app and Postgres, the other
 // regions' gates, controllers.
-import { regionAt } from '#protocol/layout.ts'
 import type { Answer, GateCommands, GatePorts, HandedOver, Served, Steps } from '#services/gate/core/gate-commands.ts'
 import { GateSteps } from '#services/gate/core/gate-steps.ts'
 import type { DrainRequest } from '#services/gate/core/drain.ts'
@@ -23,6 +22,7 @@ import { lsnText } from './wal.ts'
 
 export interface GateModelPorts {
   readonly regions: readonly Region[]
+  readonly region: Region
   readonly site: number
   readonly dataSet: string
   readonly commit: CommitMode
@@ -34,7 +34,7 @@ export interface GateModelPorts {
   readonly agent: Agent
   readonly gates: () => readonly Gate[]
   /** The region has become ready for writes. */
-  readonly ready: (region: Region) => void
+  readonly ready: () => void
   readonly trace: (site: number, text: string) => void
 }
 
@@ -51,7 +51,7 @@ export class Gate {
 
   constructor(ports: GateModelPorts) {
     this.#ports = ports
-    this.region = regionAt(ports.regions, ports.site)
+    this.region = ports.region
     this.process = new Process(ports.site, `gate.${this.region}`, ports.timeline, ports.chance)
     this.#waits = new Waits(this.process)
     this.#commands = this.#simulated()
@@ -75,7 +75,7 @@ export class Gate {
       turnAway: () => {},
       note: (kind, epoch, reason) => {
         this.#ports.trace(site, `gate ${this.region}: ${kind} in epoch ${epoch}: ${reason}`)
-        if (kind === 'ready') this.#ports.ready(this.region)
+        if (kind === 'ready') this.#ports.ready()
       },
       warn: () => {},
       decided: (what, kind) => coverage.count(what, kind),
@@ -203,7 +203,7 @@ export class Gate {
 
   /** The app is in the region, and its Postgres too: one call stands for all between them. */
   #serve(end: Ending<Served>, key: string, deadlineMs: number): void {
-    const { agent, chance, commit, network, regions, site } = this.#ports
+    const { agent, chance, commit, network, regions, region } = this.#ports
     const done = (served: Served | null, reason: string): void => {
       if (served !== null) end(served)
       else end({ kind: reason === 'connection refused' ? 'not-done' : 'unanswered', reason })
@@ -214,7 +214,7 @@ export class Gate {
       ...route,
       timeoutMs,
       serve: (answer) =>
-        serveWrite({ postgres: agent.postgres, process: agent.process, chance, commit, regions, site }, key, answer),
+        serveWrite({ postgres: agent.postgres, process: agent.process, chance, commit, regions, region }, key, answer),
       done,
     })
   }

@@ -48,6 +48,10 @@ export class Relay {
     this.#commands = this.#simulated()
   }
 
+  get process(): Process {
+    return this.#ports.process
+  }
+
   boot(): void {
     const { process, region, regions, commit, permittedEpoch } = this.#ports
     this.#keys = new Map()

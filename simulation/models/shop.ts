@@ -14,14 +14,14 @@ export interface ShopPorts {
   readonly chance: Chance
   readonly commit: CommitMode
   readonly regions: readonly Region[]
-  readonly site: number
+  readonly region: Region
 }
 
 /** Between its statements, on a machine that has other work. */
 const longestPauseMs = 5
 
 export function serveWrite(ports: ShopPorts, key: string, answer: (served: Served) => void): void {
-  const { chance, commit, postgres, process, regions, site } = ports
+  const { chance, commit, postgres, process, regions, region } = ports
   const notDone = (error: Error): void => answer({ kind: 'not-done', reason: error.message })
   let transaction: Transaction
   let epoch: number
@@ -31,7 +31,7 @@ export function serveWrite(ports: ShopPorts, key: string, answer: (served: Serve
     return notDone(error as Error)
   }
   try {
-    epoch = transaction.beginWrite(commit, site, regions)
+    epoch = transaction.beginWrite(commit, region, regions)
   } catch (error) {
     transaction.end()
     return notDone(error as Error)
@@ -39,7 +39,7 @@ export function serveWrite(ports: ShopPorts, key: string, answer: (served: Serve
   const committed = (isNew: boolean): Served => ({
     kind: 'committed',
     status: isNew ? 201 : 200,
-    reply: { id: key, region: String(regions[site]), epoch },
+    reply: { id: key, region, epoch },
   })
   transaction.writeOrder(key, epoch, (written) => {
     if (written instanceof Error) return notDone(written)

@@ -1,5 +1,4 @@
 // What statements of the app and its gate do in one Postgres: see services/postgres/schema.sql and services/gate/postgres-watch.ts.
-import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import type { Seen } from '#services/gate/core/gate-commands.ts'
@@ -42,13 +41,12 @@ export class Transaction {
   }
 
   /** `firedrill.begin_write()`. @throws as it fails, or if the connection has ended */
-  beginWrite(commit: CommitMode, site: number, regions: readonly Region[]): number {
+  beginWrite(commit: CommitMode, own: Region, regions: readonly Region[]): number {
     const postgres = this.#postgres
     this.#expectPrimary()
     if (postgres.holdsWrites) throw new Error('writes are being handed over')
     const { confirmingEpoch, standbyNames } = postgres
     const seen = lastEpoch(postgres, regions)
-    const own = regionAt(regions, site)
     const current = confirmingEpoch > seen.epoch ? { epoch: confirmingEpoch, region: own } : seen
     if (current.region !== own) throw new Error(`the last epoch is ${current.epoch}, of ${current.region}`)
     if (commit === 'quorum' && standbyNames === '') throw new Error('the primary names no synchronous standbys')

@@ -45,9 +45,7 @@ export function lookAt(files: DrillFiles): Drill {
     acks,
     causes: causesOf(files, load.to),
     lostIds: new Set(
-      (lostWrites('postgres', acks, files.finalReads, record.runbook.topology.regions) ?? []).map(
-        ({ orderId }) => orderId,
-      ),
+      (lostWrites('postgres', acks, files.finalReads, record.runbook.topology) ?? []).map(({ orderId }) => orderId),
     ),
   }
 }
@@ -64,10 +62,10 @@ function lossValues(
   const values: Values = {}
   const atLeast: Record<string, number> = {}
   const { finalReads, record } = drill.files
-  const { regions } = record.runbook.topology
+  const { topology } = record.runbook
   for (const store of stores) {
-    const lost = drill.acks.length === 0 ? null : lostWrites(store, drill.acks, finalReads, regions)
-    const isWhole = isComplete && isWholeRead(store, finalReads, regions)
+    const lost = drill.acks.length === 0 ? null : lostWrites(store, drill.acks, finalReads, topology)
+    const isWhole = isComplete && isWholeRead(store, finalReads, topology)
     if (isWhole || lost === null) values[`rpo.${store}.lostCount`] = lost?.length ?? null
     else {
       values[`rpo.${store}.lostCount`] = null
@@ -193,7 +191,7 @@ export function figuresOf(files: DrillFiles): Figures {
   const incidents = drill.causes.map((cause) => incidentFigures(drill, cause))
   const loss = lossValues(drill, isComplete)
   const acked = ackValues(drill.acks, isComplete)
-  const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology.regions)
+  const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology)
   return {
     values: {
       ...collectionValues(drill),

@@ -47,7 +47,9 @@ export type FaultOfRecord = z.infer<typeof fault>
 const recordFile = z.object({
   runbook: z.object({
     /** Older ones had three regions, and did not say so. */
-    topology: z.object({ regions: z.array(text).default(['a', 'b', 'c']) }).prefault({}),
+    topology: z
+      .object({ regions: z.array(text).default(['a', 'b', 'c']), stores: z.record(text, z.array(text)).default({}) })
+      .prefault({}),
     method: z.array(step),
     rollback: z.array(step).optional(),
     'steady-state-hypothesis': z.object({ 'success-rate': z.number(), p99: z.number() }),

@@ -5,10 +5,15 @@ import type { Ack, FinalReadsFile } from './files.ts'
 export const stores = ['postgres', 'kafka', 'redis'] as const
 export type Store = (typeof stores)[number]
 
-/** Kafka and Redis are read in every region, Postgres in the primary. */
-export function isWholeRead(store: Store, reads: FinalReadsFile, regions: readonly string[]): boolean {
+interface Placed {
+  readonly regions: readonly string[]
+  readonly stores: Readonly<Record<string, readonly string[]>>
+}
+
+/** Kafka and Redis are read in every region that has them, Postgres in the primary. */
+export function isWholeRead(store: Store, reads: FinalReadsFile, placed: Placed): boolean {
   if (store === 'postgres') return reads.postgres !== null
-  return regions.every((region) => reads[store]?.[region] !== undefined)
+  return (placed.stores[store] ?? placed.regions).every((region) => reads[store]?.[region] !== undefined)
 }
 
 /** Null: the store, or that of a region, was not read. */
@@ -16,10 +21,10 @@ export function lostWrites(
   store: Store,
   acks: readonly Ack[],
   reads: FinalReadsFile,
-  regions: readonly string[],
+  placed: Placed,
 ): readonly Ack[] | null {
   const file = reads[store]
-  if (file === null || !isWholeRead(store, reads, regions)) return null
+  if (file === null || !isWholeRead(store, reads, placed)) return null
   const held = 'ids' in file ? [new Set(file.ids as readonly string[])] : regionsOf(file)
   return acks.filter(({ orderId }) => held.some((ids) => !ids.has(orderId)))
 }
@@ -81,13 +86,13 @@ export function sharedIds(acks: readonly Ack[]): number {
 
 export function duplicates(
   reads: FinalReadsFile,
-  regions: readonly string[],
+  placed: Placed,
 ): {
   delivered: number | null
   appliedTwice: number | null
 } {
-  const kafka = isWholeRead('kafka', reads, regions) ? reads.kafka : null
-  const redis = isWholeRead('redis', reads, regions) ? reads.redis : null
+  const kafka = isWholeRead('kafka', reads, placed) ? reads.kafka : null
+  const redis = isWholeRead('redis', reads, placed) ? (reads.redis ?? {}) : null
   const sum = (counts: readonly number[]): number => counts.reduce((total, each) => total + each, 0)
   const applied = redis === null ? [null] : Object.values(redis).map((region) => region.applied)
   return {

@@ -3,11 +3,10 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { clusterOf, paths } from '#orchestrator/agent/paths.ts'
-import { firstOf } from '#protocol/data-set.ts'
 import { exportedTail } from '#protocol/agent.ts'
 import { lsnToBigInt, type History } from '#protocol/epoch.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
-import { a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
+import { ordersDataSet, a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
 import { AgentNodes, failOverTo, located, type AgentNode } from '../rigs/agent-nodes.ts'
 import { eventually } from '../rigs/rig.ts'
 
@@ -16,7 +15,7 @@ let a: AgentNode
 let b: AgentNode
 let c: AgentNode
 let all: AgentNode[] = []
-const cluster = clusterOf(regionC, firstOf({ home: regionA }))
+const cluster = clusterOf(regionC, ordersDataSet)
 let epoch = 0
 let history: History = []
 

@@ -1,5 +1,4 @@
 // A gate before the order service, with real Postgres and Redis: what they acknowledge, and what they say when they can't.
-import { firstOf } from '#protocol/data-set.ts'
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
@@ -11,7 +10,7 @@ import { createLog } from '#runtime/log.ts'
 import { Gate } from '#services/gate/gate.ts'
 import { openPools, type Pools } from '#services/shop/pools.ts'
 import { createShop } from '#services/shop/shop.ts'
-import { a, b, c } from '#test/fixtures/layouts.ts'
+import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { PostgresBox, RedisBox } from '../rigs/bus-rig.ts'
 import { eventually } from '../rigs/rig.ts'
 
@@ -54,7 +53,7 @@ describe('the order service behind its gate', () => {
     shop = createShop(pools)
     await shop.listen({ host: '127.0.0.1', port: 0 })
     gate = new Gate({
-      dataSet: firstOf({ home: a }),
+      dataSet: ordersDataSet,
       region: a,
       others: [b, c],
       commit: 'quorum',

@@ -8,14 +8,13 @@ import type { StoresOf } from '#measure/final-reads/region-postgres.ts'
 import { unstoredOrders } from '#measure/final-reads/unstored.ts'
 import type { StoreAgreement } from '#measure/record/record.ts'
 import { partitionOf } from '#protocol/bus.ts'
-import { firstOf } from '#protocol/data-set.ts'
 import { standardLayout, valueOf } from '#protocol/layout.ts'
 import { eventHeaders, ordersTopic, redisKeys } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { prepareReaders, type Readers } from '#measure/final-reads/readers.ts'
 import { RedisFinalReads } from '#measure/final-reads/redis-reads.ts'
-import { a, b } from '#test/fixtures/layouts.ts'
+import { a, b, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { eventOf, KafkaBox, PostgresBox, RedisBox } from '../rigs/bus-rig.ts'
 
 type TwoOf<Box> = Readonly<Record<Region, Box>>
@@ -64,7 +63,7 @@ describe('the stores of two regions', () => {
       },
       secrets: { postgres: 'unused' },
       topology: standardLayout,
-      dataSet: firstOf({ home: a }),
+      dataSet: ordersDataSet,
     } as unknown as StoresOf
   })
 
@@ -98,7 +97,7 @@ describe('the stores of two regions', () => {
       await project(region, ids)
     }
     await Promise.all(both.map((region) => valueOf(kafka, region).publish(a, 1, ['before'], { atATime: 1 })))
-    readers = await prepareReaders(world, a, both)
+    readers = await prepareReaders({ ...world, topology: { ...world.topology, regions: [...both] } }, a)
     for (const region of both) await valueOf(kafka, region).publish(a, 1, ids, { atATime: 300 })
   })
 

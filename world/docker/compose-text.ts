@@ -1,5 +1,7 @@
 // The compose file of a world, written from its topology. docker-compose.yml is that of the usual world, for people to read and to run by
 // hand. Where the world's networks are, and what else may change without another file, are variables in it.
+import { storeNames } from '#protocol/stores.ts'
+import { dataSetsOf, heldIn, portsOf } from '#protocol/data-set.ts'
 import {
   addressOf,
   type AddressPlan,
@@ -8,6 +10,7 @@ import {
   hostsOf,
   isArea,
   type Layout,
+  regionsWith,
   sitesOf,
 } from '#protocol/layout.ts'
 import {
@@ -179,14 +182,16 @@ function electorServices(layout: Layout, region: Region): string {
 }
 
 /** The region's app: the order service, or a program of the user's own, which gets no secret of the world. */
-function appOf({ app, 'more-data-sets': further }: Topology, region: Region): string {
+function appOf(topology: Topology, region: Region): string {
+  const { app } = topology
+  const further = heldIn(dataSetsOf(topology), region).map((dataSet) => portsOf(dataSet).app - ports.app)
   const what =
     app === null
       ? `image: firedrill-node:${v('TAG', 'latest')}
     command: [node, services/shop/main.ts]
     environment:
       <<: [*environment-${region}, *clock]
-      DATABASES: '${1 + Object.keys(further).length}'`
+      DATABASES: '${further.join(',')}'`
       : `image: '${app}'
     environment:
       <<: *settings`
@@ -203,6 +208,15 @@ function regionServices(layout: Topology, region: Region): string {
   const at = (host: keyof typeof regionHosts): string =>
     `extra_hosts: *hosts-${region}
     networks: { site-${region}: { ipv4_address: '${addressOf(plan, region, region, regionHosts[host])}' } }`
+  const redis = `  redis-${region}:
+    <<: *container
+    image: firedrill-redis:${v('TAG', 'latest')}
+    environment: { <<: *environment-${region} }
+    labels: { <<: *labels-${region}, firedrill.service: redis }
+    ${at('redis')}
+    volumes: [redis-${region}:/var/lib/firedrill/redis]
+
+`
   return `  # ---- region ${region}
   app-${region}:
     <<: *container
@@ -233,15 +247,7 @@ function regionServices(layout: Topology, region: Region): string {
     ${at('postgres')}
     volumes: [secrets:/run/firedrill:ro, postgres-${region}:/var/lib/firedrill/postgres]
 
-  redis-${region}:
-    <<: *container
-    image: firedrill-redis:${v('TAG', 'latest')}
-    environment: { <<: *environment-${region} }
-    labels: { <<: *labels-${region}, firedrill.service: redis }
-    ${at('redis')}
-    volumes: [redis-${region}:/var/lib/firedrill/redis]
-
-  kafka-${region}:
+${'redis' in hostsOf(layout, region) ? redis : ''}  kafka-${region}:
     <<: *container
     image: firedrill-kafka:${v('TAG', 'latest')}
     cpu_shares: 512
@@ -342,11 +348,11 @@ function siteNetwork(layout: Layout, site: Site): string {
 `
 }
 
-function regionVolumes(region: Region): string {
-  return `  postgres-${region}: { labels: { <<: *labels-${region} } }
-  redis-${region}: { labels: { <<: *labels-${region} } }
-  kafka-${region}: { labels: { <<: *labels-${region} } }
-`
+function regionVolumes(layout: Layout, region: Region): string {
+  return storeNames
+    .filter((store) => regionsWith(layout, store).includes(region))
+    .map((store) => `  ${store}-${region}: { labels: { <<: *labels-${region} } }\n`)
+    .join('')
 }
 
 function etcdVolume(region: Region): string {
@@ -377,5 +383,5 @@ ${sites.map((site) => siteNetwork(topology, site)).join('')}
 volumes:
   secrets: { labels: { <<: *labels, failover_role: wan } }
   wan: { labels: { <<: *labels, failover_role: wan } }
-${topology.regions.map(regionVolumes).join('')}${electorateOf(topology).map(etcdVolume).join('')}`
+${topology.regions.map((region) => regionVolumes(topology, region)).join('')}${electorateOf(topology).map(etcdVolume).join('')}`
 }

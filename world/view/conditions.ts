@@ -9,7 +9,7 @@ import { type DerivedStore, storeLabels } from '#protocol/stores.ts'
 /** Null for whoever did not answer. */
 export interface WorldView {
   readonly controllers: Readonly<Record<Region, ControllerStatus | null>>
-  /** From here on of the regions alone: a witness has no more than a controller. */
+  /** From here on of the data set's replicas alone: the other sites only vote. */
   readonly agents: Readonly<Record<Region, AgentStatus | null>>
   /** Answers of the apps' readiness checks. */
   readonly readyForReads: Readonly<Record<Region, boolean>>

@@ -1,7 +1,7 @@
 // Who is asked to carry out an order, in a world of any number of regions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { portsOf } from '#protocol/data-set.ts'
+import { firstOf, portsOf } from '#protocol/data-set.ts'
 import { type Layout, standardLayout } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { controller } from '#test/fixtures/fake-view.ts'
@@ -19,7 +19,12 @@ async function askedIn(layout: Layout): Promise<string> {
     asked.push(host)
     return Promise.reject(new Error(`${host} does not answer`))
   }
-  const world = { ...fake, topology: topologyWith(layout), gateway: { ...fake.gateway, control } }
+  const world = {
+    ...fake,
+    dataSet: firstOf(topologyWith(layout)),
+    topology: topologyWith(layout),
+    gateway: { ...fake.gateway, control },
+  }
   await assert.rejects(failover(world, { to: null, acceptDataLoss: false }), /no controller of world fake answers/)
   return asked.join(' ')
 }
@@ -31,14 +36,14 @@ void test('a failover is ordered from a region that is not home, and each other 
 })
 
 /** Two data sets: `orders`, at home in a, and `stock`, at home in b, with their primaries where this says. */
-function worldWith(primaries: Readonly<Record<number, Region>>): readonly RunningWorld[] {
+function worldWith(primaries: Readonly<Record<number, Region>>, replicas = {}): readonly RunningWorld[] {
   const fake = createFakeWorld()
   const control: RunningWorld['gateway']['control'] = async (host, { port = ports.control, reply }) => {
     const primary = primaries[port]
     if (primary === undefined || !host.startsWith('controller.')) throw new Error(`${host} does not answer`)
     return reply.parse(controller(a, 3, primary))
   }
-  const topology = { ...fake.topology, 'more-data-sets': { stock: b } }
+  const topology = { ...fake.topology, 'more-data-sets': { stock: b }, replicas }
   return byDataSet({ ...fake, topology, gateway: { ...fake.gateway, control } })
 }
 
@@ -54,4 +59,11 @@ void test('an order is for the data sets that it would move, and for the first i
   assert.equal(await namesOf({ [orders]: a, [stock]: b }, { kind: 'switchover', to: c }), 'orders stock')
   // Nobody takes writes in this world.
   assert.equal(await namesOf({ [orders]: a, [stock]: b }, { kind: 'failover' }), 'orders stock')
+})
+
+void test('a data set stays where it is if an order names a region that does not hold it; asked for alone, that is refused', async () => {
+  const views = worldWith({ [ports.control]: a, [portsOf({ place: 1 }).control]: b }, { stock: [a, b] })
+  const move = { kind: 'switchover', to: c, acceptDataLoss: false } as const
+  assert.deepEqual(await concernedBy(views, move), views.slice(0, 1))
+  await assert.rejects(concernedBy(views.slice(1), move), /expected a region that holds stock \(a, b\), saw c$/)
 })

@@ -1,6 +1,6 @@
 // An operator's orders to the controllers, through the gateway: any controller that answers passes them on.
 import { type MoveReply, moveReply } from '#protocol/controller.ts'
-import { otherElectors, otherRegions } from '#protocol/layout.ts'
+import { otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
@@ -33,7 +33,7 @@ export async function failover(
     ...(options.to === null ? {} : { to: options.to }),
   }
   const { home } = world.topology
-  const first = options.to ?? otherRegions(world.topology, home)[0] ?? home
+  const first = options.to ?? world.dataSet.replicas.find((region) => region !== home) ?? home
   return order(world, '/failover', body, [first, ...otherElectors(world.topology, first)], onGiven)
 }
 
@@ -55,12 +55,20 @@ interface Place {
   readonly takesWrites: boolean
 }
 
+/** A data set stays where it is if the order names a region that does not hold it. */
+function canGo(view: RunningWorld, move: Move): boolean {
+  const goal = goalOf(move, view)
+  return goal === null || view.dataSet.replicas.includes(goal)
+}
+
 async function placesOf(views: readonly RunningWorld[], move: Move): Promise<readonly Place[]> {
   return Promise.all(
-    views.map(async (view) => {
-      const [goal, seen] = [goalOf(move, view), await viewWorld(view)]
-      return { view, isThere: goal !== null && currentPrimary(seen) === goal, takesWrites: takesWrites(seen) }
-    }),
+    views
+      .filter((view) => canGo(view, move))
+      .map(async (view) => {
+        const [goal, seen] = [goalOf(move, view), await viewWorld(view)]
+        return { view, isThere: goal !== null && currentPrimary(seen) === goal, takesWrites: takesWrites(seen) }
+      }),
   )
 }
 
@@ -72,8 +80,13 @@ export async function isDoneBefore(views: readonly RunningWorld[], move: Move): 
 /**
  * The data sets that an order is for: those that it would move; of a failover, which costs an outage, those that take no writes. If there is
  * none, it is for the first: its answer has to be told.
+ * @throws EnvironmentError if the region that it names holds none of them
  */
 export async function concernedBy(views: readonly RunningWorld[], move: Move): Promise<readonly RunningWorld[]> {
+  if (!views.some((view) => canGo(view, move))) {
+    const held = views.map(({ dataSet }) => `${dataSet.name} (${dataSet.replicas.join(', ')})`).join(' or ')
+    throw new EnvironmentError(`expected a region that holds ${held}, saw ${move.to}`)
+  }
   if (views.length === 1) return views
   const places = await placesOf(views, move)
   const concerned = places.filter((each) => !each.isThere && !(move.kind === 'failover' && each.takesWrites))

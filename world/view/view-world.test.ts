@@ -5,14 +5,14 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { Agent } from 'undici'
 import { standardLayout } from '#protocol/layout.ts'
-import { a } from '#test/fixtures/layouts.ts'
+import { a, ordersDataSet } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { viewWorld } from './view-world.ts'
 
 /** Every port of this world takes connections, and says this to whoever sends something. Nothing else answers. */
 async function unreadyWith(answer: string): Promise<readonly string[] | undefined> {
   const open = new Set<Socket>()
-  const server = createServer((socket) => {
+  await using server = createServer((socket) => {
     open.add(socket)
     socket.on('error', () => {}).on('data', () => socket.end(answer))
   }).listen(0, '127.0.0.1')
@@ -25,11 +25,11 @@ async function unreadyWith(answer: string): Promise<readonly string[] | undefine
   }
   const view = await viewWorld({
     gateway,
+    dataSet: ordersDataSet,
     topology: standardLayout,
     secrets: { control: 'x' },
   } as unknown as RunningWorld)
   for (const each of open) each.destroy()
-  server.close()
   await tunnels.destroy()
   return view.unreadyStores[a]
 }

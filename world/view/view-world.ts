@@ -1,6 +1,6 @@
 // Looks at a running world: asks controllers, agents, apps and stores of all regions side by side.
 import { busReply } from '#protocol/bus.ts'
-import { electorateOf } from '#protocol/layout.ts'
+import { electorateOf, regionsWith } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, stores } from '#protocol/stores.ts'
 import type { RunningWorld } from '../running-world.ts'
@@ -21,8 +21,9 @@ async function isReady(world: RunningWorld, store: DerivedStore, region: Region)
 }
 
 async function unreadyIn(world: RunningWorld, region: Region): Promise<readonly DerivedStore[]> {
-  const ready = await Promise.all(derivedStores.map((store) => isReady(world, store, region).catch(() => false)))
-  return derivedStores.filter((_, index) => ready[index] !== true)
+  const own = derivedStores.filter((store) => regionsWith(world.topology, store).includes(region))
+  const ready = await Promise.all(own.map((store) => isReady(world, store, region).catch(() => false)))
+  return own.filter((_, index) => ready[index] !== true)
 }
 
 /** Never rejects: who does not answer in time is null or false. */
@@ -30,7 +31,7 @@ export async function viewWorld(world: RunningWorld): Promise<WorldView> {
   const byRegion = async <Value>(
     look: (region: Region) => Promise<Value>,
     otherwise: Value,
-    regions = world.topology.regions as readonly Region[],
+    regions = world.dataSet.replicas,
   ): Promise<Readonly<Record<Region, Value>>> => {
     const seen = regions.map(async (region) => [region, await look(region).catch(() => otherwise)] as const)
     return Object.fromEntries(await Promise.all(seen))

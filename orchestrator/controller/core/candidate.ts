@@ -8,9 +8,9 @@ import type { State, Suspicion } from './state.ts'
 
 type Held = NonNullable<State['suspicion']>
 
-/** Home first, then the others; the witness, which would do everything over the WAN, last. */
-export function order({ home, electorate }: Settings): readonly Region[] {
-  return [home, ...electorate.filter((each) => each !== home)]
+/** Home first, then the other replicas; last those that only vote, since they would do everything over the WAN. */
+export function order({ home, regions, electorate }: Settings): readonly Region[] {
+  return [home, ...regions.filter((each) => each !== home), ...electorate.filter((each) => !regions.includes(each))]
 }
 
 /**
@@ -118,11 +118,11 @@ export function ableCandidates(state: State, primary: Region, now: number): read
  * either may be lost, and the epoch record has to be written for both: so it lives with the witness.
  */
 export function leaderPlaces(state: State, primary: Region, now: number): readonly Region[] {
-  const { electorate, regions, commit, leaderAvoids } = state.settings
+  const { electorate, regions, hasPair, leaderAvoids } = state.settings
   const able = ableCandidates(state, primary, now)
   const avoidance = (each: Region): number => Number(leaderAvoids?.includes(each) === true)
   const places = able.some(avoidance) ? able.toSorted((left, right) => avoidance(left) - avoidance(right)) : able
-  if (!isPair(regions, commit)) return places
+  if (!hasPair) return places
   const witnessing = electorate.filter(
     (each) =>
       !regions.includes(each) &&

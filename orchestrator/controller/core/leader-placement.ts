@@ -1,6 +1,5 @@
 // Where etcd's leader lives, so that losing the primary's region costs no election.
 import type { Region } from '#protocol/sites.ts'
-import { isPair } from '#protocol/topology.ts'
 import { leaderPlaces } from './candidate.ts'
 import { timings } from './settings.ts'
 import { announce, type Hold, type State, type Turn } from './state.ts'
@@ -25,8 +24,8 @@ export function placeLeader(turn: Turn): void {
   // It is in a better place already, whose region has only just come into sight again.
   if (able.includes(etcdLeader) && able.indexOf(etcdLeader) < able.indexOf(to)) return
   // The witness's member lives, whatever its controller does. From one of two regions a single cut link would keep the primary from etcd.
-  const { regions, commit } = turn.state.settings
-  if (isPair(regions, commit) && !regions.includes(etcdLeader)) return
+  const { regions, hasPair } = turn.state.settings
+  if (hasPair && !regions.includes(etcdLeader)) return
   const reason = `etcd's leader is in ${etcdLeader}, and moves to ${to}: losing a region costs no election then`
   announce(turn, 'move-leader', reason, hold.promotion.fence.claim.epoch, { from: etcdLeader, to })
   turn.effects.push({ kind: 'move-leader', promotion: hold.promotion, from: etcdLeader, to })

@@ -2,7 +2,7 @@
 import type { DataSet } from '#protocol/data-set.ts'
 import { permitRenewMs, permitValidMs } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/topology.ts'
+import { type CommitMode, isPair } from '#protocol/topology.ts'
 
 export const timings = Object.freeze({
   /** Rule 1: neither controller nor agent of the primary's region has sent a heartbeat for so long. Told to the others. */
@@ -119,9 +119,9 @@ export const rounds = Object.freeze({
 export const lastLowerPermitMs = timings.recordFreshMs + timings.permitValidMs
 
 export interface Settings {
-  /** All regions of the world, in the order in which they are candidates after home: each has a Postgres. */
+  /** The regions that hold the data set, in the order in which they are candidates after home. */
   readonly regions: readonly Region[]
-  /** All that have a controller: the regions, and the witness if there is one. More than half of them have to suspect the same. */
+  /** All that have a controller: the world's regions, and its witness if it has one. More than half of them have to suspect the same. */
   readonly electorate: readonly Region[]
   readonly region: Region
   readonly incarnation: string
@@ -131,15 +131,23 @@ export interface Settings {
    * would cost them an election. Null: another data set says it.
    */
   readonly leaderAvoids: readonly Region[] | null
+  /** Some data set of the world has two nodes only (`isPair`): etcd's leader then lives with the witness. */
+  readonly hasPair: boolean
   readonly home: Region
   readonly commit: CommitMode
   readonly maxLossMs: number
   readonly acceptDataLoss: boolean
 }
 
-/** @param all the data sets of its world */
-export function leaderAvoidsOf({ place }: DataSet, all: readonly DataSet[]): Settings['leaderAvoids'] {
-  return place === 0 ? all.slice(1).map((other) => other.home) : null
+/** The settings that follow from a data set. @param all the data sets of its world */
+export function dataSetSettings(
+  { name, home, replicas, place }: DataSet,
+  all: readonly DataSet[],
+  commit: CommitMode,
+): Pick<Settings, 'dataSet' | 'home' | 'regions' | 'commit' | 'leaderAvoids' | 'hasPair'> {
+  const leaderAvoids = place === 0 ? all.slice(1).map((other) => other.home) : null
+  const hasPair = all.some((each) => isPair(each.replicas, commit))
+  return { dataSet: name, home, regions: replicas, commit, leaderAvoids, hasPair }
 }
 
 export function majorityOf(count: number): number {
