@@ -38,9 +38,8 @@ x-environment: &environment
   UV_THREADPOOL_SIZE: '2'
   MALLOC_ARENA_MAX: '1'
 
-# Programs that judge by clocks have a wall clock that can be set (libfaketime, fault clock-skew): it shows the real time unless
-# the file says otherwise. The monotonic clock, by which they decide, stays the kernel's. Redis does not start with libfaketime, Kafka takes
-# 20 times as long with it, and etcd asks the kernel past it: these three have the machine's clock.
+# The programs of a region have a wall clock that can be set (libfaketime, fault clock-skew): it shows the real time unless
+# the file says otherwise. The monotonic clock, by which they decide, stays the kernel's.
 x-clock: &clock
   LD_PRELOAD: /usr/$$LIB/faketime/libfaketime.so.1
   FAKETIME_TIMESTAMP_FILE: /var/lib/firedrill-clock
@@ -48,6 +47,11 @@ x-clock: &clock
   FAKETIME_DONT_FAKE_MONOTONIC: '1'
   FAKETIME_DISABLE_SHM: '1'
   NO_FAKE_STAT: '1'
+
+# The same for Redis, Kafka and etcd, which can't have libfaketime preloaded (docs/decisions/013).
+x-late-clock: &late-clock
+  <<: *clock
+  LD_PRELOAD: /usr/local/lib/clock/late-faketime.so
 
 x-environment-a: &environment-a
   <<: *environment
@@ -428,7 +432,7 @@ services:
   redis-a:
     <<: *container
     image: firedrill-redis:${FIREDRILL_TAG:-latest}
-    environment: { <<: *environment-a }
+    environment: { <<: [*environment-a, *late-clock] }
     labels: { <<: *labels-a, firedrill.service: redis }
     extra_hosts: *hosts-a
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.3' } }
@@ -439,7 +443,7 @@ services:
     image: firedrill-kafka:${FIREDRILL_TAG:-latest}
     cpu_shares: 512
     mem_limit: 1g
-    environment: { <<: *environment-a }
+    environment: { <<: [*environment-a, *late-clock] }
     labels: { <<: *labels-a, firedrill.service: kafka }
     extra_hosts: *hosts-a
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.4' } }
@@ -449,7 +453,7 @@ services:
     <<: *container
     image: firedrill-etcd:${FIREDRILL_TAG:-latest}
     cpu_shares: 4096
-    environment: { <<: *environment-a, FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
+    environment: { <<: [*environment-a, *late-clock], FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
     labels: { <<: *labels-a, firedrill.service: etcd, failover_role: quorum-member }
     extra_hosts: *hosts-a
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.5' } }
@@ -528,7 +532,7 @@ services:
   redis-b:
     <<: *container
     image: firedrill-redis:${FIREDRILL_TAG:-latest}
-    environment: { <<: *environment-b }
+    environment: { <<: [*environment-b, *late-clock] }
     labels: { <<: *labels-b, firedrill.service: redis }
     extra_hosts: *hosts-b
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.19' } }
@@ -539,7 +543,7 @@ services:
     image: firedrill-kafka:${FIREDRILL_TAG:-latest}
     cpu_shares: 512
     mem_limit: 1g
-    environment: { <<: *environment-b }
+    environment: { <<: [*environment-b, *late-clock] }
     labels: { <<: *labels-b, firedrill.service: kafka }
     extra_hosts: *hosts-b
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.20' } }
@@ -549,7 +553,7 @@ services:
     <<: *container
     image: firedrill-etcd:${FIREDRILL_TAG:-latest}
     cpu_shares: 4096
-    environment: { <<: *environment-b, FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
+    environment: { <<: [*environment-b, *late-clock], FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
     labels: { <<: *labels-b, firedrill.service: etcd, failover_role: quorum-member }
     extra_hosts: *hosts-b
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.21' } }
@@ -628,7 +632,7 @@ services:
   redis-c:
     <<: *container
     image: firedrill-redis:${FIREDRILL_TAG:-latest}
-    environment: { <<: *environment-c }
+    environment: { <<: [*environment-c, *late-clock] }
     labels: { <<: *labels-c, firedrill.service: redis }
     extra_hosts: *hosts-c
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.35' } }
@@ -639,7 +643,7 @@ services:
     image: firedrill-kafka:${FIREDRILL_TAG:-latest}
     cpu_shares: 512
     mem_limit: 1g
-    environment: { <<: *environment-c }
+    environment: { <<: [*environment-c, *late-clock] }
     labels: { <<: *labels-c, firedrill.service: kafka }
     extra_hosts: *hosts-c
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.36' } }
@@ -649,7 +653,7 @@ services:
     <<: *container
     image: firedrill-etcd:${FIREDRILL_TAG:-latest}
     cpu_shares: 4096
-    environment: { <<: *environment-c, FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
+    environment: { <<: [*environment-c, *late-clock], FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
     labels: { <<: *labels-c, firedrill.service: etcd, failover_role: quorum-member }
     extra_hosts: *hosts-c
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.37' } }

@@ -261,7 +261,7 @@ export const faultSpec = z.discriminatedUnion(
     z.strictObject({
       ...anyFault,
       kind: z.literal('clock-skew'),
-      target: servicesTarget(['app', 'gate', 'controller', 'postgres', 'bridge', 'dns'], '"controller.a" or "app.*"'),
+      target: servicesTarget(Object.keys(regionHosts), '"controller.a" or "app.*"'),
       by: skewText.meta({ description: 'Ahead (+90s) or behind (-5m).' }),
     }),
     z.strictObject({

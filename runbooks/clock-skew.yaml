@@ -11,7 +11,7 @@ method:
       {
         id: ahead,
         kind: clock-skew,
-        target: 'gate.a, controller.a, postgres.a, bridge.a, dns.a',
+        target: 'app.a, gate.a, controller.a, etcd.a, postgres.a, redis.a, kafka.a, bridge.a, dns.a',
         by: +5m,
         background: true,
       }
@@ -19,7 +19,7 @@ method:
       {
         id: behind,
         kind: clock-skew,
-        target: 'gate.b, controller.b, postgres.b, bridge.b, dns.b',
+        target: 'app.b, gate.b, controller.b, etcd.b, postgres.b, redis.b, kafka.b, bridge.b, dns.b',
         by: -5m,
         background: true,
       }
@@ -27,7 +27,7 @@ method:
       {
         id: far-ahead,
         kind: clock-skew,
-        target: 'gate.c, controller.c, postgres.c, bridge.c, dns.c',
+        target: 'app.c, gate.c, controller.c, etcd.c, postgres.c, redis.c, kafka.c, bridge.c, dns.c',
         by: +1h,
         background: true,
       }

@@ -1,12 +1,15 @@
 // The wall clock of single processes is ahead or behind; their monotonic clock is not. What shows the wrong time is libfaketime,
 // preloaded in these containers (docker-compose.yml), which reads the skew from a file once a second.
+import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
+import { ports } from '#protocol/sites.ts'
 import { clockReply } from '#protocol/wan.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
-import { factsOf } from '../proof/containers.ts'
+import { factsOf, hasControl } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { holdOn } from '../held.ts'
 import { nameOf, servicesOf } from '../proof/targets.ts'
+import { send } from '#world/view/site-http.ts'
 import { between } from '#world/view/wan-calls.ts'
 
 const skewFile = '/var/lib/firedrill-clock'
@@ -52,7 +55,10 @@ async function skewOf(world: RunningWorld, target: Target): Promise<number> {
 const asksPostgres = 'psql -h /var/run/postgresql -U agent -d firedrill -Atc'.split(' ')
 /** What tells the time in ms, in containers where the process that counts does not say it itself. */
 const questions: Partial<Record<Target['service'], readonly string[]>> = {
+  // Neither tells its time: another program in its container does.
   app: ['date', '+%s%3N'],
+  kafka: ['date', '+%s%3N'],
+  redis: ['redis-cli', 'EVAL', "local now = redis.call('TIME') return now[1] * 1000 + now[2] / 1000", '0'],
   postgres: [...asksPostgres, 'SELECT extract(epoch FROM clock_timestamp()) * 1000'],
 }
 
@@ -64,14 +70,29 @@ async function skewOfProgram(world: RunningWorld, target: Target, question: read
   return exitCode === 0 ? Number(stdout) - (before.wallMs + after.wallMs) / 2 : null
 }
 
+/** Its answers over HTTP are dated in whole seconds: it is asked until the next one begins. */
+async function skewOfEtcd(world: RunningWorld, target: Target): Promise<number> {
+  const name = nameOf(target)
+  const call = { name, method: 'GET', authority: `${name}:${ports.etcd}`, path: '/version', timeoutMs } as const
+  const dateMs = async (): Promise<number> =>
+    Date.parse(String((await send(world.gateway.tunnels, call)).headers['date']))
+  const firstMs = await dateMs()
+  for (;;) {
+    await sleep(100)
+    const seenMs = await dateMs()
+    if (seenMs !== firstMs) return seenMs - (await clockOf(world)).wallMs
+  }
+}
+
 /** Half a second is what asking a program may take; small skews are told from none all the same. */
 function isNear(seenMs: number, wantedMs: number, byMs: number): boolean {
   return Math.abs(seenMs - wantedMs) < Math.min(2000, Math.abs(byMs) / 2)
 }
 
 async function skewsOf(world: RunningWorld, target: Target): Promise<readonly number[]> {
-  // An app is anybody's program. Postgres is a process of its own beside its agent.
-  const own = target.service === 'app' ? [] : [await skewOf(world, target)]
+  if (target.service === 'etcd') return [await skewOfEtcd(world, target)]
+  // Postgres is a process of its own beside its agent.
+  const own = hasControl(target) ? [await skewOf(world, target)] : []
   const question = questions[target.service]
   const asked = question === undefined ? null : await skewOfProgram(world, target, question)
   return asked === null ? own : [...own, asked]
@@ -84,16 +105,18 @@ async function proveSkew(world: RunningWorld, target: Target, byMs: number): Pro
   for (;;) {
     const seen = await skewsOf(world, target)
     const text = seen.map(seconds).join(' and ')
-    if (seen.every((each) => isNear(each, byMs, byMs))) return `${nameOf(target)} itself says ${text}`
+    if (seen.length > 0 && seen.every((each) => isNear(each, byMs, byMs)))
+      return `${nameOf(target)} itself says ${text}`
     if (performance.now() > deadline)
-      throw new FaultUnproven(`expected the wall clock of ${nameOf(target)} at ${seconds(byMs)}, saw ${text}`)
-    await new Promise((resolve) => setTimeout(resolve, 200))
+      throw new FaultUnproven(
+        `expected the wall clock of ${nameOf(target)} at ${seconds(byMs)}, saw ${text || 'no answer'}`,
+      )
+    await sleep(200)
   }
 }
 
 export const clockSkew: FaultHandler<'clock-skew'> = {
-  summary:
-    'the wall clock of any program of a region, except Redis, Kafka and etcd, is ahead or behind; monotonic clocks stay right',
+  summary: 'the wall clock of any program of a region is ahead or behind; monotonic clocks stay right',
   expected: (_, spec) =>
     `${spec.target}: the wall clock ${seconds(spec.by)} off; nothing else changes, since nothing decides by it`,
   touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),

@@ -28,7 +28,7 @@ void test('a field tells what the schema expects, and offers only what it takes'
   assert.equal(target.hint, '"region X" with X one of a, b, c')
   assert.equal(target.required, true)
   const skewed = forms.get('clock-skew')?.fields[0]?.suggestions ?? []
-  assert.ok(skewed.includes('controller.*') && !skewed.includes('etcd.a'))
+  assert.ok(skewed.includes('controller.*') && !skewed.includes('glb.na'))
   const link = forms.get('link-degrade')?.fields ?? []
   assert.deepEqual(
     link.map((field) => [field.name, field.type]),

@@ -5,6 +5,11 @@
 set -eu
 : "${FIREDRILL_SITE:?expected the region of this etcd member, saw nothing; set FIREDRILL_SITE}"
 : "${FIREDRILL_REGIONS:?expected the regions of all members, such as a,b,c, saw nothing; set FIREDRILL_REGIONS}"
+# The clock that can be set depends on how Go finds the kernel's (docs/decisions/013). Where that differs, only clock-skew is to fail.
+if ! etcd --version >/dev/null 2>&1; then
+  echo "etcd does not run with a clock that can be set: it keeps the machine's" >&2
+  unset LD_PRELOAD
+fi
 data=/var/lib/firedrill/etcd
 # In the container, beside the volume: it outlasts a lost disk.
 known=/var/lib/firedrill/etcd-was-here

@@ -68,9 +68,8 @@ x-environment: &environment
   UV_THREADPOOL_SIZE: '2'
   MALLOC_ARENA_MAX: '1'
 
-# Programs that judge by clocks have a wall clock that can be set (libfaketime, fault clock-skew): it shows the real time unless
-# the file says otherwise. The monotonic clock, by which they decide, stays the kernel's. Redis does not start with libfaketime, Kafka takes
-# 20 times as long with it, and etcd asks the kernel past it: these three have the machine's clock.
+# The programs of a region have a wall clock that can be set (libfaketime, fault clock-skew): it shows the real time unless
+# the file says otherwise. The monotonic clock, by which they decide, stays the kernel's.
 x-clock: &clock
   LD_PRELOAD: /usr/$$LIB/faketime/libfaketime.so.1
   FAKETIME_TIMESTAMP_FILE: /var/lib/firedrill-clock
@@ -78,6 +77,11 @@ x-clock: &clock
   FAKETIME_DONT_FAKE_MONOTONIC: '1'
   FAKETIME_DISABLE_SHM: '1'
   NO_FAKE_STAT: '1'
+
+# The same for Redis, Kafka and etcd, which can't have libfaketime preloaded (docs/decisions/013).
+x-late-clock: &late-clock
+  <<: *clock
+  LD_PRELOAD: /usr/local/lib/clock/late-faketime.so
 `
 }
 
@@ -165,7 +169,7 @@ function electorServices(layout: Layout, region: Region): string {
     <<: *container
     image: firedrill-etcd:${v('TAG', 'latest')}
     cpu_shares: 4096
-    environment: { <<: *environment-${region}, FIREDRILL_ETCD: '${v('ETCD', 'new')}' }
+    environment: { <<: [*environment-${region}, *late-clock], FIREDRILL_ETCD: '${v('ETCD', 'new')}' }
     labels: { <<: *labels-${region}, firedrill.service: etcd, failover_role: quorum-member }
     ${at('etcd')}
     volumes: [etcd-${region}:/var/lib/firedrill/etcd]
@@ -211,7 +215,7 @@ function regionServices(layout: Topology, region: Region): string {
   const redis = `  redis-${region}:
     <<: *container
     image: firedrill-redis:${v('TAG', 'latest')}
-    environment: { <<: *environment-${region} }
+    environment: { <<: [*environment-${region}, *late-clock] }
     labels: { <<: *labels-${region}, firedrill.service: redis }
     ${at('redis')}
     volumes: [redis-${region}:/var/lib/firedrill/redis]
@@ -252,7 +256,7 @@ ${'redis' in hostsOf(layout, region) ? redis : ''}  kafka-${region}:
     image: firedrill-kafka:${v('TAG', 'latest')}
     cpu_shares: 512
     mem_limit: 1g
-    environment: { <<: *environment-${region} }
+    environment: { <<: [*environment-${region}, *late-clock] }
     labels: { <<: *labels-${region}, firedrill.service: kafka }
     ${at('kafka')}
     volumes: [kafka-${region}:/var/lib/firedrill/kafka]

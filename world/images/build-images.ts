@@ -17,12 +17,13 @@ import { proxiesOfBuilds } from './build-proxies.ts'
 import { artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
 
 /** Each has services/<name>/Dockerfile and becomes firedrill-<name>. */
-export const imageNames = ['runtime', 'node', 'postgres', 'redis', 'kafka', 'etcd', 'glb', 'resolver'] as const
+export const imageNames = ['runtime', 'clock', 'node', 'postgres', 'redis', 'kafka', 'etcd', 'glb', 'resolver'] as const
 export type ImageName = (typeof imageNames)[number]
 
 /** Those that containers run; the others are only built upon. */
-export const worldImages = imageNames.filter((name) => name !== 'runtime')
+export const worldImages = imageNames.filter((name) => name !== 'runtime' && name !== 'clock')
 
+const ownParents = { RUNTIME: 'runtime', CLOCK: 'clock' } as const
 const contentLabel = 'firedrill.content'
 
 export interface BuiltImages {
@@ -107,7 +108,7 @@ class ImageBuild {
   ): Promise<{ id: string; content: string; built: boolean }> {
     const context = readContext(checkout, `services/${name}/Dockerfile`)
     const bases = context.bases.map(async (parent) => {
-      return [parent, await (parent === 'BASE' ? this.baseId(note) : this.runtimeId(note))] as const
+      return [parent, await (parent === 'BASE' ? this.baseId(note) : this.ownId(ownParents[parent], note))] as const
     })
     const bringing = artifactsOf(context).map((artifact) => this.artifact(artifact, note))
     const [found] = await Promise.all([Promise.all(bases), ...bringing])
@@ -124,9 +125,9 @@ class ImageBuild {
     return this.base
   }
 
-  private async runtimeId(note: (text: string) => void): Promise<string> {
-    note('waiting for image runtime')
-    return (await this.image('runtime', note)).id
+  private async ownId(name: ImageName, note: (text: string) => void): Promise<string> {
+    note(`waiting for image ${name}`)
+    return (await this.image(name, note)).id
   }
 
   private artifact(name: string, note: (text: string) => void): Promise<void> {
