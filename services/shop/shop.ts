@@ -29,7 +29,7 @@ WITH begun AS MATERIALIZED (
 )
 SELECT placed.id, begun.region, begun.epoch, "isNew", (customer, item, quantity) = ($2, $3, $4) AS "isSame" FROM placed, begun`
 
-export function createShop({ reads, sessionToWrite }: Pools): FastifyInstance {
+export function createShop({ reads, writes }: Pools): FastifyInstance {
   const shop = fastify({ ajv: { customOptions: { coerceTypes: false, removeAdditional: false } } })
 
   shop.get('/livez', () => ({ alive: true }))
@@ -50,7 +50,7 @@ export function createShop({ reads, sessionToWrite }: Pools): FastifyInstance {
     const { customer, item, quantity } = request.body
     const values = [request.headers['idempotency-key'], customer, item, quantity]
     const { isNew, isSame, ...order } = await write<OrderReply & { isNew: boolean; isSame: boolean }>(
-      await sessionToWrite().catch(notDone),
+      await writes.connect().catch(notDone),
       { name: 'place-order', text: placeOrder, values },
     )
     if (!isSame) return reply.code(409).send({ message: 'this idempotency key belongs to another order' })
