@@ -1,4 +1,5 @@
 // What a drill looks at once its load has ended, for one data set: whether the world is as a fresh one, and what its stores hold.
+import { workloads } from '#measure/workloads/workloads.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { givenUpBelow } from '#measure/causes.ts'
@@ -50,7 +51,7 @@ export async function lookAfterwards(lane: LookedAt): Promise<Afterwards> {
   return { finalReads, agreement, checks: [everyStoreRead(stores.problems, isInterrupted), fresh] }
 }
 
-async function finalStores({ drill, collector, signal, before, world }: LookedAt): Promise<FinalStores> {
+async function finalStores({ drill, collector, signal, before, runbook, world }: LookedAt): Promise<FinalStores> {
   const facts = await world.containers()
   const acked = new Set(
     collector.operations.flatMap((each) =>
@@ -64,6 +65,7 @@ async function finalStores({ drill, collector, signal, before, world }: LookedAt
     live: world.dataSet.replicas.filter((region) =>
       facts.some((each) => each.site === region && each.state === 'running'),
     ),
+    finalRead: workloads[runbook.load.workload].finalRead,
     readers: before.readers,
     givenUpBelow: givenUpBelow(collector),
     ackedIds: [...acked],

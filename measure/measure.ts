@@ -46,7 +46,7 @@ import {
 import { phasesOf } from './phases.ts'
 import type { DrillRecord } from './record/record.ts'
 import { windowMs } from './service.ts'
-import { workloadChecks } from './workloads.ts'
+import { workloads } from './workloads/workloads.ts'
 import { sharedEpochs } from './split-brain.ts'
 import { staleReads } from './stale-reads.ts'
 import { resolutionOf, unknownTiming, worstOf, type Timing } from '#runbook/timing.ts'
@@ -136,7 +136,7 @@ function checksOf(record: DrillRecord, figures: Figures): readonly Check[] {
       ofAcks(sharedOrderIds(acks).length),
       'order ids that acks of several writes name',
     ),
-    ...workloadChecks[record.runbook.load.workload](record, figures),
+    ...workloads[record.runbook.load.workload].checks(record, figures),
     ...(record.runbook.topology.commit === 'quorum' ? [ackedSurvive(lost, accepted.length)] : []),
     mustBeNone(
       'refused writes stay away',

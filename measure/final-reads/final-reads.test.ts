@@ -1,6 +1,7 @@
 // What the final reads wait for, and what becomes of a store that was not read.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { readOrders } from '../workloads/read-orders.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Failure } from '#runtime/failure.ts'
@@ -61,6 +62,7 @@ function storesOf(options: Pick<FinalReadOptions, 'primary' | 'live'>): FinalSto
   const signal = new AbortController().signal
   const times = { withinMs: 0, settleWithinMs: 0 }
   return new FinalStores({
+    finalRead: readOrders,
     world: silent,
     drill: 'd',
     readers: { kafka: () => new KafkaFinalReads(new Map()), redis: () => new RedisFinalReads(new Set()) },

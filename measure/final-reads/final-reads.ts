@@ -10,17 +10,24 @@ import type { FinalReads, StoreAgreement } from '../record/record.ts'
 import { comparePostgres } from './compare-postgres.ts'
 import { absent, noPrimary, type Comparing } from './comparing.ts'
 import { type DerivedReader, type Read, StoreFull, type Wanted } from './derived-reader.ts'
-import { readPostgres } from './postgres.ts'
 import type { Readers } from './readers.ts'
 import { RegionPostgres, type StoresOf } from './region-postgres.ts'
 
 export const nothingRead: FinalReads = { postgres: null, ...ofStores(derivedStores, () => null) }
+
+/**
+ * Which writes of a drill the final primary holds: the ids that their acks name, and their idempotency keys. Each workload has its own.
+ * @param drill the keys begin with it
+ * @throws Error if Postgres does not answer; it is asked again
+ */
+export type FinalRead = (postgres: RegionPostgres, drill: string) => Promise<NonNullable<FinalReads['postgres']>>
 
 export interface FinalReadOptions {
   readonly world: StoresOf
   readonly drill: string
   readonly primary: Region | null
   readonly live: readonly Region[]
+  readonly finalRead: FinalRead
   readonly readers: Readers
   /** As of `Comparing`. */
   readonly givenUpBelow: number
@@ -65,7 +72,11 @@ export class FinalStores implements AsyncDisposable {
     // After a long outage the app may hold every session that Postgres has to give; idle ones are closed in 20 s.
     const postgres = await this.#attempt('postgres', async () => {
       if (primary === null) throw new Error(noPrimary)
-      return untilAnswered(() => readPostgres(world, primary, drill), withinMs, signal, note)
+      const read = async (): ReturnType<FinalRead> => {
+        await using session = new RegionPostgres(world, primary)
+        return await this.#options.finalRead(session, drill)
+      }
+      return untilAnswered(read, withinMs, signal, note)
     })
     if (live.length === 0) return { ...nothingRead, postgres }
     const awaitedIds = stillToCome(ackedIds, postgres?.ids ?? null)

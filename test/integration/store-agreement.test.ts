@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { Redis } from 'ioredis'
+import { readOrders } from '#measure/workloads/read-orders.ts'
 import { FinalStores, type FinalReadOptions } from '#measure/final-reads/final-reads.ts'
 import type { StoresOf } from '#measure/final-reads/region-postgres.ts'
 import { unstoredOrders } from '#measure/final-reads/unstored.ts'
@@ -103,6 +104,7 @@ describe('the stores of two regions', () => {
 
   function finalStores(changes: Partial<FinalReadOptions> = {}): FinalStores {
     return new FinalStores({
+      finalRead: readOrders,
       world,
       drill: 'drill',
       primary: a,

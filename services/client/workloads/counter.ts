@@ -13,7 +13,7 @@ export function createCounter({ drill }: Pick<LoadPlan, 'drill'>, area: Area): W
   return {
     generate({ kind, pick, seq }) {
       const counter = `${drill}-${Math.floor(pick * counters)}`
-      // The check tells by what stands before the slash which counter it was (measure/counters.ts).
+      // The check tells by what stands before the slash which counter it was (measure/workloads/counters.ts).
       if (kind === 'write')
         return placeOrder(`${counter}/${area}-${seq}`, { customer: counter, item: 'one', quantity: 1 })
       const request = { method: 'GET', path: `/customers/${counter}/total`, headers: {}, body: null } as const

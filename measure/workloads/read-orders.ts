@@ -1,18 +1,10 @@
 // What the final primary's Postgres holds of a drill's orders.
-import type { Region } from '#protocol/sites.ts'
-import { RegionPostgres, type Row, type StoresOf } from './region-postgres.ts'
-
-export interface PresentOrders {
-  readonly ids: ReadonlySet<string>
-  /** Idempotency keys. */
-  readonly keys: ReadonlySet<string>
-}
+import type { FinalRead } from '../final-reads/final-reads.ts'
+import type { Row } from '../final-reads/region-postgres.ts'
 
 const rowsAtATime = 10_000
 
-/** @param drill idempotency keys begin with it */
-export async function readPostgres(world: StoresOf, primary: Region, drill: string): Promise<PresentOrders> {
-  await using postgres = new RegionPostgres(world, primary)
+export const readOrders: FinalRead = async (postgres, drill) => {
   const ids = new Set<string>()
   const keys = new Set<string>()
   const prefix = `${drill}-`

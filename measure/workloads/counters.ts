@@ -2,11 +2,11 @@
 // orders in the order of their commits: who counts one counts all that were acked before it was sent.
 import type { Check } from '#protocol/journal.ts'
 import { mustBeNone } from '#runbook/objectives.ts'
-import { givenUpBelow } from './causes.ts'
-import { countedWith, type Figures } from './figures.ts'
-import type { AckedWrite, ClientOperation } from './history.ts'
-import type { DrillRecord } from './record/record.ts'
-import { firstAbove, firstAtOrAbove } from './sorted.ts'
+import { givenUpBelow } from '../causes.ts'
+import { countedWith, type Figures } from '../figures.ts'
+import type { AckedWrite, ClientOperation } from '../history.ts'
+import type { DrillRecord } from '../record/record.ts'
+import { firstAbove, firstAtOrAbove } from '../sorted.ts'
 
 /** Acks that nothing may take back: with `commit: quorum` all but those of epochs that an operator gave up with their disks. */
 function lastingAcks(record: DrillRecord, acks: readonly AckedWrite[]): readonly AckedWrite[] {

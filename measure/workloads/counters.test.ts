@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { recordOf, write } from '#test/fixtures/histories.ts'
-import type { ClientOperation } from './history.ts'
-import { measure } from './measure.ts'
-import type { DrillRecord } from './record/record.ts'
+import type { ClientOperation } from '../history.ts'
+import { measure } from '../measure.ts'
+import type { DrillRecord } from '../record/record.ts'
 
 const add = (id: string, sentMs: number, doneMs: number, epoch = 1): ClientOperation =>
   write(sentMs, doneMs, epoch, { orderId: id, key: `c/${id}` })

@@ -1,0 +1,19 @@
+// How each workload is read after a drill, and what must hold for it alone. What holds for each is in measure.ts: every acked write has an
+// id of its own, none is lost, and none that was refused is done.
+import type { Check } from '#protocol/journal.ts'
+import type { WorkloadName } from '#protocol/workload.ts'
+import type { Figures } from '../figures.ts'
+import type { FinalRead } from '../final-reads/final-reads.ts'
+import type { DrillRecord } from '../record/record.ts'
+import { countersAddUp } from './counters.ts'
+import { readOrders } from './read-orders.ts'
+
+interface Measured {
+  readonly finalRead: FinalRead
+  readonly checks: (record: DrillRecord, figures: Figures) => readonly Check[]
+}
+
+export const workloads: Readonly<Record<WorkloadName, Measured>> = {
+  set: { finalRead: readOrders, checks: () => [] },
+  counter: { finalRead: readOrders, checks: (record, figures) => [countersAddUp(record, figures)] },
+}
