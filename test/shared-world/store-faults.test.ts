@@ -3,6 +3,9 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
+import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
+import { faultSpec } from '#protocol/faults.ts'
+import { manualDrill } from '#protocol/wan.ts'
 import { ordersEnds } from '#chaos/proof/stores.ts'
 import { nameOf } from '#chaos/proof/targets.ts'
 import { EventTable } from '#measure/final-reads/event-table.ts'
@@ -86,6 +89,24 @@ describe('the faults of the stores', () => {
       await tryFault(world, form, context)
       await everywhere()
     })
+
+  test('events reach every Kafka while the clocks of the stores are a day behind', async () => {
+    const spec = faultSpec.parse({
+      id: 'skew',
+      kind: 'clock-skew',
+      target: 'kafka.*, redis.a, etcd.a',
+      by: '-24h',
+      for: '10m',
+    })
+    const { entry } = await injectFault(world, manualDrill, spec)
+    try {
+      await proveFault(world, entry)
+      await place(5)
+      await everywhere()
+    } finally {
+      await healFault(world, entry)
+    }
+  })
 
   test('containers that Docker has no more are made again by heal, and one without its volume is filled from the others', async () => {
     await place(20)

@@ -1,0 +1,55 @@
+// A data set in some regions only, and a region without Redis: for real, nothing is where it must not be, and nothing is missed there.
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import { dockerOf } from '#world/docker/docker-engine.ts'
+import { removeWorld } from '#world/down.ts'
+import { firedrill } from '../rigs/firedrill.ts'
+import { testWorldName } from '../rigs/world-name.ts'
+
+const world = testWorldName('placed')
+const settings = [
+  'load.rate=10/s',
+  'steady-state-hypothesis.p99=<= 2s',
+  'objectives={ rpo: 0s }',
+  'method=[{ hold: 5s }, { action: { kind: switchover, to: d } }, { hold: 5s }]',
+].flatMap((each) => ['--set', each])
+
+after(async () => {
+  await removeWorld(dockerOf(loadHostConfig()), world)
+})
+
+void test('both data sets move to the region without Redis and lose nothing; region a holds nothing of stock', async () => {
+  const made = await firedrill('up', '--topology', 'placed-data', '--world', world, '--no-dashboard')
+  assert.equal(made.exitCode, 0, made.stderr)
+  const { stdout, stderr } = await firedrill('run', 'planned-switchover', '--world', world, '--json', ...settings)
+  assert.notEqual(stdout, '', stderr)
+  const { dataSets = {}, drill } = journalShape.parse(JSON.parse(stdout))
+  assert.deepEqual(Object.keys(dataSets), ['orders', 'stock'])
+  for (const { epochs, rpo } of Object.values(dataSets)) {
+    assert.ok(
+      epochs.some(({ region }) => region === 'd'),
+      drill,
+    )
+    assert.deepEqual([rpo.postgres.lostCount, rpo.kafka.lostCount, rpo.redis.lostCount], [0, 0, 0], drill)
+  }
+  for (const store of ['postgres', 'kafka']) {
+    const filesIn = async (region: string): Promise<string> =>
+      (
+        await firedrill(
+          'connect',
+          `${store}.${region}`,
+          '--world',
+          world,
+          '--',
+          'find',
+          '/var/lib/firedrill',
+          '-maxdepth',
+          '3',
+        )
+      ).stdout
+    assert.match(await filesIn('b'), /stock/)
+    assert.doesNotMatch(await filesIn('a'), /stock/)
+  }
+})
