@@ -47,7 +47,8 @@ export class PostgresWatch implements Commands {
       const session = await this.#monitor.get()
       const { rows } = await session.query(lookStatement, [], answerTimeoutMs)
       const row = rows[0] as unknown as SeenRow
-      if (!row.standby) void this.#holder.get().catch(() => undefined)
+      // Of a standby too: a new primary has no time to spare for opening them.
+      for (const each of [this.#holder, this.#prober]) void each.get().catch(() => undefined)
       return {
         isPrimary: !row.standby,
         replayed: row.replayed ?? '',

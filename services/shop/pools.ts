@@ -10,10 +10,13 @@ export interface Pools {
 
 const keptOpen = 12
 
-/** @param database what is not to be as PGHOST and the other variables of Postgres say */
-export function openPools(database: PoolConfig): Pools {
+/**
+ * @param database what is not to be as PGHOST and the other variables of Postgres say
+ * @param warmUp SQL for each connection that is kept open for writes; it may fail
+ */
+export function openPools(database: PoolConfig, warmUp: string): Pools {
   const writes = open({ ...database, max: 40, min: keptOpen })
-  void keepFilled(writes)
+  void keepFilled(writes, warmUp)
   return { reads: open({ ...database, max: 8, query_timeout: 1000 }), writes }
 }
 
@@ -26,18 +29,22 @@ function open(config: PoolConfig): Pool {
 }
 
 /** A region that takes over gets many writes at once, and opening a connection takes longer than writing. */
-async function keepFilled(pool: Pool): Promise<void> {
+async function keepFilled(pool: Pool, warmUp: string): Promise<void> {
   while (!pool.ending) {
-    if (pool.totalCount < keptOpen) await fill(pool)
+    if (pool.totalCount < keptOpen) await fill(pool, warmUp)
     await setTimeout(500, undefined, { ref: false })
   }
 }
 
 /** One after the other: a database that is slow to answer must not get a crowd of attempts on top. */
-async function fill(pool: Pool): Promise<void> {
+async function fill(pool: Pool, warmUp: string): Promise<void> {
   const sessions: PoolClient[] = []
   try {
-    while (pool.totalCount < keptOpen) sessions.push(await pool.connect())
+    while (pool.totalCount < keptOpen) {
+      const session = await pool.connect()
+      sessions.push(session)
+      await session.query(warmUp).catch(ignore)
+    }
   } catch {
     // It is tried again.
   } finally {

@@ -29,6 +29,9 @@ WITH begun AS MATERIALIZED (
 )
 SELECT placed.id, begun.region, begun.epoch, "isNew", (customer, item, quantity) = ($2, $3, $4) AS "isSame" FROM placed, begun`
 
+/** A connection's first write is slow: Postgres loads tables and functions. This loads them, and writes nothing. */
+export const warmUp = `EXPLAIN (GENERIC_PLAN) ${placeOrder}; SELECT firedrill.begin_write() WHERE pg_is_in_recovery()`
+
 export function createShop({ reads, writes }: Pools): FastifyInstance {
   const shop = fastify({ ajv: { customOptions: { coerceTypes: false, removeAdditional: false } } })
 

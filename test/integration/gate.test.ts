@@ -9,7 +9,7 @@ import { openKafka } from '#runtime/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { Gate } from '#services/gate/gate.ts'
 import { openPools, type Pools } from '#services/shop/pools.ts'
-import { createShop } from '#services/shop/shop.ts'
+import { createShop, warmUp } from '#services/shop/shop.ts'
 import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { PostgresBox, RedisBox } from '../rigs/bus-rig.ts'
 import { eventually } from '../rigs/rig.ts'
@@ -49,7 +49,7 @@ describe('the order service behind its gate', () => {
       return { ...body, id: incoming.params.id, region: 'b', epoch: 1, createdAt: 'then' }
     })
     await otherGate.listen({ host: '127.0.0.1', port: 0 })
-    pools = openPools(postgres.database)
+    pools = openPools(postgres.database, warmUp)
     shop = createShop(pools)
     await shop.listen({ host: '127.0.0.1', port: 0 })
     gate = new Gate({
