@@ -12,6 +12,8 @@ export interface Cause {
   readonly title: string
   readonly t0Ns: bigint
   readonly t0Ms: number
+  /** When the last fault of its row struck; else t0. */
+  readonly lastMs: number
   /** How wide the first fault's own effect was. */
   readonly widthMs: number
   /** The order was refused, or its answer was not received. */
@@ -53,6 +55,7 @@ function faultCauses(record: DrillRecord): readonly Cause[] {
           .join(', '),
         t0Ns,
         t0Ms: sinceMs(record.originNs, t0Ns),
+        lastMs: Math.max(...row.map(({ firstNs }) => sinceMs(record.originNs, firstNs))),
         widthMs: sinceMs(t0Ns, first.lastNs),
         refused: false,
         acceptsLoss: false,
@@ -86,6 +89,7 @@ function orderCauses(record: DrillRecord): readonly Cause[] {
         title: step === undefined ? title : titleOf(step),
         t0Ns,
         t0Ms: sinceMs(record.originNs, t0Ns),
+        lastMs: sinceMs(record.originNs, t0Ns),
         widthMs: 0,
         refused: failed !== null,
         acceptsLoss:

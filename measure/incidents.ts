@@ -167,8 +167,15 @@ function epochAt({ epochs }: Scene, atMs: number): number {
 }
 
 /** Up to where service must stay well once it is back, the first that is met counts. */
-export function horizonsOf({ causes, endsMs, load }: Scene, t0Ms: number): readonly number[] {
-  const later = [...endsMs, ...causes.map((each) => each.t0Ms)].filter((at) => at > t0Ms && at < load.toMs)
+function horizonsOf(scene: Scene, sight: Sight): readonly number[] {
+  const { causes, endsMs, load } = scene
+  // Service that was good before the last fault of a row says nothing of that fault.
+  const ends = endsMs.filter((at) => at >= sight.lastMs + windowMs)
+  const ackedMs = firstWriteOf(scene, 'all', sight, load.toMs)?.ack.doneMs ?? sight.t0Ms
+  const isMoving = (at: number): boolean => at < ackedMs && isEpochNew(scene, sight, at)
+  const later = [...ends, ...causes.map((each) => each.t0Ms)].filter(
+    (at) => at > sight.t0Ms && at < load.toMs && !isMoving(at),
+  )
   return [...new Set([...later, load.toMs])].toSorted((left, right) => left - right)
 }
 
@@ -197,8 +204,7 @@ function disturbance(scene: Scene, { fromMs, toMs }: Span, what: string, latestM
   return { unknown: words, ms }
 }
 
-interface Sight {
-  readonly t0Ms: number
+interface Sight extends Pick<Cause, 't0Ms' | 'lastMs'> {
   /** Whether an epoch is above the one at t0, and came by this incident. */
   readonly isNew: (epoch: number) => boolean
 }
@@ -207,12 +213,12 @@ interface Sight {
  * Where a write sent after t0 was acked under no new epoch before a later fault or order began, service was there by then, and what
  * moved it is that one's.
  */
-function sightOf(scene: Scene, t0Ms: number, epoch: number): Sight {
-  const asBefore = firstWriteOf(scene, 'all', { t0Ms, isNew: (each) => each <= epoch }, scene.load.toMs)
+function sightOf(scene: Scene, { t0Ms, lastMs }: Cause, epoch: number): Sight {
+  const asBefore = firstWriteOf(scene, 'all', { t0Ms, lastMs, isNew: (each) => each <= epoch }, scene.load.toMs)
   const servedMs = asBefore?.ack.doneMs ?? Number.POSITIVE_INFINITY
   const later = scene.causes.filter((each) => each.t0Ms > Math.max(t0Ms, servedMs)).map((each) => each.t0Ms)
   const newest = later.length === 0 ? Number.POSITIVE_INFINITY : epochAt(scene, Math.min(...later))
-  return { t0Ms, isNew: (each) => each > epoch && each <= newest }
+  return { t0Ms, lastMs, isNew: (each) => each > epoch && each <= newest }
 }
 
 /** At the end of the load, what was under way then counts as well. */
@@ -282,7 +288,7 @@ function restoredIn(scene: Scene, area: Area, service: Service, sight: Sight): B
   const { t0Ms } = sight
   let looked = false
   let isWriteless = false
-  for (const horizonMs of horizonsOf(scene, t0Ms)) {
+  for (const horizonMs of horizonsOf(scene, sight)) {
     // What was under way when something else began tells nothing of this incident.
     const isCause = scene.causes.some((each) => each.t0Ms === horizonMs)
     const untilMs = isCause ? service.decidedUntil(t0Ms, horizonMs) : horizonMs
@@ -377,7 +383,7 @@ export function measureIncident(scene: Scene, cause: Cause): IncidentMeasured {
   const { t0Ms } = cause
   const { load } = scene
   const epoch = epochAt(scene, t0Ms)
-  const sight = sightOf(scene, t0Ms, epoch)
+  const sight = sightOf(scene, cause, epoch)
   const untilMs = scene.causes.find((each) => each.t0Ms > t0Ms)?.t0Ms ?? load.toMs
   const back = new Map(
     [...scene.services].map(([area, service]) => [

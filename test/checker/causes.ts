@@ -67,6 +67,10 @@ export function horizonsOf(
       )
       return ends.length === 0 ? [] : [Math.min(...ends)]
     })
-  const inside = [...heals, ...causes.map((each) => each.t0)].filter((each) => each > t0 && each < loadEnd)
+  const struck = rowsOf(record).map((row) => row.map(({ firstNs }) => nanoseconds(firstNs, origin)))
+  const last = Math.max(t0, ...(struck.find((row) => Math.min(...row) === t0) ?? []))
+  const inside = [...heals.filter((each) => each - last >= 3e9), ...causes.map((each) => each.t0)].filter(
+    (each) => each > t0 && each < loadEnd,
+  )
   return [...new Set([...inside, loadEnd])].sort((left, right) => left - right)
 }

@@ -82,7 +82,11 @@ function newEpochs(drill: Drill, t0: number): (epoch: number) => boolean {
 }
 
 function areaRestored(drill: Drill, area: AreaOperations, t0: number, newAcks: readonly Op[]): Restored | null {
-  const horizons = horizonsOf(drill.files, drill.causes, t0, drill.load.to)
+  const isMoving = (at: number): boolean =>
+    newAcks.length > 0 && newAcks.every(({ done }) => done > at) && epochAt(drill, at) > epochAt(drill, t0)
+  const horizons = horizonsOf(drill.files, drill.causes, t0, drill.load.to).filter(
+    (at) => at === drill.load.to || !isMoving(at),
+  )
   const operations = served(area.operations, drill.lostIds).filter((op) => op.intended >= t0 && tells(op))
   const restored = restoredIn({
     operations,

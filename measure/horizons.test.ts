@@ -1,0 +1,37 @@
+// How far an incident is looked at: the end of one fault must not hide a failover that has yet to come, or is under way.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
+import { measure } from './measure.ts'
+import type { DrillRecord } from './record/record.ts'
+
+const operations = regularOperations({ everyMs: 100, endMs: 40_000, out: [[16_000, 17_000]], epochs: [17_000] })
+
+function firstWriteMs(record: DrillRecord, endedMs: number): unknown {
+  const faults = record.faults.map((each) => (each.id === 'first' ? { ...each, backNs: ns(endedMs) } : each))
+  return measure({ ...record, faults }).incidents.map((each) => [each.id, each.firstWriteMs])
+}
+
+const begin = [
+  [0, { hold: '10s' }],
+  [10_000, { fault: { id: 'first', kind: 'redis-empty', target: 'redis.a' } }],
+] as const
+
+void test('a row of faults is looked at beyond its last one, though its first one is over by then', () => {
+  const crash = { fault: { id: 'last', kind: 'postgres-crash', target: 'region a' } }
+  const record = recordOf([...begin, [15_900, crash], [16_000, { hold: '24s' }]], operations)
+  for (const endedMs of [14_000, 15_950]) assert.deepEqual(firstWriteMs(record, endedMs), [['first+last', 7050]])
+})
+
+void test('a fault that ends between the taking of an epoch and its first ack does not end the look', () => {
+  const taken = {
+    atNs: ns(15_000),
+    source: 'controller',
+    site: 'b',
+    kind: 'epoch-taken',
+    epoch: 2,
+    reason: '',
+  } as const
+  const record = { ...recordOf([...begin, [11_000, { hold: '29s' }]], operations), events: [taken] }
+  assert.deepEqual(firstWriteMs(record, 15_500), [['first', 7050]])
+})
