@@ -2,14 +2,7 @@
 import { regionsWith } from '#protocol/layout.ts'
 import { type EpochSeen, type FaultRecord, type Journal } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
-import {
-  type DerivedStore,
-  derivedStores,
-  ofStores,
-  storeLabels,
-  type StoreName,
-  storeNames,
-} from '#protocol/stores.ts'
+import { type DerivedStore, derivedStores, ofStores, type StoreName, storeNames } from '#protocol/stores.ts'
 import { breakdownIncidents, healAftermathMs, noisyAreas, type Noise } from './breakdowns.ts'
 import { causesOf, faultEnds, faultSpans, isUnproven, withOwnIds, type Cause } from './causes.ts'
 import { outsideWords, unheardWords } from './checks.ts'
@@ -253,11 +246,7 @@ export function computeFigures(record: DrillRecord): Figures {
     missing,
     unsure: {
       postgres: missing,
-      ...ofStores(derivedStores, (store) =>
-        regionsWith(record.runbook.topology, store).length === 0
-          ? `the topology has no ${storeLabels[store]} for it`
-          : (missing ?? unreadWords(record, store)),
-      ),
+      ...ofStores(derivedStores, (store) => missing ?? unreadWords(record, store)),
     },
   }
 }

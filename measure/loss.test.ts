@@ -154,5 +154,5 @@ void test('a store is asked for in the regions that have it: no more, and no few
   assert.deepEqual(seen(measured([a, b], [a, b])), [0, 'met', 'pass'])
   assert.deepEqual(seen(measured([a, b], [a])), [null, 'unknown', 'fail'])
   assert.deepEqual(seen(measured([], [])), [null, 'met', 'pass'])
-  assert.match(measured([], []).unknown['rpo.redis.lostCount'] ?? '', /the topology has no Redis/)
+  assert.deepEqual(measured([], []).unknown, measured([a], [a]).unknown)
 })

@@ -2,12 +2,22 @@
 import type { StoreLoss } from '#protocol/journal.ts'
 import { regionsWith } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type DerivedStore, storeLabels } from '#protocol/stores.ts'
+import { type DerivedStore, ofStores, storeLabels, type StoreName, storeNames } from '#protocol/stores.ts'
 import type { Cause } from './causes.ts'
 import type { AckedWrite } from './history.ts'
 import type { DrillRecord } from './record/record.ts'
 
 export const notMeasured: StoreLoss = { lostCount: null, windowMs: null }
+
+/** A store that is in no region has no figure, and that is nothing unknown. */
+export function lossByStore(
+  { runbook }: Pick<DrillRecord, 'runbook'>,
+  lossOf: (store: StoreName) => StoreLoss,
+): Record<StoreName, StoreLoss> {
+  return ofStores(storeNames, (store) =>
+    regionsWith(runbook.topology, store).length === 0 ? notMeasured : lossOf(store),
+  )
+}
 
 /** Why what a store holds is not known of every region; null: it is. */
 export function unreadWords(

@@ -32,7 +32,7 @@ import { sinceMs, type ClientOperation } from './history.ts'
 import { type IncidentMeasured } from './incidents.ts'
 import { withDataSets } from './data-sets.ts'
 import { divergentOrders, duplicatedEvents, thrownAway } from './items.ts'
-import { nothingKnown, notMeasured, sharedOrderIds } from './loss.ts'
+import { lossByStore, nothingKnown, notMeasured, sharedOrderIds } from './loss.ts'
 import { machineLoadOf } from './machine.ts'
 import {
   isOfDrill,
@@ -272,7 +272,7 @@ function incidentOf(
     longestGapResolutionMs: resolutionOf(gap),
     longestGapOpen: isGapOpen && gap.ms !== null,
     failed: reasons.count(`${path}.failed`, failedIn(figures, incident)),
-    rpo: ofStores(storeNames, lossOf),
+    rpo: lossByStore(record, lossOf),
     splitBrain: {
       count: reasons.count(`${path}.splitBrain.count`, splitCount),
       ms: splitCount.count === null ? null : Math.max(0, ...times) - Math.min(...(times.length === 0 ? [0] : times)),
@@ -424,7 +424,7 @@ export function measure(record: DrillRecord): Journal {
     },
     failback: failbackOf(record, figures, reasons),
     rpo: {
-      ...ofStores(storeNames, (store) => reasons.store(`rpo.${store}`, stores[store])),
+      ...lossByStore(record, (store) => reasons.store(`rpo.${store}`, stores[store])),
       objects: notMeasured,
     },
     splitBrain: {

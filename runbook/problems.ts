@@ -90,8 +90,10 @@ function keysAt(schema: z.core.$ZodType, path: readonly PropertyKey[], value: un
   }
   if (here instanceof z.ZodArray)
     return key === undefined ? [] : keysAt(here.element, rest, Array.isArray(value) ? value[Number(key)] : undefined)
-  if (here instanceof z.ZodRecord)
-    return key === undefined ? [] : keysAt(here.valueType, rest, (value as Record<PropertyKey, unknown> | null)?.[key])
+  if (here instanceof z.ZodRecord && key === undefined)
+    return here.keyType instanceof z.ZodEnum ? here.keyType.options.map(String) : []
+  if (here instanceof z.ZodRecord && key !== undefined)
+    return keysAt(here.valueType, rest, (value as Record<PropertyKey, unknown> | null)?.[key])
   if (!(here instanceof z.ZodObject)) return []
   const shape = here.shape as Record<string, z.core.$ZodType>
   if (key === undefined) return Object.keys(shape)

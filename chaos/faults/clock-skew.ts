@@ -101,12 +101,12 @@ async function skewsOf(world: RunningWorld, target: Target): Promise<readonly nu
 const seconds = (ms: number): string => `${ms < 0 ? '-' : '+'}${(Math.abs(ms) / 1000).toFixed(1)} s`
 
 async function proveSkew(world: RunningWorld, target: Target, byMs: number): Promise<string> {
+  const who = questions[target.service]?.[0] === 'date' ? `date in ${nameOf(target)}` : `${nameOf(target)} itself`
   const deadline = performance.now() + seenWithinMs
   for (;;) {
     const seen = await skewsOf(world, target)
     const text = seen.map(seconds).join(' and ')
-    if (seen.length > 0 && seen.every((each) => isNear(each, byMs, byMs)))
-      return `${nameOf(target)} itself says ${text}`
+    if (seen.length > 0 && seen.every((each) => isNear(each, byMs, byMs))) return `${who} says ${text}`
     if (performance.now() > deadline)
       throw new FaultUnproven(
         `expected the wall clock of ${nameOf(target)} at ${seconds(byMs)}, saw ${text || 'no answer'}`,

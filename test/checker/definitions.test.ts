@@ -43,7 +43,7 @@ function question(more: Partial<AreaQuestion> = {}): AreaQuestion {
   }
 }
 
-const topology = { regions: ['a', 'b', 'c'], stores: {} }
+const topology = { regions: ['a', 'b', 'c'] }
 
 void test('service came back between the last bad operation and the first good one', () => {
   const restored = restoredIn(question())

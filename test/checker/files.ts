@@ -48,7 +48,7 @@ const recordFile = z.object({
   runbook: z.object({
     /** Older ones had three regions, and did not say so. */
     topology: z
-      .object({ regions: z.array(text).default(['a', 'b', 'c']), stores: z.record(text, z.array(text)).default({}) })
+      .object({ regions: z.array(text).default(['a', 'b', 'c']), stores: z.record(text, z.array(text)).optional() })
       .prefault({}),
     method: z.array(step),
     rollback: z.array(step).optional(),

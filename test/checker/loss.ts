@@ -7,13 +7,13 @@ export type Store = (typeof stores)[number]
 
 interface Placed {
   readonly regions: readonly string[]
-  readonly stores: Readonly<Record<string, readonly string[]>>
+  readonly stores?: Readonly<Record<string, readonly string[]>> | undefined
 }
 
 /** Kafka and Redis are read in every region that has them, Postgres in the primary. */
 export function isWholeRead(store: Store, reads: FinalReadsFile, placed: Placed): boolean {
   if (store === 'postgres') return reads.postgres !== null
-  return (placed.stores[store] ?? placed.regions).every((region) => reads[store]?.[region] !== undefined)
+  return (placed.stores?.[store] ?? placed.regions).every((region) => reads[store]?.[region] !== undefined)
 }
 
 /** Null: the store, or that of a region, was not read. */
