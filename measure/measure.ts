@@ -70,6 +70,7 @@ function areLeftOut({ runbook, steps }: DrillRecord, isSuch: (kind: ActionSpec['
 }
 
 function judgedObjectives(record: DrillRecord, figures: Figures): readonly ObjectiveResult[] {
+  const stores = demandedStores(figures)
   const { scene, account: accounted, incidents } = figures
   const fewest = Math.min(...[...accounted.areas.values()].map(({ planned }) => planned))
   const lastsMs = scene.load.toMs - scene.load.fromMs
@@ -77,7 +78,7 @@ function judgedObjectives(record: DrillRecord, figures: Figures): readonly Objec
     incidents: incidents.map((each) => demandedIncident(figures, each)),
     longestGap: figures.longest.timing,
     longestGapDisturbedBy: figures.longest.disturbedBy,
-    stores: ofStores(storesIn(record.runbook.topology, storeNames), (store) => demandedStores(figures)[store]),
+    stores: ofStores(storesIn(record.runbook.topology, storeNames), (store) => stores[store]),
     interruption: record.interruption,
     hasOneRegion: record.runbook.topology.regions.length === 1,
     isSpared: {
