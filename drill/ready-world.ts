@@ -1,16 +1,13 @@
 // Between the drills of one world: each begins as all others do, healthy and with home as primary.
+import { type HomeRig, stepHome } from '#world/view/step-home.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import type { Region } from '#protocol/sites.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { switchover } from '#world/view/moves.ts'
 import { roomOf } from '#world/view/room.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { currentPrimary, missingForHealthy, type WorldView } from '#world/view/conditions.ts'
 import { healWorld } from './heal-world.ts'
 import type { Progress } from './progress.ts'
 import { missingInEach } from '#world/view/by-data-set.ts'
-import { viewWorld } from '#world/view/view-world.ts'
 import { lackingRoom } from '#runbook/room.ts'
 import { until } from '#runtime/wait.ts'
 
@@ -54,35 +51,13 @@ export async function roomLackedBy(world: RunningWorld, runbook: Runbook): Promi
   return lackingRoom(await roomOf(world), runbook)
 }
 
-/** What bringing home does to a world; tests have one of their own. */
-export interface HomeRig {
-  view(world: RunningWorld): Promise<WorldView>
-  switchover(world: RunningWorld, to: Region): Promise<unknown>
-}
-
-const realRig: HomeRig = { view: viewWorld, switchover }
-
-/**
- * A refused order is given again, as an operator would: etcd drops what is sent while its leader moves, and an epoch whose
- * compare-and-swap was not answered counts as not taken.
- * @throws Error if the world is not healthy in time with home as primary
- */
+/** @throws Error if the world is not healthy in time with home as primary */
 export async function bringHome(
   world: RunningWorld,
   note: (text: string) => void,
   signal: AbortSignal,
-  rig: HomeRig = realRig,
+  rig?: HomeRig,
 ): Promise<void> {
-  const look = async (seen: RunningWorld): Promise<readonly string[]> => {
-    const { home } = seen.topology
-    const view = await rig.view(seen)
-    const missing = missingForHealthy(view)
-    if (missing.length > 0 || currentPrimary(view) === home) return missing
-    return rig
-      .switchover(seen, home)
-      .then(() => [])
-      .catch((error: unknown) => [messageOf(error)])
-  }
-  const missing = await until(() => missingInEach(world, look), readyWithinMs, signal, note)
+  const missing = await until(() => missingInEach(world, (seen) => stepHome(seen, rig)), readyWithinMs, signal, note)
   if (missing.length > 0) throw new Error(`not so within ${readyWithinMs / 1000} s: ${missing.join('; ')}`)
 }

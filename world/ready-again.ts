@@ -20,7 +20,7 @@ export class DecisionNeeded extends Error {
 export async function untilReadyAgain(world: DockerWorld, interrupted: AbortSignal): Promise<void> {
   const over = new AbortController()
   const signal = AbortSignal.any([interrupted, over.signal])
-  const ready = untilReady(world, { isAtHome: false, signal })
+  const ready = untilReady(world, { isNew: false, signal })
   // Nobody waits for it any more once a decision is needed.
   ready.catch(() => {})
   try {

@@ -235,7 +235,7 @@ async function start(options: UpOptions, images: BuiltImages, compose: Compose):
 async function waitUntilReady(world: DockerWorld, interrupted: AbortSignal, note: Note): Promise<void> {
   const stop = new AbortController()
   const signal = AbortSignal.any([interrupted, stop.signal])
-  const ready = untilReady(world, { isAtHome: true, signal, note })
+  const ready = untilReady(world, { isNew: true, signal, note })
   try {
     const ended = await Promise.race([ready, untilOneEnds(world, signal)])
     if (typeof ended === 'string') throw new Error(ended)

@@ -9,9 +9,10 @@ import { messageOf } from '#runtime/message-of.ts'
 import { until } from '#runtime/wait.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { expectContract } from './app-contract.ts'
-import { missingForFresh, missingForHealthy } from './conditions.ts'
+import { missingForHealthy } from './conditions.ts'
 import { readinessCustomer } from './readiness-customer.ts'
 import { send } from './site-http.ts'
+import { stepHome } from './step-home.ts'
 import { viewWorld } from './view-world.ts'
 
 const writeTimeoutMs = 2500
@@ -19,8 +20,8 @@ const writeTimeoutMs = 2500
 const readyWithinMs = 60_000
 
 export interface ReadyOptions {
-  /** Whether each data set's primary has to be at home, as in a new world. */
-  readonly isAtHome: boolean
+  /** Of a new world: its app is tried out, and each primary is moved home. Another region takes the role if home starts late. */
+  readonly isNew: boolean
   readonly signal: AbortSignal
   /** Is told what is missing. */
   readonly note?: (text: string) => void
@@ -28,11 +29,11 @@ export interface ReadyOptions {
 
 /** @throws Error with all that is missing if the world is not ready in time, or with what its app does wrong; Interrupted */
 export async function untilReady(world: RunningWorld, options: ReadyOptions): Promise<void> {
-  const { isAtHome, signal, note } = options
-  if (isAtHome && world.topology.app !== null) await expectContract(world, signal)
+  const { isNew, signal, note } = options
+  if (isNew && world.topology.app !== null) await expectContract(world, signal)
   const withinMs = readyWithinMs * Math.max(3, world.topology.regions.length)
   const missing = await until(
-    () => missingInEach(world, (view) => missingForUse(view, isAtHome)),
+    () => missingInEach(world, (view) => missingForUse(view, isNew)),
     withinMs,
     signal,
     note,
@@ -40,9 +41,8 @@ export async function untilReady(world: RunningWorld, options: ReadyOptions): Pr
   if (missing.length > 0) throw new Error(`not ready after ${withinMs / 1000} s: ${missing.join('; ')}`)
 }
 
-async function missingForUse(world: RunningWorld, isAtHome: boolean): Promise<readonly string[]> {
-  const view = await viewWorld(world)
-  const missing = isAtHome ? missingForFresh(view, world.topology.home) : missingForHealthy(view)
+async function missingForUse(world: RunningWorld, isNew: boolean): Promise<readonly string[]> {
+  const missing = isNew ? await stepHome(world) : missingForHealthy(await viewWorld(world))
   if (missing.length > 0) return missing
   const writes = await Promise.allSettled(areasOf(world.topology).map((area) => placeOrder(world, area)))
   return writes.flatMap((write) => (write.status === 'rejected' ? [messageOf(write.reason)] : []))
