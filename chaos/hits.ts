@@ -1,4 +1,5 @@
 // Which regions a fault, or what somebody did to a world beside all faults, makes unfit to be primary.
+import { servicesNamed } from '#protocol/fault-target.ts'
 import type { Layout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { handlerOf } from './library.ts'
@@ -12,5 +13,5 @@ export function regionsHit(
 ): readonly Region[] {
   if (!kind.startsWith('docker-')) return handlerOf(kind).hits?.(layout, target) ?? []
   // Nothing reaches anything without the WAN.
-  return target.split(', ').includes('wan') ? layout.regions : regionsOfServices(layout, target)
+  return servicesNamed(target).some(({ service }) => service === 'wan') ? layout.regions : regionsOfServices(layout, target)
 }

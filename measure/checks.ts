@@ -1,4 +1,5 @@
 // The checks of every drill that are made from its record: what may never be, whatever the runbook demands.
+import { servicesNamed } from '#protocol/fault-target.ts'
 import type { Check, FaultRecord, Journal } from '#protocol/journal.ts'
 import { type Layout, regionsWith, storesIn } from '#protocol/layout.ts'
 import { methodLeaves } from '#runbook/method.ts'
@@ -123,7 +124,7 @@ export function equalsFresh({ dead, state, left }: Lacking, faults: readonly Fau
     }
   const struck = faults
     .filter(({ outside, healedNs }) => outside && healedNs === null)
-    .flatMap(({ target }) => target.split(', '))
+    .flatMap(({ target }) => servicesNamed(target).map((each) => each.name))
   const isStateExplained = dead.some((each) => struck.includes(each)) && !state.some(isOwnFailure)
   const isExplained =
     left.length === 0 &&

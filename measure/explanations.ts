@@ -1,4 +1,5 @@
 // Which faults can move the primary role, and so explain an epoch: those that take the primary's region, or a majority of regions.
+import { servicesNamed } from '#protocol/fault-target.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import { isRegion, type Layout, majorityOf, regionsWith } from '#protocol/layout.ts'
 import { regionsHit } from '#chaos/hits.ts'
@@ -24,7 +25,8 @@ export interface Explaining {
 export function aftermathMs({ kind, target, backNs }: FaultRecord): number {
   // What Docker did by itself, or a later version knows, is no kind here.
   const hasRestarted = unlessUnread(() => handlerOf(kind).takesRegion === 'dead', false)
-  return backNs !== null || hasRestarted || /(controller|etcd)\./.test(target) ? restartAftermathMs : knownLateMs
+  const isOfVoters = servicesNamed(target).some(({ service }) => service === 'controller' || service === 'etcd')
+  return backNs !== null || hasRestarted || isOfVoters ? restartAftermathMs : knownLateMs
 }
 
 /** Whether the faults in force at a time can have moved the role away from its region. */

@@ -1,8 +1,9 @@
 // The faults that can be injected, as runbooks and `chaos inject` state them. What each does is in chaos/faults/, one file per kind.
 import { z } from 'zod'
 import { dnsFailureModes } from './dns.ts'
+import { anyOf, servicesNamed, servicesPattern, targetPatterns as patterns } from './fault-target.ts'
 import { faultsNotOffered } from './not-offered.ts'
-import { areaHosts, linkClasses, regionHosts, regionWords, siteWord } from './sites.ts'
+import { areaHosts, linkClasses, regionHosts, regionWords } from './sites.ts'
 import { longestFaultId, someText } from './names.ts'
 import {
   bandwidthBps,
@@ -20,30 +21,27 @@ const turn = durationWithin(turnMs)
 /** All services of all sites, one by one, take less; links are each with each other. */
 const longestTarget = 1500
 
-const siteList = `${siteWord}(,${siteWord})*`
-
-const regionTarget = z.string().regex(new RegExp(`^region ${siteWord}$`), `expected "region X" with X ${regionWords}`)
+const regionTarget = z.string().regex(anyOf(patterns.region), `expected "region X" with X ${regionWords}`)
 
 /** These make the load and measure it: what a fault does to them would be told as the service's doing. */
 const harnessServices: readonly string[] = ['client'] satisfies readonly (keyof typeof areaHosts)[]
-const namesHarness = new RegExp(`(^|, ?)(${harnessServices.join('|')})\\.`)
+const namesHarness = (target: string): boolean => servicesNamed(target).some(({ service }) => harnessServices.includes(service))
 
 /** Services of some kinds in some sites: `controller.a`, `controller.*`, `controller.*, etcd.*`. */
 function servicesTarget(services: readonly string[], example: string): z.ZodString {
-  const one = `(${services.join('|')})\\.(${siteWord}|\\*)`
   const expected = `expected services such as ${example}, of ${services.join(', ')}`
   const why = `; ${harnessServices.join(', ')} measures, so what befell it would be told as the service's doing: strike its links (partition, link-degrade), resolver or glb`
   return z
     .string()
     .max(longestTarget, `expected a target of at most ${longestTarget} letters`)
-    .regex(new RegExp(`^${one}(, ?${one})*$`), {
-      error: ({ input }) => (namesHarness.test(String(input)) ? `${expected}${why}` : expected),
+    .regex(anyOf(servicesPattern(services)), {
+      error: ({ input }) => (namesHarness(String(input)) ? `${expected}${why}` : expected),
     })
 }
 
 /** Whether a target names two members of etcd, or all of them. */
 function namesMembers(target: string): boolean {
-  const named = new Set([...target.matchAll(/etcd\.([a-z0-9]+|\*)/g)].map(([, site]) => site))
+  const named = new Set(servicesNamed(target).map(({ site }) => site))
   return named.has('*') || named.size > 1
 }
 
@@ -55,13 +53,13 @@ const anyServices = servicesTarget(
 const linkTarget = z
   .string()
   .max(longestTarget, `expected a target of at most ${longestTarget} letters`)
-  .regex(new RegExp(`^(all|${siteList} (->|<->) ${siteList})$`), 'expected "all", "a -> b,c" or "a <-> b"')
+  .regex(anyOf(patterns['all-links'], patterns['one-way'], patterns['both-ways']), 'expected "all", "a -> b,c" or "a <-> b"')
 
 const cutTarget = z
   .string()
   .max(longestTarget, `expected a target of at most ${longestTarget} letters`)
   .regex(
-    new RegExp(`^(region ${siteWord}|${siteList} -> ${siteList}|${siteList}(\\|${siteList})+|bridge ${siteWord})$`),
+    anyOf(patterns.region, patterns['one-way'], patterns.groups, patterns.bridge),
     'expected "region a" (from all others), "a -> b,c" (one way), "a,na|b,c" (groups) or "bridge b" (the others reach only b)',
   )
 

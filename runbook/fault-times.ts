@@ -1,4 +1,5 @@
 // What can be known before a drill of the times of its faults: one that ends before its heal, and those that are in force at once.
+import { regionNamed } from '#protocol/fault-target.ts'
 import { conflictOf, holdsOf } from '#chaos/holds.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { type Link, unlessUnread } from '#chaos/proof/targets.ts'
@@ -115,7 +116,7 @@ function togetherInRows(rows: readonly Row[], runbook: Runbook): readonly Proble
 
 /** The region that a fault takes away whole; null for any other fault. */
 export function lostRegion({ kind, target }: Pick<FaultSpec, 'kind' | 'target'>): string | null {
-  return handlerOf(kind).takesRegion !== undefined ? target.replace('region ', '') : null
+  return handlerOf(kind).takesRegion !== undefined ? regionNamed(target) : null
 }
 
 /** Whether nothing can be sent that would show a fault, since each of its links ends in one of these regions, which are dark. */

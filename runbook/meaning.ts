@@ -1,4 +1,5 @@
 // What a schema can't say of a runbook: references between steps, what has no effect, and what needs a person.
+import { readTarget } from '#protocol/fault-target.ts'
 import { regionsHit } from '#chaos/hits.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { nameOf, servicesOf, unlessUnread } from '#chaos/proof/targets.ts'
@@ -145,7 +146,7 @@ function faultProblems(
     })
   ids.add(fault.id)
   injected.add(fault.id)
-  if (/^\w+\./.test(fault.target)) problems.push(...targetProblems(layout, [...path, 'target'], fault.target))
+  if (readTarget(fault.target).form === 'services') problems.push(...targetProblems(layout, [...path, 'target'], fault.target))
   const handler = handlerOf(fault.kind)
   for (const { key, expected, found } of handler.flaws?.(layout, fault) ?? [])
     problems.push({ path: key === null ? path : [...path, key], expected, found })

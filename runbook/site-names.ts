@@ -1,6 +1,7 @@
 // Which regions and client areas a runbook or a fault may name: the shapes take any well-formed name, and here it is held against a
 // layout.
 import { z } from 'zod'
+import { endsOf, readTarget } from '#protocol/fault-target.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import { areasOf, entriesOf, isArea, isRegion, isSite, type Layout, namesOf, sitesOf } from '#protocol/layout.ts'
 import { areaWords, regionWords } from '#protocol/sites.ts'
@@ -32,12 +33,11 @@ function unknownArea(layout: Layout, name: string): Told | null {
 /** What a target names that a world does not have; null: nothing. */
 export function unknownInTarget(layout: Layout, target: string): Told | null {
   const found = JSON.stringify(target)
-  const [form, name = ''] = target.split(' ')
-  if (form === 'region' || form === 'bridge')
-    return isRegion(layout, name) ? null : { expected: `expected "${form} X" with X ${oneOf(layout.regions)}`, found }
-  if (/^\w+\./.test(target)) return unknownService(layout, target)
-  if (target === 'all' || target === 'fence device') return null
-  const unknown = target.split(/ <?-> |[|,]/).find((site) => !isSite(layout, site))
+  const read = readTarget(target)
+  if ('region' in read)
+    return isRegion(layout, read.region) ? null : { expected: `expected "${read.form} X" with X ${oneOf(layout.regions)}`, found }
+  if (read.form === 'services') return unknownService(layout, target)
+  const unknown = endsOf(read).find((site) => !isSite(layout, site))
   if (unknown === undefined) return null
   return { expected: `expected sites of ${sitesOf(layout).join(', ')}`, found: `${unknown} in ${found}` }
 }

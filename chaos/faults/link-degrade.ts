@@ -1,5 +1,6 @@
 // Links get slow, lossy or narrow, for all traffic or one class of hosts.
 import { z } from 'zod'
+import { readTarget } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { baseDelayMs, type Layout } from '#protocol/layout.ts'
 import { linkClasses } from '#protocol/sites.ts'
@@ -114,7 +115,7 @@ export const linkDegrade: FaultHandler<'link-degrade'> = {
   endsBy: 'the WAN',
   expected: (_, spec) => `${words(spec)}${spec.class === undefined ? '' : `, for class ${spec.class} only`}`,
   touches: (layout, spec) =>
-    spec.target === 'all' ? ['all links'] : eachLink(linksOf(layout, spec.target)).map(linkName),
+    readTarget(spec.target).form === 'all-links' ? ['all links'] : eachLink(linksOf(layout, spec.target)).map(linkName),
 
   flaws,
   hits: (layout, target) => regionsOfLinks(layout, eachLink(linksOf(layout, target))),

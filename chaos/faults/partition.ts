@@ -1,4 +1,5 @@
 // Links are cut while everything keeps running: of a region, one way, between groups, around a bridge, all the time or flapping.
+import { endsOf, readTarget } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { isArea, type Layout } from '#protocol/layout.ts'
 import { exactMs } from '#runtime/exact-ms.ts'
@@ -12,15 +13,16 @@ import { changeLinks, linkChanges, removeLinkChange } from '#world/view/wan-call
 function flaws(layout: Layout, fault: Extract<FaultSpec, { kind: 'partition' }>): readonly Flaw[] {
   const { target, clients, flap } = fault
   const found = JSON.stringify(target)
+  const read = readTarget(target)
   const flaws: Flaw[] = []
-  if (clients !== undefined && !target.startsWith('region '))
+  if (clients !== undefined && read.form !== 'region')
     flaws.push({
       key: 'clients',
       expected: 'expected clients with target "region X" only: all other targets name the sites that they cut',
       found: `clients: ${clients} with ${found}`,
     })
   const links = unlessUnread(() => eachLink(cutOf(layout, target, clients ?? 'cut').cut), null)
-  if (links?.length === 0 && /^(region|bridge) /.test(target))
+  if (links?.length === 0 && 'region' in read)
     flaws.push({
       key: 'target',
       expected: 'expected a target that cuts a link: this world has too few regions for this one',
@@ -32,13 +34,12 @@ function flaws(layout: Layout, fault: Extract<FaultSpec, { kind: 'partition' }>)
       expected: 'expected a region on one side at least: client areas do not talk to each other',
       found,
     })
-  const isOneWay = target.includes('->')
-  const named = isOneWay || target.includes('|') ? target.split(/ -> |[|,]/) : []
+  const named = endsOf(read)
   const twice = named.find((site, index) => named.indexOf(site) !== index)
   if (twice !== undefined)
     flaws.push({
       key: 'target',
-      expected: isOneWay ? 'expected a link between two sites' : 'expected each site in one group',
+      expected: read.form === 'one-way' ? 'expected a link between two sites' : 'expected each site in one group',
       found: `${twice} twice in ${found}`,
     })
   if (flap !== undefined && (fault.for ?? Infinity) <= flap.down)

@@ -1,5 +1,6 @@
 // What is done to a world beside a drill: faults that somebody else has injected, and what somebody makes Docker do with a container
 // that no fault of the ledger holds. Pure: it is shown what the drill sees.
+import { readTarget } from '#protocol/fault-target.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import type { Layout } from '#protocol/layout.ts'
@@ -293,7 +294,7 @@ function keyOf({ id, injectedNs }: LedgerEntry): string {
 
 /** Whether a container is of what a fault strikes, so that its end may be that fault's doing. */
 function coversContainer(layout: Layout, { target }: LedgerEntry, name: string): boolean {
-  const read = target.startsWith('region ')
+  const read = readTarget(target).form === 'region'
     ? () => containersOf(layout, regionOf(layout, target))
     : () => servicesOf(layout, target)
   return unlessUnread(read, []).some((each) => nameOf(each) === name)

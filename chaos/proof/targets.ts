@@ -1,4 +1,5 @@
 // From the words of a runbook to regions, containers and links.
+import { readTarget, regionNamed, servicesNamed } from '#protocol/fault-target.ts'
 import {
   areasOf,
   hostsOf,
@@ -17,7 +18,7 @@ const oneOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })
 
 /** Of `region X`, or of the name alone. @throws RangeError if it is neither */
 export function regionOf(layout: Layout, target: string): Region {
-  const name = target.replace(/^region /, '')
+  const name = regionNamed(target) ?? target
   if (isRegion(layout, name)) return name
   const known = layout.regions.map((region) => `"region ${region}"`)
   throw new RangeError(`expected ${oneOf.format(known)}, saw ${JSON.stringify(target)}`)
@@ -40,8 +41,9 @@ export function containersOf(layout: Layout, region: Region): readonly Target[] 
 
 /** `controller.*, etcd.a` to containers. @throws RangeError for a service that its site does not have */
 export function servicesOf(layout: Layout, target: string): readonly Target[] {
-  return target.split(/, ?/).flatMap((each): readonly Target[] => {
-    const [service = '', site = ''] = each.split('.')
+  const named = servicesNamed(target)
+  if (named.length === 0) throw new RangeError(`expected services, each as "service.site", saw ${JSON.stringify(target)}`)
+  return named.flatMap(({ name: each, service, site }): readonly Target[] => {
     const all = servicesCalled(layout, [service]) as readonly Target[]
     const found = site === '*' ? all : all.filter((one) => one.site === site)
     if (found.length > 0) return found
@@ -91,25 +93,20 @@ export function linkName({ from, to }: Link): string {
   return `${from} -> ${to}`
 }
 
-/** Those of `a,na` that there are. */
-function sitesIn(layout: Layout, names: string): Site[] {
-  return names.split(',').filter((name) => isSite(layout, name))
+/** Those of them that there are. */
+function sitesIn(layout: Layout, names: readonly string[]): Site[] {
+  return names.filter((name) => isSite(layout, name))
 }
 
 /** Directed links of `a -> b,c`, `a <-> b` (both directions) or `all`. */
 export function linksOf(layout: Layout, target: string): readonly LinkSet[] {
-  if (target === 'all') return [{ from: [...sitesOf(layout)], to: [...sitesOf(layout)] }]
-  const match = /^([a-z0-9,]+) (->|<->) ([a-z0-9,]+)$/.exec(target)
-  const from = sitesIn(layout, match?.[1] ?? '')
-  const to = sitesIn(layout, match?.[3] ?? '')
-  if (match === null || from.length === 0 || to.length === 0)
+  const read = readTarget(target)
+  if (read.form === 'all-links') return [{ from: [...sitesOf(layout)], to: [...sitesOf(layout)] }]
+  const from = sitesIn(layout, 'from' in read ? read.from : [])
+  const to = sitesIn(layout, 'to' in read ? read.to : [])
+  if (from.length === 0 || to.length === 0)
     throw new RangeError(`expected "all", "a -> b,c" or "a <-> b", saw ${JSON.stringify(target)}`)
-  return match[2] === '->'
-    ? [{ from, to }]
-    : [
-        { from, to },
-        { from: to, to: from },
-      ]
+  return read.form === 'one-way' ? [{ from, to }] : bothWays(from, to)
 }
 
 /** What the target of a partition cuts, and which links of the same sites it leaves alone. */
@@ -132,21 +129,21 @@ function bothWays(from: Site[], to: Site[]): LinkSet[] {
  * @throws RangeError if it is none of these
  */
 export function cutOf(layout: Layout, target: string, clients: 'cut' | 'stay'): CutTarget {
-  const [form, name = ''] = target.split(' ')
-  if (form === 'region') {
+  const read = readTarget(target)
+  if (read.form === 'region') {
     const region = regionOf(layout, target)
     const cut = bothWays([region], othersThan(layout, region, clients === 'cut'))
     return { cut, spared: clients === 'cut' ? [] : bothWays([region], [...areasOf(layout)]) }
   }
-  if (form === 'bridge' && isRegion(layout, name)) {
-    const others = othersThan(layout, name, false)
-    return { cut: [{ from: others, to: others }], spared: bothWays([name], others) }
+  if (read.form === 'bridge' && isRegion(layout, read.region)) {
+    const others = othersThan(layout, read.region, false)
+    return { cut: [{ from: others, to: others }], spared: bothWays([read.region], others) }
   }
-  if (target.includes('->')) {
+  if (read.form === 'one-way') {
     const cut = linksOf(layout, target)
     return { cut, spared: cut.map(({ from, to }) => ({ from: to, to: from })) }
   }
-  const groups = target.split('|').map((group) => sitesIn(layout, group))
+  const groups = read.form === 'groups' ? read.groups.map((group) => sitesIn(layout, group)) : []
   if (groups.length < 2 || groups.some((group) => group.length === 0))
     throw new RangeError(`expected "region a", "a -> b,c", "a,na|b,c" or "bridge b", saw ${JSON.stringify(target)}`)
   return {

@@ -33,8 +33,8 @@ function regionsHit(layout: Layout, words: Words): readonly Region[] | null {
       break
   }
   if (words.background === true) return []
-  if (words.target.startsWith('glb.')) return null
   const killed = servicesOf(layout, words.target)
+  if (killed.some(({ service }) => service === 'glb')) return null
   return layout.regions.filter((region) => killed.some((each) => each.site === region))
 }
 

@@ -1,4 +1,5 @@
 // How runs of a fuzzing session are told: one line each, more where something was wrong. Pure.
+import { regionNamed } from '#protocol/fault-target.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { requestsOf } from '#report/figures.ts'
 import type { PlannedFault, PlannedOrder } from './draw.ts'
@@ -16,7 +17,7 @@ function faultText({ words, fromMs, toMs }: PlannedFault): string {
   const { kind, target, ...others } = words
   const options = Object.entries(others).filter(([name]) => !untold.has(name))
   const more = options.map(([name, value]) => `${name} ${String(value)}`)
-  const text = [`${kind} ${target.replace(/^region /, '')}`, ...more].join(' ')
+  const text = [`${kind} ${regionNamed(target) ?? target}`, ...more].join(' ')
   return `${text} ${seconds(fromMs)}-${seconds(toMs)}`
 }
 
