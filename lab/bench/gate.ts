@@ -52,7 +52,7 @@ await measure(${atOnce.writes}, write, () => count < 100)
 const writes = await measure(${atOnce.writes}, write, () => true)
 const reads = await measure(${atOnce.reads}, read, () => ids.length > 0)
 console.log(JSON.stringify({ writes, reads }))
-process.exit(0)
+agent.destroy()
 `
 const measured = z.object({ tookMs: z.array(z.number()), spanMs: z.number() })
 const output = z.object({ writes: measured, reads: measured })
