@@ -168,8 +168,8 @@ export const clockSkew: FaultHandler<'clock-skew'> = {
       (each) => each.state === 'running',
     )
     for (const each of running) {
-      const seen = await skewsOf(world, each).catch(() => null)
-      if (seen === null || !seen.every((one) => isNear(one, 0, byMs))) return null
+      const seen = await skewsOf(world, each).catch(() => [])
+      if (seen.length === 0 || !seen.every((one) => isNear(one, 0, byMs))) return null
     }
     return `${target}: the wall clock is right${running.length === 0 ? ' as soon as it runs' : ''}`
   },

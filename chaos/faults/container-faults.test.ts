@@ -249,6 +249,13 @@ void describe('a wrong clock', () => {
     assert.match((await handlerOf('clock-skew').isHealed(world, entry)) ?? '', /the wall clock is right/)
   })
 
+  void test('is not shown to be healed by a program that tells no time', async () => {
+    const world = createFakeWorld()
+    const { entry } = await injectFault(world, 'drill', spec({ kind: 'clock-skew', target: 'redis.a', by: '-90s' }))
+    const silent = { ...world, exec: () => Promise.resolve({ exitCode: 1, stdout: '', stderr: 'Connection refused' }) }
+    assert.equal(await handlerOf('clock-skew').isHealed(silent, entry), null)
+  })
+
   void test('of a container that does not run needs no proof of its end', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(world, 'drill', skewed)
