@@ -1,6 +1,7 @@
 // One journal answers for all data sets of a drill: what went wrong in any of them is in its verdict.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { storyOf } from '#report/story.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { figuresOf } from './data-sets.ts'
@@ -30,7 +31,12 @@ void test('a write that another data set lost fails the drill, and is named', ()
   assert.ok(postgres)
   const [, ...ids] = postgres.ids
   const finalReads = { ...stock.finalReads, postgres: { ...postgres, ids: new Set(ids) } }
-  const { verdict, exitCode, dataSets = {}, rpo, checks } = journalWith({ ...stock, finalReads })
+  const journal = journalWith({ ...stock, finalReads })
+  const { verdict, exitCode, dataSets = {}, rpo, checks } = journal
+  assert.match(
+    storyOf(journal),
+    /Data set orders: .* No acknowledged write was lost\. Data set stock: .* 1 from postgres/,
+  )
   assert.deepEqual([verdict, exitCode], ['fail', 1])
   assert.deepEqual([dataSets['orders']?.verdict, dataSets['stock']?.verdict], ['pass', 'fail'])
   assert.deepEqual([rpo.postgres.lostCount, dataSets['stock']?.rpo.postgres.lostCount], [0, 1])

@@ -35,3 +35,13 @@ void test('a fault that ends between the taking of an epoch and its first ack do
   const record = { ...recordOf([...begin, [11_000, { hold: '29s' }]], operations), events: [taken] }
   assert.deepEqual(firstWriteMs(record, 15_500), [['first', 7050]])
 })
+
+void test('the last fault of a row that comes after service has settled has an outage of its own', () => {
+  const late = regularOperations({ everyMs: 100, endMs: 70_000, out: [[50_000, 51_000]], epochs: [51_000] })
+  const crash = { fault: { id: 'last', kind: 'postgres-crash', target: 'region a' } }
+  const record = recordOf([...begin, [49_900, crash], [50_000, { hold: '20s' }]], late)
+  assert.deepEqual(firstWriteMs(record, 14_000), [
+    ['first+last', 98],
+    ['during-last', 1050],
+  ])
+})

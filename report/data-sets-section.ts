@@ -9,7 +9,7 @@ export function renderDataSets(journal: Journal): string {
   const rows = dataSetRows(journal)
   if (rows.length === 0) return ''
   return table({
-    caption: `Each data set has a primary of its own. All other figures of this page are those of ${rows[0]?.name}.`,
+    caption: `Each data set has a primary of its own. The other tables and charts of this page are those of ${rows[0]?.name}.`,
     heads: [...dataSetHeads, 'result'],
     rows: rows.map((row) => [
       row.report === null

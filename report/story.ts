@@ -103,5 +103,13 @@ function losses(journal: Journal): string {
 }
 
 export function storyOf(journal: Journal): string {
-  return [opening(journal), recovery(journal), losses(journal)].filter((each) => each !== '').join(' ')
+  const outcome = (own: Journal): readonly string[] => [recovery(own), losses(own)]
+  const outcomes =
+    journal.dataSets === undefined
+      ? outcome(journal)
+      : Object.entries(journal.dataSets).flatMap(([name, figures]) => [
+          `Data set ${name}:`,
+          ...outcome({ ...journal, ...figures }),
+        ])
+  return [opening(journal), ...outcomes].filter((each) => each !== '').join(' ')
 }
