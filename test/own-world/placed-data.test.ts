@@ -3,8 +3,15 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { loadHostConfig } from '#runtime/config.ts'
+import { until } from '#runtime/wait.ts'
+import { b } from '#test/fixtures/layouts.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
+import { openWorldOn } from '#world/docker/docker-world.ts'
+import { findContainer } from '#world/docker/world-containers.ts'
 import { removeWorld } from '#world/down.ts'
+import { byDataSet } from '#world/view/by-data-set.ts'
+import { currentPrimary } from '#world/view/conditions.ts'
+import { viewWorld } from '#world/view/view-world.ts'
 import { firedrill } from '../rigs/firedrill.ts'
 import { testWorldName } from '../rigs/world-name.ts'
 
@@ -20,9 +27,29 @@ after(async () => {
   await removeWorld(dockerOf(loadHostConfig()), world)
 })
 
+void test('a new world gets ready though a home starts so late that another region takes its role', async ({
+  signal,
+}) => {
+  const docker = dockerOf(loadHostConfig())
+  const made = firedrill('up', '--topology', 'placed-data', '--world', world, '--no-dashboard')
+  const late = { site: b, service: 'postgres' } as const
+  const expect = async (what: string, isSo: () => Promise<boolean>): Promise<void> =>
+    assert.deepEqual(await until(async () => ((await isSo()) ? [] : [what]), 180_000, signal), [])
+  await expect(
+    'the home of stock runs',
+    async () => (await findContainer(docker, world, late).catch(() => null))?.state === 'running',
+  )
+  await using starting = await openWorldOn(docker, world)
+  const [, stock = assert.fail()] = byDataSet(starting)
+  await starting.pause([late])
+  await expect('another region is primary', async () => (currentPrimary(await viewWorld(stock)) ?? b) !== b)
+  await starting.unpause([late])
+  const { exitCode, stderr } = await made
+  assert.equal(exitCode, 0, stderr)
+  assert.equal(currentPrimary(await viewWorld(stock)), b)
+})
+
 void test('both data sets move to the region without Redis and lose nothing; region a holds nothing of stock', async () => {
-  const made = await firedrill('up', '--topology', 'placed-data', '--world', world, '--no-dashboard')
-  assert.equal(made.exitCode, 0, made.stderr)
   const { stdout, stderr } = await firedrill('run', 'planned-switchover', '--world', world, '--json', ...settings)
   assert.notEqual(stdout, '', stderr)
   const { dataSets = {}, drill } = journalShape.parse(JSON.parse(stdout))
