@@ -13,5 +13,7 @@ export function regionsHit(
 ): readonly Region[] {
   if (!kind.startsWith('docker-')) return handlerOf(kind).hits?.(layout, target) ?? []
   // Nothing reaches anything without the WAN.
-  return servicesNamed(target).some(({ service }) => service === 'wan') ? layout.regions : regionsOfServices(layout, target)
+  return servicesNamed(target).some(({ service }) => service === 'wan')
+    ? layout.regions
+    : regionsOfServices(layout, target)
 }

@@ -1,4 +1,5 @@
 // What a drill looks at once its load has ended, for one data set: whether the world is as a fresh one, and what its stores hold.
+import { holding } from '#measure/final-reads/entity.ts'
 import { workloads } from '#measure/workloads/workloads.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
@@ -58,14 +59,15 @@ async function finalStores({ drill, collector, signal, before, runbook, world }:
       each.kind === 'write' && each.outcome === 'ok' && each.orderId !== null ? [each.orderId] : [],
     ),
   )
+  const { entity, finalRead } = workloads[runbook.load.workload]
   return new FinalStores({
-    world,
+    world: holding(world, entity),
     drill,
     primary: currentPrimary(await viewWorld(world)),
     live: world.dataSet.replicas.filter((region) =>
       facts.some((each) => each.site === region && each.state === 'running'),
     ),
-    finalRead: workloads[runbook.load.workload].finalRead,
+    finalRead,
     readers: before.readers,
     givenUpBelow: givenUpBelow(collector),
     ackedIds: [...acked],

@@ -1,4 +1,6 @@
 // What a drill begins with: a world that is healthy and nobody else's, and what its stores hold by then.
+import { holding } from '#measure/final-reads/entity.ts'
+import { workloads } from '#measure/workloads/workloads.ts'
 import type { Check } from '#protocol/journal.ts'
 import { prepareReaders, type Readers } from '#measure/final-reads/readers.ts'
 import type { LoadedRunbook } from '#runbook/validate.ts'
@@ -68,13 +70,14 @@ export async function refuseOrDescribe(
     throw new DrillRefused(
       `load of another drill runs in world ${world.name} (from ${[...busy].join(', ')}): wait for it, or end what a killed drill left with ./firedrill heal --world ${world.name}`,
     )
+  const { entity } = workloads[loaded.runbook.load.workload]
   const prepared = new Map<string, Readers>()
   const look = async (view: RunningWorld): Promise<readonly string[]> => {
     const { home } = view.topology
     const missing = missingForFresh(await viewWorld(view), home)
     if (missing.length > 0) return missing
     try {
-      prepared.set(view.dataSet.name, await prepareReaders(view, home))
+      prepared.set(view.dataSet.name, await prepareReaders(holding(view, entity), home))
       return []
     } catch (error) {
       return [`the stores do not say what they hold: ${messageOf(error)}`]

@@ -61,7 +61,7 @@ void test('what is acked after the order that accepted a loss, and lost, is no p
   const events = [event(20_300, 'epoch-taken'), event(20_400, 'fenced', { way: 'loss-accepted' })]
   const ackedIn = (fromMs: number, toMs: number): readonly string[] =>
     operations.flatMap((each) =>
-      each.outcome === 'ok' && each.sentMs > fromMs && each.sentMs < toMs ? [each.orderId ?? ''] : [],
+      each.outcome === 'ok' && each.sentMs > fromMs && each.sentMs < toMs ? [each.writeId ?? ''] : [],
     )
   const survives = (...gone: readonly string[]): string => {
     const { postgres } = record.finalReads

@@ -274,7 +274,7 @@ function agreementOf(layout: Layout, { store, differing, unread, regions: compar
   return unread !== null || compared.length < regionsWith(layout, store).length ? 'unknown' : 'pass'
 }
 
-const orderId = /\border ([\w-]+)/
+const writeId = /\border ([\w-]+)/
 
 /**
  * Row by row, whatever clients were told. None where nothing was compared since the drill was interrupted.
@@ -288,7 +288,7 @@ export function storesAgree(
   const name = 'stores of all regions agree'
   if (agreement.length === 0 && interruption !== null) return []
   const ordersOf = ({ orders, differences }: StoreAgreement): readonly string[] =>
-    orders ?? differences.map((each) => orderId.exec(each)?.[1] ?? '')
+    orders ?? differences.map((each) => writeId.exec(each)?.[1] ?? '')
   const isExplained = (each: StoreAgreement): boolean => {
     const { store, regions: compared, differing } = each
     const isPlausible = store !== 'postgres' && differing > 0 && differing <= gone.size * compared.length

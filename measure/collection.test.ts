@@ -209,7 +209,7 @@ void test('arrivals that the client shed are told, and are not the service’s f
 
 void test('acks of several writes that name one order are found', () => {
   const one = goodOperations().map((each): ClientOperation =>
-    each.orderId === null ? each : { ...each, orderId: 'the-one' },
+    each.writeId === null ? each : { ...each, writeId: 'the-one' },
   )
   const journal = measure(goodRecord(one))
   assert.equal(statusOf(journal, 'one order id per write'), 'fail')
@@ -225,7 +225,7 @@ void test('an expectation waits for what hangs, and zero operations meet nothing
   ] as const
   const hanging = regularOperations({ everyMs: 100, endMs: 20_000 }).map((each): ClientOperation =>
     each.sentMs >= 5000 && each.sentMs < 8000
-      ? { ...each, outcome: 'unknown', doneMs: each.sentMs + 3000, orderId: null, epoch: null, status: null }
+      ? { ...each, outcome: 'unknown', doneMs: each.sentMs + 3000, writeId: null, epoch: null, status: null }
       : each,
   )
   assert.equal(statusOf(measure(recordOf(plan, hanging)), 'step 3: failed'), 'missed')
@@ -314,7 +314,7 @@ void test('a longest gap in which the WAN did not answer is unknown, whichever i
 })
 
 void test('a write acked late by an old epoch keeps its own number', () => {
-  const record = goodRecord([...goodOperations(), write(29_950, 29_990, 3, { orderId: 'last', area: eu })])
+  const record = goodRecord([...goodOperations(), write(29_950, 29_990, 3, { writeId: 'last', area: eu })])
   assert.equal(measure(record).collection[eu]?.planned, 301)
 })
 

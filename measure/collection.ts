@@ -81,12 +81,12 @@ function missingHoles(
 }
 
 /** Its times are in the order in which such things happen, what was answered was sent, and an acked write has an order and an epoch. */
-function isSound({ sentNs, outcome, kind, orderId, epoch }: Operation, each: ClientOperation): boolean {
+function isSound({ sentNs, outcome, kind, epoch }: Operation, each: ClientOperation): boolean {
   const { intendedMs, startedMs = intendedMs, doneMs } = each
   const sentMs = sentNs === null ? startedMs : each.sentMs
   const isInOrder = intendedMs <= startedMs && startedMs <= sentMs && sentMs <= doneMs
   if (outcome !== 'ok') return isInOrder
-  return isInOrder && sentNs !== null && (kind !== 'write' || (orderId !== null && epoch !== null))
+  return isInOrder && sentNs !== null && (kind !== 'write' || (each.writeId !== null && epoch !== null))
 }
 
 /** What figures are computed from. */
@@ -99,7 +99,7 @@ const told = [
   'doneMs',
   'outcome',
   'status',
-  'orderId',
+  'writeId',
   'epoch',
   'total',
   'shed',

@@ -26,7 +26,7 @@ void test('a hold that expects no failure counts from the fault right before it,
   const journal = measure(expecting({ failed: 29 }))
   assert.equal(statusOf(journal, 'step 3: failed'), 'missed')
   assert.equal(journal.verdict, 'fail')
-  const hanging: ClientOperation = { ...write(19_500, 22_500, 2), outcome: 'unknown', orderId: null, epoch: null }
+  const hanging: ClientOperation = { ...write(19_500, 22_500, 2), outcome: 'unknown', writeId: null, epoch: null }
   const late = measure(expecting({ failed: 30 }, [...goodOperations(), hanging]))
   assert.equal(statusOf(late, 'step 3: failed'), 'missed')
 })
@@ -61,11 +61,11 @@ void test('a hold that expects no ack counts writes that were sent and acked in 
   const silent = goodOperations().map((each): ClientOperation =>
     each.sentMs < t0Ms || each.sentMs > 20_000
       ? each
-      : { ...each, outcome: 'failed', status: 503, orderId: null, epoch: null },
+      : { ...each, outcome: 'failed', status: 503, writeId: null, epoch: null },
   )
-  const onItsWay = write(t0Ms + 900, t0Ms + 1200, 1, { orderId: 'on-its-way' })
+  const onItsWay = write(t0Ms + 900, t0Ms + 1200, 1, { writeId: 'on-its-way' })
   assert.equal(statusOf(measure(expecting({ acked: 0 }, [...silent, onItsWay])), 'step 3: acked'), 'met')
-  const planted = write(t0Ms + 3000, t0Ms + 3050, 1, { orderId: 'planted' })
+  const planted = write(t0Ms + 3000, t0Ms + 3050, 1, { writeId: 'planted' })
   assert.equal(statusOf(measure(expecting({ acked: 0 }, [...silent, planted])), 'step 3: acked'), 'missed')
 })
 
@@ -84,7 +84,7 @@ void test('reads, what the client shed, and a WAN that stood still say nothing o
   assert.equal(statusOf(judged, 'step 3: failed'), 'met')
   assert.equal(statusOf(judged, 'step 3: acked'), 'unknown')
   const silent = goodOperations().map((each): ClientOperation =>
-    isHeld(each) ? { ...each, outcome: 'unknown', orderId: null, epoch: null, region: null } : each,
+    isHeld(each) ? { ...each, outcome: 'unknown', writeId: null, epoch: null, region: null } : each,
   )
   const stall = { part: 'wan', kind: 'stall', fromNs: ns(t0Ms), toNs: ns(20_000), ms: 15_000 } as const
   const refusing = expecting({ acked: 0 }, silent)
@@ -93,7 +93,7 @@ void test('reads, what the client shed, and a WAN that stood still say nothing o
   const held = expecting({ failed: 0, acked: 0 })
   const operations = held.operations.map((each) =>
     BigInt(each.intendedNs) >= BigInt(ns(t0Ms)) && BigInt(each.intendedNs) < BigInt(ns(20_000))
-      ? { ...each, outcome: 'failed' as const, orderId: null, epoch: null, region: null, sentNs: null, shed: true }
+      ? { ...each, outcome: 'failed' as const, writeId: null, epoch: null, region: null, sentNs: null, shed: true }
       : each,
   )
   const shed = measure({ ...held, operations })

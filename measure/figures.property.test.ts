@@ -23,12 +23,12 @@ const acks = fc
   )
   .map((drawn) =>
     ackedWrites(
-      drawn.map((each, index) => write(each.sent, each.sent + each.took, each.epoch, { orderId: `${index}` })),
+      drawn.map((each, index) => write(each.sent, each.sent + each.took, each.epoch, { writeId: `${index}` })),
     ),
   )
 
 const ackedAt = (times: readonly number[]) =>
-  writesOf(times.map((at, index) => write(at, at, 1, { orderId: `${index}` })))
+  writesOf(times.map((at, index) => write(at, at, 1, { writeId: `${index}` })))
 
 void test('the longest gap is at least the mean gap, and shrinks never when an ack is taken away', () => {
   fc.assert(
@@ -48,10 +48,10 @@ void test('a gap says of the service at most its own length, and something only 
   fc.assert(
     fc.property(times, times, (acked, unanswered) => {
       const failed = unanswered.map((at, index) => ({
-        ...write(at, at + 100, 1, { orderId: `f${index}` }),
+        ...write(at, at + 100, 1, { writeId: `f${index}` }),
         outcome: 'failed' as const,
       }))
-      const done = acked.map((at, index) => write(at, at, 1, { orderId: `${index}` }))
+      const done = acked.map((at, index) => write(at, at, 1, { writeId: `${index}` }))
       const gap = longestGap(writesOf([...done, ...failed]), 0, 20_000, true)
       assert.ok(gap !== null && gap.timing.lowMs <= (gap.timing.ms ?? 0))
       // One that is open when the load ends may yet become the longest.
@@ -79,7 +79,7 @@ void test('exactly the acked writes that are absent are lost, whatever else is p
       const ids = new Set(present.map(String))
       const { loss, lostIds } = postgresLoss(history, ids, [])
       assert.equal(loss.lostCount, history.length === 0 ? null : lostIds.length)
-      for (const ack of history) assert.equal(lostIds.includes(ack.orderId), !ids.has(ack.orderId))
+      for (const ack of history) assert.equal(lostIds.includes(ack.writeId), !ids.has(ack.writeId))
     }),
   )
 })
@@ -104,7 +104,7 @@ const mixed = fc.array(
 const thresholds = { successRate: 0.75, p99Ms: 600 }
 const operationsOf = (drawn: readonly { readonly at: number; readonly took: number; readonly ok: boolean }[]) =>
   drawn.map((each, index): ClientOperation => ({
-    ...write(each.at, each.at + each.took, 1, { orderId: `${index}` }),
+    ...write(each.at, each.at + each.took, 1, { writeId: `${index}` }),
     outcome: each.ok ? 'ok' : 'failed',
   }))
 
@@ -198,7 +198,7 @@ void test('each operation is read a bounded number of times, however many there 
   const reads = (count: number): number => {
     let seen = 0
     const operations = Array.from({ length: count }, (_, index) => {
-      const each = write(index * 10, index * 10 + (index % 7 === 0 ? 700 : 50), 1, { orderId: `${index}` })
+      const each = write(index * 10, index * 10 + (index % 7 === 0 ? 700 : 50), 1, { writeId: `${index}` })
       const get = (target: ClientOperation, key: string | symbol): unknown => {
         seen += 1
         return Reflect.get(target, key)

@@ -78,9 +78,9 @@ function measureLosses(
   const { finalReads, runbook } = record
   const { postgres } = finalReads
   const ids = (
-    byRegion: ReadonlyMap<Region, { readonly orderIds: ReadonlySet<string> }> | null,
+    byRegion: ReadonlyMap<Region, { readonly writeIds: ReadonlySet<string> }> | null,
   ): ReadonlyMap<Region, ReadonlySet<string>> | null =>
-    byRegion === null ? null : new Map([...byRegion].map(([region, each]) => [region, each.orderIds]))
+    byRegion === null ? null : new Map([...byRegion].map(([region, each]) => [region, each.writeIds]))
   return {
     postgres: postgresLoss(acks, postgres?.ids ?? null, causes),
     ...ofStores(derivedStores, (store) =>
@@ -90,7 +90,7 @@ function measureLosses(
   }
 }
 
-/** That a lost order is not found is the truth: it counts as loss, once, and not as outage for as long as somebody asks for it. */
+/** That a lost write is not found is the truth: it counts as loss, once, and not as outage for as long as somebody asks for it. */
 function withoutReadsOf(
   lostIds: readonly string[],
   operations: readonly ClientOperation[],

@@ -13,7 +13,7 @@ export interface Writes {
 
 export function writesOf(operations: readonly ClientOperation[]): Writes {
   const writes = operations.filter(({ kind }) => kind === 'write')
-  const acked = writes.filter(({ outcome, orderId, epoch }) => outcome === 'ok' && orderId !== null && epoch !== null)
+  const acked = writes.filter(({ outcome, writeId, epoch }) => outcome === 'ok' && writeId !== null && epoch !== null)
   return {
     ackMs: acked.map(({ doneMs }) => doneMs).toSorted((left, right) => left - right),
     intendedMs: writes.map(({ intendedMs }) => intendedMs).toSorted((left, right) => left - right),

@@ -15,7 +15,8 @@ export interface ClientOperation {
   readonly doneMs: number
   readonly outcome: 'ok' | 'failed' | 'unknown'
   readonly status: number | null
-  readonly orderId: string | null
+  /** The id that the service gave the write, or the write that was read. The files of a drill call it `orderId`. */
+  readonly writeId: string | null
   readonly region: string | null
   readonly epoch: number | null
   /** What a counter was at; only where one was read. */
@@ -26,7 +27,7 @@ export interface ClientOperation {
 
 /** A write that the client got a success for. */
 export interface AckedWrite extends ClientOperation {
-  readonly orderId: string
+  readonly writeId: string
   readonly epoch: number
 }
 
@@ -56,7 +57,7 @@ export function toClientOperation(operation: Operation, originNs: bigint): Clien
     doneMs: sinceMs(originNs, operation.doneNs),
     outcome: operation.outcome,
     status: operation.status,
-    orderId: operation.orderId,
+    writeId: operation.orderId,
     region: operation.region,
     epoch: operation.epoch,
     total: operation.total,
@@ -86,7 +87,7 @@ export function failuresIn(
 
 export function isAcked(operation: ClientOperation): operation is AckedWrite {
   return (
-    operation.kind === 'write' && operation.outcome === 'ok' && operation.orderId !== null && operation.epoch !== null
+    operation.kind === 'write' && operation.outcome === 'ok' && operation.writeId !== null && operation.epoch !== null
   )
 }
 

@@ -231,7 +231,7 @@ void test('service that breaks down while a region comes back is an incident of 
 
 void test('one operation that fails, and a few slow ones, are no outage', () => {
   const spoiled = regularOperations(every).map((each): ClientOperation => {
-    if (each.area === na && each.sentMs === 60_000) return { ...each, outcome: 'failed', orderId: null, epoch: null }
+    if (each.area === na && each.sentMs === 60_000) return { ...each, outcome: 'failed', writeId: null, epoch: null }
     return each.area === eu && each.sentMs > 30_000 && each.sentMs < 31_000
       ? { ...each, doneMs: each.sentMs + 900 }
       : each

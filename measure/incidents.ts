@@ -23,7 +23,7 @@ export const settledMs = 30_000
 /** What all incidents of a drill are measured from. */
 export interface Scene {
   readonly account: Account
-  /** By area that had load; without reads of lost orders, what the client shed, and what was ok though the client was late with it. */
+  /** By area that had load; without reads of lost writes, what the client shed, and what was ok though the client was late with it. */
   readonly services: ReadonlyMap<Area, Service>
   readonly thresholds: Thresholds
   /** In order of their acks. */

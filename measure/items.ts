@@ -1,4 +1,4 @@
-// The single things that went wrong, by their ids: events held twice, orders that stores disagree about, what rewinds threw away.
+// The single things that went wrong, by their ids: events held twice, writes that stores disagree about, what rewinds threw away.
 import type { Journal } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import { derivedStores, eventStores } from '#protocol/stores.ts'
@@ -17,29 +17,29 @@ export function duplicatedEvents(reads: FinalReads): Journal['duplicated'] {
   })
 }
 
-/** Acked orders that at least one store has and at least one lacks; what all of them lack is lost, and no disagreement. */
-export function divergentOrders(
+/** Acked writes that at least one store has and at least one lacks; what all of them lack is lost, and no disagreement. */
+export function divergentWrites(
   { finalReads: reads, runbook }: DrillRecord,
   acks: readonly AckedWrite[],
 ): Journal['divergent'] {
   const ofRegions = (
     store: string,
-    byRegion: ReadonlyMap<Region, { readonly orderIds: ReadonlySet<string> }> | null,
+    byRegion: ReadonlyMap<Region, { readonly writeIds: ReadonlySet<string> }> | null,
   ): readonly (readonly [string, ReadonlySet<string>])[] =>
     runbook.topology.regions.flatMap((region) => {
       const seen = byRegion?.get(region)
-      return seen === undefined ? [] : [[`${store} ${region}`, seen.orderIds] as const]
+      return seen === undefined ? [] : [[`${store} ${region}`, seen.writeIds] as const]
     })
   const stores = [
     ...(reads.postgres === null ? [] : [['postgres', reads.postgres.ids] as const]),
     ...derivedStores.flatMap((store) => ofRegions(store, reads[store])),
   ]
-  return acks.flatMap(({ orderId }) => {
+  return acks.flatMap(({ writeId }) => {
     const having = (wanted: boolean): string[] =>
-      stores.filter(([, ids]) => ids.has(orderId) === wanted).map(([store]) => store)
+      stores.filter(([, ids]) => ids.has(writeId) === wanted).map(([store]) => store)
     const presentIn = having(true)
     const missingFrom = having(false)
-    return presentIn.length === 0 || missingFrom.length === 0 ? [] : [{ orderId, presentIn, missingFrom }]
+    return presentIn.length === 0 || missingFrom.length === 0 ? [] : [{ orderId: writeId, presentIn, missingFrom }]
   })
 }
 

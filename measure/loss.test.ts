@@ -22,9 +22,9 @@ function losing(
   spans: readonly (readonly [fromMs: number, toMs: number])[],
   ...named: readonly string[]
 ): Journal {
-  const isLost = ({ sentMs, orderId }: ClientOperation): boolean =>
-    spans.some(([fromMs, toMs]) => sentMs >= fromMs && sentMs < toMs) || named.includes(orderId ?? '')
-  const ids = new Set(operations.filter((each) => !isLost(each)).map(({ orderId }) => orderId ?? ''))
+  const isLost = ({ sentMs, writeId }: ClientOperation): boolean =>
+    spans.some(([fromMs, toMs]) => sentMs >= fromMs && sentMs < toMs) || named.includes(writeId ?? '')
+  const ids = new Set(operations.filter((each) => !isLost(each)).map(({ writeId }) => writeId ?? ''))
   return measure({ ...record, finalReads: { ...record.finalReads, postgres: { ids, keys: new Set() } } })
 }
 
@@ -42,7 +42,7 @@ void test('what an old primary goes on acking after t0 counts in the window of l
   ] as const
   const operations = [
     ...regularOperations({ everyMs: 100, endMs: 90_000, out, epochs: [11_000, 41_000] }),
-    write(40_500, 43_000, 2, { orderId: 'late', region: 'b' }),
+    write(40_500, 43_000, 2, { writeId: 'late', region: 'b' }),
   ]
   const journal = losing(
     recordOf(plan, operations, { objectives: { rpo: '1s' } }),

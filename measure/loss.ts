@@ -111,13 +111,13 @@ function reportOf(lost: readonly AckedWrite[], acks: readonly AckedWrite[], caus
   const windowMs = groups.has(null) ? null : windows.reduce((most, each) => Math.max(most, each), 0)
   return {
     loss: { lostCount: lost.length, windowMs },
-    lostIds: lost.map(({ orderId }) => orderId),
+    lostIds: lost.map(({ writeId }) => writeId),
     byIncident,
     writes: new Map([...groups].flatMap(([cause, writes]) => (cause === null ? [] : [[cause.id, writes] as const]))),
   }
 }
 
-/** @param present ids of all orders in the final primary; null: not read */
+/** @param present ids of all writes in the final primary; null: not read */
 export function postgresLoss(
   acks: readonly AckedWrite[],
   present: ReadonlySet<string> | null,
@@ -126,7 +126,7 @@ export function postgresLoss(
   // Without a single ack there was nothing to lose, which is no finding.
   if (present === null || acks.length === 0) return nothingKnown
   return reportOf(
-    acks.filter((ack) => !present.has(ack.orderId)),
+    acks.filter((ack) => !present.has(ack.writeId)),
     acks,
     causes,
   )
@@ -137,10 +137,10 @@ export interface RegionalLossReport extends LossReport {
 }
 
 /**
- * Kafka, Redis: an acked order counts once, whichever regions miss it. Nothing is known where a region was not read: what the others lack
+ * Kafka, Redis: an acked write counts once, whichever regions miss it. Nothing is known where a region was not read: what the others lack
  * may still come from there.
  * @param regions those that have the store
- * @param present order ids by region; null: not read
+ * @param present ids by region; null: not read
  */
 export function regionalLoss(
   regions: readonly Region[],
@@ -151,12 +151,12 @@ export function regionalLoss(
   const isWhole = regions.every((region) => present?.has(region))
   if (present === null || !isWhole || acks.length === 0) return { ...nothingKnown, missing: [] }
   const missing = [...present].flatMap(([region, ids]) =>
-    acks.filter((ack) => !ids.has(ack.orderId)).map((ack) => ({ region, orderId: ack.orderId })),
+    acks.filter((ack) => !ids.has(ack.writeId)).map((ack) => ({ region, orderId: ack.writeId })),
   )
   const lostIds = new Set(missing.map((each) => each.orderId))
   return {
     ...reportOf(
-      acks.filter((ack) => lostIds.has(ack.orderId)),
+      acks.filter((ack) => lostIds.has(ack.writeId)),
       acks,
       causes,
     ),
@@ -174,14 +174,14 @@ export function refusedButPresent(
     .map((each) => each.key)
 }
 
-/** Order ids that acks of several writes name: at most one of them can be in the store. */
-export function sharedOrderIds(acks: readonly AckedWrite[]): readonly string[] {
+/** Ids that acks of several writes name: at most one of them can be in the store. */
+export function sharedWriteIds(acks: readonly AckedWrite[]): readonly string[] {
   const keyOf = new Map<string, string>()
   const shared = new Set<string>()
-  for (const { orderId, key } of acks) {
-    const known = keyOf.get(orderId)
-    if (known !== undefined && known !== key) shared.add(orderId)
-    keyOf.set(orderId, known ?? key)
+  for (const { writeId, key } of acks) {
+    const known = keyOf.get(writeId)
+    if (known !== undefined && known !== key) shared.add(writeId)
+    keyOf.set(writeId, known ?? key)
   }
   return [...shared]
 }

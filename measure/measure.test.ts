@@ -80,9 +80,9 @@ void test('service is not restored before a first write is acked, in no area, an
 void test('reads that are answered do not make a service restored in which no write is acked', () => {
   const operations = goodOperations().map((each): ClientOperation => {
     const reads = each.area === ap && each.sentMs >= t0Ms && each.sentMs < 22_000
-    return reads ? { ...each, kind: 'read', outcome: 'ok', orderId: null } : each
+    return reads ? { ...each, kind: 'read', outcome: 'ok', writeId: null } : each
   })
-  const lastWrite = { ...write(t0Ms + 4000, t0Ms + 4100, 2), area: ap, orderId: 'ap-late' }
+  const lastWrite = { ...write(t0Ms + 4000, t0Ms + 4100, 2), area: ap, writeId: 'ap-late' }
   const { rto } = measure(goodRecord([...operations, lastWrite]))
   assert.deepEqual(rto.areas[ap], { firstWriteMs: 4100, restoredMs: 4100, resolutionMs: 4100, stillOutMs: null })
 })
@@ -118,8 +118,8 @@ void test('a missing event and a missing projection are found in the one region 
     ...good,
     finalReads: {
       ...good.finalReads,
-      kafka: new Map([...good.finalReads.kafka, [c, { ...kafka, orderIds: without(kafka.orderIds, lostId) }]]),
-      redis: new Map([...good.finalReads.redis, [b, { ...redis, orderIds: without(redis.orderIds, lostId) }]]),
+      kafka: new Map([...good.finalReads.kafka, [c, { ...kafka, writeIds: without(kafka.writeIds, lostId) }]]),
+      redis: new Map([...good.finalReads.redis, [b, { ...redis, writeIds: without(redis.writeIds, lostId) }]]),
     },
   })
   assert.equal(journal.rpo.kafka.lostCount, 1)
@@ -130,7 +130,7 @@ void test('a missing event and a missing projection are found in the one region 
 })
 
 void test('a write sent after the first ack of epoch 2 and acked under epoch 1 is split brain', () => {
-  const planted = write(t0Ms + 3000, t0Ms + 3050, 1, { orderId: 'planted', region: 'a' })
+  const planted = write(t0Ms + 3000, t0Ms + 3050, 1, { writeId: 'planted', region: 'a' })
   const journal = measure(goodRecord([...goodOperations(), planted]))
   assert.equal(journal.splitBrain.count, 1)
   assert.equal(statusOf(journal, 'no split brain'), 'fail')
@@ -138,12 +138,12 @@ void test('a write sent after the first ack of epoch 2 and acked under epoch 1 i
 })
 
 void test('a late ack of a write sent before is no split brain', () => {
-  const late = write(t0Ms - 10, t0Ms + 9000, 1, { orderId: 'late', region: 'a' })
+  const late = write(t0Ms - 10, t0Ms + 9000, 1, { writeId: 'late', region: 'a' })
   assert.equal(measure(goodRecord([...goodOperations(), late])).splitBrain.count, 0)
 })
 
 void test('two regions that ack in one epoch are found', () => {
-  const planted = write(t0Ms + 3000, t0Ms + 3050, 2, { orderId: 'planted', region: 'c' })
+  const planted = write(t0Ms + 3000, t0Ms + 3050, 2, { writeId: 'planted', region: 'c' })
   const journal = measure(goodRecord([...goodOperations(), planted]))
   assert.equal(statusOf(journal, 'one region per epoch'), 'fail')
   assert.equal(journal.verdict, 'fail')
@@ -175,10 +175,10 @@ void test('an event applied twice is found; one delivered twice is only counted'
 
 void test('a refused write that is in the table is a lie and is found', () => {
   const refused: ClientOperation = {
-    ...write(1000, 1010, 1, { orderId: 'refused' }),
+    ...write(1000, 1010, 1, { writeId: 'refused' }),
     outcome: 'failed',
     status: 503,
-    orderId: null,
+    writeId: null,
     epoch: null,
   }
   const good = goodRecord([...goodOperations(), refused])
@@ -263,7 +263,7 @@ void test('without load nothing is measured, and nothing passes', () => {
 
 void test('service that never comes back misses its objectives; it is not unknown', () => {
   const operations = goodOperations().map((each): ClientOperation =>
-    each.sentMs < t0Ms ? each : { ...each, outcome: 'failed', status: 503, orderId: null, epoch: null },
+    each.sentMs < t0Ms ? each : { ...each, outcome: 'failed', status: 503, writeId: null, epoch: null },
   )
   const journal = measure(goodRecord(operations))
   assert.equal(statusOf(journal, 'rto'), 'missed')
@@ -271,7 +271,7 @@ void test('service that never comes back misses its objectives; it is not unknow
 })
 
 void test('a failure during the failback is counted and misses the objective', () => {
-  const failed: ClientOperation = { ...write(22_500, 22_600, 3), outcome: 'failed', orderId: null, epoch: null }
+  const failed: ClientOperation = { ...write(22_500, 22_600, 3), outcome: 'failed', writeId: null, epoch: null }
   const journal = measure(goodRecord([...goodOperations(), failed]))
   assert.equal(journal.failback.failed, 1)
   assert.equal(statusOf(journal, 'failback-failed'), 'missed')
@@ -307,7 +307,7 @@ void test('reads of an order that is lost are loss, not outage; reads of another
       key,
       outcome: 'failed',
       status: 404,
-      orderId: null,
+      writeId: null,
       epoch: null,
     }))
   const lossy = { ...good.finalReads, postgres: { ...postgres, ids: without(postgres.ids, lostId) } }

@@ -31,8 +31,8 @@ import { judgeExpectations } from './expectations.ts'
 import { sinceMs, type ClientOperation } from './history.ts'
 import { type IncidentMeasured } from './incidents.ts'
 import { withDataSets } from './data-sets.ts'
-import { divergentOrders, duplicatedEvents, thrownAway } from './items.ts'
-import { lossByStore, nothingKnown, notMeasured, sharedOrderIds } from './loss.ts'
+import { divergentWrites, duplicatedEvents, thrownAway } from './items.ts'
+import { lossByStore, nothingKnown, notMeasured, sharedWriteIds } from './loss.ts'
 import { machineLoadOf } from './machine.ts'
 import {
   isOfDrill,
@@ -89,18 +89,18 @@ function judgedObjectives(record: DrillRecord, figures: Figures): readonly Objec
   })
 }
 
-/** Orders that a final primary does not have, though they may have been seen: lost, or thrown away in a rewind. */
-function goneOrders(record: DrillRecord, lostIds: readonly string[]): ReadonlySet<string> {
+/** Writes that a final primary does not have, though they may have been seen: lost, or thrown away in a rewind. */
+function goneWrites(record: DrillRecord, lostIds: readonly string[]): ReadonlySet<string> {
   return new Set([...lostIds, ...thrownAway(record).flatMap(({ orderIds }) => orderIds)])
 }
 
-/** Orders that an operator gave up by name, since disks were lost: those that the epoch lacks that he had begun, of lower ones. */
+/** Writes that an operator gave up by name, since disks were lost: those that the epoch lacks that he had begun, of lower ones. */
 function acceptedLoss(record: DrillRecord, { losses, incidents }: Figures): readonly string[] {
   const below = givenUpBelow(record)
   return incidents
     .filter(({ cause }) => cause.acceptsLoss)
     .flatMap(({ cause }) => losses.postgres.writes.get(cause.id) ?? [])
-    .flatMap(({ epoch, orderId }) => (epoch < below ? [orderId] : []))
+    .flatMap(({ epoch, writeId }) => (epoch < below ? [writeId] : []))
 }
 
 /** With `commit: quorum`; asynchronous commits may lose what they have acked. */
@@ -134,7 +134,7 @@ function checksOf(record: DrillRecord, figures: Figures): readonly Check[] {
     mustBeNone('one region per epoch', ofAcks(sharedEpochs(acks).length), 'epochs in which more than one region acked'),
     mustBeNone(
       'one order id per write',
-      ofAcks(sharedOrderIds(acks).length),
+      ofAcks(sharedWriteIds(acks).length),
       'order ids that acks of several writes name',
     ),
     ...workloads[record.runbook.load.workload].checks(record, figures),
@@ -152,7 +152,7 @@ function checksOf(record: DrillRecord, figures: Figures): readonly Check[] {
     ...serviceIsBack(record, figures.scene, incidents),
     ...storesAgree(
       record,
-      record.runbook.topology.commit === 'async' ? goneOrders(record, losses.postgres.lostIds) : new Set(accepted),
+      record.runbook.topology.commit === 'async' ? goneWrites(record, losses.postgres.lostIds) : new Set(accepted),
     ),
     ...(record.interruption === null
       ? []
@@ -376,7 +376,7 @@ function forPeople(record: DrillRecord, { losses, served, acks, incidents, missi
       ...ofStores(derivedStores, (store) => [...losses[store].missing]),
     },
     duplicated: duplicatedEvents(record.finalReads),
-    divergent: divergentOrders(record, acks),
+    divergent: divergentWrites(record, acks),
     refusedButPresent: [...(losses.refused ?? [])],
     exports: thrownAway(record),
     command: record.command,

@@ -48,8 +48,8 @@ void test('a failback that was left out, since the role was at home, meets its o
 
 void test('reads of a lost order are loss and not stale; where operations are missing, the number is unknown', () => {
   const operations = regularOperations({ everyMs: 100, endMs: 60_000, areas: [na] })
-  const lost = operations[50]?.orderId ?? assert.fail()
-  const read = { kind: 'read', key: lost, status: 404, outcome: 'failed', orderId: null, epoch: null } as const
+  const lost = operations[50]?.writeId ?? assert.fail()
+  const read = { kind: 'read', key: lost, status: 404, outcome: 'failed', writeId: null, epoch: null } as const
   const record = recordOf(
     [[0, { hold: '60s' }]],
     operations.map((each, index) => (index > 300 && index < 340 ? { ...each, ...read } : each)),
@@ -68,7 +68,7 @@ void test('reads of a lost order are loss and not stale; where operations are mi
 })
 
 void test('what failed while the WAN stood still, and what the client shed, is held against nobody', () => {
-  const failed = { outcome: 'failed', orderId: null, epoch: null, region: null } as const
+  const failed = { outcome: 'failed', writeId: null, epoch: null, region: null } as const
   const good = goodRecord()
   const broken = (more: object) =>
     good.operations.map((each) =>

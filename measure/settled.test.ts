@@ -79,7 +79,7 @@ void test('behind a bad operation alone no outage of a second may hide', () => {
   const rare = regularOperations({ everyMs: 1000, endMs, kind: (index) => (index % 10 === 5 ? 'write' : 'read') })
   const failed = rare.map((each) =>
     each.kind === 'write' && each.intendedMs > 24_000 && each.intendedMs < 26_000
-      ? { ...each, outcome: 'failed' as const, orderId: null, epoch: null }
+      ? { ...each, outcome: 'failed' as const, writeId: null, epoch: null }
       : each,
   )
   near(drill(failed, null).incidents[0]?.restoredMs, 15_500, 1000)
@@ -160,7 +160,7 @@ void test('windows that are good while no write is acked are no return of servic
     const isRead = index % 2 === 0
     if (isRead) return { ...each, kind: 'read' as const, epoch: null }
     const isOut = each.intendedMs >= 10_000 && each.intendedMs < 55_000
-    return isOut ? { ...each, outcome: 'failed' as const, orderId: null, epoch: null } : each
+    return isOut ? { ...each, outcome: 'failed' as const, writeId: null, epoch: null } : each
   })
   const record = recordOf(
     [

@@ -12,7 +12,7 @@ import type { DrillRecord } from './record/record.ts'
 import { measured, unknownTiming, type Timing } from '#runbook/timing.ts'
 import { na } from '#test/fixtures/layouts.ts'
 
-const gone = { outcome: 'unknown', status: null, orderId: null, epoch: null, region: null } as const
+const gone = { outcome: 'unknown', status: null, writeId: null, epoch: null, region: null } as const
 
 /** Its controllers answered, and moved nothing. */
 const calm = (record: DrillRecord): DrillRecord => ({ ...record, events: goodRecord().events.slice(0, 1) })
@@ -165,7 +165,7 @@ void test('a first write that never came is told with how long it lacked', () =>
 
 void test('a read of a lost order is no failure of a hold', () => {
   const lost = 'na-49'
-  const read = { kind: 'read', key: lost, outcome: 'failed', status: 404, orderId: null, epoch: null } as const
+  const read = { kind: 'read', key: lost, outcome: 'failed', status: 404, writeId: null, epoch: null } as const
   const record = goodRecord(
     goodOperations().map((each) =>
       each.area === na && each.intendedMs >= 24_000 && each.intendedMs < 24_500 ? { ...each, ...read } : each,

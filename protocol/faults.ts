@@ -25,7 +25,8 @@ const regionTarget = z.string().regex(anyOf(patterns.region), `expected "region 
 
 /** These make the load and measure it: what a fault does to them would be told as the service's doing. */
 const harnessServices: readonly string[] = ['client'] satisfies readonly (keyof typeof areaHosts)[]
-const namesHarness = (target: string): boolean => servicesNamed(target).some(({ service }) => harnessServices.includes(service))
+const namesHarness = (target: string): boolean =>
+  servicesNamed(target).some(({ service }) => harnessServices.includes(service))
 
 /** Services of some kinds in some sites: `controller.a`, `controller.*`, `controller.*, etcd.*`. */
 function servicesTarget(services: readonly string[], example: string): z.ZodString {
@@ -53,7 +54,10 @@ const anyServices = servicesTarget(
 const linkTarget = z
   .string()
   .max(longestTarget, `expected a target of at most ${longestTarget} letters`)
-  .regex(anyOf(patterns['all-links'], patterns['one-way'], patterns['both-ways']), 'expected "all", "a -> b,c" or "a <-> b"')
+  .regex(
+    anyOf(patterns['all-links'], patterns['one-way'], patterns['both-ways']),
+    'expected "all", "a -> b,c" or "a <-> b"',
+  )
 
 const cutTarget = z
   .string()

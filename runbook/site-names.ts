@@ -35,7 +35,9 @@ export function unknownInTarget(layout: Layout, target: string): Told | null {
   const found = JSON.stringify(target)
   const read = readTarget(target)
   if ('region' in read)
-    return isRegion(layout, read.region) ? null : { expected: `expected "${read.form} X" with X ${oneOf(layout.regions)}`, found }
+    return isRegion(layout, read.region)
+      ? null
+      : { expected: `expected "${read.form} X" with X ${oneOf(layout.regions)}`, found }
   if (read.form === 'services') return unknownService(layout, target)
   const unknown = endsOf(read).find((site) => !isSite(layout, site))
   if (unknown === undefined) return null

@@ -31,7 +31,7 @@ void test('a demand within the doubt is neither met nor missed', () => {
 
 void test('service is back by when the next operation was started, not by when it was intended', () => {
   const thresholds = { successRate: 0.9, p99Ms: 500 }
-  const at = (ms: number): ClientOperation => write(ms, ms + 10, 1, { orderId: `${ms}` })
+  const at = (ms: number): ClientOperation => write(ms, ms + 10, 1, { writeId: `${ms}` })
   const operations = [100, 200, 300, 400, 500, 600]
     .map(at)
     .map((each): ClientOperation =>

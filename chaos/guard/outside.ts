@@ -294,9 +294,10 @@ function keyOf({ id, injectedNs }: LedgerEntry): string {
 
 /** Whether a container is of what a fault strikes, so that its end may be that fault's doing. */
 function coversContainer(layout: Layout, { target }: LedgerEntry, name: string): boolean {
-  const read = readTarget(target).form === 'region'
-    ? () => containersOf(layout, regionOf(layout, target))
-    : () => servicesOf(layout, target)
+  const read =
+    readTarget(target).form === 'region'
+      ? () => containersOf(layout, regionOf(layout, target))
+      : () => servicesOf(layout, target)
   return unlessUnread(read, []).some((each) => nameOf(each) === name)
 }
 

@@ -42,7 +42,8 @@ export function containersOf(layout: Layout, region: Region): readonly Target[] 
 /** `controller.*, etcd.a` to containers. @throws RangeError for a service that its site does not have */
 export function servicesOf(layout: Layout, target: string): readonly Target[] {
   const named = servicesNamed(target)
-  if (named.length === 0) throw new RangeError(`expected services, each as "service.site", saw ${JSON.stringify(target)}`)
+  if (named.length === 0)
+    throw new RangeError(`expected services, each as "service.site", saw ${JSON.stringify(target)}`)
   return named.flatMap(({ name: each, service, site }): readonly Target[] => {
     const all = servicesCalled(layout, [service]) as readonly Target[]
     const found = site === '*' ? all : all.filter((one) => one.site === site)

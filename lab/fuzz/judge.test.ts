@@ -46,10 +46,10 @@ void test('an event that is in no Kafka, or was applied twice, is a violation', 
   const { finalReads } = goodRecord()
   const poor = new Map(finalReads.kafka)
   const all = poor.get(b)
-  poor.set(b, { orderIds: new Set([...(all?.orderIds ?? [])].slice(1)), eventIds: all?.eventIds ?? [] })
+  poor.set(b, { writeIds: new Set([...(all?.writeIds ?? [])].slice(1)), eventIds: all?.eventIds ?? [] })
   assert.match(violationsOf(fuzzed({ finalReads: { ...finalReads, kafka: poor } })).join(), /rpo: .*kafka 1 lost/)
   const twice = new Map(finalReads.redis)
-  twice.set(c, { orderIds: all?.orderIds ?? new Set(), applied: { count: 8, distinct: 7 } })
+  twice.set(c, { writeIds: all?.writeIds ?? new Set(), applied: { count: 8, distinct: 7 } })
   assert.match(
     violationsOf(fuzzed({ finalReads: { ...finalReads, redis: twice } })).join(),
     /events applied once: events applied twice: 1/,

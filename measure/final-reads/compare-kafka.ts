@@ -26,7 +26,7 @@ export async function compareKafka(comparing: Comparing, reads: KafkaReads | Err
     await readUntilSettled(comparing, reads)
     compared.rows = reads.events.size
     for (const difference of reads.events.differences()) {
-      compared.differences.add(() => sentenceOf(difference), difference.orderId)
+      compared.differences.add(() => sentenceOf(comparing.world.entity.noun, difference), difference.writeId)
     }
   })
 }
@@ -57,8 +57,8 @@ async function readUntilSettled(comparing: Comparing, { readers, events }: Kafka
   await until(look, settleWithinMs, signal, note)
 }
 
-function sentenceOf({ eventId, orderId, missingIn, thereIn, hasOtherValues }: EventDifference): string {
+function sentenceOf(noun: string, { eventId, writeId, missingIn, thereIn, hasOtherValues }: EventDifference): string {
   const missing = missingIn.length === 0 ? [] : [`missing in ${missingIn.join(', ')}, there in ${thereIn.join(', ')}`]
   const values = hasOtherValues ? [`its records in ${thereIn.join(', ')} have different values`] : []
-  return `event ${eventId} of order ${orderId}: ${[...missing, ...values].join('; ')}`
+  return `event ${eventId} of ${noun} ${writeId}: ${[...missing, ...values].join('; ')}`
 }

@@ -5,7 +5,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import type { StoreAgreement } from '../record/record.ts'
 import { absent, agreementOf, asked, noPrimary, type Compared, type Comparing } from './comparing.ts'
 import { Differences } from './differences.ts'
-import { copyOf, tables } from './postgres-copy.ts'
+import { copyOf, tablesOf } from './postgres-copy.ts'
 import { RegionPostgres } from './region-postgres.ts'
 import { settling } from './settling.ts'
 import { compareTable, type TableCopy } from './table-comparison.ts'
@@ -39,7 +39,7 @@ async function compareTables(comparing: Comparing, compared: Compared): Promise<
   compared.regions = sessions.map(({ region }) => region).toSorted()
   if (sessions.length < 2) return
   const settle = settling(settleWithinMs, signal, note)
-  for (const table of tables) {
+  for (const table of tablesOf(world.entity)) {
     const copies = sessions.map((postgres): TableCopy =>
       copyOf(table, postgres.region, (text, values) => asked(comparing, postgres, text, values)),
     )

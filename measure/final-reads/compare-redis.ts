@@ -1,23 +1,20 @@
-// Each region's projection against the orders of the primary's Postgres: value by value, and nothing besides.
+// Each region's projection against the writes of the primary's Postgres: value by value, and nothing besides.
 import { z } from 'zod'
-import { order, type Order } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { throwIfInterrupted, untilAnswered } from '#runtime/wait.ts'
 import type { StoreAgreement } from '../record/record.ts'
 import { absent, agreementOf, asked, noPrimary, notRead, type Compared, type Comparing } from './comparing.ts'
 import { Differences, shown } from './differences.ts'
+import type { Entity, Written } from './entity.ts'
 import { Kept } from './kept.ts'
 import { RegionRedis } from './redis.ts'
 import { RegionPostgres, type Row } from './region-postgres.ts'
 import { settling, type Settle } from './settling.ts'
 
-const ordersAtATime = 2000
-const columns = 'id::text AS id, customer, item, quantity, region, epoch::integer AS epoch, created_at'
-
-const fields = order.keyof().options
+const rowsAtATime = 2000
 
 interface ComparingRedis extends Comparing {
-  /** Orders that Postgres did not have when the drill began, though a region had projected them. */
+  /** Writes that Postgres did not have when the drill began, though a region had projected them. */
   readonly unstoredBefore: ReadonlySet<string>
 }
 
@@ -26,13 +23,13 @@ interface Place {
   readonly id: string
 }
 
-/** What both sides say of one order; null: they have none. */
+/** What both sides say of one write; null: they have none. */
 interface Pair extends Place {
   readonly stored: string | null
   readonly projected: string | null
 }
 
-/** @param full why some orders can't have a projection; null: all can */
+/** @param full why some writes can't have a projection; null: all can */
 export async function compareRedis(comparing: ComparingRedis, full: string | null): Promise<StoreAgreement> {
   const compared: Compared = {
     regions: [],
@@ -54,11 +51,12 @@ export async function compareRedis(comparing: ComparingRedis, full: string | nul
 
 class Projections {
   readonly #comparing: ComparingRedis
+  readonly #entity: Entity
   readonly #postgres: RegionPostgres
   readonly #redises: ReadonlyMap<Region, Kept<RegionRedis>>
   readonly #compared: Compared
   readonly #settle: Settle
-  /** Projections of stored orders, by region. */
+  /** Projections of stored writes, by region. */
   readonly #found = new Map<Region, number>()
 
   constructor(
@@ -68,6 +66,7 @@ class Projections {
     compared: Compared,
   ) {
     this.#comparing = comparing
+    this.#entity = comparing.world.entity
     this.#postgres = postgres
     this.#redises = redises
     this.#compared = compared
@@ -84,21 +83,22 @@ class Projections {
         if (projected !== null) this.#found.set(region, (this.#found.get(region) ?? 0) + 1)
       await this.#judge(pairs)
       this.#compared.rows += stored.size
-      this.#comparing.note(`Redis: ${this.#compared.rows} orders compared`)
-      if (stored.size < ordersAtATime) break
+      this.#comparing.note(`Redis: ${this.#compared.rows} writes compared`)
+      if (stored.size < rowsAtATime) break
       after = [...stored.keys()].at(-1) ?? null
     }
     for (const region of regions) await this.#judgeExtras(region)
   }
 
   async #judge(pairs: readonly Pair[]): Promise<void> {
+    const isDifferent = (pair: Pair): boolean => differs(this.#entity, pair)
     const left = await this.#settle(pairs.filter(isDifferent), async (differing) =>
       (await this.#lookAgain(differing)).filter(isDifferent),
     )
     for (const pair of left) this.#compared.differences.add(() => this.#sentenceOf(pair), pair.id)
   }
 
-  /** Looked for only where there are more projections than stored orders that have one. */
+  /** Looked for only where there are more projections than stored writes that have one. */
   async #judgeExtras(region: Region): Promise<void> {
     const count = await this.#ask(region, async (redis) => {
       let count = 0
@@ -122,7 +122,7 @@ class Projections {
 
   #isKnownLost({ id, projected }: Pair): boolean {
     const { unstoredBefore, givenUpBelow } = this.#comparing
-    const epoch = projected === null ? null : (orderIn(projected)?.epoch ?? null)
+    const epoch = projected === null ? null : (writtenIn(this.#entity, projected)?.epoch ?? null)
     return unstoredBefore.has(id) || (epoch !== null && epoch < givenUpBelow)
   }
 
@@ -144,12 +144,12 @@ class Projections {
 
   async #storedAfter(after: string | null): Promise<ReadonlyMap<string, string>> {
     const where = after === null ? '' : 'WHERE id > $1::uuid'
-    const text = `SELECT ${columns} FROM orders ${where} ORDER BY id LIMIT ${ordersAtATime}`
+    const text = `SELECT ${this.#entity.columns} FROM ${this.#entity.table} ${where} ORDER BY id LIMIT ${rowsAtATime}`
     return projectionsOf(await asked(this.#comparing, this.#postgres, text, after === null ? [] : [after]))
   }
 
   async #storedOf(ids: readonly string[]): Promise<ReadonlyMap<string, string>> {
-    const text = `SELECT ${columns} FROM orders WHERE id = ANY($1::uuid[])`
+    const text = `SELECT ${this.#entity.columns} FROM ${this.#entity.table} WHERE id = ANY($1::uuid[])`
     const known = ids.filter((id) => z.uuid().safeParse(id).success)
     return projectionsOf(await asked(this.#comparing, this.#postgres, text, [known]))
   }
@@ -165,38 +165,39 @@ class Projections {
   }
 
   #sentenceOf({ region, id, stored, projected }: Pair): string {
+    const named = `${this.#entity.noun} ${id}`
     const primary = this.#postgres.region
-    if (projected === null) return `order ${id}: missing in Redis of ${region}, there in Postgres of ${primary}`
-    if (stored === null) return `order ${id}: missing in Postgres of ${primary}, there in Redis of ${region}`
-    const differing = differingFields(orderIn(projected), orderIn(stored)).map(
+    if (projected === null) return `${named}: missing in Redis of ${region}, there in Postgres of ${primary}`
+    if (stored === null) return `${named}: missing in Postgres of ${primary}, there in Redis of ${region}`
+    const differing = differingFields(writtenIn(this.#entity, projected), writtenIn(this.#entity, stored)).map(
       ([field, left, right]) => `${field} is ${left} in Redis of ${region}, ${right} in Postgres of ${primary}`,
     )
-    if (differing.length > 0) return `order ${id}: ${differing.join('; ')}`
-    return `order ${id}: expected an order in Redis of ${region}, saw ${shown(projected)}`
+    if (differing.length > 0) return `${named}: ${differing.join('; ')}`
+    return `${named}: expected its projection in Redis of ${region}, saw ${shown(projected)}`
   }
 }
 
-function isDifferent({ stored, projected }: Pair): boolean {
+function differs(entity: Entity, { stored, projected }: Pair): boolean {
   if (stored === projected) return false
   if (stored === null || projected === null) return true
-  const [left, right] = [orderIn(stored), orderIn(projected)]
+  const [left, right] = [writtenIn(entity, stored), writtenIn(entity, projected)]
   return left === null || right === null || differingFields(left, right).length > 0
 }
 
 /** Names of the fields, and both values as JSON. */
-function differingFields(left: Order | null, right: Order | null): readonly (readonly [string, string, string])[] {
+function differingFields(left: Written | null, right: Written | null): readonly (readonly [string, string, string])[] {
   if (left === null || right === null) return []
-  return fields.flatMap((field) =>
+  return Object.keys(left).flatMap((field) =>
     left[field] === right[field]
       ? []
       : [[field, shown(JSON.stringify(left[field])), shown(JSON.stringify(right[field]))] as const],
   )
 }
 
-/** Null if the text is no order. */
-function orderIn(text: string): Order | null {
+/** Null if the text has another shape. */
+function writtenIn({ shape }: Entity, text: string): Written | null {
   try {
-    return order.parse(JSON.parse(text))
+    return shape.parse(JSON.parse(text))
   } catch {
     return null
   }
@@ -204,19 +205,5 @@ function orderIn(text: string): Order | null {
 
 /** As the projection keeps them: the very text, as a rule. */
 function projectionsOf(rows: readonly Row[]): ReadonlyMap<string, string> {
-  return new Map(
-    rows.map(({ created_at: createdAt, ...row }) => {
-      const { customer, item, quantity, id, region, epoch } = row
-      const text = JSON.stringify({
-        customer,
-        item,
-        quantity,
-        id,
-        region,
-        epoch,
-        createdAt: (createdAt as Date).toISOString(),
-      })
-      return [String(id), text]
-    }),
-  )
+  return new Map(rows.map((row) => [String(row['id']), JSON.stringify(row)]))
 }

@@ -6,13 +6,14 @@ import { messageOf } from '#runtime/message-of.ts'
 import type { StoreAgreement } from '../record/record.ts'
 import { Interrupted, throwIfInterrupted, untilAnswered } from '#runtime/wait.ts'
 import type { Differences } from './differences.ts'
-import type { RegionPostgres, Row, StoresOf } from './region-postgres.ts'
+import type { RegionPostgres, Row } from './region-postgres.ts'
+import type { EntityStores } from './entity.ts'
 
 export interface Comparing {
-  readonly world: StoresOf
+  readonly world: EntityStores
   readonly primary: Region | null
   readonly live: readonly Region[]
-  /** In this epoch controllers went on without what lost disks had held, by an order's word: Postgres may lack orders of lower ones. 0: in none. */
+  /** In this epoch controllers went on without what lost disks had held, by an order's word: Postgres may lack writes of lower ones. 0: in none. */
   readonly givenUpBelow: number
   /** A question that fails is asked again for so long. */
   readonly answerWithinMs: number
@@ -74,6 +75,6 @@ export async function agreementOf(
   }
   const { regions, rows, differences, unread } = compared
   const reason = unread.length === 0 ? null : unread.join('; ')
-  const { count: differing, sentences, orders } = differences
-  return { store, regions, rows, differing, differences: sentences, orders, unread: reason }
+  const { count: differing, sentences, writes } = differences
+  return { store, regions, rows, differing, differences: sentences, orders: writes, unread: reason }
 }

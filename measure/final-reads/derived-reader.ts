@@ -4,12 +4,12 @@ import { messageOf } from '#runtime/message-of.ts'
 import { Interrupted } from '#runtime/wait.ts'
 import type { Held, StoreAgreement } from '../record/record.ts'
 import type { Comparing } from './comparing.ts'
-import type { StoresOf } from './region-postgres.ts'
+import type { EntityStores } from './entity.ts'
 
 export interface Wanted {
-  readonly world: StoresOf
+  readonly world: EntityStores
   readonly live: readonly Region[]
-  /** Orders that are waited for. */
+  /** Writes that are waited for. */
   readonly awaitedIds: readonly string[]
   /** Other acked ones: looked for, and not waited for. */
   readonly otherIds: readonly string[]
@@ -20,7 +20,7 @@ export interface Wanted {
 
 export interface Read {
   readonly held: ReadonlyMap<Region, Held>
-  /** Awaited orders that some region still lacks. */
+  /** Awaited writes that some region still lacks. */
   readonly left: readonly string[]
 }
 
@@ -43,7 +43,7 @@ export interface DerivedReader extends AsyncDisposable {
  * @throws Error if the store does not answer in one of `regions`
  */
 export type PrepareReader = (
-  world: StoresOf,
+  world: EntityStores,
   primary: Region,
   regions: readonly Region[],
 ) => Promise<() => DerivedReader>

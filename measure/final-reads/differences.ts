@@ -1,16 +1,16 @@
-// What stores disagree about: counted, with the orders that it is about, and the first of it in words.
+// What stores disagree about: counted, with the writes that it is about, and the first of it in words.
 
 const inWords = 20
 
 export class Differences {
   readonly #sentences: string[] = []
-  readonly #orders = new Set<string>()
+  readonly #writes = new Set<string>()
   #count = 0
 
-  /** @param order its id, where the difference is about one */
-  add(sentence: () => string, order: string | null = null): void {
+  /** @param write its id, where the difference is about one */
+  add(sentence: () => string, write: string | null = null): void {
     this.#count += 1
-    if (order !== null) this.#orders.add(order)
+    if (write !== null) this.#writes.add(write)
     if (this.#sentences.length < inWords) this.#sentences.push(sentence())
   }
 
@@ -18,8 +18,8 @@ export class Differences {
     return this.#count
   }
 
-  get orders(): readonly string[] {
-    return [...this.#orders]
+  get writes(): readonly string[] {
+    return [...this.#writes]
   }
 
   get sentences(): readonly string[] {

@@ -10,13 +10,13 @@ function filled(count: number): EventTable {
   const events = new EventTable(regions)
   for (const region of regions)
     for (let index = 0; index < count; index += 1)
-      events.saw(region, { eventId: `e${index}`, orderId: `o${index}`, value: Buffer.from(`value ${index}`) })
+      events.saw(region, { eventId: `e${index}`, writeId: `o${index}`, value: Buffer.from(`value ${index}`) })
   return events
 }
 
 void test('the same events in all regions agree, those that came twice too', () => {
   const events = filled(50)
-  events.saw(b, { eventId: 'e7', orderId: 'o7', value: Buffer.from('value 7') })
+  events.saw(b, { eventId: 'e7', writeId: 'o7', value: Buffer.from('value 7') })
   assert.deepEqual([...events.differences()], [])
   assert.equal(events.size, 50)
   assert.deepEqual(
@@ -27,8 +27,8 @@ void test('the same events in all regions agree, those that came twice too', () 
 
 void test('an event that a region lacks, one with another value or order, and one with two values are found', () => {
   const events = filled(3)
-  const saw = (region: (typeof regions)[number], eventId: string, value: string | null, orderId = 'o'): void => {
-    events.saw(region, { eventId, orderId, value: value === null ? null : Buffer.from(value) })
+  const saw = (region: (typeof regions)[number], eventId: string, value: string | null, writeId = 'o'): void => {
+    events.saw(region, { eventId, writeId, value: value === null ? null : Buffer.from(value) })
   }
   for (const region of [a, c]) saw(region, 'lacked', 'v')
   for (const region of regions) saw(region, 'changed', region === c ? 'other' : 'v')

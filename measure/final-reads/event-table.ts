@@ -5,13 +5,13 @@ import type { Region } from '#protocol/sites.ts'
 /** What one record says. */
 export interface SeenEvent {
   readonly eventId: string
-  readonly orderId: string
+  readonly writeId: string
   readonly value: Buffer | null
 }
 
 export interface EventDifference {
   readonly eventId: string
-  readonly orderId: string
+  readonly writeId: string
   readonly missingIn: readonly Region[]
   readonly thereIn: readonly Region[]
   /** A region has it with another value than the first one, or with two. */
@@ -25,7 +25,7 @@ export class EventTable {
   readonly #regions: readonly Region[]
   readonly #indexes = new Map<string, number>()
   readonly #eventIds: string[] = []
-  readonly #orderIds: string[] = []
+  readonly #writeIds: string[] = []
   /** By region, by the event's index. */
   readonly #checksums: readonly number[][]
 
@@ -35,13 +35,13 @@ export class EventTable {
   }
 
   /** @returns its ids, in the one copy that is kept of them */
-  saw(region: Region, { eventId, orderId, value }: SeenEvent): { readonly eventId: string; readonly orderId: string } {
-    const index = this.#indexOf(eventId, orderId)
+  saw(region: Region, { eventId, writeId, value }: SeenEvent): { readonly eventId: string; readonly writeId: string } {
+    const index = this.#indexOf(eventId, writeId)
     const checksums = this.#checksums[this.#regions.indexOf(region)] ?? []
-    const now = checksumOf(orderId, value)
+    const now = checksumOf(writeId, value)
     const before = checksums[index] ?? notThere
     checksums[index] = before === notThere || before === now ? now : severalValues
-    return { eventId: this.#eventIds[index] ?? eventId, orderId: this.#orderIds[index] ?? orderId }
+    return { eventId: this.#eventIds[index] ?? eventId, writeId: this.#writeIds[index] ?? writeId }
   }
 
   get size(): number {
@@ -61,7 +61,7 @@ export class EventTable {
       if (values.size === 1 && !values.has(severalValues) && !found.includes(notThere)) continue
       yield {
         eventId,
-        orderId: this.#orderIds[index] ?? '',
+        writeId: this.#writeIds[index] ?? '',
         missingIn: this.#regions.filter((_, each) => found[each] === notThere),
         thereIn: this.#regions.filter((_, each) => found[each] !== notThere),
         hasOtherValues: values.size > 1 || values.has(severalValues),
@@ -69,13 +69,13 @@ export class EventTable {
     }
   }
 
-  #indexOf(eventId: string, orderId: string): number {
+  #indexOf(eventId: string, writeId: string): number {
     const known = this.#indexes.get(eventId)
     if (known !== undefined) return known
     const index = this.#eventIds.length
     this.#indexes.set(eventId, index)
     this.#eventIds.push(eventId)
-    this.#orderIds.push(orderId)
+    this.#writeIds.push(writeId)
     for (const checksums of this.#checksums) checksums.push(notThere)
     return index
   }

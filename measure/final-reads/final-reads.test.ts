@@ -1,7 +1,7 @@
 // What the final reads wait for, and what becomes of a store that was not read.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { readOrders } from '../workloads/read-orders.ts'
+import { orderEntity, readOrders } from '../workloads/orders.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Failure } from '#runtime/failure.ts'
@@ -10,7 +10,7 @@ import { everyStoreRead, FinalStores, stillToCome, type FinalReadOptions } from 
 import { KafkaFinalReads } from './kafka-reads.ts'
 import { Outstanding } from './outstanding.ts'
 import { RedisFinalReads } from './redis-reads.ts'
-import type { StoresOf } from './region-postgres.ts'
+import type { EntityStores } from './entity.ts'
 
 void test('no event of an order that Postgres has lost is waited for; where Postgres was not read, all are', () => {
   assert.deepEqual(stillToCome(['one', 'lost', 'two'], new Set(['two', 'one', 'unacked'])), ['one', 'two'])
@@ -26,7 +26,7 @@ void test('only orders that a store has not shown yet are asked for again', () =
       return there.has(id)
     })
   look(new Set(['one', 'three']))
-  assert.deepEqual(outstanding.missing('Redis of b'), ['Redis of b: 1 of 3 acked orders not there yet'])
+  assert.deepEqual(outstanding.missing('Redis of b'), ['Redis of b: 1 of 3 acked writes not there yet'])
   look(new Set(['two']))
   assert.deepEqual(asked, ['one', 'two', 'three', 'two'])
   assert.deepEqual([outstanding.left, outstanding.missing('Redis of b')], [[], []])
@@ -54,9 +54,10 @@ const silent = {
     },
   },
   dataSet: ordersDataSet,
+  entity: orderEntity,
   secrets: { postgres: 'unused' },
   topology: standardLayout,
-} as unknown as StoresOf
+} as unknown as EntityStores
 
 function storesOf(options: Pick<FinalReadOptions, 'primary' | 'live'>): FinalStores {
   const signal = new AbortController().signal

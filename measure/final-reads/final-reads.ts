@@ -11,7 +11,8 @@ import { comparePostgres } from './compare-postgres.ts'
 import { absent, noPrimary, type Comparing } from './comparing.ts'
 import { type DerivedReader, type Read, StoreFull, type Wanted } from './derived-reader.ts'
 import type { Readers } from './readers.ts'
-import { RegionPostgres, type StoresOf } from './region-postgres.ts'
+import { RegionPostgres } from './region-postgres.ts'
+import type { EntityStores } from './entity.ts'
 
 export const nothingRead: FinalReads = { postgres: null, ...ofStores(derivedStores, () => null) }
 
@@ -23,7 +24,7 @@ export const nothingRead: FinalReads = { postgres: null, ...ofStores(derivedStor
 export type FinalRead = (postgres: RegionPostgres, drill: string) => Promise<NonNullable<FinalReads['postgres']>>
 
 export interface FinalReadOptions {
-  readonly world: StoresOf
+  readonly world: EntityStores
   readonly drill: string
   readonly primary: Region | null
   readonly live: readonly Region[]
@@ -138,22 +139,22 @@ export class FinalStores implements AsyncDisposable {
     const unsent = primary === null ? null : await unsentEvents(world, primary, missing)
     if (unsent === 0) return
     const why = unsent === null ? noPrimary : `events not sent yet: ${unsent}`
-    throw new Error(`it lacks orders that may still come (${why})`)
+    throw new Error(`it lacks writes that may still come (${why})`)
   }
 }
 
 /**
- * How many of the events of these orders still have to be sent: they are late, and not lost.
+ * How many of the events of these writes still have to be sent: they are late, and not lost.
  * @throws Error if Postgres can't be asked
  */
-async function unsentEvents(world: StoresOf, primary: Region, orderIds: readonly string[]): Promise<number> {
+async function unsentEvents(world: EntityStores, primary: Region, writeIds: readonly string[]): Promise<number> {
   await using postgres = new RegionPostgres(world, primary)
-  const text = 'SELECT count(*)::integer AS count FROM outbox WHERE order_id = ANY($1::uuid[])'
-  const [row] = await postgres.ask(text, [orderIds])
+  const text = `SELECT count(*)::integer AS count FROM outbox WHERE ${world.entity.outboxColumn} = ANY($1::uuid[])`
+  const [row] = await postgres.ask(text, [writeIds])
   return Number(row?.['count'])
 }
 
-/** The orders whose events are waited for: what is lost in Postgres was lost with its event, unless that had been sent before. */
+/** The writes whose events are waited for: what is lost in Postgres was lost with its event, unless that had been sent before. */
 export function stillToCome(ackedIds: readonly string[], present: ReadonlySet<string> | null): readonly string[] {
   return present === null ? ackedIds : ackedIds.filter((id) => present.has(id))
 }

@@ -48,8 +48,8 @@ export class KafkaFinalReads implements DerivedReader {
       const before = records
       records = readers.reduce((sum, { eventIds }) => sum + eventIds.length, 0)
       const moving = records === before ? [] : [`Kafka: ${records} records so far`]
-      const missing = readers.flatMap(({ region, orderIds }, index) => {
-        outstanding[index]?.found((id) => orderIds.has(id))
+      const missing = readers.flatMap(({ region, writeIds }, index) => {
+        outstanding[index]?.found((id) => writeIds.has(id))
         return outstanding[index]?.missing(`Kafka of ${region}`) ?? []
       })
       return [...missing, ...moving]

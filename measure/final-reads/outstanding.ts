@@ -1,4 +1,4 @@
-// Which orders a region's store has not shown yet: only those are asked for again.
+// Which writes a region's store has not shown yet: only those are asked for again.
 
 export class Outstanding {
   readonly #count: number
@@ -21,6 +21,6 @@ export class Outstanding {
   missing(store: string): readonly string[] {
     return this.#left.length === 0
       ? []
-      : [`${store}: ${this.#left.length} of ${this.#count} acked orders not there yet`]
+      : [`${store}: ${this.#left.length} of ${this.#count} acked writes not there yet`]
   }
 }

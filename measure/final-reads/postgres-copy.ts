@@ -1,6 +1,7 @@
 // A region's copy of a table as the comparison asks for it, in SQL. Each statement reads one range by the table's own key, so that
 // it is over before a standby would cancel it for the replay's sake.
 import type { Region } from '#protocol/sites.ts'
+import type { Entity } from './entity.ts'
 import type { Row } from './region-postgres.ts'
 import type { KeyRange, Rows, TableCopy } from './table-comparison.ts'
 
@@ -11,8 +12,8 @@ export interface Table {
 }
 
 /** Whatever the service keeps. Its probe's only row is left out: it changes all the time, and nothing reads it. */
-export const tables: readonly Table[] = [
-  { name: 'orders', key: 'id', type: 'uuid' },
+export const tablesOf = (entity: Entity): readonly Table[] => [
+  { name: entity.table, key: 'id', type: 'uuid' },
   { name: 'outbox', key: 'seq', type: 'bigint' },
   { name: 'firedrill.epoch', key: 'epoch', type: 'bigint' },
 ]

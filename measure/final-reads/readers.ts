@@ -5,14 +5,14 @@ import { type DerivedStore, derivedStores } from '#protocol/stores.ts'
 import type { DerivedReader, PrepareReader } from './derived-reader.ts'
 import { prepareKafka } from './kafka-reads.ts'
 import { prepareRedis } from './redis-reads.ts'
-import type { StoresOf } from './region-postgres.ts'
+import type { EntityStores } from './entity.ts'
 
 const prepare: Readonly<Record<DerivedStore, PrepareReader>> = { kafka: prepareKafka, redis: prepareRedis }
 
 export type Readers = Readonly<Record<DerivedStore, () => DerivedReader>>
 
 /** Before a drill. @throws Error if a store does not answer */
-export async function prepareReaders(world: StoresOf, primary: Region): Promise<Readers> {
+export async function prepareReaders(world: EntityStores, primary: Region): Promise<Readers> {
   const prepared = derivedStores.map(
     async (store) => [store, await prepare[store](world, primary, regionsWith(world.topology, store))] as const,
   )

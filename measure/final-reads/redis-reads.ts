@@ -16,10 +16,10 @@ import {
 import { Kept } from './kept.ts'
 import { Outstanding } from './outstanding.ts'
 import { RegionRedis } from './redis.ts'
-import { unstoredOrders } from './unstored.ts'
+import { unstoredWrites } from './unstored.ts'
 
 export const prepareRedis: PrepareReader = async (world, primary, regions) => {
-  const unstored = await unstoredOrders(world, primary, regions)
+  const unstored = await unstoredWrites(world, primary, regions)
   return () => new RedisFinalReads(unstored)
 }
 
@@ -37,19 +37,19 @@ export class RedisFinalReads implements DerivedReader {
     const redises = live.map((region) => ({
       region,
       kept: open.use(new Kept(() => RegionRedis.open(world, region))),
-      orderIds: new Set<string>(),
+      writeIds: new Set<string>(),
       awaited: new Outstanding(awaitedIds),
       others: new Outstanding(otherIds),
     }))
     const look = async (): Promise<readonly string[]> => {
-      const missing = redises.map(async ({ region, kept, orderIds, awaited, others }) => {
+      const missing = redises.map(async ({ region, kept, writeIds, awaited, others }) => {
         const left = [...awaited.left, ...others.left]
         const present = await ofRegion(
           region,
           kept.use((redis) => redis.present(left)),
         )
-        for (const id of present) orderIds.add(id)
-        for (const each of [awaited, others]) each.found((id) => orderIds.has(id))
+        for (const id of present) writeIds.add(id)
+        for (const each of [awaited, others]) each.found((id) => writeIds.has(id))
         return awaited.missing(`Redis of ${region}`)
       })
       return (await Promise.all(missing)).flat()
@@ -60,12 +60,12 @@ export class RedisFinalReads implements DerivedReader {
       this.#full = `${full.join('; ')}, and projects nothing more`
       throw new StoreFull(this.#full)
     }
-    const seen = redises.map(async ({ region, kept, orderIds }) => {
+    const seen = redises.map(async ({ region, kept, writeIds }) => {
       const applied = await ofRegion(
         region,
         kept.use((redis) => redis.applied()),
       )
-      return [region, { orderIds, applied }] as const
+      return [region, { writeIds, applied }] as const
     })
     return { held: new Map(await Promise.all(seen)), left: redises.flatMap(({ awaited }) => awaited.left) }
   }

@@ -2,7 +2,7 @@
 import { Redis } from 'ioredis'
 import { redisKeys } from '#protocol/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import type { StoresOf } from './region-postgres.ts'
+import type { Entity, EntityStores } from './entity.ts'
 
 export interface Applied {
   readonly count: number
@@ -10,7 +10,6 @@ export interface Applied {
 }
 
 const batchSize = 1000
-const prefix = redisKeys.projection('')
 
 // One call for a batch: a call for each key would cost the harness ten times as much.
 const eachKey = (command: string): string => `
@@ -18,19 +17,21 @@ local found = {}
 for at, key in ipairs(KEYS) do found[at] = ${command} end
 return found`
 const presentScript = eachKey(`redis.call('EXISTS', key)`)
-const projectedScript = eachKey(`redis.call('HGET', key, 'order')`)
+const projectedScript = eachKey(`redis.call('HGET', key, ARGV[1])`)
 
 /** Every method rejects if Redis can't be asked; another session is opened then. */
 export class RegionRedis implements AsyncDisposable {
   readonly #redis: Redis
+  readonly #projection: Entity['projection']
   readonly #close: () => Promise<void>
 
-  private constructor(redis: Redis, close: () => Promise<void>) {
+  private constructor(redis: Redis, { projection }: Entity, close: () => Promise<void>) {
     this.#redis = redis
+    this.#projection = projection
     this.#close = close
   }
 
-  static async open({ dataSet, gateway }: StoresOf, region: Region): Promise<RegionRedis> {
+  static async open({ dataSet, entity, gateway }: EntityStores, region: Region): Promise<RegionRedis> {
     const forward = await gateway.forward(`redis.${region}`, ports.redis)
     const redis = new Redis({
       host: '127.0.0.1',
@@ -44,7 +45,7 @@ export class RegionRedis implements AsyncDisposable {
     })
     // Errors come out of the calls below; without a listener they would be printed as well.
     redis.on('error', () => {})
-    const session = new RegionRedis(redis, () => forward.close())
+    const session = new RegionRedis(redis, entity, () => forward.close())
     try {
       await redis.connect()
       return session
@@ -54,30 +55,32 @@ export class RegionRedis implements AsyncDisposable {
     }
   }
 
-  /** Those of the orders that have a projection. */
+  /** Those of the writes that have a projection. */
   async present(ids: readonly string[]): Promise<readonly string[]> {
     const found = await this.#each(ids, presentScript)
     return ids.filter((_, index) => found[index] === 1)
   }
 
-  /** The projected orders, JSON, in the order of the ids; null: there is none. */
+  /** The projected writes, JSON, in the order of the ids; null: there is none. */
   async projected(ids: readonly string[]): Promise<readonly (string | null)[]> {
     const texts = await this.#each(ids, projectedScript)
     return texts.map((text) => (typeof text === 'string' ? text : null))
   }
 
   async #each(ids: readonly string[], script: string): Promise<readonly unknown[]> {
+    const { prefix, field } = this.#projection
     const answers: unknown[] = []
     for (let from = 0; from < ids.length; from += batchSize) {
-      const keys = ids.slice(from, from + batchSize).map((id) => redisKeys.projection(id))
-      for (const answer of (await this.#redis.eval(script, keys.length, ...keys)) as readonly unknown[])
+      const keys = ids.slice(from, from + batchSize).map((id) => prefix + id)
+      for (const answer of (await this.#redis.eval(script, keys.length, ...keys, field)) as readonly unknown[])
         answers.push(answer)
     }
     return answers
   }
 
-  /** Ids of all orders that have a projection, some at a time; one may come twice. */
+  /** Ids of all writes that have a projection, some at a time; one may come twice. */
   async *everyProjected(): AsyncGenerator<readonly string[]> {
+    const { prefix } = this.#projection
     let cursor = '0'
     do {
       const [next, keys] = await this.#redis.scan(cursor, 'MATCH', `${prefix}*`, 'COUNT', batchSize)

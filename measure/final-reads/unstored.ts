@@ -1,20 +1,21 @@
-// Projections of orders that Postgres does not have: what earlier drills lost with leave (`commit: async`, or disks whose loss an order
+// Projections of writes that Postgres does not have: what earlier drills lost with leave (`commit: async`, or disks whose loss an order
 // accepted) stays in every Redis, since nobody takes it back. Known from before a drill, it is told from what that drill loses.
 import type { Region } from '#protocol/sites.ts'
 import { RegionRedis } from './redis.ts'
-import { RegionPostgres, type StoresOf } from './region-postgres.ts'
+import { RegionPostgres } from './region-postgres.ts'
+import type { EntityStores } from './entity.ts'
 
 /**
  * Their ids, each found in one region at least.
  * @throws Error if a store does not answer
  */
-export async function unstoredOrders(
-  world: StoresOf,
+export async function unstoredWrites(
+  world: EntityStores,
   primary: Region,
   among: readonly Region[],
 ): Promise<ReadonlySet<string>> {
   await using postgres = new RegionPostgres(world, primary)
-  const rows = await postgres.ask('SELECT id::text AS id FROM orders')
+  const rows = await postgres.ask(`SELECT id::text AS id FROM ${world.entity.table}`)
   const stored = new Set(rows.map(({ id }) => String(id)))
   const unstored = new Set<string>()
   await Promise.all(

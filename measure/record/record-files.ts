@@ -124,9 +124,9 @@ export function finalReadsText({ postgres, ...derived }: FinalReads): string {
     byRegion === null
       ? null
       : Object.fromEntries(
-          [...byRegion].map(([region, { applied, eventIds, orderIds }]) => [
+          [...byRegion].map(([region, { applied, eventIds, writeIds }]) => [
             region,
-            { orderIds: [...orderIds], eventIds, applied },
+            { orderIds: [...writeIds], eventIds, applied },
           ]),
         )
   const file = {
@@ -182,7 +182,7 @@ export function recordFrom(recordJson: string, finalReadsJson: string, lines: Li
       postgres:
         reads.postgres === null ? null : { ids: new Set(reads.postgres.ids), keys: new Set(reads.postgres.keys) },
       ...ofStores(derivedStores, (store) =>
-        mapOf(reads[store], (each) => ({ ...each, orderIds: new Set(each.orderIds) })),
+        mapOf(reads[store], ({ orderIds, ...each }) => ({ ...each, writeIds: new Set(orderIds) })),
       ),
     },
     ...lines,

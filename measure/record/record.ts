@@ -15,7 +15,7 @@ export interface StepTaken extends StepRecord {
 
 /** What one region's copy of a derived store held after the drill. */
 export interface Held {
-  readonly orderIds: ReadonlySet<string>
+  readonly writeIds: ReadonlySet<string>
   /** Of a store that keeps the events: the id of each record since the drill began, as read. */
   readonly eventIds?: readonly string[] | undefined
   /** Of a store that applies them: the value of its counter of events, and the size of its set of their ids; null: not read. */

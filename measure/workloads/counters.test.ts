@@ -7,11 +7,11 @@ import { measure } from '../measure.ts'
 import type { DrillRecord } from '../record/record.ts'
 
 const add = (id: string, sentMs: number, doneMs: number, epoch = 1): ClientOperation =>
-  write(sentMs, doneMs, epoch, { orderId: id, key: `c/${id}` })
+  write(sentMs, doneMs, epoch, { writeId: id, key: `c/${id}` })
 const endedAs = (outcome: 'failed' | 'unknown', each: ClientOperation): ClientOperation => ({
   ...each,
   outcome,
-  orderId: null,
+  writeId: null,
   epoch: null,
 })
 /** @param latest the order that it names */
@@ -19,7 +19,7 @@ const read = (sentMs: number, total: number, latest: string | null): ClientOpera
   ...write(sentMs, sentMs + 50, 1),
   kind: 'read',
   key: 'c',
-  orderId: latest,
+  writeId: latest,
   total,
 })
 

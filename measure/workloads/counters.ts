@@ -27,14 +27,14 @@ function timesOf<Add extends ClientOperation>(
 export function countersAddUp(record: DrillRecord, { acks, missing, operations, scene }: Figures): Check {
   const lasting = lastingAcks(record, acks)
   const ackedMs = timesOf(lasting, ({ doneMs }) => doneMs)
-  const sentMsOf = new Map(lasting.map(({ orderId, sentMs }) => [orderId, sentMs]))
+  const sentMsOf = new Map(lasting.map(({ writeId, sentMs }) => [writeId, sentMs]))
   const maybeDone = operations.filter(({ kind, outcome }) => kind === 'write' && outcome !== 'failed')
   const maybeDoneMs = timesOf(maybeDone, ({ sentMs }) => sentMs)
 
-  const impossible = operations.filter(({ key, doneMs, orderId, total }) => {
+  const impossible = operations.filter(({ key, doneMs, writeId, total }) => {
     // What a client sent after the load's end is not in the record, and may have been counted.
     if (total === undefined || doneMs > scene.load.toMs) return false
-    const latestMs = sentMsOf.get(orderId ?? '')
+    const latestMs = sentMsOf.get(writeId ?? '')
     const least = latestMs === undefined ? 0 : firstAtOrAbove(ackedMs.get(key) ?? [], latestMs) + 1
     // An operation that nobody collected may have been an add.
     const most = missing === null ? firstAbove(maybeDoneMs.get(key) ?? [], doneMs) : Number.POSITIVE_INFINITY

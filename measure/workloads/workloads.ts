@@ -3,17 +3,23 @@
 import type { Check } from '#protocol/journal.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import type { Figures } from '../figures.ts'
+import type { Entity } from '../final-reads/entity.ts'
 import type { FinalRead } from '../final-reads/final-reads.ts'
 import type { DrillRecord } from '../record/record.ts'
 import { countersAddUp } from './counters.ts'
-import { readOrders } from './read-orders.ts'
+import { orderEntity, readOrders } from './orders.ts'
 
 interface Measured {
+  readonly entity: Entity
   readonly finalRead: FinalRead
   readonly checks: (record: DrillRecord, figures: Figures) => readonly Check[]
 }
 
 export const workloads: Readonly<Record<WorkloadName, Measured>> = {
-  set: { finalRead: readOrders, checks: () => [] },
-  counter: { finalRead: readOrders, checks: (record, figures) => [countersAddUp(record, figures)] },
+  set: { entity: orderEntity, finalRead: readOrders, checks: () => [] },
+  counter: {
+    entity: orderEntity,
+    finalRead: readOrders,
+    checks: (record, figures) => [countersAddUp(record, figures)],
+  },
 }

@@ -165,14 +165,14 @@ function finalReadsOf(draft: Draft, everything: readonly MadeOperation[]): Final
     draft.lostIn.store === store && draft.lostIn.region === region ? ids.difference(draft.lostIn.ids) : ids
   const twice = (region: Region): number => (draft.eventsTwice?.region === region ? draft.eventsTwice.count : 0)
   const kafka = regions.map((region) => {
-    const orderIds = idsIn('kafka', region)
-    const events = [...orderIds].map((id) => `event-${id}`)
+    const writeIds = idsIn('kafka', region)
+    const events = [...writeIds].map((id) => `event-${id}`)
     const again = Array.from({ length: events.length === 0 ? 0 : twice(region) }, () => events[0] ?? '')
-    return [region, { orderIds, eventIds: [...events, ...again] }] as const
+    return [region, { writeIds, eventIds: [...events, ...again] }] as const
   })
   const redis = regions.map((region) => {
-    const orderIds = idsIn('redis', region)
-    return [region, { orderIds, applied: { count: orderIds.size + twice(region), distinct: orderIds.size } }] as const
+    const writeIds = idsIn('redis', region)
+    return [region, { writeIds, applied: { count: writeIds.size + twice(region), distinct: writeIds.size } }] as const
   })
   return {
     postgres: draft.unread === 'postgres' ? null : { ids, keys },

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { Redis } from 'ioredis'
-import { readOrders } from '#measure/workloads/read-orders.ts'
+import { z } from 'zod'
+import { orderEntity, readOrders } from '#measure/workloads/orders.ts'
 import { FinalStores, type FinalReadOptions } from '#measure/final-reads/final-reads.ts'
-import type { StoresOf } from '#measure/final-reads/region-postgres.ts'
-import { unstoredOrders } from '#measure/final-reads/unstored.ts'
+import type { EntityStores } from '#measure/final-reads/entity.ts'
+import { unstoredWrites } from '#measure/final-reads/unstored.ts'
 import type { StoreAgreement } from '#measure/record/record.ts'
 import { partitionOf } from '#protocol/bus.ts'
 import { standardLayout, valueOf } from '#protocol/layout.ts'
@@ -34,7 +35,7 @@ describe('the stores of two regions', () => {
   let redis: TwoOf<RedisBox>
   let kafka: TwoOf<KafkaBox>
   let raw: TwoOf<Redis>
-  let world: StoresOf
+  let world: EntityStores
   let readers: Readers
   let ids: string[]
   const both = [a, b]
@@ -65,7 +66,8 @@ describe('the stores of two regions', () => {
       secrets: { postgres: 'unused' },
       topology: standardLayout,
       dataSet: ordersDataSet,
-    } as unknown as StoresOf
+      entity: orderEntity,
+    } as unknown as EntityStores
   })
 
   after(async () => {
@@ -190,10 +192,33 @@ describe('the stores of two regions', () => {
     )
   })
 
+  test('a workload with a table and projections of its own is compared by those', async () => {
+    const entity = {
+      ...orderEntity,
+      noun: 'ticket',
+      table: 'tickets',
+      columns: 'id, seat, epoch',
+      shape: z.object({ id: z.uuid(), seat: z.number(), epoch: z.number() }),
+      projection: { prefix: 'ticket:', field: 'json' },
+    }
+    for (const [seat, region] of both.entries()) {
+      await sql(
+        region,
+        `CREATE TABLE tickets AS SELECT '${at(0)}'::uuid AS id, ${seat} AS seat, 1 AS epoch; GRANT SELECT ON tickets TO PUBLIC`,
+      )
+      await valueOf(raw, region).hset(`ticket:${at(0)}`, 'json', JSON.stringify({ id: at(0), seat, epoch: 1 }))
+    }
+    await using stores = finalStores({ world: { ...world, entity } })
+    assert.deepEqual(
+      (await stores.compare(() => {})).flatMap(({ differences }) => differences),
+      [`tickets ${at(0)}: seat is 0 in a and 1 in b`, `ticket ${at(0)}: seat is 1 in Redis of b, 0 in Postgres of a`],
+    )
+  })
+
   test('what drills before this one have lost is no disagreement, what this one lost is', async () => {
     const stranger = randomUUID()
     await valueOf(raw, b).hset(redisKeys.projection(stranger), 'order', projected(stranger))
-    const before = await unstoredOrders(world, a, both)
+    const before = await unstoredWrites(world, a, both)
     assert.deepEqual([...before], [stranger])
     await valueOf(raw, b).del(redisKeys.projection(at(4)))
     const missing = `order ${at(4)}: missing in Redis of b, there in Postgres of a`
@@ -232,7 +257,7 @@ describe('the stores of two regions', () => {
       await using stores = finalStores(changes)
       const { redis } = await stores.read(() => {})
       const problems = stores.problems.map(({ reason }) => reason).filter((reason) => reason.startsWith('Redis'))
-      assert.equal(redis?.get(b)?.orderIds.has(late), problems.length === 0 ? false : undefined)
+      assert.equal(redis?.get(b)?.writeIds.has(late), problems.length === 0 ? false : undefined)
       return problems
     }
     assert.deepEqual(await problemsOf(), [])
@@ -241,10 +266,10 @@ describe('the stores of two regions', () => {
       `INSERT INTO outbox (event_id, order_id, payload, epoch) VALUES ('${randomUUID()}', '${late}', '{}', 1)`,
     )
     assert.deepEqual(await problemsOf(), [
-      'Redis was not read: it lacks orders that may still come (events not sent yet: 1)',
+      'Redis was not read: it lacks writes that may still come (events not sent yet: 1)',
     ])
     assert.deepEqual(await problemsOf({ primary: null }), [
-      'Redis was not read: it lacks orders that may still come (no region is primary in an active epoch)',
+      'Redis was not read: it lacks writes that may still come (no region is primary in an active epoch)',
     ])
   })
 

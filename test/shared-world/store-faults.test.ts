@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
+import { holding } from '#measure/final-reads/entity.ts'
+import { orderEntity } from '#measure/workloads/orders.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import { manualDrill } from '#protocol/wan.ts'
@@ -64,10 +66,10 @@ describe('the faults of the stores', () => {
   async function everywhere(): Promise<void> {
     for (const region of regions) {
       const fromTheStart = { topicId: '', offsets: new Map<number, number>() }
-      await using kafka = new KafkaReader(world, region, fromTheStart, new EventTable([region]))
+      await using kafka = new KafkaReader(holding(world, orderEntity), region, fromTheStart, new EventTable([region]))
       await eventually(`every order in kafka.${region}`, async () => {
         await kafka.readOn()
-        return placed.every((id) => kafka.orderIds.has(id))
+        return placed.every((id) => kafka.writeIds.has(id))
       })
     }
   }

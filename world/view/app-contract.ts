@@ -55,7 +55,11 @@ export async function expectContract(world: RunningWorld, signal: AbortSignal): 
 }
 
 /** To the primary's region, which need not be home. Until it may write, 503 is the right answer: its gate knows. */
-async function firstOrder(world: RunningWorld, key: string, signal: AbortSignal): Promise<Seen & { readonly primary: Region }> {
+async function firstOrder(
+  world: RunningWorld,
+  key: string,
+  signal: AbortSignal,
+): Promise<Seen & { readonly primary: Region }> {
   let primary = world.topology.home
   let seen: Seen = { status: 0, body: '' }
   const look = async (): Promise<readonly string[]> => {

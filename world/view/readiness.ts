@@ -32,12 +32,7 @@ export async function untilReady(world: RunningWorld, options: ReadyOptions): Pr
   const { isNew, signal, note } = options
   if (isNew && world.topology.app !== null) await expectContract(world, signal)
   const withinMs = readyWithinMs * Math.max(3, world.topology.regions.length)
-  const missing = await until(
-    () => missingInEach(world, (view) => missingForUse(view, isNew)),
-    withinMs,
-    signal,
-    note,
-  )
+  const missing = await until(() => missingInEach(world, (view) => missingForUse(view, isNew)), withinMs, signal, note)
   if (missing.length > 0) throw new Error(`not ready after ${withinMs / 1000} s: ${missing.join('; ')}`)
 }
 

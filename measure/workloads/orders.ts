@@ -1,6 +1,18 @@
-// What the final primary's Postgres holds of a drill's orders.
+// Orders: where the stores keep them, and which of a drill's the final primary holds.
+import { order, ordersTopic, redisKeys } from '#protocol/order.ts'
+import type { Entity } from '../final-reads/entity.ts'
 import type { FinalRead } from '../final-reads/final-reads.ts'
 import type { Row } from '../final-reads/region-postgres.ts'
+
+export const orderEntity: Entity = {
+  noun: 'order',
+  table: 'orders',
+  outboxColumn: 'order_id',
+  columns: 'customer, item, quantity, id, region, epoch::integer AS epoch, created_at AS "createdAt"',
+  shape: order,
+  topic: ordersTopic,
+  projection: { prefix: redisKeys.projection(''), field: 'order' },
+}
 
 const rowsAtATime = 10_000
 
