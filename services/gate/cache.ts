@@ -10,21 +10,27 @@ local highest = tonumber(redis.call('GET', KEYS[2]) or '0')
 local epoch = tonumber(ARGV[1])
 if epoch < highest then return 0 end
 if epoch > highest then redis.call('SET', KEYS[2], ARGV[1]) end
-redis.call('SET', KEYS[1], ARGV[2], 'EX', ARGV[3])
+redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
 return 1`
 
-/** Paths that were read once lately. */
+/** Answers that were read once lately wait in memory: so many, of so many characters each. A longer one goes to Redis at once. */
 const mostSeen = 1000
+const longestSeen = 4096
 /** Paths whose answers are in Redis. */
 const mostKept = 20_000
 
 const entry = z.object({ epoch: z.number(), type: z.string(), body: z.string() })
 
+interface Answer extends z.infer<typeof entry> {
+  /** By `performance.now`. */
+  readonly untilMs: number
+}
+
 export class Cache {
   readonly #redis: RedisPort
-  readonly #seen = new Lately(mostSeen)
+  readonly #seen = new Lately<Answer>(mostSeen)
   /** What this gate has put there: nobody else does, and asking Redis for what it can't have would make every first read longer. */
-  readonly #kept = new Lately(mostKept)
+  readonly #kept = new Lately<true>(mostKept)
 
   constructor(redis: RedisPort) {
     this.#redis = redis
@@ -32,6 +38,12 @@ export class Cache {
 
   /** Entries of another epoch are misses: what an earlier epoch acknowledged in `commit: async` may be gone. */
   async get(path: string, epoch: number): Promise<Page | null> {
+    const seen = this.#seen.get(path)
+    this.#seen.delete(path)
+    if (seen?.epoch === epoch && performance.now() < seen.untilMs) {
+      void this.#keep(path, seen)
+      return { status: 200, type: seen.type, body: seen.body, maxAgeS: 0 }
+    }
     if (!this.#kept.has(path)) return null
     try {
       const text = await this.#redis.get(redisKeys.page(path))
@@ -43,34 +55,36 @@ export class Cache {
     }
   }
 
-  /** From the second read on: what is read only once is not worth a write to Redis. */
+  /** It goes to Redis with its second read: what is read only once is not worth a write there. */
   async put(path: string, { body, maxAgeS, type }: Page, epoch: number): Promise<void> {
-    if (!this.#seen.has(path)) return this.#seen.add(path)
-    this.#kept.add(path)
+    const answer = { epoch, type, body, untilMs: performance.now() + maxAgeS * 1000 }
+    if (body.length > longestSeen || this.#kept.has(path)) await this.#keep(path, answer)
+    else this.#seen.set(path, answer)
+  }
+
+  async #keep(path: string, { body, epoch, type, untilMs }: Answer): Promise<void> {
+    this.#kept.set(path, true)
+    const leftMs = Math.ceil(untilMs - performance.now())
     const text = JSON.stringify({ epoch, type, body } satisfies z.infer<typeof entry>)
     await this.#redis
-      .eval(putScript, 2, redisKeys.page(path), redisKeys.cacheEpoch, String(epoch), text, String(maxAgeS))
+      .eval(putScript, 2, redisKeys.page(path), redisKeys.cacheEpoch, String(epoch), text, String(leftMs))
       .catch(() => undefined)
   }
 }
 
 /** The last so many different paths. */
-class Lately {
+class Lately<Value> extends Map<string, Value> {
   readonly #most: number
-  readonly #paths = new Set<string>()
 
   constructor(most: number) {
+    super()
     this.#most = most
   }
 
-  has(path: string): boolean {
-    return this.#paths.has(path)
-  }
-
-  add(path: string): void {
-    this.#paths.delete(path)
-    this.#paths.add(path)
-    const [oldest] = this.#paths
-    if (this.#paths.size > this.#most && oldest !== undefined) this.#paths.delete(oldest)
+  override set(path: string, value: Value): this {
+    this.delete(path)
+    super.set(path, value)
+    if (this.size > this.#most) this.delete(this.keys().next().value ?? '')
+    return this
   }
 }

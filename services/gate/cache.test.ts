@@ -1,0 +1,24 @@
+// What waits in memory for its second read. What is in Redis: test/integration/gate.test.ts.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { RedisPort } from '#runtime/redis.ts'
+import { Cache } from './cache.ts'
+
+const page = { status: 200, type: 'text/plain', body: 'one', maxAgeS: 60 }
+
+void test('a second read is served in the same epoch and within the age, and Redis gets the time that is left', async ({
+  mock,
+}) => {
+  let nowMs = 0
+  mock.method(performance, 'now', () => nowMs)
+  const keptForMs: unknown[] = []
+  const redis = { eval: (...given: unknown[]) => Promise.resolve(keptForMs.push(given.at(-1))) }
+  const cache = new Cache(redis as unknown as RedisPort)
+  for (const path of ['/soon', '/next-epoch', '/late']) await cache.put(path, page, 1)
+  nowMs = 45_000
+  assert.equal((await cache.get('/soon', 1))?.body, 'one')
+  assert.equal(await cache.get('/next-epoch', 2), null)
+  nowMs = 60_000
+  assert.equal(await cache.get('/late', 1), null)
+  assert.deepEqual(keptForMs, ['15000'])
+})
