@@ -391,7 +391,7 @@ services:
   app-a:
     <<: *container
     image: firedrill-node:${FIREDRILL_TAG:-latest}
-    command: [node, services/shop/main.ts]
+    command: [node, --max-semi-space-size=4, services/shop/main.ts]
     environment:
       <<: [*environment-a, *clock]
       DATABASES: '0'
@@ -407,7 +407,7 @@ services:
 
   gate-a:
     <<: *node
-    command: [node, services/gate/main.ts]
+    command: [node, --max-semi-space-size=4, services/gate/main.ts]
     cpu_shares: 4096
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: gate }
@@ -491,7 +491,7 @@ services:
   app-b:
     <<: *container
     image: firedrill-node:${FIREDRILL_TAG:-latest}
-    command: [node, services/shop/main.ts]
+    command: [node, --max-semi-space-size=4, services/shop/main.ts]
     environment:
       <<: [*environment-b, *clock]
       DATABASES: '0'
@@ -507,7 +507,7 @@ services:
 
   gate-b:
     <<: *node
-    command: [node, services/gate/main.ts]
+    command: [node, --max-semi-space-size=4, services/gate/main.ts]
     cpu_shares: 4096
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: gate }
@@ -591,7 +591,7 @@ services:
   app-c:
     <<: *container
     image: firedrill-node:${FIREDRILL_TAG:-latest}
-    command: [node, services/shop/main.ts]
+    command: [node, --max-semi-space-size=4, services/shop/main.ts]
     environment:
       <<: [*environment-c, *clock]
       DATABASES: '0'
@@ -607,7 +607,7 @@ services:
 
   gate-c:
     <<: *node
-    command: [node, services/gate/main.ts]
+    command: [node, --max-semi-space-size=4, services/gate/main.ts]
     cpu_shares: 4096
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: gate }

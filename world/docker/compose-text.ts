@@ -27,6 +27,9 @@ import type { Topology } from '#protocol/topology.ts'
 import { designedRole } from '../failover-roles.ts'
 import { settingVariables } from '../topology-environment.ts'
 
+/** With the young generation of 1 MiB that the others have, a busy gate spends a tenth of its time collecting garbage. */
+const roomForRequests = '--max-semi-space-size=4'
+
 /** A variable of compose, and what counts where it is not set. */
 const v = (name: string, otherwise: string): string => `\${FIREDRILL_${name}:-${otherwise}}`
 
@@ -192,7 +195,7 @@ function appOf(topology: Topology, region: Region): string {
   const what =
     app === null
       ? `image: firedrill-node:${v('TAG', 'latest')}
-    command: [node, services/shop/main.ts]
+    command: [node, ${roomForRequests}, services/shop/main.ts]
     environment:
       <<: [*environment-${region}, *clock]
       DATABASES: '${further.join(',')}'`
@@ -231,7 +234,7 @@ function regionServices(layout: Topology, region: Region): string {
 
   gate-${region}:
     <<: *node
-    command: [node, services/gate/main.ts]
+    command: [node, ${roomForRequests}, services/gate/main.ts]
     cpu_shares: 4096
     environment: { <<: [*environment-${region}, *clock] }
     labels: { <<: *labels-${region}, firedrill.service: gate }
