@@ -42,7 +42,7 @@ function servicesTarget(services: readonly string[], example: string): z.ZodStri
 
 /** Whether a target names two members of etcd, or all of them. */
 function namesMembers(target: string): boolean {
-  const named = new Set(servicesNamed(target).map(({ site }) => site))
+  const named = new Set(servicesNamed(target).flatMap(({ service, site }) => (service === 'etcd' ? [site] : [])))
   return named.has('*') || named.size > 1
 }
 
