@@ -57,7 +57,7 @@ test('an even number of votes is told: it bears no more losses than one vote les
     assert.ok(topology)
     return topologyNotes(topology)
   }
-  assert.match(notes({ regions: ['a', 'b', 'c', 'd'] })[0] ?? '', /4 regions bear the loss of 1, no more than 3 do$/)
+  assert.match(notes({ regions: ['a', 'b', 'c', 'd'] })[0] ?? '', /4 regions survive the loss of only 1, the same as 3/)
   assert.match(notes({ regions: ['a', 'b'], commit: 'async' })[0] ?? '', /does not take over/)
   assert.deepEqual(notes({ regions: ['a', 'b'], witness: 'w' }), [])
   assert.deepEqual(notes({ regions: ['a', 'b', 'c'] }), [])

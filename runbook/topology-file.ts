@@ -58,7 +58,7 @@ export function parseTopology(file: string, text: string): StatedTopology {
 export function topologyNotes(topology: Topology): readonly string[] {
   const votes = electorateOf(topology).length
   if (votes % 2 === 1) return []
-  if (votes > 2) return [`note: ${votes} regions bear the loss of ${votes / 2 - 1}, no more than ${votes - 1} do`]
+  if (votes > 2) return [`note: ${votes} regions survive the loss of only ${votes / 2 - 1}, the same as ${votes - 1}. A witness makes the votes odd: witness: w`]
   return [
     'note: where one of two regions is lost, the other does not take over: it is no majority. A witness helps: witness: w',
   ]
