@@ -14,8 +14,8 @@ redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
 return 1`
 
 /** Answers that were read once lately wait in memory: so many, of so many characters each. A longer one goes to Redis at once. */
-const mostSeen = 1000
-const longestSeen = 4096
+const mostSeen = 4000
+const longestSeen = 1024
 /** Paths whose answers are in Redis. */
 const mostKept = 20_000
 
