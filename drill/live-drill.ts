@@ -105,11 +105,11 @@ export class LiveDrillFile {
   }
 
   /** The last word; the file stays, so that the verdict can be read. */
-  async close(verdict: Verdict | null, interruption: string | null): Promise<void> {
+  async close(verdict: Verdict | null, interruption: string | null, results: LiveDrill['results'] = []): Promise<void> {
     const steps = this.#drill.steps.map((step): LiveStep =>
       step.state === 'waiting' ? { ...step, state: 'skipped' } : step,
     )
-    this.#publish({ state: 'ended', steps, approval: null, verdict, interruption })
+    this.#publish({ state: 'ended', steps, approval: null, verdict, results, interruption })
     await this.#written
     await rm(this.#approvalFile, { force: true }).catch(() => {})
   }

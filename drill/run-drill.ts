@@ -1,6 +1,7 @@
 // One drill from steady state to report: load, steps, heal, final reads, check, files. Each data set of the world has a lane of its own,
 // and leaves a record of its own.
 import { basename, join, resolve } from 'node:path'
+import { everyDataSet } from '#report/data-set-rows.ts'
 import { seenThrough } from '#protocol/topology.ts'
 import type { Check, DataSetFigures, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
@@ -144,7 +145,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
         { cause: error },
       )
     })
-  await live.close(journal.verdict, journal.interruption)
+  await live.close(journal.verdict, journal.interruption, [...everyDataSet(journal)])
   return { journal, folder: folder.path }
 }
 

@@ -17,6 +17,9 @@ export const liveStep = z.object({
   endedMs: z.number().nullable(),
 })
 
+/** In the words of the report. `why`: the reason of one that is unknown. */
+const figure = z.object({ text: z.string(), why: z.string().nullable() })
+
 export const liveDrill = z.object({
   drill: z.string(),
   /** The drill's folder, absolute. */
@@ -31,6 +34,8 @@ export const liveDrill = z.object({
   /** The question that the drill waits with; its id is answered in `approval.json`. */
   approval: z.object({ id: z.string(), question: z.string() }).nullable(),
   verdict: z.enum(verdicts).nullable(),
+  /** RTO and RPO of each data set, once there is a verdict. */
+  results: z.array(z.object({ name: z.string(), firstWrite: figure, restored: figure, lost: figure })).optional(),
   interruption: z.string().nullable(),
 })
 export type LiveDrill = z.infer<typeof liveDrill>

@@ -1,4 +1,5 @@
 // The data sets of a drill side by side: the same figures on the screen, in HTML and in Markdown. Pure.
+import { figuresOf } from '#measure/data-sets.ts'
 import type { DataSetFigures, Journal } from '#protocol/journal.ts'
 import { firstDataSet } from '#protocol/data-set.ts'
 import { formatMeasured } from '#runbook/objectives.ts'
@@ -33,7 +34,12 @@ export const dataSetHeads = ['data set', 'home', 'primary', 'first write', 'rest
 
 /** Empty where the world had but one. */
 export function dataSetRows(journal: Journal): readonly DataSetRow[] {
-  return Object.entries(journal.dataSets ?? {}).map(([name, figures]) => {
+  return journal.dataSets === undefined ? [] : everyDataSet(journal)
+}
+
+/** Also the only one. */
+export function everyDataSet(journal: Journal): readonly DataSetRow[] {
+  return Object.entries(journal.dataSets ?? { [firstDataSet]: figuresOf(journal) }).map(([name, figures]) => {
     const own: Journal = { ...journal, ...figures }
     return {
       name,

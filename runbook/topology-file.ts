@@ -58,7 +58,10 @@ export function parseTopology(file: string, text: string): StatedTopology {
 export function topologyNotes(topology: Topology): readonly string[] {
   const votes = electorateOf(topology).length
   if (votes % 2 === 1) return []
-  if (votes > 2) return [`note: ${votes} regions survive the loss of only ${votes / 2 - 1}, the same as ${votes - 1}. A witness makes the votes odd: witness: w`]
+  if (votes > 2)
+    return [
+      `note: ${votes} regions survive the loss of only ${votes / 2 - 1}, the same as ${votes - 1}. A witness makes the votes odd: witness: w`,
+    ]
   return [
     'note: where one of two regions is lost, the other does not take over: it is no majority. A witness helps: witness: w',
   ]

@@ -32,13 +32,14 @@ async function takeAll(page: Page, what: string, height: number): Promise<void> 
   }
 }
 
+const dashboardUrl = (): string => urlOf(dashboardAddress.parse(JSON.parse(readFileSync(dashboardFile(world), 'utf8'))))
+
 /** The dashboard of a new world. */
 async function openDashboard(browser: Browser, topology: string): Promise<Page> {
   const up = await firedrill('up', '--world', world, '--topology', topology)
   assert.equal(up.exitCode, 0, up.stderr)
-  const address = dashboardAddress.parse(JSON.parse(readFileSync(dashboardFile(world), 'utf8')))
   const page = await browser.newPage({ viewport: { width: 1280, height: 1250 } })
-  await page.goto(urlOf(address))
+  await page.goto(dashboardUrl())
   await page.locator('[data-region="a"][data-role="primary"]').waitFor({ timeout: slowMs })
   return page
 }
@@ -77,6 +78,9 @@ async function takeDataSets(browser: Browser): Promise<void> {
   await page.locator('#data-sets').screenshot({ path: join(folder, 'data-sets-dashboard.png') })
   await page.goto('about:blank')
   await drill
+  await page.goto(dashboardUrl())
+  await page.locator('[data-result="stock"]').waitFor({ timeout: slowMs })
+  await page.locator('#drill').screenshot({ path: join(folder, 'data-sets-result.png') })
   await page.goto(pathToFileURL(join(checkout, 'drills', 'latest', 'report.html')).href)
   await page.locator('section[aria-labelledby="data-sets"]').screenshot({ path: join(folder, 'data-sets-report.png') })
 }

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { join } from 'node:path'
 import { after, before, test, type TestContext } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
+import { everyDataSet } from '#report/data-set-rows.ts'
 import { dashboardAddress, type DashboardAddress, urlOf } from '#observe/dashboard/address.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
 import { readJournal } from '#report/past-drill.ts'
@@ -224,6 +225,10 @@ void test('by key alone: a drill is started, asks and is answered, its failover 
   const journal = await readJournal(drill.folder)
   assert.equal(journal.interruption, null)
   assert.equal(await verdict.getAttribute('data-verdict'), journal.verdict)
+  assert.deepEqual(
+    await page.locator('[data-result="orders"] dd').allTextContents(),
+    everyDataSet(journal).flatMap(({ firstWrite, restored, lost }) => [firstWrite.text, restored.text, lost.text]),
+  )
   const opened = page.context().waitForEvent('page')
   await page.getByRole('button', { name: 'Open the report' }).click()
   const report = await opened

@@ -1,5 +1,6 @@
 // Header, faults, drill, timeline, guard and the regions in detail. Each gives the nodes of its section.
 import { h, type ComponentChild } from 'preact'
+import type { LiveDrill } from '#protocol/live-drill.ts'
 import { formatBytes, formatClock, formatMs, formatShare, formatSpan } from '../model/format.ts'
 import type { DashboardState, FaultState, RegionState } from '../model/state.ts'
 import type { Connection } from './connection.ts'
@@ -158,10 +159,23 @@ export function drillView(state: DashboardState, nowMs: number, acts: DrillActs)
       h('p', { class: 'title' }, h('strong', {}, drill.title), h('span', { class: 'soft' }, ` ${drill.runbook}`)),
       verdictView(state, nowMs, acts),
     ),
+    ...(drill.results ?? []).map(resultView),
     drill.approval === null || !drill.isAlive ? null : approvalView(drill.approval, acts),
     h('ol', { class: 'steps' }, ...drill.steps.map((step, index) => stepView(step, index, nowMs))),
     isOver && !starts ? startButton(acts) : null,
   ]
+}
+
+function resultView({ name, firstWrite, restored, lost }: NonNullable<LiveDrill['results']>[number]): ComponentChild {
+  const figures = Object.entries({ 'RTO, first write': firstWrite, 'RTO, restored': restored, 'RPO, lost': lost })
+  const reasons = new Set(figures.flatMap(([, { why }]) => why ?? []))
+  return h(
+    'div',
+    { class: 'result', 'data-result': name },
+    h('h3', {}, name),
+    h('dl', { class: 'figures' }, ...figures.map(([label, { text }]) => figure(label, text))),
+    ...[...reasons].map((why) => h('p', { class: 'soft' }, why)),
+  )
 }
 
 function startButton(acts: DrillActs): ComponentChild {
