@@ -187,10 +187,10 @@ function differs(entity: Entity, { stored, projected }: Pair): boolean {
 /** Names of the fields, and both values as JSON. */
 function differingFields(left: Written | null, right: Written | null): readonly (readonly [string, string, string])[] {
   if (left === null || right === null) return []
-  return Object.keys(left).flatMap((field) =>
+  return Object.keys({ ...left, ...right }).flatMap((field) =>
     left[field] === right[field]
       ? []
-      : [[field, shown(JSON.stringify(left[field])), shown(JSON.stringify(right[field]))] as const],
+      : [[field, shown(JSON.stringify(left[field] ?? null)), shown(JSON.stringify(right[field] ?? null))] as const],
   )
 }
 
