@@ -44,25 +44,33 @@ export async function anonymousMemory(world: RunningWorld): Promise<ReadonlyMap<
   return memory
 }
 
+/** What each of these running containers uses: its memory now, and processors over the next `spanMs`. @throws Interrupted */
+export async function useOf(
+  world: RunningWorld,
+  containers: readonly ContainerFacts[],
+  spanMs: number,
+  signal: AbortSignal,
+): Promise<readonly { readonly name: string; readonly memoryMb: number; readonly cores: number }[]> {
+  const before = []
+  for (const container of containers)
+    before.push({ container, usage: await usageOf(world, container), atMs: performance.now() })
+  await pause(spanMs, signal)
+  const rows = []
+  for (const { container, usage, atMs } of before) {
+    const usedMs = (await usageOf(world, container)).cpuMs - usage.cpuMs
+    const cores = usedMs / (performance.now() - atMs)
+    rows.push({ name: nameOf(container), memoryMb: usage.anonymousBytes / 1e6, cores })
+  }
+  return rows
+}
+
 export async function benchFootprint(options: BenchOptions): Promise<BenchResult> {
   const { world, progress, signal } = options
   const containers = (await world.containers()).filter((each) => each.state === 'running')
-  const sample = async (): Promise<ReadonlyMap<string, Usage>> => {
-    const usages = new Map<string, Usage>()
-    for (const each of containers) usages.set(nameOf(each), await usageOf(world, each))
-    return usages
-  }
   await progress.step('Rest for 60 s', () => pause(restMs, signal))
-  const before = await progress.step('Memory of every container', sample)
-  const began = performance.now()
-  await progress.step('CPU over 30 s', () => pause(cpuSpanMs, signal))
-  const after = await sample()
-  const spanMs = performance.now() - began
-  const rows = [...before].map(([name, usage]) => ({
-    name,
-    memoryMb: usage.anonymousBytes / 1e6,
-    cores: ((after.get(name)?.cpuMs ?? usage.cpuMs) - usage.cpuMs) / spanMs,
-  }))
+  const rows = await progress.step('Memory of every container, and CPU over 30 s', () =>
+    useOf(world, containers, cpuSpanMs, signal),
+  )
   const memoryMb = rows.reduce((sum, row) => sum + row.memoryMb, 0)
   const cores = rows.reduce((sum, row) => sum + row.cores, 0)
   const shown = (row: { name: string; memoryMb: number; cores: number }): string[] => [
