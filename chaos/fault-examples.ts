@@ -37,6 +37,8 @@ export const faultExamples: { readonly [Kind in FaultKind]: readonly [Words, ...
   'kafka-loss': [{ target: 'kafka.b' }],
   'etcd-loss': [{ target: 'etcd.b' }],
   'fence-break': [{ target: 'fence device' }],
+  'provisioner-down': [{ target: 'provisioner' }],
+  'no-capacity': [{ target: 'provisioner' }, { target: 'provisioner', delay: '20s' }],
 }
 
 export interface FaultExample {

@@ -6,6 +6,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { undoFault, type HealedFault } from './inject.ts'
 import { handlerOf } from './library.ts'
 import { nameOf } from './proof/targets.ts'
+import { dormantOf, isAmong } from '#world/view/sizes.ts'
 import { linkChanges, mendFenceDevice, readLedger, removeLinkChange } from '#world/view/wan-calls.ts'
 
 /** What was found and healed, one sentence each; empty if there was nothing. */
@@ -49,10 +50,10 @@ export async function healAll(world: RunningWorld): Promise<HealReport> {
   timer.abort()
   await report.attempt(() => removeLeftLinks(world))
   await report.attempt(async () => ((await mendFenceDevice(world)) ? 'the fence device mended' : null))
-  await report.attempt(() => wake(world, () => true))
+  await report.attempt(() => wakeAll(world))
   await healing
   // What one fault's heal had to wait for, another's may have brought back too late to be seen above.
-  if (entries.length > 0) await report.attempt(() => wake(world, () => true))
+  if (entries.length > 0) await report.attempt(() => wakeAll(world))
   return { healed: report.healed, left: report.left }
 }
 
@@ -107,6 +108,12 @@ async function removeLeftLinks(world: RunningWorld): Promise<string | null> {
   const ids = new Set((await linkChanges(world)).map((change) => change.id))
   for (const id of ids) await removeLinkChange(world, id)
   return ids.size === 0 ? null : `link changes ${[...ids].join(', ')} removed`
+}
+
+/** But for what is dormant. */
+async function wakeAll(world: RunningWorld): Promise<string | null> {
+  const dormant = await dormantOf(world)
+  return wake(world, (each) => each.state === 'paused' || !isAmong(dormant, each))
 }
 
 /** Paused containers go on, dead ones start. */

@@ -1,10 +1,14 @@
 // Two faults that hold one thing: either each can be healed alone, or the second is refused.
+import { readTarget } from '#protocol/fault-target.ts'
 import type { FaultKind, FaultSpec } from '#protocol/faults.ts'
 import type { Layout } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import type { Held, Hold, SharedVerb, Verb } from './held.ts'
+import { dormantIn, smallIn } from '#world/view/sizes.ts'
+import { type Held, type Hold, holdOn, type SharedVerb, type Verb } from './held.ts'
 import { handlerOf } from './library.ts'
-import { unlessUnread } from './proof/targets.ts'
+import { nameOf, servicesOf, unlessUnread } from './proof/targets.ts'
 
 const shared: readonly string[] = ['paused', 'dead', 'hung'] satisfies readonly SharedVerb[]
 
@@ -80,8 +84,33 @@ export function conflictIn(layout: Layout, entries: readonly LedgerEntry[], want
   return null
 }
 
-/** What other faults than this one hold. Those that are being healed hold nothing: of two heals side by side the later one lets go. */
-export function heldByOthers(layout: Layout, entries: readonly LedgerEntry[], id: string): Held {
+/** What other faults than this one hold, or all (`id: null`). Those that are being healed hold nothing: of two heals side by side the later one lets go. */
+export function heldByOthers(layout: Layout, entries: readonly LedgerEntry[], id: string | null): Held {
   const others = entries.filter((each) => each.id !== id && each.healing !== true)
   return new Map(others.flatMap((each) => holdsOf(layout, each).map((hold) => [hold, each.id] as const)))
+}
+
+function standbyHolds(topology: Topology, standbys: readonly Region[]): readonly Hold[] {
+  return [...dormantIn(topology, standbys).map(holdOn('dead')), ...smallIn(topology, standbys).map(holdOn('cpu'))]
+}
+
+/** What the provisioner holds while these regions are at their standby size: no heal starts a dormant container. */
+export function heldByProvisioner(topology: Topology, standbys: readonly Region[]): Held {
+  return new Map(standbyHolds(topology, standbys).map((hold) => [hold, 'the provisioner']))
+}
+
+/** Why a fault can't be while these regions are at their standby size, such as `app.b is dormant in pilot-light`; null if it can. */
+export function standbyConflict(
+  topology: Topology,
+  standbys: readonly Region[],
+  wanted: Pick<FaultSpec, 'kind' | 'target'>,
+): string | null {
+  const isOfServices = readTarget(wanted.target).form === 'services'
+  const named = isOfServices ? unlessUnread(() => servicesOf(topology, wanted.target), []).map(nameOf) : []
+  const own = holdsOf(topology, wanted).map(parse)
+  const hold = standbyHolds(topology, standbys)
+    .map(parse)
+    .find((each) => (each.verb === 'dead' && named.includes(each.thing)) || own.some((one) => excludes(each, one)))
+  if (hold === undefined) return null
+  return `${hold.thing} ${hold.verb === 'dead' ? 'is dormant' : 'has its processors from the provisioner'} in ${topology.pattern}`
 }

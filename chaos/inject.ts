@@ -3,10 +3,11 @@ import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { DockerSilent } from '#world/docker/docker-client.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { standbysOf } from '#world/view/sizes.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { FaultBroken, FaultImpossible, NothingToBreak, type Effect } from './fault.ts'
 import { handlerOf } from './library.ts'
-import { conflictIn, heldByOthers, type Holder } from './holds.ts'
+import { conflictIn, heldByOthers, heldByProvisioner, standbyConflict, type Holder } from './holds.ts'
 import { lastsMs, leaseMs } from './lease.ts'
 import {
   clockNs,
@@ -78,6 +79,7 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
     if (reason !== null) throw new FaultImpossible(`${spec.kind} of ${spec.target} can't be done: ${reason}`)
   }
   refuse(await impossibleHere(world, spec))
+  refuse(standbyConflict(world.topology, await standbysOf(world), spec))
   refuse(await conflictNow(world, { ...spec, id }))
   const seen = (await handler.survey?.(world, spec)) ?? {}
   const nowNs = await clockNs(world)
@@ -189,16 +191,21 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
     const by =
       entries?.some(({ id }) => id === entry.id) === false ? await answered(healedByOthers(world, entry)) : null
     if (by !== null) return by
-    const held = heldByOthers(world.topology, entries ?? [], entry.id)
+    const standbys = await answered(standbysOf(world))
+    const isKnown = entries !== null && standbys !== null
+    const held = new Map([
+      ...heldByProvisioner(world.topology, standbys ?? []),
+      ...heldByOthers(world.topology, entries ?? [], entry.id),
+    ])
     // Again after a while: a container may have died only after heal had looked at it.
-    if (entries !== null && goneNs === null && performance.now() - healedMs > healAgainMs) {
+    if (isKnown && goneNs === null && performance.now() - healedMs > healAgainMs) {
       const healed = await handler.heal(world, entry, held).catch((error: unknown) => {
         throw resists(messageOf(error), error)
       })
       goneNs = healed ?? null
       healedMs = performance.now()
     }
-    const proof = entries === null ? null : await answered(handler.isHealed(world, entry, held))
+    const proof = isKnown ? await answered(handler.isHealed(world, entry, held)) : null
     if (proof !== null) {
       const atNs = goneNs ?? (await clockNs(world))
       await eraseLedger(world, entry.id)

@@ -17,6 +17,7 @@ import { pause } from './faults/container-pause.ts'
 import { postgresCrash } from './faults/postgres-crash.ts'
 import { powerLoss } from './faults/power-loss.ts'
 import { processCrash } from './faults/process-crash.ts'
+import { noCapacity, provisionerDown } from './faults/provisioner-faults.ts'
 import { containerKill } from './faults/container-kill.ts'
 import { redisEmpty } from './faults/redis-empty.ts'
 import { redisHang } from './faults/redis-hang.ts'
@@ -43,6 +44,8 @@ const handlers: { readonly [Kind in FaultKind]: FaultHandler<Kind> } = {
   'kafka-loss': kafkaLoss,
   'etcd-loss': etcdLoss,
   'fence-break': fenceBreak,
+  'provisioner-down': provisionerDown,
+  'no-capacity': noCapacity,
 }
 
 /** @throws RangeError for a kind that this version does not know */

@@ -1,6 +1,7 @@
 // The guard's own process: `node cli/guard-process.ts WORLD IDENTITY`, started by commands, detached. It imports little, since it
 // stays as long as the world. Its output is the guard's log.
-import { Guard } from '#chaos/guard/guard.ts'
+import { Guard, type GuardPorts } from '#chaos/guard/guard.ts'
+import { serveProvisioner } from '#chaos/guard/provision.ts'
 import { endLoad, healWorld } from '#drill/heal-world.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -28,15 +29,17 @@ function end(why: string): never {
   process.exit(0)
 }
 
+async function open(hold: Hold): ReturnType<GuardPorts['open']> {
+  const containers = await listContainers(docker, world)
+  const wan = containers.find((each) => each.service === 'wan')
+  // One of the same name is another world, and has a guard of its own.
+  if (containers.length === 0 || (wan !== undefined && wan.id !== hold.wanId)) return 'gone'
+  return wan?.state === 'running' ? openWorldOn(docker, world) : 'asleep'
+}
+
 function createGuard(hold: Hold): Guard {
   return new Guard({
-    open: async () => {
-      const containers = await listContainers(docker, world)
-      const wan = containers.find((each) => each.service === 'wan')
-      // One of the same name is another world, and has a guard of its own.
-      if (containers.length === 0 || (wan !== undefined && wan.id !== hold.wanId)) return 'gone'
-      return wan?.state === 'running' ? openWorldOn(docker, world) : 'asleep'
-    },
+    open: () => open(hold),
     wakeWan: () => startWan(docker, world),
     lookAtDriver: (opened) => lookAtDriver(docker, world, opened),
     takeLock: async () => {
@@ -77,6 +80,7 @@ process.on('SIGHUP', () => {})
 process.title = `firedrill guard ${world}`
 say(`process ${process.pid} guards world ${world}`)
 const guard = createGuard(hold)
+void serveProvisioner(() => open(hold), say)
 let ended: string | null = null
 while (ended === null) {
   ended = await guard.round()

@@ -2,12 +2,14 @@
 import { designedRole } from '#world/failover-roles.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { areasOf, regionsWith } from '#protocol/layout.ts'
+import { levelWords } from '#protocol/patterns/patterns.ts'
 import { inMegabytes } from '#protocol/room.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { faultRow, textColumns } from './fault-screen.ts'
 import { worldWords } from './shared.ts'
 import type { ContainerFacts } from '#world/running-world.ts'
 import { acceptLossWords, lacksPromotable } from '#world/lost-disks.ts'
+import { dormantIn, isAmong, withoutDormant } from '#world/view/sizes.ts'
 import type { WorldStatus } from '#world/status.ts'
 import { absentFrom, targetsOf } from '#world/docker/world-containers.ts'
 
@@ -16,13 +18,14 @@ export function statusScreen(status: WorldStatus): string {
   const running = status.containers.filter((each) => each.state === 'running').length
   const lines = [
     `world ${status.world}: ${topology.pattern}, commit ${topology.commit}, home ${topology.home}, steering ${topology.steering}; ${running} of ${targetsOf(topology).length} containers run`,
+    levelWords(topology),
     ...missingLines(status),
     ...wordNeeded(status),
     '',
     ...topology.regions.flatMap((region) => regionLines(status, region)),
     ...(topology.witness === null ? [] : witnessLines(status, topology.witness)),
-    ...areasOf(topology).map((area) => `area ${area}     ${containersLine(status.containers, area)}`),
-    `WAN         ${containersLine(status.containers, null)}`,
+    ...areasOf(topology).map((area) => `area ${area}     ${containersLine(status, area)}`),
+    `WAN         ${containersLine(status, null)}`,
     '',
     ...faultLines(status),
   ]
@@ -43,8 +46,8 @@ function wordNeeded(status: WorldStatus): string[] {
 function regionLines(status: WorldStatus, region: Region): string[] {
   const controller = status.controllers.find((each) => each.region === region)
   return [
-    `region ${region} (designed ${designedRole(region, status.topology.home)})`,
-    `  containers  ${containersLine(status.containers, region)}`,
+    `region ${region} (designed ${designedRole(region, status.topology.home)})${status.standbys.includes(region) ? ', at its standby size' : ''}`,
+    `  containers  ${containersLine(status, region)}`,
     `  controller  ${controllerLine(controller)}`,
     `  postgres    ${postgresLine(status, region)}`,
     ...status.others.flatMap((other) => dataSetLines(other, region)),
@@ -67,18 +70,18 @@ function dataSetLines({ dataSet, controllers }: WorldStatus['others'][number], r
 function witnessLines(status: WorldStatus, witness: Region): string[] {
   return [
     `witness ${witness} (votes, and holds no data)`,
-    `  containers  ${containersLine(status.containers, witness)}`,
+    `  containers  ${containersLine(status, witness)}`,
     `  controller  ${controllerLine(status.controllers.find((each) => each.region === witness))}`,
     '',
   ]
 }
 
-function containersLine(containers: readonly ContainerFacts[], site: Site | null): string {
+function containersLine({ containers, topology, standbys }: WorldStatus, site: Site | null): string {
   const own = containers.filter((each) => each.site === site)
   if (own.length === 0) return 'none'
-  return own
-    .map((each) => (each.state === 'running' ? each.service : `${each.service} (${each.state.toUpperCase()})`))
-    .join(' ')
+  const stateOf = (each: ContainerFacts): string =>
+    isAmong(dormantIn(topology, standbys), each) && each.state === 'exited' ? 'dormant' : each.state.toUpperCase()
+  return own.map((each) => (each.state === 'running' ? each.service : `${each.service} (${stateOf(each)})`)).join(' ')
 }
 
 function controllerLine(controller: WorldStatus['controllers'][number] | undefined): string {
@@ -126,9 +129,10 @@ const nearlyFull = 0.8
 const leastFreeBytes = 2 * 2 ** 30
 
 /** How far the stores that only grow are from what they may use. */
-function roomLine({ room, topology }: WorldStatus, region: Region): string {
+function roomLine({ room, topology, standbys }: WorldStatus, region: Region): string {
   const { redis = null, disk = null } = room?.[region] ?? {}
-  const unknown = regionsWith(topology, 'redis').includes(region) ? 'what Redis uses is not known' : 'no Redis here'
+  const running = withoutDormant(topology, dormantIn(topology, standbys))
+  const unknown = regionsWith(running, 'redis').includes(region) ? 'what Redis uses is not known' : 'no Redis runs here'
   const isNear =
     (redis !== null && redis.usedBytes > nearlyFull * redis.limitBytes) ||
     (disk !== null && disk.freeBytes < (topology.disk === null ? leastFreeBytes : (1 - nearlyFull) * disk.sizeBytes))

@@ -1,5 +1,6 @@
 // The topology's options of `up`, as a runbook's `topology` block states them.
 import { type Command, Option } from 'commander'
+import { patternNames } from '#protocol/patterns/patterns.ts'
 import { commitModes, steerings, type Topology } from '#protocol/topology.ts'
 import { problemWords } from '#runbook/problems.ts'
 import { valueOf } from '#runbook/read-yaml.ts'
@@ -8,6 +9,7 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 
 export interface TopologyOptions {
   readonly topology?: string
+  readonly pattern?: string
   readonly commit?: string
   readonly home?: string
   readonly steering?: string
@@ -16,6 +18,7 @@ export interface TopologyOptions {
 
 export function addTopologyOptions(command: Command): Command {
   return addTopologyFile(command)
+    .addOption(new Option('--pattern <name>', 'what standby regions run').choices(patternNames))
     .addOption(new Option('--commit <mode>', 'what confirms an acknowledged write').choices([...commitModes]))
     .option('--home <region>', 'the region that is primary when all is well')
     .addOption(new Option('--steering <way>', 'how clients find the write region').choices([...steerings]))
@@ -46,7 +49,8 @@ export async function topologyFrom(options: TopologyOptions): Promise<Topology> 
       )
     values[match[1]] = valueOf(match[2] ?? '')
   }
-  for (const key of ['commit', 'home', 'steering'] as const) if (options[key] !== undefined) values[key] = options[key]
+  for (const key of ['pattern', 'commit', 'home', 'steering'] as const)
+    if (options[key] !== undefined) values[key] = options[key]
   const { topology, problems } = checkTopology(values)
   if (topology === null) throw new EnvironmentError(problems.map(problemWords).join('; '))
   return topology

@@ -56,10 +56,11 @@ export class WorldKeeper implements AsyncDisposable {
     if (this.#world !== null && topologyDifferences(topology, this.#world.topology).length === 0) return this.#world
     const { engine, config, name, signal, lock } = this.#options
     await this.#close()
-    const up = await bringUp({ engine, config, world: name, topology, say, signal, lock, mayGo: this.#mayGo() })
+    const guard = (): Promise<void> => seeToGuard(engine, name, { injects: lock })
+    const up = await bringUp({ engine, config, world: name, topology, say, signal, lock, mayGo: this.#mayGo(), guard })
     this.#made ||= up.made
     this.#world = up.world
-    await seeToGuard(engine, name, { injects: lock })
+    await guard()
     return up.world
   }
 

@@ -9,8 +9,8 @@ import { everyStoreRead, FinalStores } from '#measure/final-reads/final-reads.ts
 import type { FinalReads, StoreAgreement } from '#measure/record/record.ts'
 import { until } from '#runtime/wait.ts'
 import { notRunning } from '#world/docker/world-containers.ts'
-import type { RunningWorld } from '#world/running-world.ts'
-import { currentPrimary, missingForFresh, missingForHealthy } from '#world/view/conditions.ts'
+import type { RunningWorld, Target } from '#world/running-world.ts'
+import { currentPrimary, missingForFresh, missingForHealthy, type WorldView } from '#world/view/conditions.ts'
 import { viewWorld } from '#world/view/view-world.ts'
 import { linkChanges, readLedger } from '#world/view/wan-calls.ts'
 import type { BeforeLane } from './before.ts'
@@ -40,19 +40,26 @@ export interface Afterwards {
   readonly finalReads: FinalReads
   readonly agreement: readonly StoreAgreement[]
   readonly checks: readonly Check[]
+  /** What was stopped on purpose by then, and so not read. */
+  readonly dormant: readonly Target[]
 }
 
 /** @throws Interrupted, and Error if the world can't be looked at any more */
 export async function lookAfterwards(lane: LookedAt): Promise<Afterwards> {
   const { progress, isInterrupted } = lane
   const fresh = await progress.step('World as a fresh one', (note) => checkFresh(lane, note))
-  await using stores = await finalStores(lane)
+  const view = await viewWorld(lane.world)
+  await using stores = await finalStores(lane, view)
   const finalReads = await progress.step('Final reads', (note) => stores.read(note))
   const agreement = await progress.step('Stores of all regions compared', (note) => stores.compare(note))
-  return { finalReads, agreement, checks: [everyStoreRead(stores.problems, isInterrupted), fresh] }
+  const checks = [everyStoreRead(stores.problems, isInterrupted), fresh]
+  return { finalReads, agreement, checks, dormant: view.sizes.dormant }
 }
 
-async function finalStores({ drill, collector, signal, before, runbook, world }: LookedAt): Promise<FinalStores> {
+async function finalStores(
+  { drill, collector, signal, before, runbook, world }: LookedAt,
+  view: WorldView,
+): Promise<FinalStores> {
   const facts = await world.containers()
   const acked = new Set(
     collector.operations.flatMap((each) =>
@@ -61,9 +68,9 @@ async function finalStores({ drill, collector, signal, before, runbook, world }:
   )
   const { entity, finalRead } = workloads[runbook.load.workload]
   return new FinalStores({
-    world: holding(world, entity),
+    world: holding(world, entity, view.sizes.dormant),
     drill,
-    primary: currentPrimary(await viewWorld(world)),
+    primary: currentPrimary(view),
     live: world.dataSet.replicas.filter((region) =>
       facts.some((each) => each.site === region && each.state === 'running'),
     ),
@@ -90,7 +97,7 @@ async function checkFresh({ world, runbook, steps, signal }: LookedAt, note: (te
       world.containers(),
     ])
     seen = {
-      dead: notRunning(world.topology, containers),
+      dead: notRunning(world.topology, containers, view.sizes.dormant),
       state: isHome ? missingForFresh(view, runbook.topology.home) : missingForHealthy(view),
       left: [
         ...ledger.map((entry) => `fault ${entry.id} is in the ledger`),

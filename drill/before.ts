@@ -11,6 +11,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 import { byDataSet, missingInEach } from '#world/view/by-data-set.ts'
 import { currentEpoch, missingForFresh } from '#world/view/conditions.ts'
+import { dormantOf } from '#world/view/sizes.ts'
 import { viewWorld } from '#world/view/view-world.ts'
 import { linkCounters, linksState, readLedger } from '#world/view/wan-calls.ts'
 import { loadedAreas } from './load.ts'
@@ -74,10 +75,11 @@ export async function refuseOrDescribe(
   const prepared = new Map<string, Readers>()
   const look = async (view: RunningWorld): Promise<readonly string[]> => {
     const { home } = view.topology
-    const missing = missingForFresh(await viewWorld(view), home)
+    const seen = await viewWorld(view)
+    const missing = missingForFresh(seen, home)
     if (missing.length > 0) return missing
     try {
-      prepared.set(view.dataSet.name, await prepareReaders(holding(view, entity), home))
+      prepared.set(view.dataSet.name, await prepareReaders(holding(view, entity, seen.sizes.dormant), home))
       return []
     } catch (error) {
       return [`the stores do not say what they hold: ${messageOf(error)}`]
@@ -90,5 +92,9 @@ export async function refuseOrDescribe(
     const epoch = record === null ? null : { epoch: record.epoch, region: record.primary }
     return { readers: prepared.get(view.dataSet.name) as Readers, epoch }
   })
-  return { lanes: await Promise.all(lanes), carried: await wanCarried(world), clock: await timesOfOneClock(world) }
+  return {
+    lanes: await Promise.all(lanes),
+    carried: await wanCarried(world),
+    clock: await timesOfOneClock(world, await dormantOf(world)),
+  }
 }

@@ -2,7 +2,8 @@
 import type { Check } from '#protocol/journal.ts'
 import { servicesCalled } from '#protocol/layout.ts'
 import { clockReply } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { targetName } from '#world/docker/world-containers.ts'
+import type { RunningWorld, Target } from '#world/running-world.ts'
 
 /** A world is healthy when it is asked, but the machine may be busy. */
 const timeoutMs = 5000
@@ -12,13 +13,18 @@ const timed = ['controller', 'postgres', 'gate', 'client']
 
 const call = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs } as const
 
-/** `unknown` where the clocks are several, or it can't be seen that they are one: the error of each figure is unknown then. */
-export async function timesOfOneClock({
-  gateway,
-  topology,
-}: Pick<RunningWorld, 'gateway' | 'topology'>): Promise<Check> {
+/**
+ * `unknown` where the clocks are several, or it can't be seen that they are one: the error of each figure is unknown then.
+ * @param dormant they can't be asked. The Docker that runs their region's controller starts them.
+ */
+export async function timesOfOneClock(
+  { gateway, topology }: Pick<RunningWorld, 'gateway' | 'topology'>,
+  dormant: readonly Target[] = [],
+): Promise<Check> {
   const name = 'times of one clock'
-  const hosts = servicesCalled(topology, timed).map(({ service, site }) => `${service}.${site}`)
+  const hosts = servicesCalled(topology, timed)
+    .map(({ service, site }) => `${service}.${site}`)
+    .filter((host) => !dormant.some((each) => targetName(each) === host))
   const asked = ['wan', ...hosts]
   const seen = await Promise.allSettled([gateway.wan(call), ...hosts.map((host) => gateway.control(host, call))])
   const kernels = seen.map((each) => (each.status === 'fulfilled' ? each.value.kernel : null))

@@ -2,6 +2,10 @@
 import { type HomeRig, stepHome } from '#world/view/step-home.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
+import { currentEpoch, missingForFresh } from '#world/view/conditions.ts'
+import { scaleDown } from '#world/view/scaling.ts'
+import { hasStandbySize } from '#world/view/sizes.ts'
+import { viewWorld } from '#world/view/view-world.ts'
 import { roomOf } from '#world/view/room.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -35,6 +39,9 @@ export async function readyWorld<World extends RunningWorld>(
     .catch((error: unknown) => messageOf(error))
   if (failed === '' || signal.aborted) return world
   const recreated = await remake(failed)
+  // A new world begins at full size.
+  if (hasStandbySize(recreated.topology))
+    await progress.step('Standbys are scaled down', (note) => bringHome(recreated, note, signal))
   if (runbook !== undefined) await demandRoom(recreated, runbook)
   return recreated
 }
@@ -51,13 +58,21 @@ export async function roomLackedBy(world: RunningWorld, runbook: Runbook): Promi
   return lackingRoom(await roomOf(world), runbook)
 }
 
-/** @throws Error if the world is not healthy in time with home as primary */
+/** @throws Error if the world is not healthy in time with home as primary, and the other regions at their standby size */
 export async function bringHome(
   world: RunningWorld,
   note: (text: string) => void,
   signal: AbortSignal,
   rig?: HomeRig,
 ): Promise<void> {
-  const missing = await until(() => missingInEach(world, (seen) => stepHome(seen, rig)), readyWithinMs, signal, note)
-  if (missing.length > 0) throw new Error(`not so within ${readyWithinMs / 1000} s: ${missing.join('; ')}`)
+  const demand = async (look: () => Promise<readonly string[]>): Promise<void> => {
+    const missing = await until(look, readyWithinMs, signal, note)
+    if (missing.length > 0) throw new Error(`not so within ${readyWithinMs / 1000} s: ${missing.join('; ')}`)
+  }
+  await demand(() => missingInEach(world, (seen) => stepHome(seen, rig)))
+  if (!hasStandbySize(world.topology)) return
+  const { home } = world.topology
+  const record = currentEpoch(await viewWorld(world))
+  if (record?.primary === home) await scaleDown(world, { primary: home, epoch: record.epoch, hasClients: false })
+  await demand(async () => missingForFresh(await viewWorld(world), home))
 }

@@ -10,6 +10,7 @@ import { unlessUnread } from '#chaos/proof/targets.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { byDataSet } from '#world/view/by-data-set.ts'
+import { withoutDormant } from '#world/view/sizes.ts'
 import { clockNs } from '#world/view/wan-calls.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { type Afterwards, lookAfterwards } from './afterwards.ts'
@@ -285,7 +286,7 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
       const seen = outcome.seen[place] ?? unread
       return {
         ...common,
-        runbook,
+        runbook: { ...runbook, topology: withoutDormant(runbook.topology, seen.dormant) },
         seed: seedOf(options.seed, place),
         load: outcome.loads[place] ?? null,
         epochBefore: before.epoch,
@@ -345,7 +346,7 @@ async function writeLane(
 }
 
 /** After Ctrl-C nobody wants to wait for reads: what was not read is null. */
-const unread: Afterwards = { finalReads: nothingRead, agreement: [], checks: [] }
+const unread: Afterwards = { finalReads: nothingRead, agreement: [], checks: [], dormant: [] }
 
 async function perform(run: Run): Promise<Outcome> {
   const { interruption, ...conducted } = await conductWatched(run)

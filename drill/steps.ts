@@ -430,6 +430,7 @@ export class Steps {
     this.#ordered.set(at, seen)
     const { collector, others } = this.#context
     const watcher: MoveWatcher = {
+      signal: branch.signal,
       told: note,
       given: async (world) => {
         const of = others.length === 0 ? '' : ` of ${world.dataSet.name}`

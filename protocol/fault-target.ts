@@ -13,7 +13,7 @@ export type FaultTarget =
   | { readonly form: 'groups'; readonly groups: readonly (readonly string[])[] }
   /** `all` */
   | { readonly form: 'all-links' }
-  /** `fence device`, or a target of a later version. */
+  /** `fence device`, `provisioner`, or a target of a later version. */
   | { readonly form: 'other' }
 
 export interface NamedService {

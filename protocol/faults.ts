@@ -23,6 +23,8 @@ const longestTarget = 1500
 
 const regionTarget = z.string().regex(anyOf(patterns.region), `expected "region X" with X ${regionWords}`)
 
+const provisionerTarget = z.literal('provisioner', { error: 'expected "provisioner": there is one' })
+
 /** These make the load and measure it: what a fault does to them would be told as the service's doing. */
 const harnessServices: readonly string[] = ['client'] satisfies readonly (keyof typeof areaHosts)[]
 const namesHarness = (target: string): boolean =>
@@ -127,6 +129,8 @@ export const faultKinds = [
   'kafka-loss',
   'etcd-loss',
   'fence-break',
+  'provisioner-down',
+  'no-capacity',
 ] as const
 export type FaultKind = (typeof faultKinds)[number]
 
@@ -306,6 +310,15 @@ export const faultSpec = z.discriminatedUnion(
         .enum(['refuse', 'silent'])
         .default('silent')
         .meta({ description: 'refuse: it says no. silent: it does not answer.' }),
+    }),
+    z.strictObject({ ...anyFault, kind: z.literal('provisioner-down'), target: provisionerTarget }),
+    z.strictObject({
+      ...anyFault,
+      kind: z.literal('no-capacity'),
+      target: provisionerTarget,
+      delay: faultTimeText
+        .optional()
+        .meta({ description: 'A region is scaled up so much later. Absent: that is refused.' }),
     }),
   ],
   { error: (issue) => whatKind((issue.input as { readonly kind?: unknown } | null | undefined)?.kind) },

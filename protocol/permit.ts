@@ -49,6 +49,12 @@ export const drainRequest = z.strictObject({
 })
 export const drainReply = z.object({ drained: z.boolean(), inFlight: z.number(), lsn: lsn, atNs: z.string() })
 
+/**
+ * POST /leave, to a gate that is about to be stopped: for so long it says that it is not ready for reads, and answers them all the same.
+ * The gate of the write region stays ready.
+ */
+export const leaveRequest = z.strictObject({ forMs: z.number().positive() })
+
 export const permitRenewMs = 500
 /** Longer than an etcd leader election (see services/etcd): async mode would otherwise stop at each. */
 export const permitValidMs = 3000

@@ -73,6 +73,8 @@ export const ports = {
   control: 9000,
   /** UDP: heartbeats from controllers and agents to controllers. */
   heartbeat: 9001,
+  /** On the WAN's address in each site that votes (bearer token `provisioner`). */
+  provisioner: 9002,
   /** The gateway, on the WAN's out-of-band network only. */
   gateway: 7000,
 } as const

@@ -3,12 +3,11 @@ import { z } from 'zod'
 import { type DataSet, dataSetName, mostFurtherDataSets } from './data-set.ts'
 import { layoutShape, majorityOf, regionAt, regionsWith, standardLayout } from './layout.ts'
 import { linksInText } from './links.ts'
+import { patternNames, usualPattern } from './patterns/patterns.ts'
 import { replicasShape } from './placement.ts'
 import { type Region, regionName } from './sites.ts'
 import { ofStores, storeNames } from './stores.ts'
 import { diskBytes, dnsTtlS, durationText, durationWithin, maxLossMs, memorySize } from './values.ts'
-
-export const patterns = ['cold-standby', 'pilot-light', 'warm-standby', 'active-passive', 'active-active'] as const
 
 export const commitModes = ['quorum', 'async'] as const
 export type CommitMode = (typeof commitModes)[number]
@@ -34,7 +33,10 @@ export const furtherDataSets = z
   )
 
 export const topology = z.strictObject({
-  pattern: z.enum(patterns).default('active-passive').meta({ description: 'How the regions share the work.' }),
+  pattern: z
+    .enum(patternNames)
+    .default(usualPattern)
+    .meta({ description: 'What standby regions run, and what a failover has to start.' }),
   /** How clients find the write region: by their point of presence, or by DNS. */
   steering: z
     .enum(steerings)

@@ -120,14 +120,19 @@ export const fenceBreak = z.strictObject({
 })
 export type FenceBreak = z.infer<typeof fenceBreak>
 
-/** GET /fence at the gateway, and the answer of POST /fence/break, POST /fence/mend and DELETE /fence/:site there. */
-export const fenceState = z.object({
+/** What each device of the WAN tells of its breaks. */
+export const breakState = z.object({
   atNs: z.string(),
-  broken: z.enum(['refuse', 'silent']).nullable(),
   /** The id that it was broken with. */
   brokenBy: z.string().nullable(),
   /** The latest ends of breaks that had an id, oldest first. */
   ended: z.array(ending),
+})
+export type BreakState = z.infer<typeof breakState>
+
+/** GET /fence at the gateway, and the answer of POST /fence/break, POST /fence/mend and DELETE /fence/:site there. */
+export const fenceState = breakState.extend({
+  broken: z.enum(['refuse', 'silent']).nullable(),
   dataSets: z.array(
     z.object({
       dataSet: z.string(),
@@ -173,7 +178,7 @@ export const ledgerHistory = ledgerReply.extend({ past: z.array(pastEntry).defau
 export type LedgerHistory = z.infer<typeof ledgerHistory>
 
 /**
- * POST /ledger/:id/renew: the entry, its changes of links and its break of the fence device end so long from now. Their turns and
+ * POST /ledger/:id/renew: the entry, its changes of links and its break of a device end so long from now. Their turns and
  * their order stay, and what has ended already stays so.
  */
 export const renewRequest = z.strictObject({ expiresInMs: z.number().positive() })

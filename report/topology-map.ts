@@ -1,12 +1,14 @@
 // The topology as small maps: regions and their roles, who takes WAL from whom, which links are cut, where each area's writes went.
 import { areasOf, type Layout, nearestRegion, regionsWith } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
+import { levelWords } from '#protocol/patterns/patterns.ts'
 import { topologyWords } from '#runbook/topology-words.ts'
 import { escapeMarkup } from './escape.ts'
 import type { WritesTo } from './load-seen.ts'
 import type { ReportInput } from './report-input.ts'
 import { scenesOf, type Scene } from './scenes.ts'
 import { primaryOf } from './series.ts'
+import { patternOf } from './words.ts'
 
 interface Place {
   readonly x: number
@@ -150,6 +152,7 @@ export function renderTopology({ journal, samples, load }: ReportInput): string 
   const key = (shape: string, text: string): string =>
     `<li><svg viewBox="0 0 26 12" aria-hidden="true">${shape}</svg>${text}</li>`
   return `<p class="soft">${escapeMarkup(topologyWords(journal.topology))}</p>
+<p class="soft">${escapeMarkup(levelWords({ ...journal.topology, pattern: patternOf(journal) }))}</p>
 <ul class="legend">${key('<path class="link wal" d="M1 6H25"/>', 'WAL streams')}${key('<path class="link writes" d="M1 6H25"/>', 'where the last writes were acknowledged')}${key('<path class="link cut" d="M1 6H25"/><path class="cross" d="M9 2l8 8M17 2l-8 8"/>', 'no packet passes')}</ul>
 <div class="maps">${scenes.map(map).join('\n')}</div>`
 }

@@ -1,5 +1,6 @@
 // Words and units that every kind of report shares.
 import type { Journal } from '#protocol/journal.ts'
+import { type PatternName, patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
 import { lessLoad } from '#measure/machine.ts'
 
 export const phaseNames = ['detect', 'decide', 'fence', 'promote', 'steer', 'recover'] as const
@@ -45,4 +46,9 @@ export function busyMachine({ machineLoad }: Journal): string | null {
     ...(isLate ? [`the harness's own loop was late by up to ${Math.round(worstLateMs ?? 0)} ms`] : []),
   ]
   return `The machine was busy: ${what.join(', and ')}. Latency and recovery times are those of this machine; before you compare, ${lessLoad}.`
+}
+
+/** A journal's topology is kept as it was written, and may be older. */
+export function patternOf({ topology }: Journal): PatternName {
+  return patternNames.find((each) => each === topology['pattern']) ?? usualPattern
 }

@@ -1,10 +1,13 @@
 // What a schema can't say of a runbook: references between steps, what has no effect, and what needs a person.
 import { readTarget } from '#protocol/fault-target.ts'
 import { regionsHit } from '#chaos/hits.ts'
+import { standbyConflict } from '#chaos/holds.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { nameOf, servicesOf, unlessUnread } from '#chaos/proof/targets.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
-import type { Layout } from '#protocol/layout.ts'
+import { type Layout, otherRegions } from '#protocol/layout.ts'
+import { usualPattern } from '#protocol/patterns/patterns.ts'
+import type { Region } from '#protocol/sites.ts'
 import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
 import { demandProblems } from './demands.ts'
 import { disksTaken } from './disks-taken.ts'
@@ -103,6 +106,13 @@ function stepProblems(
   const problems: Problem[] = []
   if (step.fault !== undefined) {
     const wrong = faultProblems(topology, [...path, 'fault'], step.fault, past)
+    const conflict = standbyConflict(topology, otherRegions(topology, primaryOf(topology, past)), step.fault)
+    if (conflict !== null)
+      problems.push({
+        path: [...path, 'fault', 'target'],
+        expected: `expected a target at full size, or pattern: ${usualPattern}`,
+        found: `${JSON.stringify(step.fault.target)}: ${conflict}`,
+      })
     problems.push(...wrong)
     // Of one that can't be it is not known whom it would hit.
     if (wrong.length > 0) past.hitting.add(step.fault.id)
@@ -129,6 +139,11 @@ function stepProblems(
       found: 'none of these',
     })
   return problems
+}
+
+/** Where a fault may have moved the role, home is the one region that is known to be at full size. */
+function primaryOf({ regions, home }: Runbook['topology'], { primary }: Past): Region {
+  return regions.find((region) => region === primary) ?? home
 }
 
 function faultProblems(

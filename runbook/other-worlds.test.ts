@@ -84,3 +84,21 @@ void test('regions without the areas that go with them are told as that', () => 
     /--set topology\.regions=\[a, b, d\]: topology\.regions: expected "areas" beside them, .* they are na: a, eu: b, ap: c, found a, b, d/,
   )
 })
+
+void test('a fault on what a pattern stops or keeps small is refused at its line; the region that took over by order is at full size', () => {
+  const [pilot, warm] = [{ pattern: 'pilot-light' }, { pattern: 'warm-standby' }]
+  const hit = (kind: string, target: string): string[] => [
+    `fault: { id: f, kind: ${kind}, target: ${target} }`,
+    'hold: 9s',
+  ]
+  refused(
+    { method: hit('redis-empty', 'redis.b') },
+    /target: expected a target at full size.*redis\.b is dormant/,
+    pilot,
+  )
+  refused({ method: hit('cpu-starvation', 'app.c') }, /app\.c has its processors from the provisioner/, warm)
+  assert.deepEqual(problemsIn({ method: hit('redis-empty', 'redis.b') }, warm), [])
+  assert.deepEqual(problemsIn({ method: hit('power-loss', 'region b') }, pilot), [])
+  const moved = ['action: { kind: switchover, to: b }', 'hold: 9s', ...hit('redis-empty', 'redis.b')]
+  assert.deepEqual(problemsIn({ method: moved }, pilot), [])
+})

@@ -7,6 +7,8 @@ import { areasOf, entriesOf, isArea, isRegion, isSite, type Layout, namesOf, sit
 import { areaWords, regionWords } from '#protocol/sites.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 import { leastDiskBytes } from '#protocol/values.ts'
+import { usualPattern } from '#protocol/patterns/patterns.ts'
+import { hasStandbySize } from '#world/view/sizes.ts'
 import { linkProblems } from './link-problems.ts'
 import { pathText, type Path } from './method.ts'
 import { placementProblems } from './placement-problems.ts'
@@ -123,16 +125,22 @@ const checkedKeys = {
   stores: true,
 } as const
 
+function patternProblems(topology: Pick<Topology, 'pattern' | 'regions' | 'more-data-sets'>): readonly Problem[] {
+  if (!hasStandbySize(topology)) return []
+  const refused = (where: string): readonly Problem[] => [
+    { path: ['pattern'], expected: `expected ${usualPattern} ${where}`, found: JSON.stringify(topology.pattern) },
+  ]
+  if (topology.regions.length === 1) return refused('in a world of one region: it has no standby')
+  const hasSeveral = Object.keys(topology['more-data-sets']).length > 0
+  return hasSeveral ? refused('beside more-data-sets: a region has one size for all of them') : []
+}
+
 /** What is wrong with how the values of a topology fit together; paths are from the topology on. */
 function topologyProblems(
   topology: Pick<Topology, keyof typeof checkedKeys>,
   statesAreas: boolean,
 ): readonly Problem[] {
-  const { pattern, regions, areas, witness, commit } = topology
-  if (pattern !== 'active-passive') {
-    const expected = 'expected active-passive, the one pattern that can be built yet'
-    return [{ path: ['pattern'], expected, found: JSON.stringify(pattern) }]
-  }
+  const { regions, areas, witness, commit } = topology
   const ofAreas = entriesOf(areas).flatMap(([area, nearest]): Problem[] => {
     const path = ['areas', area]
     if (isRegion(topology, area))
@@ -140,7 +148,7 @@ function topologyProblems(
     const unknown = unknownRegion(topology, nearest)
     return unknown === null ? [] : [{ path, ...unknown }]
   })
-  const ofDataSets = dataSetProblems(topology)
+  const ofDataSets = [...patternProblems(topology), ...dataSetProblems(topology)]
   if (ofDataSets.length > 0) return ofDataSets
   const isTaken = witness !== null && (isRegion(topology, witness) || isArea(topology, witness))
   if (isTaken)

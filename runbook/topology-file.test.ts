@@ -100,7 +100,21 @@ for (const [what, text, expected] of [
     'regions: [a, b, The West]\n',
     /^world\.yaml:1:17: regions\[2\]: expected the name of a region .*, found "The West"$/,
   ],
-  ['a pattern that is not built', 'pattern: cold-standby\n', /^world\.yaml:1:10: pattern: expected active-passive, /],
+  [
+    'a pattern that is not built',
+    'pattern: cold-standby\n',
+    /^world\.yaml:1:10: pattern: expected one of pilot-light, /,
+  ],
+  [
+    'a standby size without a standby',
+    'pattern: pilot-light\nregions: [a]\nareas: { na: a }\ncommit: async\n',
+    /^world\.yaml:1:10: pattern: expected active-passive in a world of one region/,
+  ],
+  [
+    'a standby size beside several data sets',
+    'pattern: warm-standby\nmore-data-sets: { stock: b }\n',
+    /^world\.yaml:1:10: pattern: expected active-passive beside more-data-sets/,
+  ],
   [
     'a key that would vanish',
     'areas: { __proto__: a, na: a }\n',

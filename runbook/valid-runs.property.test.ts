@@ -112,6 +112,8 @@ const targets: Readonly<Record<string, readonly string[]>> = {
   'clock-skew': ['app.a', 'controller.*, postgres.b'],
   'dns-fail': ['dns.a', 'dns.*', 'dns.a, dns.a'],
   'fence-break': ['fence device'],
+  'provisioner-down': ['provisioner'],
+  'no-capacity': ['provisioner'],
 }
 type Words = Record<string, unknown>
 

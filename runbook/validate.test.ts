@@ -111,7 +111,7 @@ const mistakes: readonly (readonly [string, string, string, string])[] = [
     'a pattern that is not built',
     'commit: quorum',
     'pattern: active-active',
-    'book.yaml:2:22: topology.pattern: expected active-passive, the one pattern that can be built yet, found "active-active"',
+    'book.yaml:2:22: topology.pattern: expected one of pilot-light, warm-standby, active-passive, found "active-active"',
   ],
   [
     'a world without a majority',

@@ -95,17 +95,20 @@ export async function statesRegions(nameOrPath: string): Promise<boolean> {
   return (await readStated(nameOrPath)).hasIn(['topology', 'regions'])
 }
 
-/** What a runbook that states no regions takes of a world that is there: it can be run in any. @throws RunbookInvalid */
+/** What a runbook that states no regions takes of a world that is there: it can be run in any. Others take its pattern. @throws RunbookInvalid */
 export async function sitesFor(nameOrPath: string, world: Topology): Promise<StatedTopology> {
   const stated = await readStated(nameOrPath)
-  if (stated.hasIn(['topology', 'regions'])) return {}
+  const states = (key: string): boolean => stated.hasIn(['topology', key])
+  const pattern = states('pattern') || states('more-data-sets') ? {} : { pattern: world.pattern }
+  const own = stated.getIn(['topology', 'regions'], true)
+  if (states('regions')) return isSeq(own) && own.items.length > 1 ? pattern : {}
   const { regions, areas, witness, commit, 'more-data-sets': further } = world
   // One that states them itself, or can't have any, is of another world than this.
-  const isOther = stated.hasIn(['topology', 'more-data-sets']) || stated.getIn(['topology', 'commit']) === 'async'
-  const links = stated.hasIn(['topology', 'links']) ? {} : statedLinks(world)
-  const placed = (key: 'replicas' | 'stores') => (stated.hasIn(['topology', key]) ? {} : statedPlacement(key, world))
+  const isOther = states('more-data-sets') || stated.getIn(['topology', 'commit']) === 'async'
+  const links = states('links') ? {} : statedLinks(world)
+  const placed = (key: 'replicas' | 'stores') => (states(key) ? {} : statedPlacement(key, world))
   const dataSets = isOther ? {} : { 'more-data-sets': further, ...placed('replicas') }
-  const sites = { regions, areas, witness, ...links, ...placed('stores'), ...dataSets }
+  const sites = { regions, areas, witness, ...pattern, ...links, ...placed('stores'), ...dataSets }
   // Of so few regions no majority is left once one is lost, so such a world has no other mode.
   return regions.length < 3 && witness === null ? { ...sites, commit } : sites
 }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # Every Postgres loses its disk: nobody is promoted until an operator accepts the loss by name. See all-disks-lost.md.
 title: Lose the disks of all databases
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { lost-writes: '>= 1' }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

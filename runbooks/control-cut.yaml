@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The primary region's control plane is cut off and its controller dies; app and Postgres live on. See control-cut.md.
 title: Cut the primary region's control plane off
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rto: 10s, rto-first-write: 5s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # Every controller and etcd member dies under load, then the primary's Postgres too. See control-plane-loss.md.
 title: Lose the whole control plane, then the primary's Postgres
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The controller that holds the epoch stands still, then goes on as if nothing had happened. See controller-freeze.md.
 title: Freeze the controller in charge
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rto: 10s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

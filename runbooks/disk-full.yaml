@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The disk of the primary's Postgres fills up. See disk-full.md.
 title: Fill the primary's disk
-topology: { pattern: active-passive, steering: glb, commit: quorum, disk: 512MiB }
+topology: { steering: glb, commit: quorum, disk: 512MiB }
 objectives: { rto: 20s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # A standby's machine comes back with empty disks; then the primary's Postgres loses its own. See disk-loss.md.
 title: Lose the disks of a standby, then that of the primary
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # Authoritative DNS fails in every way while clients are steered by it. See dns-outage.md.
 title: Lose DNS
-topology: { pattern: active-passive, steering: dns, commit: quorum, dns-ttl: 5s }
+topology: { steering: dns, commit: quorum, dns-ttl: 5s }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

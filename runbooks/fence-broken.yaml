@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The primary region is cut off, commits are asynchronous, and the fence device does not answer. See fence-broken.md.
 title: Cut the primary off while the fence device is broken
-topology: { pattern: active-passive, steering: glb, commit: async, max-loss: 5s }
+topology: { steering: glb, commit: async, max-loss: 5s }
 objectives: { rto: 20s, rpo: 5s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The primary's Postgres is not dead, it only hardly gets a processor. See gray-failure.md.
 title: Let the primary hardly work
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rto: 30s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The primary region's Kafka dies and comes back with an empty disk. See kafka-loss.md.
 title: Lose the primary region's Kafka with its disk
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # Every link gets slow, jittery and lossy, then one region hangs on a narrow one. Nobody may fail over. See links-degraded.md.
 title: Live through bad links
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

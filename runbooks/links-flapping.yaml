@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The links of the primary region go down and up in turns. See links-flapping.md.
 title: Live through links that flap
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

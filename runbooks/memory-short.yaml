@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The broker and the app of a standby region get too little memory. See memory-short.md.
 title: Run a region out of memory
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The world falls into two halves, each with clients: region a with na, and everything else. See partition-groups.md.
 title: Split the world in two
-topology: { pattern: active-passive, regions: [a, b, c], steering: glb, commit: quorum }
+topology: { regions: [a, b, c], steering: glb, commit: quorum }
 objectives: { rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # One process after another dies where nobody expects it: a standby's WAL receiver, a region's app, a client area's load balancer. See process-crash.md.
 title: Crash single processes
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

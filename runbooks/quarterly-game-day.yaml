@@ -10,7 +10,7 @@ parameters:
     default: b
     one-of: [a, b, c]
     description: Where the planned move goes; not the target
-topology: { pattern: active-passive, steering: glb, commit: quorum, home: '${target}' }
+topology: { steering: glb, commit: quorum, home: '${target}' }
 objectives: { rto: 15s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The primary region's Redis loses all that it holds. See redis-empty.md.
 title: Empty the primary region's Redis
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.7 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The primary region's Redis takes connections and answers nobody. See redis-hang.md.
 title: Hang the primary region's Redis
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.7 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

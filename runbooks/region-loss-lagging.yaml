@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # Region a is lost while its replication lags, with asynchronous commits: acked writes are lost, and the drill must find them.
 title: Lose the primary region while replication lags
-topology: { pattern: active-passive, regions: [a, b, c], steering: glb, commit: async, max-loss: 5s }
+topology: { regions: [a, b, c], steering: glb, commit: async, max-loss: 5s }
 objectives: { rto: 15s, rto-first-write: 10s, rpo: 5s, lost-writes: '>= 1', failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # A standby falls behind, then the primary's Postgres dies: the other standby must be promoted. See standby-behind.md.
 title: Crash the primary while one standby is behind
-topology: { pattern: active-passive, regions: [a, b, c], steering: glb, commit: quorum }
+topology: { regions: [a, b, c], steering: glb, commit: quorum }
 objectives: { rto: 10s, rto-first-write: 5s, rpo: 0s, failback-failed: 0 }
 load: { rate: 100/s, reads: 0.1 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

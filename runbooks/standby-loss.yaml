@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # A standby region loses network and power, then comes back. See standby-loss.md.
 title: Lose a standby region
-topology: { pattern: active-passive, steering: glb, commit: quorum }
+topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

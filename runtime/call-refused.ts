@@ -1,4 +1,5 @@
 // What a control call ends with when it was received and refused.
+import { messageOf } from './message-of.ts'
 import { ToldError } from './told-error.ts'
 
 /** The other side answered, but not with success. */
@@ -11,4 +12,10 @@ export class CallRefused extends ToldError {
     this.status = status
     this.body = body
   }
+}
+
+/** The `reason` in the body of a refusal; of any other error its message. */
+export function reasonGiven(error: unknown): string {
+  const { reason } = (error instanceof CallRefused ? (error.body ?? {}) : {}) as { readonly reason?: unknown }
+  return typeof reason === 'string' ? reason : messageOf(error)
 }

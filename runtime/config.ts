@@ -7,7 +7,8 @@ import { linksInWord } from '#protocol/links.ts'
 import { worldName } from '#protocol/names.ts'
 import { type Placement, placementInWord, replicasShape, storesShape } from '#protocol/placement.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
-import { commitModes, fencePaths, furtherDataSets, patterns, type Steering, steerings } from '#protocol/topology.ts'
+import { patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
+import { commitModes, fencePaths, furtherDataSets, type Steering, steerings } from '#protocol/topology.ts'
 import { diskBytes, dnsTtlS, maxLossMs } from '#protocol/values.ts'
 
 const digits = z.string().regex(/^\d+$/, 'expected a whole number').transform(Number)
@@ -48,7 +49,7 @@ const environment = z.object({
     .default('')
     .transform((image) => image || null),
   FIREDRILL_COMMIT: z.enum(commitModes).default('quorum'),
-  FIREDRILL_PATTERN: z.enum(patterns).default('active-passive'),
+  FIREDRILL_PATTERN: z.enum(patternNames).default(usualPattern),
   FIREDRILL_STEERING: z.enum(steerings).default('glb'),
   FIREDRILL_MAX_LOSS_MS: digits.pipe(maxLossMs).default(5000),
   FIREDRILL_ACCEPT_DATA_LOSS: z.stringbool().default(false),
@@ -195,6 +196,8 @@ const secretsShape = z.object({
   control: z.string().min(16),
   /** Bearer token of the fence device. */
   fence: z.string().min(16),
+  /** Bearer token of the provisioner. */
+  provisioner: z.string().min(16),
   /** Password of Postgres role `firedrill` (the app) and `agent` (superuser, replication). */
   postgres: z.string().min(16),
 })

@@ -7,7 +7,8 @@ import { phases } from './phases.ts'
 
 const yes = <Name extends string>(names: Readonly<Record<Name, true>>): readonly Name[] => Object.keys(names) as Name[]
 
-const effects = yes<Effect['kind']>({
+/** Simulated worlds are active-passive: nothing is provisioned in them. */
+const effects = yes<Exclude<Effect['kind'], 'provision'>>({
   claim: true,
   'read-record': true,
   prepare: true,

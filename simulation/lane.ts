@@ -1,4 +1,5 @@
 // One data set of a simulated world: the real cores in every region, the models around them, its clients, and the checker that watches.
+import { usualPattern } from '#protocol/patterns/patterns.ts'
 import { dataSetSettings } from '#orchestrator/controller/core/settings.ts'
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { DataSet } from '#protocol/data-set.ts'
@@ -129,6 +130,7 @@ export class Lane {
     const settings = {
       ...dataSetSettings(dataSet, all, schedule.commit),
       electorate: regions,
+      pattern: usualPattern,
       maxLossMs: schedule.maxLossMs,
       acceptDataLoss: schedule.acceptDataLoss,
     }

@@ -11,8 +11,9 @@ import { imageId } from './images/base.ts'
 import type { BuiltImages } from './images/build-images.ts'
 import { byDataSet } from './view/by-data-set.ts'
 import { askController } from './view/ask.ts'
+import { dormantOf, isAmong } from './view/sizes.ts'
 import { readinessCustomer } from './view/readiness-customer.ts'
-import type { ContainerFacts } from './running-world.ts'
+import type { ContainerFacts, Target } from './running-world.ts'
 import { readTopology, recreateCommand } from './topology-environment.ts'
 import { absentFrom, lookAtContainers, targetName, worldLabel } from './docker/world-containers.ts'
 import { topologyDifferences } from './topology-difference.ts'
@@ -30,13 +31,14 @@ export async function lookAtExisting(
 ): Promise<ExistingWorld> {
   const { containers, topology: given } = await lookAtContainers(docker, name)
   const { Volumes: volumes } = await docker.listVolumes({ filters: { label: [`${worldLabel}=${name}`] } })
-  const inState = (...states: readonly ContainerFacts['state'][]): readonly string[] =>
-    containers.filter(({ state }) => states.includes(state)).map(targetName)
   const [difference, asked, counts] = await Promise.all([
     differenceOf(docker, containers, topology, images),
     askWorld(docker, name, containers),
     countsOf(docker, given ?? topology, containers),
   ])
+  const awake = containers.filter((each) => !isAmong(asked?.dormant ?? [], each) || each.state === 'paused')
+  const inState = (...states: readonly ContainerFacts['state'][]): readonly string[] =>
+    awake.filter(({ state }) => states.includes(state)).map(targetName)
   return {
     name,
     containers: containers.length,
@@ -80,7 +82,11 @@ async function askWorld(
   docker: Dockerode,
   name: string,
   containers: readonly ContainerFacts[],
-): Promise<{ readonly faults: readonly string[]; readonly isAsMade: boolean } | null> {
+): Promise<{
+  readonly faults: readonly string[]
+  readonly isAsMade: boolean
+  readonly dormant: readonly Target[]
+} | null> {
   if (containers.find(({ service }) => service === 'wan')?.state !== 'running') return null
   try {
     await using world = await openWorldOn(docker, name)
@@ -92,7 +98,7 @@ async function askWorld(
       return isAsMade(view.topology, (await Promise.all(answers)).flat())
     })
     const faults = entries.map(({ id, kind, target }) => `${kind} of ${target} (id ${id})`)
-    return { faults, isAsMade: (await Promise.all(areAsMade)).every(Boolean) }
+    return { faults, isAsMade: (await Promise.all(areAsMade)).every(Boolean), dormant: await dormantOf(world) }
   } catch {
     return null
   }

@@ -8,6 +8,9 @@ import type { Topology } from '#protocol/topology.ts'
 import type { Secrets } from '#runtime/config.ts'
 import type { UnsupportedFault } from './docker/fault-support.ts'
 
+/** The harness reaches the provisioner through the gateway. */
+export type KnownSecrets = Omit<Secrets, 'provisioner'>
+
 export type ServiceName = RegionHost | AreaHost | 'wan'
 
 /** One container of a world. `site` is null for the WAN. */
@@ -99,7 +102,7 @@ export interface RunningWorld extends AsyncDisposable {
   readonly topology: Topology
   /** The one that its processes are asked about; see `byDataSet`. */
   readonly dataSet: DataSet
-  readonly secrets: Secrets
+  readonly secrets: KnownSecrets
   readonly gateway: Gateway
   containers(): Promise<readonly ContainerFacts[]>
   engine(): Promise<EngineFacts>

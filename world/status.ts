@@ -9,6 +9,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { clockReply, type LedgerEntry, ledgerReply } from '#protocol/wan.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import { askController } from './view/ask.ts'
+import { standbysOf } from './view/sizes.ts'
 import { roomOf, type WorldRoom } from './view/room.ts'
 import type { ContainerFacts, RunningWorld } from './running-world.ts'
 import { byDataSet } from './view/by-data-set.ts'
@@ -32,6 +33,8 @@ export interface WorldStatus {
     readonly dataSet: DataSet
     readonly controllers: WorldStatus['controllers']
   }[]
+  /** The regions that are declared to be at their standby size; none if the WAN could not be asked. */
+  readonly standbys: readonly Region[]
   /** What its stores have room for; null as `faults` is. */
   readonly room: WorldRoom | null
   /** Null: the WAN, which keeps the ledger, could not be asked. */
@@ -60,6 +63,7 @@ export async function statusOf(docker: Dockerode, name: string): Promise<WorldSt
       containers,
       controllers: electorateOf(topology).map((region) => ({ region, status: null, reason })),
       others: [],
+      standbys: [],
       room: null,
       faults: null,
       nowNs: null,
@@ -68,13 +72,14 @@ export async function statusOf(docker: Dockerode, name: string): Promise<WorldSt
   }
   await using world = await openWorldOn(docker, name)
   const views = byDataSet(world)
-  const [[controllers = [], ...rest], room, ledger] = await Promise.all([
+  const [[controllers = [], ...rest], room, ledger, standbys] = await Promise.all([
     Promise.all(views.map(controllersOf)),
     roomOf(world),
     askLedger(world),
+    standbysOf(world).catch(() => []),
   ])
   const others = views.slice(1).map(({ dataSet }, index) => ({ dataSet, controllers: rest[index] ?? [] }))
-  return { world: name, topology: world.topology, containers, controllers, others, room, ...ledger }
+  return { world: name, topology: world.topology, containers, controllers, others, standbys, room, ...ledger }
 }
 
 async function askLedger(world: DockerWorld): Promise<Pick<WorldStatus, 'faults' | 'nowNs' | 'wanReason'>> {

@@ -139,10 +139,10 @@ export function topologyOptions(topology: Topology): string {
     .join('')
 }
 
-/** The sites of a world as settings of a runbook, each `topology.name=value`; none for the usual ones. */
+/** The sites of a world and its pattern as settings of a runbook, each `topology.name=value`; none for the usual ones. */
 export function siteSettings(topology: Topology): readonly string[] {
   return settingsOf(topology)
-    .filter((each) => /^(regions|areas|witness|links|more-data-sets|replicas|stores)=/.test(each))
+    .filter((each) => /^(pattern|regions|areas|witness|links|more-data-sets|replicas|stores)=/.test(each))
     .map((each) => `topology.${each}`)
 }
 

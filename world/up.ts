@@ -26,6 +26,7 @@ import { lookAtExisting } from './look-at-existing.ts'
 import { type Note, showSteps } from './host/progress.ts'
 import { reachWan } from './reach-wan.ts'
 import { DecisionNeeded, untilReadyAgain } from './ready-again.ts'
+import { hasStandbySize } from './view/sizes.ts'
 import { untilReady } from './view/readiness.ts'
 import type { Target } from './running-world.ts'
 import { worldVariables } from './topology-environment.ts'
@@ -48,6 +49,8 @@ export interface UpOptions {
   readonly lock: WorldLock
   /** Asked with what goes whether a world of this name may go; null: nobody has said that it may. */
   readonly mayGo: ((what: string) => Promise<boolean>) | null
+  /** Starts the guard of a world that was there. Where a pattern has a standby size, the world may be waiting for it. */
+  readonly guard?: () => Promise<void>
 }
 
 export interface BroughtUp {
@@ -160,6 +163,7 @@ async function bringBack(options: UpOptions, images: BuiltImages, found: Existin
     }
     const mended = [...(woken === null ? [] : [woken]), ...(course.does === 'mend' ? mendWords(course) : [])]
     say(mended.length === 0 ? `world ${name} is up already` : `world ${name} is mended: ${mended.join(', ')}`)
+    if (hasStandbySize(world.topology)) await options.guard?.()
     await untilReadyAgain(world, AbortSignal.any([signal, lock.lost]))
     return world
   } catch (error) {

@@ -5,6 +5,7 @@ import { z } from 'zod'
 import { faultRecord } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
+import { b } from '#test/fixtures/layouts.ts'
 import { Outside } from './outside.ts'
 import type { ContainerEvent, Sight } from '../proof/sight.ts'
 
@@ -30,7 +31,7 @@ function sightOf(atS: number, { events = [], ledger = { entries: [], past: [] },
     networks === null
       ? null
       : new Map(Object.entries(networks).map(([name, each]) => [name, { state: 'running' as const, networks: each }]))
-  return { atNs: at(atS), containers, wan: null, events: told, ledger }
+  return { atNs: at(atS), containers, wan: null, events: told, ledger, provisioner: null }
 }
 
 function entryOf(kind: string, target: string, injectedS: number, words: Partial<LedgerEntry> = {}): LedgerEntry {
@@ -407,4 +408,19 @@ void test('how long nobody could tell is known', () => {
   assert.equal(world.outside.blindMs, 4500)
   world.see(17, { ledger: null })
   assert.equal(world.outside.blindMs, 11_000)
+})
+
+void test("what the provisioner stops is nobody else's doing; another service, region or time is", () => {
+  const order = { id: 1, region: b, size: 'standby', epoch: 1, orderedNs: `${at(5)}`, doneNs: `${at(9)}` } as const
+  const provisioner = { atNs: '0', broken: null, brokenBy: null, ended: [], hosts: ['app', 'gate'], orders: [order] }
+  const kills = Object.entries({ 'postgres.b': 2, 'app.b': 6, 'etcd.b': 6.5, 'app.c': 7, 'gate.b': 12 })
+  const events = kills.flatMap(([name, atS]) => [[name, 'kill', atS, '9'] as const, [name, 'die', atS] as const])
+  const world = rig()
+  world.see(1)
+  world.outside.see({ ...sightOf(20, { events }), provisioner })
+  assert.deepEqual(world.told(), [
+    'docker-kill of postgres.b 2 on',
+    'docker-kill of etcd.b, app.c 6.5 on',
+    'docker-kill of gate.b 12 on',
+  ])
 })

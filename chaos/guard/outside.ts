@@ -1,5 +1,5 @@
 // What is done to a world beside a drill: faults that somebody else has injected, and what somebody makes Docker do with a container
-// that no fault of the ledger holds. Pure: it is shown what the drill sees.
+// that neither a fault of the ledger holds nor the provisioner. Pure: it is shown what the drill sees.
 import { readTarget } from '#protocol/fault-target.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
@@ -87,6 +87,7 @@ export class Outside {
   readonly #told = new Set<string>()
   #clearNs: bigint | null = null
   #blindNs = 0n
+  #provisioner: Sight['provisioner'] = null
   /** Whose they are is not known before the ledger can be read. */
   readonly #pending: ContainerEvent[] = []
 
@@ -100,6 +101,7 @@ export class Outside {
   see(sight: Sight): void {
     const { ledger, containers, atNs } = sight
     if (ledger !== null) this.#keep(ledger, atNs)
+    this.#provisioner = sight.provisioner ?? this.#provisioner
     const blindNs = atNs - (this.#clearNs ?? atNs)
     if (blindNs > this.#blindNs) this.#blindNs = blindNs
     if (ledger !== null && containers !== null) this.#clearNs = atNs
@@ -166,7 +168,20 @@ export class Outside {
     })
   }
 
+  /** Whether an order was being carried out that does this to the container: only one for the standby size ends any. */
+  #isOrdered({ name, action, betweenNs: [earliestNs, latestNs] }: ContainerEvent): boolean {
+    const { hosts = [], orders = [] } = this.#provisioner ?? {}
+    return orders.some(
+      ({ region, size, orderedNs, doneNs }) =>
+        (action === 'update' || (action === 'kill' && size === 'standby')) &&
+        hosts.some((host) => name === `${host}.${region}`) &&
+        latestNs >= BigInt(orderedNs) - clockDoubtNs &&
+        (doneNs === null || earliestNs <= BigInt(doneNs) + clockDoubtNs),
+    )
+  }
+
   #isHeld(event: ContainerEvent, verbs: readonly string[]): boolean {
+    if (this.#isOrdered(event)) return true
     return this.#inForce(event).some(({ entry, freed }) => {
       const isIts = holdsOf(this.#layout, entry).some((hold) => verbs.some((verb) => hold === `${verb}:${event.name}`))
       const freedNs = freed.get(event.name)

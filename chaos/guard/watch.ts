@@ -117,7 +117,7 @@ export class FaultWatch {
     const watched = new Set(this.#watched.values())
     const sight = await this.#lookout.look()
     // What was seen of a fault that began meanwhile may be from before it; what was received has its own time.
-    const received = { ...sight, containers: null, wan: null, ledger: null }
+    const received = { ...sight, containers: null, wan: null, ledger: null, provisioner: null }
     for (const each of this.#watched.values()) this.#judge(each, watched.has(each) ? sight : received)
     this.#ports.onSight(sight)
   }

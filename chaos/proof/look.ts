@@ -4,7 +4,7 @@ import { clockReply } from '#protocol/wan.ts'
 import type { DockerEvent, EventStream, RunningWorld } from '#world/running-world.ts'
 import type { ContainerEvent, Sight } from './sight.ts'
 import { nameOf } from './targets.ts'
-import { linksState, readFence, readLedgerHistory } from '#world/view/wan-calls.ts'
+import { linksState, readFence, readLedgerHistory, readProvisioner } from '#world/view/wan-calls.ts'
 
 const timeoutMs = 3000
 
@@ -92,13 +92,17 @@ export class Lookout {
     const events = this.#received.map((event) => this.#dated(event, atNs))
     this.#received = []
     this.#lastNs = atNs
-    const ledger = await readLedgerHistory(this.#world).catch(() => null)
+    const [ledger, provisioner] = await Promise.all([
+      readLedgerHistory(this.#world).catch(() => null),
+      readProvisioner(this.#world).catch(() => null),
+    ])
     return {
       atNs,
       containers: facts === null ? null : new Map(facts.map((each) => [nameOf(each), each])),
       wan: seen === null ? null : { links: seen[0], fence: seen[1] },
       events,
       ledger,
+      provisioner,
     }
   }
 

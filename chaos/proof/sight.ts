@@ -1,4 +1,5 @@
 // What one look at a world shows of all faults in force, and what the files of the faults make of it. Pure.
+import type { ProvisionerState } from '#protocol/provisioner.ts'
 import type { FenceState, LedgerEntry, LedgerHistory, LinksReply } from '#protocol/wan.ts'
 import type { ContainerFacts, Target } from '#world/running-world.ts'
 import { nameOf } from './targets.ts'
@@ -25,6 +26,8 @@ export interface Sight {
   readonly events: readonly ContainerEvent[]
   /** Read after these events were received: whoever made one of them is in it. Null: the WAN did not say. */
   readonly ledger: LedgerHistory | null
+  /** Read after these events too. Null: the WAN did not say. */
+  readonly provisioner: ProvisionerState | null
 }
 
 /** The first evidence that a fault is not in force as a whole any more. */
@@ -121,4 +124,10 @@ export function fenceStaysBroken(entry: LedgerEntry, sight: Sight): Judgement {
   return wanStays(entry, sight, ({ fence: { brokenBy, ended } }) => {
     return { isThere: brokenBy === entry.id, ended, what: 'break of the fence device' }
   })
+}
+
+export function provisionerStaysBroken(entry: LedgerEntry, sight: Sight): Judgement {
+  if (sight.provisioner === null) return 'unseen'
+  const { brokenBy, ended } = sight.provisioner
+  return wanStays(entry, sight, () => ({ isThere: brokenBy === entry.id, ended, what: 'break of the provisioner' }))
 }

@@ -13,6 +13,7 @@ import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks, stat
 import { loadTopology } from '#runbook/topology-file.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
+import { patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
 import { commitModes, type Topology } from '#protocol/topology.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
 import { lockWorld } from '#world/holds/busy-lock.ts'
@@ -43,6 +44,7 @@ interface RunOptions extends RecreateOptions {
   readonly world: string
   readonly topology?: string
   readonly set: readonly string[]
+  readonly pattern?: string
   readonly commit?: string
   readonly seed?: number
   readonly all?: true
@@ -69,6 +71,7 @@ export function registerRun(program: Command): void {
       collect,
       [],
     )
+    .addOption(new Option('--pattern <name>', 'short for --set topology.pattern=<name>').choices(patternNames))
     .addOption(new Option('--commit <mode>', 'short for --set topology.commit=<mode>').choices([...commitModes]))
     .option('--seed <number>', 'seed of the load', wholeNumber('--seed', 0, 2 ** 31 - 1))
     .option('--dry-run', 'print what would be done, what it touches and how long it takes; needs no Docker')
@@ -158,24 +161,29 @@ async function loadAll(
   return valid
 }
 
-/** With `--topology`, and in a world of other regions than the usual ones, some make no sense, or have regions of their own: they are named and left out. */
+/** With `--topology`, and in a world of other regions or another pattern than the usual ones, some make no sense, or have regions of their own: they are named and left out. */
 async function everyRunbook(how: Parameters<typeof loadRunbooks>[1]): Promise<readonly string[]> {
   const all = await shippedRunbooks()
   const regions = JSON.stringify(how.world?.regions ?? standardLayout.regions)
-  if (how.topology === undefined && regions === JSON.stringify(standardLayout.regions)) return all
-  // What is wrong with the settings is told of each.
-  const plain = { ...how, set: [], canApprove: true }
+  const hasOtherSites = how.topology !== undefined || regions !== JSON.stringify(standardLayout.regions)
+  const pattern = how.set.filter((each) => each.startsWith('topology.pattern='))
+  if (!hasOtherSites && pattern.length === 0 && (how.world?.pattern ?? usualPattern) === usualPattern) return all
+  // What is wrong with the other settings is told of each.
+  const plain = { ...how, set: pattern, canApprove: true }
   const isFit = async (name: string): Promise<boolean> =>
-    (how.topology?.['regions'] !== undefined || !(await statesRegions(name))) &&
+    (!hasOtherSites || how.topology?.['regions'] !== undefined || !(await statesRegions(name))) &&
     (await loadRunbooks([name], plain)).problems.length === 0
   const fit = await Promise.all(all.map(isFit))
   const left = all.filter((_, index) => fit[index] === false)
+  // Then the world is what is wrong, and one runbook tells it.
+  if (left.length === all.length) return ['region-loss']
   if (left.length > 0) say(`left out, since they are for another topology: ${left.join(', ')}`)
   return all.filter((_, index) => fit[index] === true)
 }
 
-function settingsOf({ commit, set }: RunOptions): readonly string[] {
-  return commit === undefined ? set : [...set, `topology.commit=${commit}`]
+function settingsOf({ pattern, commit, set }: RunOptions): readonly string[] {
+  const short = Object.entries({ pattern, commit }).filter(([, value]) => value !== undefined)
+  return [...set, ...short.map(([key, value]) => `topology.${key}=${value}`)]
 }
 
 /** @throws EnvironmentError now, and not after an hour of drills */
@@ -236,7 +244,9 @@ function commandOf(loaded: LoadedRunbook, options: RunOptions, seed: number): st
   const sites = isStated ? [] : siteSettings(loaded.runbook.topology)
   const topology = options.topology === undefined ? [] : ['--topology', options.topology]
   const words = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
-  return [...words, ...[...sites, ...settingsOf(options)].flatMap((each) => ['--set', each])].map(quoted).join(' ')
+  return [...words, ...[...new Set([...sites, ...settingsOf(options)])].flatMap((each) => ['--set', each])]
+    .map(quoted)
+    .join(' ')
 }
 
 /** What there is after a drill that was not there before it, and how to be rid of it. */

@@ -1,5 +1,7 @@
 // What a workload's writes make, and where each store keeps it. The readers of the stores know nothing else of a workload.
 import type { z } from 'zod'
+import type { Target } from '#world/running-world.ts'
+import { withoutDormant } from '#world/view/sizes.ts'
 import type { Row, StoresOf } from './region-postgres.ts'
 
 /** One of them, with flat values. `epoch` is the one under which it was written. */
@@ -26,6 +28,11 @@ export interface EntityStores extends StoresOf {
   readonly entity: Entity
 }
 
-export function holding({ dataSet, gateway, secrets, topology }: StoresOf, entity: Entity): EntityStores {
-  return { dataSet, gateway, secrets, topology, entity }
+/** @param dormant stores that are stopped on purpose: they are not read */
+export function holding(
+  { dataSet, gateway, secrets, topology }: StoresOf,
+  entity: Entity,
+  dormant: readonly Target[] = [],
+): EntityStores {
+  return { dataSet, gateway, secrets, topology: withoutDormant(topology, dormant), entity }
 }

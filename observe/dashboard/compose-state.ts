@@ -4,6 +4,8 @@ import { lsnToBigInt } from '#protocol/epoch.ts'
 import { namesOf, tableOf } from '#protocol/layout.ts'
 import type { LinksReply } from '#protocol/wan.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
+import { levelWords } from '#protocol/patterns/patterns.ts'
+import { isAmong } from '#world/view/sizes.ts'
 import { currentEpoch } from '#world/view/conditions.ts'
 import { headlineOf } from './headline.ts'
 import { linkKey } from './model/state.ts'
@@ -20,6 +22,7 @@ export function composeState(seen: Observed, nowMs: number): DashboardState {
     world: seen.world,
     topology: {
       pattern: seen.topology.pattern,
+      level: levelWords(seen.topology),
       commit: seen.topology.commit,
       steering: seen.topology.steering,
       home: seen.topology.home,
@@ -62,7 +65,10 @@ function epochOf(seen: Observed): DashboardState['epoch'] {
 function containersOf(seen: Observed, site: Site): RegionState['containers'] {
   return seen.containers
     .filter((each) => each.site === site)
-    .map((each) => ({ service: each.service, state: each.state }))
+    .map((each) => ({
+      service: each.service,
+      state: each.state === 'exited' && isAmong(seen.dormant, each) ? 'dormant' : each.state,
+    }))
 }
 
 function regionOf(

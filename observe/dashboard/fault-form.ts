@@ -22,6 +22,7 @@ function targetsIn(layout: Layout): readonly string[] {
     `${one},${area}|${other},${third}`,
     'all',
     'fence device',
+    'provisioner',
     ...services(regionHosts, regions),
     ...services(areaHosts, areasOf(layout)),
     ...(witness === null ? [] : Object.keys(witnessHosts).map((service) => `${service}.${witness}`)),

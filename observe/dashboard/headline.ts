@@ -30,8 +30,14 @@ export function headlineOf(state: Seen): Headline {
   const where = primary === null ? 'Nobody is primary' : `Region ${primary.toUpperCase()} is primary`
   const text = primary === state.topology.home || primary === null ? where : `${where}, away from home`
   if (troubles.length > 0) return { tone: 'trouble', text, detail: troubles.join(' · ') }
-  const serving = regions.length === 1 ? 'it serves' : `all ${inWords(regions.length)} regions serve`
-  return { tone: 'calm', text, detail: `${serving}, nothing is broken` }
+  return { tone: 'calm', text, detail: `${servingWords(state)}, nothing is broken` }
+}
+
+function servingWords(state: Seen): string {
+  const regions = entriesOf(state.regions)
+  const dormant = regions.filter(([, { containers }]) => containers.some((each) => each.state === 'dormant'))
+  if (dormant.length > 0) return `dormant: ${dormant.map(([region]) => region.toUpperCase()).join(', ')}`
+  return regions.length === 1 ? 'it serves' : `all ${inWords(regions.length)} regions serve`
 }
 
 function troublesOf(state: Seen, primary: Region | null): readonly string[] {
@@ -64,8 +70,8 @@ function regionTroubles(
   isPrimary: boolean,
 ): readonly string[] {
   const name = region.toUpperCase()
-  const stopped = containers.filter((each) => each.state !== 'running')
-  if (containers.length > 0 && stopped.length === containers.length) return [`region ${name} is dark`]
+  const stopped = containers.filter(({ state }) => state !== 'running' && state !== 'dormant')
+  if (containers.length > 0 && containers.every(({ state }) => state !== 'running')) return [`region ${name} is dark`]
   const lag = postgres.lagBytes ?? 0
   return [
     ...(fenced ? [`${name} is fenced off`] : []),

@@ -6,7 +6,8 @@ import type { Area, Region } from '#protocol/sites.ts'
 import { eventsReply, type TimelineEvent } from '#protocol/timeline.ts'
 import { clockReply, counters, fenceState, ledgerReply, linksReply } from '#protocol/wan.ts'
 import type { FenceState, LedgerEntry, LinksReply } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { RunningWorld, Target } from '#world/running-world.ts'
+import { dormantOf } from '#world/view/sizes.ts'
 import { fetchOperations } from '#drill/load.ts'
 import { getFromSite } from '#world/view/site-http.ts'
 import { askController } from '#world/view/ask.ts'
@@ -73,6 +74,7 @@ async function lookAtDataSet(view: RunningWorld): Promise<DataSetState> {
 export interface WanSeen {
   readonly links: LinksReply
   readonly fence: FenceState
+  readonly dormant: readonly Target[]
   readonly ledger: readonly LedgerEntry[]
   readonly bytes: ReadonlyMap<string, number>
   readonly nowNs: bigint
@@ -82,19 +84,20 @@ export interface WanSeen {
 
 export async function lookAtWan(world: RunningWorld): Promise<WanSeen> {
   const get = { method: 'GET', timeoutMs } as const
-  const [links, fence, ledger, counted, clock] = await Promise.all([
+  const [links, fence, ledger, counted, clock, dormant] = await Promise.all([
     world.gateway.wan({ ...get, path: '/links', reply: linksReply }),
     world.gateway.wan({ ...get, path: '/fence', reply: fenceState }),
     world.gateway.wan({ ...get, path: '/ledger', reply: ledgerReply }),
     world.gateway.wan({ ...get, path: '/counters', reply: counters }),
     readClock(world),
+    dormantOf(world),
   ])
   const bytes = new Map<string, number>()
   for (const each of counted.links) {
     const key = `${each.from}>${each.to}`
     bytes.set(key, (bytes.get(key) ?? 0) + each.bytes)
   }
-  return { links, fence, ledger: ledger.entries, bytes, nowNs: BigInt(counted.atNs), ...clock }
+  return { links, fence, dormant, ledger: ledger.entries, bytes, nowNs: BigInt(counted.atNs), ...clock }
 }
 
 async function readClock(world: RunningWorld): Promise<{ readonly clockOffsetMs: number }> {

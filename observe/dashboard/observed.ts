@@ -7,7 +7,7 @@ import type { Area, Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 import type { FenceState, LedgerEntry, LinksReply } from '#protocol/wan.ts'
-import type { ContainerFacts } from '#world/running-world.ts'
+import type { ContainerFacts, Target } from '#world/running-world.ts'
 import { LoadSeries } from './load-series.ts'
 import type { DataSetState, LaunchState } from './model/state.ts'
 
@@ -54,6 +54,8 @@ export interface Observed {
   dataSets: Readonly<Record<string, DataSetState>>
   links: Seen<LinksReply>
   fence: Seen<FenceState>
+  /** Containers that are stopped on purpose. */
+  dormant: readonly Target[]
   /** Bits per second by directed link. */
   traffic: ReadonlyMap<string, number>
   readonly faults: Map<string, FaultSeen>
@@ -86,6 +88,7 @@ export function nothingSeen(world: string, given: Topology | null = null): Obser
     dataSets: {},
     links: null,
     fence: null,
+    dormant: [],
     traffic: new Map(),
     faults: new Map(),
     events: new Map(),

@@ -243,10 +243,11 @@ export class Watch {
 
   async #lookAtWan(world: RunningWorld): Promise<void> {
     try {
-      const { links, fence, ledger, bytes, nowNs, clockOffsetMs } = await lookAtWan(world)
+      const { links, fence, dormant, ledger, bytes, nowNs, clockOffsetMs } = await lookAtWan(world)
       const { observed } = this
       observed.links = { value: links }
       observed.fence = { value: fence }
+      observed.dormant = dormant
       // Within a millisecond or two it is the reading that differs, not the clock.
       if (observed.clockOffsetMs === null || Math.abs(observed.clockOffsetMs - clockOffsetMs) > 50)
         observed.clockOffsetMs = clockOffsetMs

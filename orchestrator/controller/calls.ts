@@ -1,4 +1,4 @@
-// Calls to agents, to the drained app and to the fence device; failures become plain values for the core.
+// Calls to agents, to the drained app, to the fence device and to the provisioner; failures become plain values for the core.
 import {
   type Confirm,
   confirmReply,
@@ -16,14 +16,15 @@ import {
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import type { History } from '#protocol/epoch.ts'
 import { drainReply, type Permit, permitRequest, type PermitRequest } from '#protocol/permit.ts'
+import { provisionOrder } from '#protocol/provisioner.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import { fenceReply } from '#protocol/wan.ts'
-import { CallRefused } from '#runtime/call-refused.ts'
+import { CallRefused, reasonGiven } from '#runtime/call-refused.ts'
 import { type Call, call, type WarmConnections } from '#runtime/http.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { z } from 'zod'
-import type { Failure } from './core/inputs.ts'
+import type { Failure, ProvisionOutcome } from './core/inputs.ts'
 import { callLimits, timings } from './core/settings.ts'
 
 /** An answer that takes longer comes over a connection that is broken. */
@@ -35,6 +36,7 @@ export interface CallOptions {
   readonly commit: CommitMode
   readonly controlToken: string
   readonly fenceToken: string
+  readonly provisionerToken: string
   readonly connections: WarmConnections
 }
 
@@ -158,6 +160,23 @@ export class Calls {
       return { fenced: reply.fenced, reason }
     } catch (error) {
       return { fenced: false, reason: `The fence device failed: ${failure(error).reason}` }
+    }
+  }
+
+  async provision(region: Region, epoch: number): Promise<ProvisionOutcome> {
+    try {
+      const { doneNs } = await call({
+        method: 'POST',
+        authority: `wan:${ports.provisioner}`,
+        path: '/provision',
+        token: this.#options.provisionerToken,
+        body: { region, size: 'full', epoch },
+        reply: provisionOrder,
+        timeoutMs: callLimits.provisionMs,
+      })
+      return doneNs === null ? { stage: 'taken' } : { stage: 'done' }
+    } catch (error) {
+      return { stage: 'refused', reason: reasonGiven(error) }
     }
   }
 

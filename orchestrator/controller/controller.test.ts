@@ -18,6 +18,7 @@ function portsWith(store: Pick<Ports['store'], 'read'>): Ports {
     heartbeats: { send: () => {} },
     calls: {
       warm: neverCalled,
+      provision: neverCalled,
       confirm: neverCalled,
       promise: neverCalled,
       promote: neverCalled,

@@ -34,6 +34,7 @@ async function startController(dataSet: DataSet): Promise<void> {
     electorate: electorateOf(config),
     region,
     incarnation,
+    pattern: config.pattern,
     maxLossMs: config.maxLossMs,
     acceptDataLoss: config.acceptDataLoss,
   })
@@ -55,6 +56,7 @@ async function startController(dataSet: DataSet): Promise<void> {
       commit: settings.commit,
       controlToken: secrets.control,
       fenceToken: secrets.fence,
+      provisionerToken: secrets.provisioner,
       connections,
     }),
     store: new EpochStore(new Etcd([...members.values()], monotonicMs), settings.dataSet, members),

@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { BusReply } from '#protocol/bus.ts'
 import {
   drainRequest,
+  leaveRequest,
   permit,
   writeRegion,
   type Permit,
@@ -23,6 +24,7 @@ export interface ControlDuties {
   /** Null: refused. Resolves when no write is on its way to the WAL any more. */
   drain(request: DrainRequest): Promise<{ inFlight: number; lsn: string; atNs: string } | null>
   undrain(): void
+  leave(forMs: number): void
   epoch(): number
   bus(): Promise<BusReply>
   readonly events: EventLog
@@ -61,6 +63,11 @@ export function createGateControl(token: string, duties: ControlDuties): Fastify
   control.delete('/drain', async () => {
     duties.undrain()
     return { drained: false }
+  })
+  control.post('/leave', (incoming) => {
+    const body = expectShape(leaveRequest, incoming.body)
+    duties.leave(body.forMs)
+    return body
   })
   control.get('/bus', async () => await duties.bus())
   addEventsRoute(control, duties.events)

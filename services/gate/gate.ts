@@ -77,6 +77,7 @@ export class Gate implements PublicDuties, ControlDuties {
   #isServing = true
   #looking: Promise<boolean> | null = null
   #notReadySinceMs = performance.now()
+  #leavingUntilMs = 0
   #isStopped = false
 
   constructor(options: GateOptions) {
@@ -224,6 +225,10 @@ export class Gate implements PublicDuties, ControlDuties {
     this.#steps.undrain()
   }
 
+  leave(forMs: number): void {
+    this.#leavingUntilMs = performance.now() + forMs
+  }
+
   async write(write: Write, holdMs: number): Promise<Answer> {
     const endTimer = this.#metrics.writeSeconds.startTimer()
     const answer = await this.#carryOut(this.#steps.write(write, holdMs))
@@ -287,6 +292,8 @@ export class Gate implements PublicDuties, ControlDuties {
   readyForReads(): ReadReadiness {
     const to = this.#steps.drainingTo
     if (to !== null) return { state: 'not-ready', reason: `the region hands its role over to ${to}` }
+    if (performance.now() < this.#leavingUntilMs && this.primary() !== this.#options.region)
+      return { state: 'not-ready', reason: 'the region is about to be scaled down' }
     if (!this.#isServing) return { state: 'not-ready', reason: 'the app of this region does not answer' }
     if (!this.#steps.isAnswering) return { state: 'not-ready', reason: 'Postgres of this region does not answer' }
     if (this.#steps.isStale)

@@ -3,47 +3,36 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { electorateOf, type Layout, siteOfOctet } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
-import { fenceRequest, type Ending, type FenceBreak, type FenceReply, type FenceState } from '#protocol/wan.ts'
+import { fenceRequest, type FenceBreak, type FenceReply, type FenceState } from '#protocol/wan.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
+import { Breakage } from './breakage.ts'
 import { readJson, writeDurably } from './durable.ts'
-import { Endings } from './endings.ts'
 import { clearFence, decideFence, fencedRegions, fenceMemory, type FenceMemory } from './fence.ts'
 import type { Links } from './links.ts'
 import { expectShape, expectSite } from '#runtime/malformed.ts'
 
 export class FenceDevice {
+  readonly breakage: Breakage<FenceBreak['mode']>
   readonly #layout: Pick<Layout, 'regions' | 'witness'>
   readonly #file: string
   readonly #links: Links
   readonly #log: Log
   #memory: FenceMemory
-  readonly #endings = new Endings()
-  #broken: Pick<FenceBreak, 'mode' | 'id'> | null = null
-  #mending: NodeJS.Timeout | undefined
 
   constructor(layout: Pick<Layout, 'regions' | 'witness'>, file: string, links: Links, log: Log) {
     this.#layout = layout
     this.#file = file
     this.#links = links
     this.#log = log
+    this.breakage = new Breakage('fence device', log)
     this.#memory = fenceMemory.parse(readJson(file) ?? [])
     links.fence(fencedRegions(this.#memory))
   }
 
-  get broken(): FenceBreak['mode'] | null {
-    return this.#broken?.mode ?? null
-  }
-
   state(): FenceState {
-    return {
-      atNs: monotonicNs().toString(),
-      broken: this.broken,
-      brokenBy: this.#broken?.id ?? null,
-      ended: this.#endings.latest(),
-      dataSets: this.#memory,
-    }
+    return { ...this.breakage.state(), dataSets: this.#memory }
   }
 
   order(order: 'fence' | 'unfence', body: unknown): { readonly status: 200 | 409; readonly reply: FenceReply } {
@@ -63,39 +52,6 @@ export class FenceDevice {
   clear(site: Region): void {
     this.#keep(clearFence(this.#memory, site))
     this.#log.info({ site }, 'fence cleared')
-  }
-
-  break({ id, mode, expiresInMs }: FenceBreak): void {
-    this.#end('replaced')
-    this.#broken = { mode, ...(id === undefined ? {} : { id }) }
-    this.#log.info({ id, mode, expiresInMs }, 'fence device broken')
-    if (expiresInMs !== undefined) this.#expireIn(expiresInMs)
-  }
-
-  /** A break with this id ends so long from now; another, or one that has ended, stays as it is. */
-  renew(id: string, expiresInMs: number): void {
-    if (this.#broken?.id === id && this.#mending !== undefined) this.#expireIn(expiresInMs)
-  }
-
-  mend(): void {
-    this.#end('removed')
-    this.#log.info('fence device mended')
-  }
-
-  #expireIn(expiresInMs: number): void {
-    clearTimeout(this.#mending)
-    this.#mending = setTimeout(() => {
-      this.#end('expired')
-      this.#log.info('the break of the fence device expired')
-    }, expiresInMs)
-  }
-
-  #end(why: Ending['why']): void {
-    clearTimeout(this.#mending)
-    this.#mending = undefined
-    const id = this.#broken?.id
-    this.#broken = null
-    if (id !== undefined) this.#endings.note([id], why, monotonicNs())
   }
 
   #keep(memory: FenceMemory): bigint {
@@ -124,8 +80,8 @@ export function createFenceListener(options: {
     const site = callingSite(layout, request.ip)
     const cut = fencePath === 'in-band' && site !== undefined && links.isControlCut(site)
     // As if the network had swallowed the request: no answer, and the connection stays open.
-    if (cut || device.broken === 'silent') reply.hijack()
-    else if (device.broken === 'refuse') {
+    if (cut || device.breakage.how === 'silent') reply.hijack()
+    else if (device.breakage.how === 'refuse') {
       await reply.code(503).send({ error: 'broken', reason: 'the fence device is out of order' })
     }
   })

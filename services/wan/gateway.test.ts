@@ -8,6 +8,7 @@ import { sitesOf } from '#protocol/layout.ts'
 import { createLog } from '#runtime/log.ts'
 import { standardPlan } from '#test/fixtures/layouts.ts'
 import { FenceDevice } from './fence-device.ts'
+import { Provisioner } from './provisioner.ts'
 import { createGateway } from './gateway.ts'
 import { Holds } from './holds.ts'
 import { Ledger } from './ledger.ts'
@@ -24,6 +25,7 @@ void test('a site that the world does not have is malformed, and nothing is chan
     tokenFile: 'token',
     plan: standardPlan,
     links,
+    provisioner: new Provisioner({ ...standardPlan, pattern: 'active-passive' }, join(folder, 'orders.json'), log),
     device: new FenceDevice(standardPlan, join(folder, 'fence.json'), links, log),
     ledger: new Ledger(join(folder, 'ledger.json')),
     holds: new Holds(join(folder, 'holds.json'), () => 0),

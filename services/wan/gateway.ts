@@ -1,8 +1,9 @@
-// The gateway: the harness's listener on the out-of-band network. Links, counters, clock, ledger, fence, and CONNECT into sites.
+// The gateway: the harness's listener on the out-of-band network. Links, counters, clock, ledger, fence, provisioner, and CONNECT into sites.
 import { timingSafeEqual } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { type AddressPlan, sitesOf } from '#protocol/layout.ts'
+import { provisionerBreak } from '#protocol/provisioner.ts'
 import { regionName } from '#protocol/sites.ts'
 import { fenceBreak, ledgerEntry, type LinkChange, linkRequest, renewRequest } from '#protocol/wan.ts'
 import { monotonicNs } from '#runtime/clock.ts'
@@ -18,8 +19,10 @@ import { addHoldRoutes, handleHold } from './hold-connections.ts'
 import type { Holds } from './holds.ts'
 import { createWanMetrics } from './metrics.ts'
 import { readProcessors } from './processors.ts'
+import type { Provisioner } from './provisioner.ts'
 
 const byId = z.object({ id: z.string().min(1) })
+const byNumber = z.object({ id: z.coerce.number().int() })
 const bySite = z.object({ site: regionName })
 
 export interface GatewayParts {
@@ -28,6 +31,7 @@ export interface GatewayParts {
   readonly plan: AddressPlan
   readonly links: Links
   readonly device: FenceDevice
+  readonly provisioner: Provisioner
   readonly ledger: Ledger
   readonly holds: Holds
   readonly log: Log
@@ -58,7 +62,7 @@ function addLinkRoutes(server: FastifyInstance, { links, plan }: GatewayParts): 
   }))
 }
 
-function addLedgerRoutes(server: FastifyInstance, { ledger, links, device }: GatewayParts): void {
+function addLedgerRoutes(server: FastifyInstance, { ledger, links, device, provisioner }: GatewayParts): void {
   server.get('/ledger', () => ledger.history())
   server.put('/ledger/:id', (request) => {
     const { id } = expectShape(byId, request.params)
@@ -77,7 +81,7 @@ function addLedgerRoutes(server: FastifyInstance, { ledger, links, device }: Gat
     const renewed = ledger.renew(id, monotonicNs() + BigInt(Math.round(expiresInMs * 1e6)))
     if (!renewed) return { renewed }
     links.renew(id, expiresInMs)
-    device.renew(id, expiresInMs)
+    for (const { breakage } of [device, provisioner]) breakage.renew(id, expiresInMs)
     return { renewed }
   })
   server.delete('/ledger/:id', (request) => {
@@ -89,11 +93,12 @@ function addLedgerRoutes(server: FastifyInstance, { ledger, links, device }: Gat
 function addFenceRoutes(server: FastifyInstance, { device, plan }: GatewayParts): void {
   server.get('/fence', () => device.state())
   server.post('/fence/break', (request) => {
-    device.break(expectShape(fenceBreak, request.body))
+    const { mode, id, expiresInMs } = expectShape(fenceBreak, request.body)
+    device.breakage.break(mode, id, expiresInMs)
     return device.state()
   })
   server.post('/fence/mend', () => {
-    device.mend()
+    device.breakage.mend()
     return device.state()
   })
   server.delete('/fence/:site', (request) => {
@@ -101,6 +106,28 @@ function addFenceRoutes(server: FastifyInstance, { device, plan }: GatewayParts)
     expectSite(plan.regions, 'site', site)
     device.clear(site)
     return device.state()
+  })
+}
+
+function addProvisionerRoutes(server: FastifyInstance, { provisioner }: GatewayParts): void {
+  server.get('/provisioner', () => provisioner.state())
+  server.post('/provisioner/orders', (request, reply) => {
+    const { status, body } = provisioner.order('operator', request.body)
+    return reply.code(status).send(body)
+  })
+  server.get('/provisioner/next', async () => ({ order: await provisioner.next() }))
+  server.post('/provisioner/done/:id', (request) => {
+    provisioner.done(expectShape(byNumber, request.params).id)
+    return provisioner.state()
+  })
+  server.post('/provisioner/break', (request) => {
+    const { failure, id, expiresInMs } = expectShape(provisionerBreak, request.body)
+    provisioner.breakage.break(failure, id, expiresInMs)
+    return provisioner.state()
+  })
+  server.post('/provisioner/mend', () => {
+    provisioner.breakage.mend()
+    return provisioner.state()
   })
 }
 
@@ -120,6 +147,7 @@ export function createGateway(parts: GatewayParts): FastifyInstance {
   server.get('/processors', () => readProcessors())
   addLedgerRoutes(server, parts)
   addFenceRoutes(server, parts)
+  addProvisionerRoutes(server, parts)
   addHoldRoutes(server, parts.holds)
   const { links, device, ledger } = parts
   const metrics = createWanMetrics(parts.plan.regions, {

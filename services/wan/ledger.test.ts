@@ -64,16 +64,16 @@ void test('the break of the fence device is renewed by its id alone, and its end
   const log = createLog('wan', 'silent', {})
   const links = new Links(standardLayout, new SharedTable(createSharedMemory(sitesOf(standardLayout))), log)
   const device = new FenceDevice(standardLayout, join(folder(context), 'fence.json'), links, log)
-  device.break({ id: 'one', mode: 'silent', expiresInMs: 1000 })
-  device.renew('other', 60_000)
-  device.renew('one', 5000)
+  device.breakage.break('silent', 'one', 1000)
+  device.breakage.renew('other', 60_000)
+  device.breakage.renew('one', 5000)
   context.mock.timers.tick(4999)
   assert.deepEqual([device.state().broken, device.state().brokenBy], ['silent', 'one'])
   context.mock.timers.tick(1)
-  device.renew('one', 5000)
+  device.breakage.renew('one', 5000)
   assert.equal(device.state().broken, null)
-  device.break({ id: 'two', mode: 'refuse' })
-  device.mend()
+  device.breakage.break('refuse', 'two', undefined)
+  device.breakage.mend()
   assert.deepEqual(
     device.state().ended.map(({ id, why }) => [id, why]),
     [

@@ -1,9 +1,9 @@
-// The WAN's container: makes the world's secrets, sets the network up, starts the data plane, then listens: the fence device in
-// each site, the gateway on the out-of-band network.
+// The WAN's container: makes the world's secrets, sets the network up, starts the data plane, then listens: the fence device and
+// the provisioner in the sites, the gateway on the out-of-band network.
 import { randomBytes } from 'node:crypto'
 import { Worker } from 'node:worker_threads'
 import { holdsFile } from '#protocol/holds.ts'
-import { sitesOf, valueOf } from '#protocol/layout.ts'
+import { electorateOf, sitesOf, valueOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadSecrets, loadWorldConfig } from '#runtime/config.ts'
 import { createLog } from '#runtime/log.ts'
@@ -15,6 +15,7 @@ import { Holds } from './holds.ts'
 import { Ledger } from './ledger.ts'
 import { Links } from './links.ts'
 import { checkSysctls, configureNetwork, findInterfaces, tunDeviceName } from './network.ts'
+import { createProvisionerListener, Provisioner } from './provisioner.ts'
 import { createSharedMemory, SharedTable } from './shared-table.ts'
 import { openTun } from './tun.ts'
 import { createGateway } from './gateway.ts'
@@ -35,7 +36,8 @@ function newSecret(): string {
 }
 
 async function start(): Promise<void> {
-  const secretsText = (): string => JSON.stringify({ control: newSecret(), fence: newSecret(), postgres: newSecret() })
+  const secretsText = (): string =>
+    JSON.stringify({ control: newSecret(), fence: newSecret(), provisioner: newSecret(), postgres: newSecret() })
   // Readable by all: each container runs its server as a user of its own.
   createOnce(config.secretsFile, secretsText, 0o644)
   const secrets = await loadSecrets(config)
@@ -67,8 +69,13 @@ async function start(): Promise<void> {
     })
     await listener.listen({ host: valueOf(interfaces.sites, site).address, port: ports.control })
   }
+  const provisioner = new Provisioner(config, `${stateFolder}/provisioner.json`, log)
+  for (const site of electorateOf(config)) {
+    const listener = createProvisionerListener(provisioner, secrets.provisioner, () => links.isControlCut(site))
+    await listener.listen({ host: valueOf(interfaces.sites, site).address, port: ports.provisioner })
+  }
   const holds = new Holds(holdsFile, () => performance.now())
-  const gateway = createGateway({ token, tokenFile, plan: config, links, device, ledger, holds, log })
+  const gateway = createGateway({ token, tokenFile, plan: config, links, device, provisioner, ledger, holds, log })
   await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })
   log.info({ interfaces, gatewayPort: ports.gateway }, 'wan is up')
 }

@@ -26,7 +26,12 @@ import { call } from '#runtime/http.ts'
 import { eventually, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
 
 const { regions } = standardLayout
-const secrets = { control: 'c'.repeat(32), fence: 'f'.repeat(32), postgres: 'p'.repeat(32) }
+const secrets = {
+  control: 'c'.repeat(32),
+  fence: 'f'.repeat(32),
+  provisioner: 'o'.repeat(32),
+  postgres: 'p'.repeat(32),
+}
 
 export class AgentNode {
   readonly region: Region

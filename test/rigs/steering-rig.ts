@@ -8,7 +8,12 @@ import { eventually, Rig, type PublishedPort, type RigNetwork, type StartedRigCo
 import type { FakeCounts, FakeSettings } from './steering-fake-app.ts'
 
 export const controlToken = 'steering-test-control-token'
-const secrets = { control: controlToken, fence: 'steering-test-fence-token', postgres: 'steering-test-postgres' }
+const secrets = {
+  control: controlToken,
+  fence: 'steering-test-fence-token',
+  provisioner: 'p'.repeat(32),
+  postgres: 'steering-test-postgres',
+}
 const secretsPath = '/firedrill/secrets.json'
 const fakePath = '/firedrill/steering-fake-app.ts'
 const fakeControlPort = 8081

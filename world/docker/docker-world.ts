@@ -6,7 +6,7 @@ import { type DataSet, firstOf } from '#protocol/data-set.ts'
 import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { allDone } from '#runtime/all-done.ts'
-import { loadHostConfig, type Secrets } from '#runtime/config.ts'
+import { loadHostConfig } from '#runtime/config.ts'
 import { findEndpoint } from './docker-endpoint.ts'
 import { reachEngine } from './docker-engine.ts'
 import { followEvents } from './docker-events.ts'
@@ -22,6 +22,7 @@ import type {
   DockerEvent,
   EngineFacts,
   EventStream,
+  KnownSecrets,
   Limits,
   RunningWorld,
   ServiceName,
@@ -73,7 +74,7 @@ export class DockerWorld implements RunningWorld {
   readonly name: string
   readonly topology: Topology
   readonly dataSet: DataSet
-  readonly secrets: Secrets
+  readonly secrets: KnownSecrets
   readonly gateway: DockerGateway
   readonly docker: Dockerode
   private ids = new Map<string, string>()
@@ -81,7 +82,7 @@ export class DockerWorld implements RunningWorld {
   constructor(options: {
     readonly name: string
     readonly topology: Topology
-    readonly secrets: Secrets
+    readonly secrets: KnownSecrets
     readonly gateway: DockerGateway
     readonly docker: Dockerode
   }) {
@@ -271,7 +272,7 @@ function publishedGateway(facts: Dockerode.ContainerInspectInfo): number | null 
 }
 
 /** Reads the files that the WAN wrote at the world's first start; it may not have come to it yet. */
-async function readSecrets(container: Dockerode.Container): Promise<{ secrets: Secrets; gatewayToken: string }> {
+async function readSecrets(container: Dockerode.Container): Promise<{ secrets: KnownSecrets; gatewayToken: string }> {
   const deadline = performance.now() + 20_000
   for (;;) {
     const secretsText = await readFileOf(container, secretsFile)

@@ -130,12 +130,13 @@ export function absentFrom(layout: Layout, containers: readonly Target[]): reado
     .filter((name) => !there.has(name))
 }
 
-/** Names of the containers of a world that do not run. */
-export function notRunning(layout: Layout, containers: readonly ContainerFacts[]): readonly string[] {
-  return absentFrom(
-    layout,
-    containers.filter(({ state }) => state === 'running'),
-  )
+/** Names of the containers of a world that do not run, though they are not dormant. */
+export function notRunning(
+  layout: Layout,
+  containers: readonly ContainerFacts[],
+  dormant: readonly Target[] = [],
+): readonly string[] {
+  return absentFrom(layout, [...containers.filter(({ state }) => state === 'running'), ...dormant])
 }
 
 /**

@@ -62,3 +62,19 @@ void test('a failover is complete with an epoch above the last one known, also i
   const next = { ...silent, controllers: { ...silent.controllers, [b]: controller(b, 5, b) } }
   assert.equal(failoverComplete(next, highestEpoch(silent, before)), true)
 })
+
+void test('what is dormant is not missing; an open order is, and a standby at full size is not as a fresh one', () => {
+  const dormant = (['gate', 'kafka'] as const).map((service) => ({ site: b, service }))
+  const view: WorldView = {
+    ...healthyView(a),
+    readyForReads: { ...everywhere, [b]: false },
+    relayBehindMs: { [a]: 60_000, [b]: null, [c]: null },
+    sizes: { full: [a, c], dormant, missing: [] },
+  }
+  assert.deepEqual([missingForHealthy(view), missingForFresh(view, a)], [[], ['region c is at full size']])
+  assert.deepEqual(missingForHealthy({ ...view, sizes: { full: [a, b, c], dormant: [], missing: ['open'] } }), [
+    'open',
+    "some region's Kafka lacks events of the last 60 s",
+    'gate.b is not ready',
+  ])
+})

@@ -5,6 +5,8 @@ import { lsnToBigInt, type EpochRecord } from '#protocol/epoch.ts'
 import { entriesOf, namesOf, valueOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, storeLabels } from '#protocol/stores.ts'
+import type { Target } from '../running-world.ts'
+import { isAmong } from './sizes.ts'
 
 /** Null for whoever did not answer. */
 export interface WorldView {
@@ -18,6 +20,17 @@ export interface WorldView {
   readonly unreadyStores: Readonly<Record<Region, readonly DerivedStore[]>>
   /** Age of the oldest event that a region's relay has sent and that isn't known in every region's Kafka; null: none is relayed. */
   readonly relayBehindMs: Readonly<Record<Region, number | null>>
+  readonly sizes: Sizes
+}
+
+/** What the provisioner says. All are empty in a pattern of one size. */
+export interface Sizes {
+  /** Regions that could be at their standby size, and are not. */
+  readonly full: readonly Region[]
+  /** Containers that are stopped on purpose. */
+  readonly dormant: readonly Target[]
+  /** What is ordered and not done, one sentence each. */
+  readonly missing: readonly string[]
 }
 
 const largestLagBytes = 1_048_576n
@@ -47,7 +60,8 @@ export function currentPrimary(view: WorldView): Region | null {
 function missingOf(view: WorldView, region: Region, primary: Region, primaryStatus: AgentStatus): readonly string[] {
   const agent = valueOf(view.agents, region)
   const missing: string[] = []
-  if (!view.readyForReads[region]) missing.push(`gate.${region} is not ready`)
+  const isDormant = isAmong(view.sizes.dormant, { site: region, service: 'gate' })
+  if (!view.readyForReads[region] && !isDormant) missing.push(`gate.${region} is not ready`)
   for (const store of valueOf(view.unreadyStores, region))
     missing.push(`${storeLabels[store]} of ${region} is not ready`)
   if (agent === null) return [...missing, `the agent of ${region} does not answer`]
@@ -69,14 +83,15 @@ export function missingForHealthy(view: WorldView): readonly string[] {
   if (primary === null) return ['no epoch is active']
   const primaryStatus = valueOf(view.agents, primary)
   if (primaryStatus === null) return [`the agent of primary ${primary} does not answer`]
-  const missing: string[] = []
+  const missing = [...view.sizes.missing]
   if (primaryStatus.state !== 'primary' || !primaryStatus.epochCommitted)
     missing.push(`Postgres of ${primary} is ${primaryStatus.state}`)
   if (!view.readyForWrites[primary]) missing.push(`gate.${primary} is not ready for writes`)
   if (currentEpoch(view)?.alone === primary) missing.push(`Postgres of ${primary} commits alone`)
   const behindMs = valueOf(view.relayBehindMs, primary)
   if (behindMs === null) missing.push(`gate.${primary} relays no events`)
-  else if (behindMs > longestBehindMs)
+  // A dormant Kafka gets no event.
+  else if (behindMs > longestBehindMs && !view.sizes.dormant.some(({ service }) => service === 'kafka'))
     missing.push(`some region's Kafka lacks events of the last ${Math.round(behindMs / 1000)} s`)
   for (const [region, status] of entriesOf(view.controllers)) {
     if (region !== primary && view.readyForWrites[region]) missing.push(`gate.${region} takes writes and should not`)
@@ -86,11 +101,12 @@ export function missingForHealthy(view: WorldView): readonly string[] {
   return [...missing, ...namesOf(view.agents).flatMap((region) => missingOf(view, region, primary, primaryStatus))]
 }
 
-/** What differs from a fresh world: it is healthy, and home is primary. */
+/** What differs from a fresh world: it is healthy, home is primary, and the others are at their standby size. */
 export function missingForFresh(view: WorldView, home: Region): readonly string[] {
   const primary = currentPrimary(view)
   const moved = primary !== null && primary !== home ? [`${primary} is primary, home is ${home}`] : []
-  return [...moved, ...missingForHealthy(view)]
+  const large = view.sizes.full.filter((region) => region !== home).map((region) => `region ${region} is at full size`)
+  return [...moved, ...missingForHealthy(view), ...large]
 }
 
 /** The highest epoch that is known: a view in which no controller answers knows less than was known before. */

@@ -3,10 +3,12 @@ import { type MoveReply, moveReply } from '#protocol/controller.ts'
 import { otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
+import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { askController } from './ask.ts'
 import { currentPrimary, takesWrites } from './conditions.ts'
+import { scaleDown, scaleUp } from './scaling.ts'
 import { GatewayFailed } from './site-http.ts'
 import { viewWorld } from './view-world.ts'
 
@@ -15,8 +17,17 @@ const moveTimeoutMs = 60_000
 /** Called once a controller answers, right before it is given the order. */
 type OnGiven = () => Promise<void>
 
-/** @throws EnvironmentError with the controllers' reason if it is refused, nobody answers, or its outcome is not received */
-export async function switchover(world: RunningWorld, to: Region, onGiven?: OnGiven): Promise<MoveReply> {
+/**
+ * A target at its standby size is scaled up first.
+ * @throws EnvironmentError with the reason of controllers or provisioner if it is refused, nobody answers, or its outcome is not received
+ */
+export async function switchover(
+  world: RunningWorld,
+  to: Region,
+  onGiven?: OnGiven,
+  signal?: AbortSignal,
+): Promise<MoveReply> {
+  await scaleUp(world, to, signal)
   const candidates = [to, ...otherElectors(world.topology, to)]
   return order(world, '/switchover', { dataSet: world.dataSet.name, to }, candidates, onGiven)
 }
@@ -94,6 +105,8 @@ export async function concernedBy(views: readonly RunningWorld[], move: Move): P
 }
 
 export interface MoveWatcher {
+  /** Ends the wait for a region that is scaled up. An order that was given is waited for all the same. */
+  readonly signal?: AbortSignal
   /** What became of it, in a sentence. */
   told(text: string): void
   /** Right before a controller that answers is given the order. */
@@ -103,7 +116,7 @@ export interface MoveWatcher {
 }
 
 /**
- * Orders it for each of these data sets, side by side.
+ * Orders it for each of these data sets, side by side. After a planned move the other regions go to their standby size.
  * @throws as `switchover` does, with the reasons of all that failed, once all have ended
  */
 export async function moveEach(views: readonly RunningWorld[], move: Move, watcher: MoveWatcher): Promise<void> {
@@ -116,7 +129,7 @@ export async function moveEach(views: readonly RunningWorld[], move: Move, watch
       const ordered =
         move.kind === 'failover'
           ? failover(view, { to, acceptDataLoss: move.acceptDataLoss }, given)
-          : switchover(view, to ?? view.topology.home, given)
+          : switchover(view, to ?? view.topology.home, given, watcher.signal)
       const error = await ordered.then(
         ({ primary, epoch, reason }) => {
           watcher.told(
@@ -128,6 +141,7 @@ export async function moveEach(views: readonly RunningWorld[], move: Move, watch
       )
       if (error !== null) failures.push({ name, error })
       await watcher.ended?.(view, error === null ? null : error.message)
+      if (error === null && move.kind !== 'failover') await scaleDownAfter(view, await ordered, watcher)
     }),
   )
   const [first] = failures
@@ -135,6 +149,14 @@ export async function moveEach(views: readonly RunningWorld[], move: Move, watch
   if (views.length === 1 || failures.some(({ error }) => !(error instanceof EnvironmentError))) throw first.error
   const reasons = failures.map(({ name, error }) => `${name}: ${error.message}`)
   throw new EnvironmentError(reasons.join('; '), { cause: first.error })
+}
+
+/** The move is done whatever the provisioner says. */
+async function scaleDownAfter(view: RunningWorld, { primary, epoch }: MoveReply, watcher: MoveWatcher): Promise<void> {
+  if (primary !== null)
+    await scaleDown(view, { primary, epoch, hasClients: true }).catch((error: unknown) =>
+      watcher.told(messageOf(error)),
+    )
 }
 
 /** The first controller that answers decides; an order is never given twice, since its outcome would be unknown. */

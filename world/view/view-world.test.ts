@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { Agent } from 'undici'
-import { standardLayout } from '#protocol/layout.ts'
+import { topology } from '#protocol/topology.ts'
 import { a, ordersDataSet } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { viewWorld } from './view-world.ts'
@@ -26,7 +26,7 @@ async function unreadyWith(answer: string): Promise<readonly string[] | undefine
   const view = await viewWorld({
     gateway,
     dataSet: ordersDataSet,
-    topology: standardLayout,
+    topology: topology.parse({}),
     secrets: { control: 'x' },
   } as unknown as RunningWorld)
   for (const each of open) each.destroy()

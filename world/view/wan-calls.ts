@@ -1,5 +1,6 @@
 // The calls to the WAN that faults are made with: its clock, its links, its ledger.
 import { z } from 'zod'
+import { provisionerState, type ProvisionerState } from '#protocol/provisioner.ts'
 import {
   clockReply,
   counters,
@@ -110,4 +111,13 @@ export async function mendFenceDevice(world: RunningWorld): Promise<boolean> {
   if ((await readFence(world)).broken === null) return false
   await world.gateway.wan({ method: 'POST', path: '/fence/mend', reply: fenceState, timeoutMs })
   return true
+}
+
+export async function readProvisioner(world: RunningWorld): Promise<ProvisionerState> {
+  return world.gateway.wan({ method: 'GET', path: '/provisioner', reply: provisionerState, timeoutMs })
+}
+
+/** Repairs a provisioner that chaos has broken. */
+export async function mendProvisioner(world: RunningWorld): Promise<void> {
+  await world.gateway.wan({ method: 'POST', path: '/provisioner/mend', reply: provisionerState, timeoutMs })
 }

@@ -205,6 +205,7 @@ function postgresWords(each: RegionState): string {
 
 function appWords(each: RegionState, narrow: boolean): string {
   const { writes, reads, permit } = each.app
+  if (each.containers.some(({ state }) => state === 'dormant')) return 'app is dormant'
   if (reads === 'unknown') return 'app does not answer'
   const does =
     writes === 'ready'

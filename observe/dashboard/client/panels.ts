@@ -328,7 +328,7 @@ export function regionsView(state: DashboardState): readonly ComponentChild[] {
     h(
       'p',
       { class: 'soft' },
-      `fence device: ${state.fenceDevice === 'works' ? 'works' : `broken (${state.fenceDevice})`} · steering by ${state.topology.steering}`,
+      `fence device: ${state.fenceDevice === 'works' ? 'works' : `broken (${state.fenceDevice})`} · steering by ${state.topology.steering} · ${state.topology.pattern}, ${state.topology.level}`,
     ),
   ]
 }
@@ -336,6 +336,7 @@ export function regionsView(state: DashboardState): readonly ComponentChild[] {
 function regionDetail(state: DashboardState, region: string, each: RegionState): ComponentChild {
   const { controller, postgres, app } = each
   const stopped = each.containers.filter((container) => container.state !== 'running')
+  const isDormant = stopped.some((container) => container.state === 'dormant')
   const rows: readonly (readonly [string, string, boolean])[] = [
     [
       'controller',
@@ -359,8 +360,10 @@ function regionDetail(state: DashboardState, region: string, each: RegionState):
     ['promised', postgres.promised === null ? 'unknown' : `epoch ${postgres.promised}`, false],
     [
       'app',
-      `${app.reads === 'ready' ? 'reads' : `reads ${app.reads}`}${app.writes === 'ready' ? ', writes' : ''}`,
-      app.reads === 'unknown' || app.reads === 'not-ready',
+      isDormant
+        ? 'dormant'
+        : `${app.reads === 'ready' ? 'reads' : `reads ${app.reads}`}${app.writes === 'ready' ? ', writes' : ''}`,
+      !isDormant && (app.reads === 'unknown' || app.reads === 'not-ready'),
     ],
     ['permit', app.permit, app.permit === 'none'],
     [
@@ -373,7 +376,7 @@ function regionDetail(state: DashboardState, region: string, each: RegionState):
       stopped.length === 0
         ? `${each.containers.length} run`
         : stopped.map((container) => `${container.service} ${container.state}`).join(', '),
-      stopped.length > 0,
+      stopped.some((container) => container.state !== 'dormant'),
     ],
   ]
   return h(

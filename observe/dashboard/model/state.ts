@@ -4,6 +4,7 @@ import type { Area, Region, Site } from '#protocol/sites.ts'
 
 export interface ContainerState {
   readonly service: string
+  /** Docker's word, or `dormant`: stopped on purpose. */
   readonly state: string
 }
 
@@ -115,6 +116,8 @@ export interface DashboardState {
   readonly world: string
   readonly topology: {
     readonly pattern: string
+    /** In words. */
+    readonly level: string
     readonly commit: string
     readonly steering: string
     readonly home: Region

@@ -60,6 +60,8 @@ export type Effect =
       /** From the request on, by the app's clock. */
       readonly validForMs: number
     }
+  /** Have the primary's region brought to full size; answered by `provision-reply`. */
+  | { readonly kind: 'provision'; readonly promotion: Promotion }
   | { readonly kind: 'write-region'; readonly promotion: Promotion }
   | {
       readonly kind: 'activate'

@@ -1,6 +1,7 @@
 // Suspicion: who looks dead or unwell from here. Fast, and allowed to be wrong; safety never rests on it.
 import { entriesOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
+import { patterns } from '#protocol/patterns/patterns.ts'
 import { isPair } from '#protocol/topology.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { toldPrimaryMs } from './primary-wal.ts'
@@ -135,11 +136,18 @@ function suspectUnwell(state: State, primary: Region, now: number): Suspicion | 
     return { region: primary, why, rule: 'unwell', hard: false }
   }
   const appDown = state.controllers[primary]?.appDownSinceMs ?? null
-  // Where no app runs at all the cause is elsewhere; a witness has none to judge by.
-  const isOwnAlive = state.local.app || !state.settings.regions.includes(state.settings.region)
-  if (appDown !== null && isOwnAlive && now - appDown - state.lateMs > timings.unwellMs) {
+  if (appDown !== null && isAppToBlame(state, appDown) && now - appDown - state.lateMs > timings.unwellMs) {
     const why = `the app of ${primary} has not been alive for ${Math.round(now - appDown)} ms`
     return { region: primary, why, rule: 'unwell', hard: false }
   }
   return null
+}
+
+/** Whether an app that has been down since then speaks against its region. */
+function isAppToBlame({ settings, local, activeSinceMs }: State, downSinceMs: number): boolean {
+  // The standbys have no app to judge by. One that was down before its region took over has not been started yet: no other would be.
+  if (patterns[settings.pattern].standby?.stopped.includes('app') === true)
+    return activeSinceMs !== null && downSinceMs > activeSinceMs
+  // Where no app runs at all the cause is elsewhere; a witness has none to judge by.
+  return local.app || !settings.regions.includes(settings.region)
 }

@@ -12,6 +12,7 @@ import { follows, strays } from './following.ts'
 import { liftFences } from './lifting.ts'
 import { ableAtOnce, placeLeader } from './leader-placement.ts'
 import { firstPairing, supervisePairing } from './pairing.ts'
+import { provision } from './provisioning.ts'
 import { timings } from './settings.ts'
 import { announce, type Hold, type Move, type State, type Turn } from './state.ts'
 
@@ -43,6 +44,7 @@ export function beginHold(turn: Turn, promotion: Promotion, move: Extract<Move, 
     consistent: [],
     unfenceMs: turn.now,
     pairing: firstPairing(move.alone, turn.now),
+    provisioning: { askedMs: never, stage: null },
   }
   turn.state = { ...turn.state, hold }
   announce(
@@ -53,6 +55,7 @@ export function beginHold(turn: Turn, promotion: Promotion, move: Extract<Move, 
     { region: promotion.region },
   )
   renew(turn)
+  provision(turn)
   activate(turn)
   turn.effects.push({ kind: 'heartbeat' })
 }
@@ -148,6 +151,7 @@ export function supervise(turn: Turn): void {
   if (turn.state.hold === null) return
   reattach(turn)
   renew(turn)
+  provision(turn)
   retryActivate(turn)
   followLate(turn)
   unfence(turn)

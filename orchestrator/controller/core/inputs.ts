@@ -63,6 +63,7 @@ export type Input =
     }
   /** The request of the primary's app that the next permit answers; null: it gave none. */
   | { readonly kind: 'permit-request'; readonly epoch: number; readonly request: PermitRequest | null }
+  | { readonly kind: 'provision-reply'; readonly epoch: number; readonly outcome: ProvisionOutcome }
   /** The primary's app took the write region of `epoch`. */
   | { readonly kind: 'steered'; readonly epoch: number; readonly region: Region }
   | { readonly kind: 'activate-reply'; readonly epoch: number; readonly outcome: SwapOutcome }
@@ -87,6 +88,12 @@ export type Input =
       readonly to: Region | null
       readonly acceptDataLoss: boolean
     }
+
+/** `refused`: also where the provisioner gave no answer. */
+export type ProvisionOutcome =
+  | { readonly stage: 'taken' }
+  | { readonly stage: 'done' }
+  | { readonly stage: 'refused'; readonly reason: string }
 
 export type SwapOutcome =
   | { readonly result: 'won'; readonly revision: string; readonly leaseId: string }

@@ -6,7 +6,7 @@ import type { Permit, PermitRequest } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import { asks, type Procedure } from '#runtime/procedure.ts'
 import type { Effect } from './effects.ts'
-import type { Failure, Input, SwapOutcome } from './inputs.ts'
+import type { Failure, Input, ProvisionOutcome, SwapOutcome } from './inputs.ts'
 
 /** A call that fails is a value where the core decides by it; any other one ends what is done, and its rounds repeat it. */
 export interface ControllerCommands {
@@ -36,6 +36,7 @@ export interface ControllerCommands {
   givePermit(permit: Omit<Permit, 'dataSet'>): PermitRequest
   fence(region: Region, epoch: number): { readonly fenced: boolean; readonly reason: string }
   unfence(region: Region, epoch: number): void
+  provision(region: Region, epoch: number): ProvisionOutcome
 }
 
 /** Effects that are told to many, or to nobody outside: nothing comes back. */
@@ -91,6 +92,10 @@ export function* obey(effect: Called): Procedure<ControllerCommands, Input | nul
     case 'unfence':
       yield* ask('unfence', effect.region, effect.claim.epoch)
       return null
+    case 'provision': {
+      const { epoch } = effect.promotion.fence.claim
+      return { kind: 'provision-reply', epoch, outcome: yield* ask('provision', effect.promotion.region, epoch) }
+    }
     case 'undrain':
       yield* ask('undrain', effect.region)
       return null

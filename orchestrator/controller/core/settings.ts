@@ -1,5 +1,6 @@
 // The numbers that the control plane decides by, in one frozen object, and what a controller knows of itself.
 import type { DataSet } from '#protocol/data-set.ts'
+import type { PatternName } from '#protocol/patterns/patterns.ts'
 import { permitRenewMs, permitValidMs } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type CommitMode, isPair } from '#protocol/topology.ts'
@@ -81,6 +82,7 @@ export const timings = Object.freeze({
   /** Who can't reach the node that committed alone leaves it to the others for so long. */
   standBackMs: 15_000,
   confirmRetryMs: 300,
+  provisionPaceMs: 500,
 })
 
 /** How long each call may take, ms. */
@@ -100,6 +102,7 @@ export const callLimits = Object.freeze({
   /** No shorter than a permit is valid: over a slow link the answer still brings the request that the next one needs. */
   permitMs: permitValidMs,
   fenceMs: 1500,
+  provisionMs: 1500,
   writeRegionMs: 1000,
 })
 
@@ -133,6 +136,7 @@ export interface Settings {
   readonly leaderAvoids: readonly Region[] | null
   /** Some data set of the world has two nodes only (`isPair`): etcd's leader then lives with the witness. */
   readonly hasPair: boolean
+  readonly pattern: PatternName
   readonly home: Region
   readonly commit: CommitMode
   readonly maxLossMs: number

@@ -181,6 +181,8 @@ export interface Hold {
   readonly unfenceMs: number
   /** Of two regions: who confirms commits; null elsewhere. */
   readonly pairing: Pairing | null
+  /** When the provisioner was last asked for the primary's region, and what it has said; null: nothing yet. */
+  readonly provisioning: { readonly askedMs: number; readonly stage: 'taken' | 'done' | 'refused' | null }
 }
 
 export interface Suspicion {

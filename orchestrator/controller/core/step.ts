@@ -14,6 +14,7 @@ import { confirmHold, onActivateReply, onFollowReply, onPermitRequest, onSteered
 import type { ReceivedController, Input } from './inputs.ts'
 import { noteFollower, onAloneReply, onConfirmReply } from './pairing.ts'
 import { hearWal, learnWal } from './primary-wal.ts'
+import { onProvisionReply } from './provisioning.ts'
 import {
   onDrainReply,
   onEarlyPromise,
@@ -82,6 +83,8 @@ function take(turn: Turn, input: Input): void {
       return onFollowReply(turn, input.epoch, input.region, input.outcome)
     case 'permit-request':
       return onPermitRequest(turn, input.epoch, input.request)
+    case 'provision-reply':
+      return onProvisionReply(turn, input.epoch, input.outcome)
     case 'steered':
       return onSteered(turn, input.epoch, input.region)
     case 'activate-reply':

@@ -1,0 +1,77 @@
+// The guard carries out the provisioner's orders, and faults and heals leave alone what is dormant.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { faultSpec } from '#protocol/faults.ts'
+import type { PatternName } from '#protocol/patterns/patterns.ts'
+import { topology } from '#protocol/topology.ts'
+import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
+import { b } from '#test/fixtures/layouts.ts'
+import { healAll } from '../heal.ts'
+import { healFault, injectFault } from '../inject.ts'
+import { nameOf } from '../proof/targets.ts'
+import { carryOutOrder } from './provision.ts'
+
+const wanted = (): Promise<boolean> => Promise.resolve(true)
+
+/** @returns a world whose region b was scaled down */
+async function withStandby(pattern: PatternName): Promise<FakeWorld> {
+  const world = { ...createFakeWorld(), topology: topology.parse({ pattern }) }
+  world.orders.push({ id: 1, region: b, size: 'standby', epoch: 1, orderedNs: '0', doneNs: '1' })
+  await carryOutOrder(world, { region: b, size: 'standby' }, wanted)
+  return world
+}
+
+const fault = (kind: string, target: string) => faultSpec.parse({ id: 'one', kind, target })
+const stopped = async (world: FakeWorld): Promise<readonly string[]> =>
+  (await world.containers()).flatMap((each) => (each.state === 'running' ? [] : [nameOf(each)])).toSorted()
+/** Without the calls to the WAN. */
+const takeDone = ({ done }: FakeWorld): readonly string[] => done.splice(0).filter((each) => !each.includes('/'))
+const dormant = ['app.b', 'bridge.b', 'gate.b', 'kafka.b', 'redis.b']
+
+void test('the gate is the first to stop, and to start', async () => {
+  const world = await withStandby('pilot-light')
+  assert.deepEqual(takeDone(world), ['stop gate.b', 'stop app.b', 'stop redis.b', 'stop kafka.b', 'stop bridge.b'])
+  await carryOutOrder(world, { region: b, size: 'full' }, wanted)
+  assert.deepEqual(takeDone(world), ['start gate.b', 'start app.b', 'start redis.b', 'start kafka.b', 'start bridge.b'])
+})
+
+void test('a warm standby gets its share of a processor, and loses the limit at full size', async () => {
+  const world = await withStandby('warm-standby')
+  const share = async (): Promise<number | null> => (await world.limitsOf({ site: b, service: 'app' })).processors
+  assert.deepEqual([await share(), await stopped(world)], [0.1, []])
+  await carryOutOrder(world, { region: b, size: 'full' }, wanted)
+  assert.equal(await share(), null)
+})
+
+void test('no order starts a region that has no power', async () => {
+  const world = await withStandby('pilot-light')
+  await injectFault(world, 'drill', fault('power-loss', 'region b'))
+  await carryOutOrder(world, { region: b, size: 'full' }, wanted)
+  assert.equal((await stopped(world)).length, 9)
+})
+
+void test('no heal starts what is dormant', async () => {
+  const world = await withStandby('pilot-light')
+  const { entry } = await injectFault(world, 'drill', fault('power-loss', 'region b'))
+  assert.match(await healFault(world, entry), /held by the provisioner/)
+  assert.deepEqual([await healAll(world), await stopped(world)], [{ healed: [], left: [] }, dormant])
+})
+
+void test('a fault on what the provisioner has is refused, and nothing is done', async () => {
+  const [pilot, warm] = [await withStandby('pilot-light'), await withStandby('warm-standby')]
+  await assert.rejects(
+    injectFault(pilot, 'drill', fault('container-kill', 'app.*')),
+    /app\.b is dormant in pilot-light/,
+  )
+  await assert.rejects(injectFault(pilot, 'drill', fault('region-freeze', 'region b')), /is dormant in pilot-light/)
+  await assert.rejects(injectFault(warm, 'drill', fault('cpu-starvation', 'app.b')), /from the provisioner/)
+  assert.deepEqual([await stopped(pilot), await stopped(warm)], [dormant, []])
+})
+
+void test('nothing stops while the gate drains, nor once that scale-down is overtaken', async () => {
+  const world = { ...createFakeWorld(), topology: topology.parse({ pattern: 'pilot-light' }) }
+  let looks = 0
+  const isWanted = async (): Promise<boolean> => (looks += 1) < 3
+  assert.equal(await carryOutOrder(world, { region: b, size: 'standby', drainMs: 3_600_000 }, isWanted), false)
+  assert.deepEqual(await stopped(world), [])
+})

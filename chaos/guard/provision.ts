@@ -1,0 +1,96 @@
+// The guard carries out the provisioner's orders, since no container may reach Docker (docs/decisions/014).
+import { setTimeout as sleep } from 'node:timers/promises'
+import { z } from 'zod'
+import { nextOrderReply, type ProvisionOrder } from '#protocol/provisioner.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import type { RunningWorld, Target } from '#world/running-world.ts'
+import { dormantIn, hasStandbySize, smallIn } from '#world/view/sizes.ts'
+import { readLedger } from '#world/view/wan-calls.ts'
+import { holdOn, type Verb } from '../held.ts'
+import { heldByOthers } from '../holds.ts'
+import { factsOf } from '../proof/containers.ts'
+import { nameOf } from '../proof/targets.ts'
+import type { GuardPorts } from './guard.ts'
+
+const timeoutMs = 3000
+const againAfterMs = 1000
+const lookWhileDrainingMs = 100
+
+/** Asked right before each step: a fault may begin while an order is carried out. */
+async function isFree(world: RunningWorld, target: Target, ...verbs: readonly Verb[]): Promise<boolean> {
+  const held = heldByOthers(world.topology, await readLedger(world), null)
+  return verbs.every((verb) => !held.has(holdOn(verb)(target)))
+}
+
+/**
+ * Idempotent. What a fault holds is left alone: its heal starts what is to run by then. One container after another, since Docker 20.10
+ * can deadlock when several of a network end at once.
+ * @param isWanted asked before each container is stopped, and while a gate drains: a failover must not wait behind a scale-down
+ * @returns whether it is done
+ * @throws Error if Docker or the WAN does not answer
+ */
+export async function carryOutOrder(
+  world: RunningWorld,
+  { region, size, drainMs = 0 }: Pick<ProvisionOrder, 'region' | 'size' | 'drainMs'>,
+  isWanted: () => Promise<boolean>,
+): Promise<boolean> {
+  const { topology } = world
+  for (const { processors, ...target } of smallIn(topology, [region]))
+    if (await isFree(world, target, 'cpu'))
+      await world.limit(target, { processors: size === 'full' ? null : processors })
+  for (const target of dormantIn(topology, [region])) {
+    const runs = (await factsOf(world, [target])).some(({ state }) => state === 'running')
+    if (runs === (size === 'full')) continue
+    const waitsMs = runs && target.service === 'gate' ? drainMs : 0
+    if (waitsMs > 0) await tellToLeave(world, target, waitsMs + timeoutMs)
+    if (runs && !(await staysSo(isWanted, waitsMs))) return false
+    if (await isFree(world, target, 'dead', 'paused')) await (runs ? world.stop([target]) : world.start([target]))
+  }
+  return true
+}
+
+/** A gate that does not answer is ready for nothing anyway. */
+async function tellToLeave({ gateway }: RunningWorld, gate: Target, forMs: number): Promise<void> {
+  const call = { method: 'POST', path: '/leave', body: { forMs }, reply: z.unknown(), timeoutMs: 1000 } as const
+  await gateway.control(nameOf(gate), call).catch(() => {})
+}
+
+async function staysSo(isSo: () => Promise<boolean>, forMs: number): Promise<boolean> {
+  const untilMs = performance.now() + forMs
+  while (await isSo()) {
+    if (performance.now() >= untilMs) return true
+    await sleep(lookWhileDrainingMs)
+  }
+  return false
+}
+
+/** For as long as the guard lives; it ends at once in a world whose pattern has one size. An order that fails is tried again. */
+export async function serveProvisioner(open: GuardPorts['open'], say: (line: string) => void): Promise<void> {
+  let told = ''
+  for (;;) {
+    try {
+      const opened = await open()
+      if (typeof opened !== 'string') {
+        await using world = opened
+        if (!hasStandbySize(world.topology)) return
+        await takeOrders(world, say)
+      }
+    } catch (error) {
+      if (messageOf(error) !== told) say(`the provisioner's orders wait: ${messageOf(error)}`)
+      told = messageOf(error)
+    }
+    await sleep(againAfterMs)
+  }
+}
+
+async function takeOrders(world: RunningWorld, say: (line: string) => void): Promise<never> {
+  const { gateway } = world
+  const next = async (): Promise<ProvisionOrder | null> =>
+    (await gateway.wan({ method: 'GET', path: '/provisioner/next', reply: nextOrderReply, timeoutMs })).order
+  for (;;) {
+    const order = await next()
+    if (order === null || !(await carryOutOrder(world, order, async () => (await next())?.id === order.id))) continue
+    await gateway.wan({ method: 'POST', path: `/provisioner/done/${order.id}`, reply: z.unknown(), timeoutMs })
+    say(`region ${order.region} has its ${order.size} size, as ordered in epoch ${order.epoch}`)
+  }
+}

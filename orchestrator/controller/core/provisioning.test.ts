@@ -1,0 +1,68 @@
+// What the control plane does differently where standbys are small or stopped.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { EpochRecord } from '#protocol/epoch.ts'
+import type { PatternName } from '#protocol/patterns/patterns.ts'
+import { agentStatus, controllerHeartbeat, fenceAroundA, holdOf, settingsOf } from '#test/fixtures/core-states.ts'
+import { a, b, c } from '#test/fixtures/layouts.ts'
+import { claimFromSwap, promotionFromCommit } from './evidence.ts'
+import type { Input, ProvisionOutcome } from './inputs.ts'
+import { initialState, type State } from './state.ts'
+import { step } from './step.ts'
+
+/** b holds epoch 2 for 5 s. @returns when it asked the provisioner, and what it told */
+function holdFor5s(pattern: PatternName, answerAt: (now: number) => ProvisionOutcome): [number[], string[]] {
+  const fence = fenceAroundA(claimFromSwap(2, '7', 'active'), 1, 'promise')
+  const hold = holdOf(promotionFromCommit(fence, b, []), { followMs: { [a]: 0, [b]: 0, [c]: 0 } })
+  let state: State = { ...initialState(settingsOf({ region: b, pattern }), 0), hold }
+  const [asked, told]: [number[], string[]] = [[], []]
+  for (let now = 0; now < 5000; now += 100) {
+    const ticked = step(state, { kind: 'tick', lateMs: 0 }, now)
+    state = ticked.state
+    if (!ticked.effects.some(({ kind }) => kind === 'provision')) continue
+    asked.push(now)
+    const answered = step(state, { kind: 'provision-reply', epoch: 2, outcome: answerAt(now) }, now)
+    state = answered.state
+    told.push(...answered.effects.flatMap((each) => (each.kind === 'announce' ? [each.event.kind] : [])))
+  }
+  return [asked, told]
+}
+
+void test('the holder asks for its primary until that is at full size, also while the provisioner is down', () => {
+  const answerAt = (now: number): ProvisionOutcome =>
+    now < 1000 ? { stage: 'refused', reason: 'down' } : now < 2000 ? { stage: 'taken' } : { stage: 'done' }
+  assert.deepEqual(holdFor5s('pilot-light', answerAt), [
+    [0, 500, 1000, 1500, 2000],
+    ['provision-refused', 'provision', 'provisioned'],
+  ])
+  assert.deepEqual(holdFor5s('active-passive', answerAt), [[], []])
+})
+
+/** What dormant c suspects after 10 s. b is primary from 3 s on. */
+function suspicionOfC(isAppAlive: (now: number) => boolean): string | null {
+  const epoch = { epoch: 2, owner: b, incarnation: 'b1', primary: b, previous: a, alone: null }
+  const record: EpochRecord = { ...epoch, state: 'active', history: [] }
+  let state = initialState(settingsOf({ region: c, pattern: 'pilot-light' }), 0)
+  for (let now = 0; now < 10_000; now += 100) {
+    const usual = controllerHeartbeat({ region: b, incarnation: 'b1', epoch: 2, holdsEpoch: true })
+    const inputs: Input[] = [
+      { kind: 'tick', lateMs: 0 },
+      { kind: 'controller-heartbeat', heartbeat: { ...usual, local: { ...usual.local, app: isAppAlive(now) } } },
+      { kind: 'agent-heartbeat', region: b, status: agentStatus({ region: b, state: 'primary', promised: 2 }) },
+    ]
+    if (now >= 3000) inputs.push({ kind: 'record', askedMs: now, record, revision: '7', holders: [] })
+    for (const input of inputs) state = step(state, input, now).state
+  }
+  return state.suspicion?.rule ?? null
+}
+
+void test("in pilot light a primary's app that dies is suspected, and one that has not been started is not", () => {
+  assert.equal(
+    suspicionOfC((now) => now > 4000 && now < 6000),
+    'unwell',
+  )
+  assert.equal(
+    suspicionOfC((now) => now < 1000),
+    null,
+  )
+})

@@ -1,0 +1,21 @@
+// What every pattern states (docs/adding-a-pattern.md).
+import type { RegionHost } from '../sites.ts'
+
+/** How a region at its standby size differs from one at full size. Controller and etcd always run: every region votes. */
+export interface StandbySize {
+  /** In the order in which they are started, and stopped. */
+  readonly stopped: readonly RegionHost[]
+  /** What each of these may use of one processor, from 0 to 1. */
+  readonly processors: Readonly<Partial<Record<RegionHost, number>>>
+}
+
+export interface Pattern {
+  /** Its place among the four strategies of the AWS Well-Architected Framework (REL13-BP02), from 1, the cheapest. */
+  readonly level: 1 | 2 | 3 | 4
+  /** What a standby region runs: the middle of a sentence. */
+  readonly summary: string
+  /** What design guides say of it, as orders of magnitude. Not measured. */
+  readonly quoted: { readonly rto: string; readonly rpo: string }
+  /** Null: every region is always at full size, and a failover needs no provisioner. */
+  readonly standby: StandbySize | null
+}

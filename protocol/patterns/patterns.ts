@@ -1,0 +1,29 @@
+// All patterns, the cheapest first.
+import type { RegionHost } from '../sites.ts'
+import { activePassive } from './active-passive.ts'
+import type { Pattern } from './pattern.ts'
+import { pilotLight } from './pilot-light.ts'
+import { warmStandby } from './warm-standby.ts'
+
+const built = {
+  'pilot-light': pilotLight,
+  'warm-standby': warmStandby,
+  'active-passive': activePassive,
+} as const
+
+export type PatternName = keyof typeof built
+export const patterns: Readonly<Record<PatternName, Pattern>> = built
+export const patternNames = Object.keys(built) as [PatternName, ...PatternName[]]
+export const usualPattern: PatternName = 'active-passive'
+
+/** The containers of a region that differ between its two sizes. */
+export function provisionedHosts(name: PatternName): readonly RegionHost[] {
+  const { stopped = [], processors = {} } = patterns[name].standby ?? {}
+  return [...stopped, ...(Object.keys(processors) as RegionHost[])]
+}
+
+/** `DR level 2 of 4: standbys run …`. A world of one region has nowhere to recover to. */
+export function levelWords({ pattern, regions }: { pattern: PatternName; regions: readonly unknown[] }): string {
+  const { level, summary } = patterns[pattern]
+  return regions.length === 1 ? 'no DR level: there is one region' : `DR level ${level} of 4: ${summary}`
+}

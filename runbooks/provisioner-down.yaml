@@ -1,0 +1,20 @@
+# yaml-language-server: $schema=./runbook.schema.json
+# The primary region is lost while the cloud's control plane is down. See provisioner-down.md.
+title: Lose the primary region while nothing can be started
+topology: { steering: glb, commit: quorum }
+objectives: { rto: 8s, rpo: 0s, failback-failed: 0 }
+load: { rate: 50/s, reads: 0.5 }
+steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
+method:
+  - hold: 10s
+  - fault: { id: cloud, kind: provisioner-down, target: provisioner, background: true }
+  - fault: { id: outage, kind: power-loss, target: region a }
+  - wait-for: { event: failover-complete, within: 30s }
+  - hold: 15s
+  - heal: cloud
+  - wait-for: { event: write-acked, within: 60s }
+  - hold: 15s
+  - heal: outage
+  - wait-for: { event: resynced, within: 120s }
+  - action: failback
+  - hold: 10s
