@@ -7,12 +7,13 @@ import { collectionTexts, endedEarlyText, outsideTexts, stallTexts } from './har
 import { worstText } from './incident-rows.ts'
 import { section, state, table, words } from './markup.ts'
 import type { ReportInput } from './report-input.ts'
+import { scalingTexts } from './scaling-words.ts'
 import { storyOf } from './story.ts'
 import { busyMachine } from './words.ts'
 
 const signs = { pass: '✓', fail: '✕', unknown: '?' } as const
 
-function alerts({ journal, integrity }: ReportInput): readonly string[] {
+function alerts({ journal, integrity, events }: ReportInput): readonly string[] {
   const busy = busyMachine(journal)
   const operations = collectionTexts(journal)
   const ended = journal.faults.flatMap((fault) => endedEarlyText(fault) ?? [])
@@ -24,6 +25,7 @@ function alerts({ journal, integrity }: ReportInput): readonly string[] {
     ...(operations.length === 0
       ? []
       : [{ kind: '', text: `Not every operation was sent and collected as planned: ${operations.join('. ')}.` }]),
+    ...scalingTexts(events).map((text) => ({ kind: '', text })),
     ...stallTexts(journal).map((text) => ({ kind: '', text: `The measuring was held up: ${text}.` })),
     ...(busy === null ? [] : [{ kind: '', text: busy }]),
   ].map(({ kind, text }) => `<p class="alert ${kind}">${escapeMarkup(text)}</p>`)
