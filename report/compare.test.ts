@@ -105,3 +105,15 @@ test('what any store lost is in the history, not what Postgres lost alone', () =
   assert.ok(history)
   assert.match(historyScreen([history]), / kafka 63 \(1\.20 s\)/)
 })
+
+test('drills of another pattern have a history of their own', () => {
+  const slow = restoredIn(4000)
+  const histories = historiesOf([restoredIn(1000), { ...slow, topology: { ...slow.topology, pattern: 'pilot-light' } }])
+  assert.deepEqual(
+    histories.map(({ pattern, mttrMeanMs }) => [pattern, mttrMeanMs]),
+    [
+      [null, 1000],
+      ['pilot-light', 4000],
+    ],
+  )
+})

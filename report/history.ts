@@ -1,11 +1,12 @@
 // Game days over time: mean and median time to restore (MTTR), RTO and RPO of each drill, oldest first. Pure.
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
+import { usualPattern } from '#protocol/patterns/patterns.ts'
 import { distribution, renderTable, type Distribution } from './distribution.ts'
 import { formatMeasured, formatMs } from '#runbook/objectives.ts'
 import { notKnownText } from './compare.ts'
 import { figureOf, lostOf, restoredOf } from './figures.ts'
-import { shortened } from './words.ts'
+import { patternOf, shortened } from './words.ts'
 
 interface PastDrill {
   readonly drill: string
@@ -25,6 +26,8 @@ export interface History {
   readonly runbook: string
   /** Regions and witness, if these are not the usual ones. */
   readonly sites: string | null
+  /** Null: the usual one. */
+  readonly pattern: string | null
   readonly n: number
   readonly passed: number
   /** Of those drills in which service was restored. */
@@ -63,12 +66,17 @@ function sitesOf({ topology: { regions, witness } }: Journal): string | null {
   return sites === standardLayout.regions.join(', ') ? null : sites
 }
 
-const titleOf = ({ runbook, sites }: Pick<History, 'runbook' | 'sites'>): string =>
-  sites === null ? runbook : `${runbook} in ${sites}`
+function subjectOf(journal: Journal): Pick<History, 'runbook' | 'sites' | 'pattern'> {
+  const pattern = patternOf(journal)
+  return { runbook: journal.runbook, sites: sitesOf(journal), pattern: pattern === usualPattern ? null : pattern }
+}
 
-/** One history for each runbook in each world, by name: worlds of other sizes don't compare. */
+const titleOf = ({ runbook, sites, pattern }: ReturnType<typeof subjectOf>): string =>
+  `${runbook}${sites === null ? '' : ` in ${sites}`}${pattern === null ? '' : `, ${pattern}`}`
+
+/** One history for each runbook in each world, by name: worlds of other sizes or patterns don't compare. */
 export function historiesOf(journals: readonly Journal[]): readonly History[] {
-  const byTitle = Map.groupBy(journals, (each) => titleOf({ runbook: each.runbook, sites: sitesOf(each) }))
+  const byTitle = Map.groupBy(journals, (each) => titleOf(subjectOf(each)))
   return [...byTitle]
     .toSorted(([left], [right]) => (left < right ? -1 : 1))
     .flatMap(([, unsorted]) => {
@@ -80,8 +88,7 @@ export function historiesOf(journals: readonly Journal[]): readonly History[] {
       const without = own.filter(({ rto, t0 }) => rto.restoredMs === null && t0 !== null)
       const stillOut = without.filter(({ rto }) => rto.stillOutMs !== null).length
       return {
-        runbook: first.runbook,
-        sites: sitesOf(first),
+        ...subjectOf(first),
         n: drills.length,
         passed: drills.filter(({ verdict }) => verdict === 'pass').length,
         mttrMeanMs: restored.length === 0 ? null : restored.reduce((sum, each) => sum + each, 0) / restored.length,
