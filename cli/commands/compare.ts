@@ -7,9 +7,10 @@ import { allDrills, findGroup, sameGroups } from '#report/find-drills.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { print, say } from '../shared.ts'
+import { registerComparePatterns } from './compare-patterns.ts'
 
 export function registerCompare(program: Command): void {
-  program
+  const command = program
     .command('compare')
     .description('put drills or designs side by side: n, min, median and max of each figure')
     .argument(
@@ -19,6 +20,7 @@ export function registerCompare(program: Command): void {
     .option('--html <file>', 'write a page with plots')
     .option('--json', 'print the figures as JSON')
     .action(compare)
+  registerComparePatterns(command)
 }
 
 async function compare(

@@ -6,7 +6,7 @@ import { readyWorld } from '#drill/ready-world.ts'
 import { notKnownText } from '#report/compare.ts'
 import { reasonOf } from '#report/figures.ts'
 import { many } from '#report/words.ts'
-import { runDrill } from '#drill/run-drill.ts'
+import { type DrillOptions, runDrill } from '#drill/run-drill.ts'
 import type { StatedTopology } from '#runbook/topology-file.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { loadRunbook, type LoadedRunbook } from '#runbook/validate.ts'
@@ -117,6 +117,13 @@ export async function allBenched(
   return books
 }
 
+/** One drill in a world that is ready for it. Never rejects. */
+export async function runOnce(options: Omit<DrillOptions, 'approve'>): Promise<FinishedRun> {
+  return runDrill({ ...options, approve: () => Promise.resolve(false) })
+    .then(({ journal, folder }) => figuresOf(journal, folder))
+    .catch((error: unknown) => brokenRun(options.loaded.name, error))
+}
+
 /** Runbooks take turns, so that what changes on the machine meanwhile touches all of them. */
 export async function benchFailover(options: BenchOptions): Promise<BenchResult> {
   const { runbooks: books, stateFile, signal } = options
@@ -132,9 +139,7 @@ export async function benchFailover(options: BenchOptions): Promise<BenchResult>
       if (signal.aborted) return summary(finished, asked.runbooks)
       if (finished.filter((each) => each.runbook === loaded.name).length > run) continue
       world = await readyWorld(world, { ...options, runbook: loaded.runbook })
-      const ended = await runDrill({ ...options, world, loaded, seed: run + 1, approve: () => Promise.resolve(false) })
-        .then(({ journal, folder }) => figuresOf(journal, folder))
-        .catch((error: unknown) => brokenRun(loaded.name, error))
+      const ended = await runOnce({ ...options, world, loaded, seed: run + 1 })
       // What Ctrl-C has cut short is no run.
       if (signal.aborted) return summary(finished, asked.runbooks)
       finished = [...finished, ended]
@@ -169,7 +174,7 @@ function figures(finished: readonly FinishedRun[], names: readonly string[]): Fi
 }
 
 /** What is not in n: `2 unknown, 1 still out`. */
-function notInN(runs: readonly FinishedRun[], key: (typeof columns)[number][1]): string {
+export function notInN(runs: readonly FinishedRun[], key: (typeof columns)[number][1]): string {
   const stillOut = key === 'restoredMs' ? runs.filter((each) => each.stillOutMs !== null).length : 0
   return notKnownText({ stillOut, unknown: runs.filter((each) => each.unknown[key] !== undefined).length })
 }
@@ -206,16 +211,25 @@ function tableOf(finished: readonly FinishedRun[], names: readonly string[], see
   return renderTable([['runbook', 'figure', 'n', 'min', 'median', 'max', 'not in n'], ...rows])
 }
 
-export function summary(finished: readonly FinishedRun[], names: readonly string[]): BenchResult {
-  const seen = figures(finished, names)
+/** Each run that did not pass, and why figures are unknown. */
+export function troubleLines(finished: readonly FinishedRun[]): readonly string[] {
   const troubles = finished
     .filter((each) => each.verdict !== 'pass')
     .map((each) => `${each.verdict}  ${each.runbook}: ${each.why}${each.folder === null ? '' : ` (${each.folder})`}`)
-  const lines = [...troubles, ...reasonLines(finished)]
+  return [...troubles, ...reasonLines(finished)]
+}
+
+export function worstVerdict(finished: readonly FinishedRun[]): BenchResult['verdict'] {
   const verdicts = finished.map((each) => each.verdict)
+  return verdicts.find((each) => each === 'fail') ?? verdicts.find((each) => each === 'unknown') ?? 'pass'
+}
+
+export function summary(finished: readonly FinishedRun[], names: readonly string[]): BenchResult {
+  const seen = figures(finished, names)
+  const lines = troubleLines(finished)
   return {
     screen: [tableOf(finished, names, seen), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n'),
     json: { figures: seen, runs: finished },
-    verdict: verdicts.find((each) => each === 'fail') ?? verdicts.find((each) => each === 'unknown') ?? 'pass',
+    verdict: worstVerdict(finished),
   }
 }
