@@ -225,12 +225,6 @@ describe('the order service behind its gate', () => {
     const stale = await control('PUT', '/write-region', { dataSet: 'orders', epoch: epoch - 1, region: 'a' })
     assert.equal(stale.statusCode, 409)
     assert.equal((await get('/readyz')).statusCode, 203, 'reads go on, and may be old: this Postgres is deposed')
-    await control('POST', '/leave', { forMs: 3_600_000 })
-    assert.equal(
-      (await get('/readyz')).statusCode,
-      503,
-      'it is about to be stopped; as the write region it is ready again',
-    )
   })
 
   test('is ready for writes within one look once it is told of an epoch that Postgres has committed', async () => {

@@ -1,0 +1,34 @@
+// What a gate says without any of its neighbours. With real ones: test/integration/gate.test.ts.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createLog } from '#runtime/log.ts'
+import { a, b, ordersDataSet } from '#test/fixtures/layouts.ts'
+import { Gate } from './gate.ts'
+
+const nobody = (): Promise<never> => Promise.reject(new Error('nobody is there'))
+
+void test('a gate that is told to leave is not ready for reads, unless its region becomes the write region', async (context) => {
+  const gate = new Gate({
+    region: b,
+    others: [a],
+    dataSet: ordersDataSet,
+    commit: 'quorum',
+    token: 'token',
+    log: createLog('gate', 'silent'),
+    openPostgres: nobody,
+    openKafka: nobody,
+    kafka: 'kafka.invalid:1',
+    redis: null,
+    bridge: () => 'bridge.invalid:1',
+    gate: () => 'gate.invalid:1',
+    app: 'app.invalid:1',
+  })
+  context.after(() => gate.stop())
+  const isLeaving = (): boolean => gate.readyForReads().reason.includes('scaled down')
+  assert.equal(isLeaving(), false)
+  const headers = { authorization: 'Bearer token' }
+  await gate.controlListener.inject({ method: 'POST', url: '/leave', headers, payload: { forMs: 3_600_000 } })
+  assert.deepEqual([gate.readyForReads().state, isLeaving()], ['not-ready', true])
+  gate.takeWriteRegion({ dataSet: 'orders', epoch: 2, region: b })
+  assert.equal(isLeaving(), false)
+})
