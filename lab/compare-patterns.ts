@@ -32,7 +32,7 @@ export interface PatternMeasured {
 
 /** Only loss is judged: how long a pattern takes is what is to be found out. */
 async function regionLossIn(pattern: PatternName): Promise<LoadedRunbook> {
-  const set = [`topology.pattern=${pattern}`, 'objectives={ rpo: 0s }', 'method[0].hold=5s', 'method[7].hold=3s']
+  const set = [`topology.pattern=${pattern}`, 'objectives={ rpo: 0s }', 'method[0].hold=5s']
   return { ...(await loadRunbook('region-loss', { set, canApprove: false })), name: `region-loss-${pattern}` }
 }
 
