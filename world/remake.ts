@@ -6,9 +6,11 @@ import type { HostConfig } from '#runtime/config.ts'
 import { bringCompose, composeUp, freeProjectName, keptVariables, writeComposeFiles } from './docker/compose.ts'
 import { publishOn } from './docker/docker-endpoint.ts'
 import type { Engine } from './docker/docker-engine.ts'
+import { openWorldOn } from './docker/docker-world.ts'
 import { EnvironmentError } from './host/environment-error.ts'
 import { imageId } from './images/base.ts'
 import { buildImages, worldImages } from './images/build-images.ts'
+import { reachWan } from './reach-wan.ts'
 import { topologyOf, recreateCommand, variablesOf, worldVariables } from './topology-environment.ts'
 import { isUnfinished } from './unfinished.ts'
 import { absentFrom, lookAtContainers, recreateAsItIs, targetName, worldLabel } from './docker/world-containers.ts'
@@ -124,7 +126,7 @@ export async function remakeMissing(options: RemakeOptions): Promise<Remaking> {
   await bringImages(options, variables['FIREDRILL_TAG'] ?? '')
   // Compose would start them as if they were dead, which Docker refuses.
   for (const { id, state } of containers) if (state === 'paused') await docker.getContainer(id).unpause()
-  await composeUp({
+  const composing = {
     compose: await bringCompose(config, say),
     engine,
     config,
@@ -137,7 +139,12 @@ export async function remakeMissing(options: RemakeOptions): Promise<Remaking> {
     project: labels[projectLabel] ?? (await freeProjectName(docker, world)),
     onLine: () => undefined,
     signal: new AbortController().signal,
-  })
+  }
+  // The WAN first, as in a new world: among all others it may take longer to start than anybody waits for it.
+  await composeUp({ ...composing, services: ['wan'] })
+  await using reached = await openWorldOn(docker, world)
+  await reachWan(reached, composing.signal)
+  await composeUp(composing)
   const before = disksOf(volumes)
   const after = disksOf(await labelsOfVolumes(docker, world))
   const isEmpty = (container: string): boolean => hasBegun && after.has(container) && !before.has(container)
@@ -152,7 +159,9 @@ export async function remakeMissing(options: RemakeOptions): Promise<Remaking> {
 
 /** Images are built from the checkout as it is: others can't be had again. @throws EnvironmentError where they are needed */
 async function bringImages({ engine, config, world }: RemakeOptions, tag: string): Promise<void> {
-  const there = await Promise.all(worldImages.map((name) => imageId(engine.docker, `firedrill-${name}:${tag}`)))
+  const there = await Promise.all(
+    worldImages.map((name) => imageId(engine.docker, `firedrill-${name}:${tag}`)),
+  )
   if (!there.includes(null) || (await buildImages(engine, config)).tag === tag) return
   throw new EnvironmentError(
     `world ${world} was made by another state of the code (images ${tag}), and Docker has these images no more; check that state out and heal it there, or recreate it: ${await recreateAsItIs(engine.docker, world)}`,

@@ -47,7 +47,7 @@ async function start(): Promise<void> {
   checkSysctls()
   const interfaces = await findInterfaces(config, interfacesTimeoutMs)
   const fd = openTun(tunDeviceName)
-  await configureNetwork(config, interfaces)
+  configureNetwork(config, interfaces)
 
   const sites = sitesOf(config)
   const memory = createSharedMemory(sites)

@@ -1,12 +1,9 @@
 // The WAN's interfaces and routes: foreign blocks of every site go into the TUN device, nothing leaves a site any other way.
-import { execFile } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import { promisify } from 'node:util'
 import { addressOf, type AddressPlan, sitesOf, tableOf } from '#protocol/layout.ts'
 import { hostBits, siteHosts, type Site } from '#protocol/sites.ts'
-
-const run = promisify(execFile)
 
 const deviceName = 'fd0'
 /** Routing table of packets that come from a site. */
@@ -81,12 +78,14 @@ export function checkSysctls(): void {
   }
 }
 
-async function ip(...argv: string[]): Promise<void> {
+/** In one process: on a machine that starts a world, a process for each of them took ten seconds and more. */
+function ip(commands: readonly string[]): void {
   try {
-    await run('ip', argv)
+    execFileSync('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n`, stdio: 'pipe' })
   } catch (error) {
-    const { stderr } = error as { stderr?: string }
-    throw new Error(`ip ${argv.join(' ')}: ${(stderr ?? String(error)).trim()}`, { cause: error })
+    const said = String((error as { stderr?: Buffer }).stderr ?? error).trim()
+    const line = Number(/Command failed -:(\d+)/.exec(said)?.[1])
+    throw new Error(`ip ${commands[line - 1] ?? '-batch'}: ${said}`, { cause: error })
   }
 }
 
@@ -103,21 +102,22 @@ export function foreignBlocks(plan: AddressPlan): readonly { readonly site: Site
  * the out-of-band address (the kernel would otherwise take it on any interface), then local addresses, then the way through
  * the TUN device, and nothing else.
  */
-export async function configureNetwork(plan: AddressPlan, interfaces: WanInterfaces): Promise<void> {
-  await ip('link', 'set', deviceName, 'addrgenmode', 'none')
-  await ip('link', 'set', deviceName, 'mtu', '1500', 'txqueuelen', '5000', 'up')
-  for (const { block } of foreignBlocks(plan)) {
-    await ip('route', 'add', block, 'dev', deviceName)
-    await ip('route', 'add', block, 'dev', deviceName, 'table', siteTable)
-  }
-  await ip('route', 'add', 'blackhole', 'default', 'table', siteTable)
-  await ip('rule', 'add', 'pref', rulePriority.local, 'lookup', 'local')
-  await ip('rule', 'del', 'pref', '0')
-  for (const { name } of Object.values(interfaces.sites)) {
-    const toOutOfBand = `${interfaces.outOfBand.address}/32`
-    await ip('rule', 'add', 'pref', rulePriority.outOfBand, 'iif', name, 'to', toOutOfBand, 'blackhole')
-    await ip('rule', 'add', 'pref', rulePriority.site, 'iif', name, 'lookup', siteTable)
-    // Proxied ARP answers wait up to 0.8 s by default.
-    await ip('ntable', 'change', 'name', 'arp_cache', 'dev', name, 'proxy_delay', '0')
-  }
+export function configureNetwork(plan: AddressPlan, { sites, outOfBand }: WanInterfaces): void {
+  ip([
+    `link set ${deviceName} addrgenmode none`,
+    `link set ${deviceName} mtu 1500 txqueuelen 5000 up`,
+    ...foreignBlocks(plan).flatMap(({ block }) => [
+      `route add ${block} dev ${deviceName}`,
+      `route add ${block} dev ${deviceName} table ${siteTable}`,
+    ]),
+    `route add blackhole default table ${siteTable}`,
+    `rule add pref ${rulePriority.local} lookup local`,
+    'rule del pref 0',
+    ...Object.values(sites).flatMap(({ name }) => [
+      `rule add pref ${rulePriority.outOfBand} iif ${name} to ${outOfBand.address}/32 blackhole`,
+      `rule add pref ${rulePriority.site} iif ${name} lookup ${siteTable}`,
+      // Proxied ARP answers wait up to 0.8 s by default.
+      `ntable change name arp_cache dev ${name} proxy_delay 0`,
+    ]),
+  ])
 }

@@ -200,6 +200,12 @@ describe('a world', () => {
       const { exitCode, stdout, stderr } = await firedrill('heal', '--world', name)
       assert.equal(exitCode, 0, stdout + stderr)
       world = await openWorldOn(docker, name)
+      const started = (await world.containers()).map(async ({ id, service }) => {
+        const { State: state } = await docker.getContainer(id).inspect()
+        return { service, atMs: Date.parse(state.StartedAt) }
+      })
+      const [first] = (await Promise.all(started)).toSorted((left, right) => left.atMs - right.atMs)
+      assert.equal(first?.service, 'wan', 'among all others it took more than 20 s to start on a busy machine')
       // As people typed it before.
       const old = await firedrill('up', '--world', name, '--anew', '--dry-run')
       assert.match(old.stdout, /deletes 1 order/)
