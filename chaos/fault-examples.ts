@@ -39,6 +39,10 @@ export const faultExamples: { readonly [Kind in FaultKind]: readonly [Words, ...
   'fence-break': [{ target: 'fence device' }],
   'provisioner-down': [{ target: 'provisioner' }],
   'no-capacity': [{ target: 'provisioner' }, { target: 'provisioner', delay: '20s' }],
+  'bad-delete': [{ target: 'table orders' }],
+  'bad-deploy': [{ target: 'table orders' }],
+  'bad-backup': [{ target: 'objects.b' }],
+  'backups-deleted': [{ target: 'objects.a' }],
 }
 
 export interface FaultExample {

@@ -1,6 +1,8 @@
 // All kinds of faults, and the file that does each.
 import { presentKind, type FaultKind } from '#protocol/faults.ts'
 import type { FaultHandler } from './fault.ts'
+import { backupsDeleted, badBackup } from './faults/backup-faults.ts'
+import { badDelete, badDeploy } from './faults/mishaps.ts'
 import { clockSkew } from './faults/clock-skew.ts'
 import { cpuStarvation } from './faults/cpu-starvation.ts'
 import { diskFull } from './faults/disk-full.ts'
@@ -46,6 +48,10 @@ const handlers: { readonly [Kind in FaultKind]: FaultHandler<Kind> } = {
   'fence-break': fenceBreak,
   'provisioner-down': provisionerDown,
   'no-capacity': noCapacity,
+  'bad-delete': badDelete,
+  'bad-deploy': badDeploy,
+  'bad-backup': badBackup,
+  'backups-deleted': backupsDeleted,
 }
 
 /** @throws RangeError for a kind that this version does not know */

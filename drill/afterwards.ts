@@ -11,6 +11,7 @@ import { until } from '#runtime/wait.ts'
 import { notRunning } from '#world/docker/world-containers.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import { currentPrimary, missingForFresh, missingForHealthy, type WorldView } from '#world/view/conditions.ts'
+import { isAmong } from '#world/view/sizes.ts'
 import { viewWorld } from '#world/view/view-world.ts'
 import { linkChanges, readLedger } from '#world/view/wan-calls.ts'
 import type { BeforeLane } from './before.ts'
@@ -71,8 +72,10 @@ async function finalStores(
     world: holding(world, entity, view.sizes.dormant),
     drill,
     primary: currentPrimary(view),
-    live: world.dataSet.replicas.filter((region) =>
-      facts.some((each) => each.site === region && each.state === 'running'),
+    live: world.dataSet.replicas.filter(
+      (site) =>
+        facts.some((each) => each.site === site && each.state === 'running') &&
+        !isAmong(view.sizes.dormant, { site, service: 'postgres' }),
     ),
     finalRead,
     readers: before.readers,

@@ -108,7 +108,7 @@ async function run(
     watcher: live,
   })
   const options = { loaded: { runbook: book }, progress, seed: 1, lost }
-  const lane = { world, collector, abortWatch, load }
+  const lane = { world, runbook: book, collector, abortWatch, load }
   const ended = await conduct({ options, drill: 'drill', lanes: [lane], steps, live })
   await live.close(null, ended.interruption)
   return {

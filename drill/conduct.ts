@@ -24,6 +24,8 @@ const endsInNs = 500_000_000n
 /** One data set of a drill: the world as that one sees it, and what is collected of it. */
 export interface Lane {
   readonly world: RunningWorld
+  /** With its share of the load. */
+  readonly runbook: Runbook
   readonly collector: Collector
   readonly abortWatch: AbortWatch
   /** Filled in once it is known. */
@@ -76,11 +78,11 @@ export async function conduct(run: Conducted): Promise<Conduct> {
   try {
     await steps.startWatching()
     const fromNs = (await collector.clock.ask()) + beginsInNs
-    under = lanes.map((lane, place) => ({ lane, plan: planFor(loaded.runbook, drill, seedOf(seed, place), fromNs) }))
+    under = lanes.map((lane, place) => ({ lane, plan: planFor(lane.runbook, drill, seedOf(seed, place), fromNs) }))
     for (const { lane, plan } of under) lane.collector.loadBegins(plan)
-    await Promise.all(under.map(({ lane, plan }) => startLoad(lane.world, load.from, plan)))
+    await Promise.all(under.map(({ lane, plan }) => startLoad(lane.world, lane.runbook.load.from, plan)))
     for (const lane of lanes) lane.load.beganNs = fromNs
-    const of = lanes.length === 1 ? '' : ` of each data set`
+    const of = lanes.length > 1 && lanes[0].runbook.load.rate === load.rate ? ' of each data set' : ''
     await collector.note('load', `${load.rate} operations per second${of} from ${load.from.join(', ')}, seed ${seed}`)
     for (const { abortWatch } of lanes) abortWatch.start()
     await steps.method()
@@ -134,13 +136,13 @@ async function leaveLoad(run: Conducted, under: readonly Loaded[]): Promise<read
   const nothing = await endCollecting(run)
   if (under.length === 0) return nothing
   const { atNs: toNs } = await run.lanes[0].collector.clock.now()
-  return under.map(({ lane: { world }, plan }) => {
+  return under.map(({ lane: { world, runbook }, plan }) => {
     const left = (area: Area) => ({
       planned: plannedBefore(world.topology, plan, area, toNs),
       sent: null,
       reason: 'somebody else has the world',
     })
-    const areas = Object.fromEntries(run.options.loaded.runbook.load.from.map((area) => [area, left(area)]))
+    const areas = Object.fromEntries(runbook.load.from.map((area) => [area, left(area)]))
     return { fromNs: BigInt(plan.startNs), toNs, areas }
   })
 }

@@ -36,6 +36,7 @@ import { measure } from '#measure/measure.ts'
 import type { DrillRecord } from '#measure/record/record.ts'
 import type { Progress } from './progress.ts'
 import { writeReport } from '#report/write-report.ts'
+import { loadOn } from '#runbook/load-plan.ts'
 import { recordBytes } from '#runbook/room.ts'
 import { StallWatch } from './stall-watch.ts'
 import { endsWithinMs } from './steadiness.ts'
@@ -74,7 +75,6 @@ const heardWithinMs = 20_000
 
 /** A data set's part of the drill, and where it is recorded. */
 interface RecordedLane extends Lane {
-  readonly runbook: Runbook
   readonly folder: DrillFolder
   readonly before: BeforeLane
 }
@@ -171,7 +171,7 @@ async function prepare({ options, drill, folder, originNs, live, before }: Prepa
   const laneOf = async (view: RunningWorld, place: number): Promise<RecordedLane> =>
     createLane({
       world: view,
-      runbook: place === 0 ? options.loaded.runbook : runbookFor(options.loaded.runbook, view),
+      runbook: runbookFor(options.loaded.runbook, view),
       folder: place === 0 ? folder : await openDrillFolder(join(folder.path, view.dataSet.name)),
       before: before.lanes[place] as BeforeLane,
       originNs,
@@ -182,8 +182,9 @@ async function prepare({ options, drill, folder, originNs, live, before }: Prepa
   const lanes: Run['lanes'] = [first, ...others]
   // A disk that is full ends a drill as Ctrl-C does: what is not recorded can't be measured.
   const signal = AbortSignal.any([options.signal, ...lanes.map((lane) => lane.folder.broken)])
-  const followed = ({ world, collector, before: { epoch } }: RecordedLane) => ({
+  const followed = ({ world, runbook, collector, before: { epoch } }: RecordedLane) => ({
     world,
+    runbook,
     collector,
     epochBefore: epoch?.epoch ?? 0,
   })
@@ -193,7 +194,6 @@ async function prepare({ options, drill, folder, originNs, live, before }: Prepa
     others: others.map(followed),
     // The drill goes on after an abort condition (final reads, checks); its method doesn't.
     signal: AbortSignal.any([signal, ...lanes.map(({ abortWatch }) => abortWatch.signal)]),
-    runbook: options.loaded.runbook,
     drill,
     watcher: live,
     approve: async (question, asking) => {
@@ -204,11 +204,13 @@ async function prepare({ options, drill, folder, originNs, live, before }: Prepa
   return { options, signal, drill, lanes, steps, live }
 }
 
-/** As if a further data set were the only one. What a runbook expects of its holds, it expects of `orders`. */
+/** With its share of the load, and as if a further data set were the only one. What a runbook expects of its holds, it expects of `orders`. */
 function runbookFor(runbook: Runbook, { dataSet }: RunningWorld): Runbook {
+  const load = loadOn(runbook, dataSet.home)
+  if (dataSet.place === 0) return { ...runbook, load }
   const topology = seenThrough(runbook.topology, dataSet)
   const method = withoutExpectations(runbook.method) as Runbook['method']
-  return { ...runbook, title: `${runbook.title}: data set ${dataSet.name}`, topology, method }
+  return { ...runbook, title: `${runbook.title}: data set ${dataSet.name}`, topology, load, method }
 }
 
 function withoutExpectations(value: unknown): unknown {

@@ -74,6 +74,8 @@ interface Branch {
 /** A data set of the world, and what is collected of it. */
 export interface Followed {
   readonly world: RunningWorld
+  /** With its share of the load. */
+  readonly runbook: Runbook
   readonly collector: Collector
   /** In force when the drill began; 0: unknown. */
   readonly epochBefore: number
@@ -82,7 +84,6 @@ export interface Followed {
 /** Of the world's first data set, whose collector hears of whatever is done. */
 export interface StepsContext extends Followed {
   readonly others: readonly Followed[]
-  readonly runbook: Runbook
   readonly drill: string
   readonly progress: Progress
   /** Resolves with the answer, and with words that say where it came from. */
@@ -250,11 +251,15 @@ export class Steps {
     if (action === undefined) return false
     const hasOneRegion = this.#context.runbook.topology.regions.length === 1
     if (!branch.rollingBack && !(action.kind === 'failback' && hasOneRegion)) return false
-    const worlds = this.#all.map(({ world }) => world)
+    const worlds = this.#worldsOf(action)
     const move = moveOf(action)
     if (!(await isDoneBefore(worlds, move))) return false
     note(`left out: region ${[...new Set(worlds.map((world) => goalOf(move, world)))].join(', ')} is primary already`)
     return true
+  }
+
+  #worldsOf({ 'data-set': named }: ActionSpec): readonly RunningWorld[] {
+    return this.#all.map(({ world }) => world).filter(({ dataSet }) => dataSet.name === (named ?? dataSet.name))
   }
 
   /** Waits until every order that was not waited for is answered: its step lasted until then, and it explains epochs until then. */
@@ -335,8 +340,7 @@ export class Steps {
     return missing.flat()
   }
 
-  async #unsteadyIn({ collector }: Followed, disturbedNs: bigint | null): Promise<readonly string[]> {
-    const { runbook } = this.#context
+  async #unsteadyIn({ collector, runbook }: Followed, disturbedNs: bigint | null): Promise<readonly string[]> {
     // Before: to catch up takes seconds where hosts are dead, and what ended meanwhile is not in hand.
     const { atNs: nowNs } = await collector.clock.now()
     await collector.catchUp()
@@ -422,10 +426,7 @@ export class Steps {
   /** @param given told when it was given to a controller that answers, which may have to be looked for */
   async #give(at: string, action: ActionSpec, branch: Branch, note: Note, given: () => void = () => {}): Promise<void> {
     const move = moveOf(action)
-    const concerned = await concernedBy(
-      this.#all.map(({ world }) => world),
-      move,
-    )
+    const concerned = await concernedBy(this.#worldsOf(action), move)
     const seen = new Map(concerned.map(({ dataSet }): [string, OrderSeen] => [dataSet.name, { ...notAnswered }]))
     this.#ordered.set(at, seen)
     const { collector, others } = this.#context

@@ -25,6 +25,8 @@ const regionTarget = z.string().regex(anyOf(patterns.region), `expected "region 
 
 const provisionerTarget = z.literal('provisioner', { error: 'expected "provisioner": there is one' })
 
+const tableTarget = z.literal('table orders', { error: 'expected "table orders"' })
+
 /** These make the load and measure it: what a fault does to them would be told as the service's doing. */
 const harnessServices: readonly string[] = ['client'] satisfies readonly (keyof typeof areaHosts)[]
 const namesHarness = (target: string): boolean =>
@@ -131,6 +133,10 @@ export const faultKinds = [
   'fence-break',
   'provisioner-down',
   'no-capacity',
+  'bad-delete',
+  'bad-deploy',
+  'bad-backup',
+  'backups-deleted',
 ] as const
 export type FaultKind = (typeof faultKinds)[number]
 
@@ -267,7 +273,11 @@ export const faultSpec = z.discriminatedUnion(
     z.strictObject({
       ...anyFault,
       kind: z.literal('clock-skew'),
-      target: servicesTarget(Object.keys(regionHosts), '"controller.a" or "app.*"'),
+      target: servicesTarget(
+        // The clock of an object store orders its versions, and can't be set.
+        Object.keys(regionHosts).filter((each) => each !== 'objects'),
+        '"controller.a" or "app.*"',
+      ),
       by: skewText.meta({ description: 'Ahead (+90s) or behind (-5m).' }),
     }),
     z.strictObject({
@@ -319,6 +329,18 @@ export const faultSpec = z.discriminatedUnion(
       delay: faultTimeText
         .optional()
         .meta({ description: 'A region is scaled up so much later. Absent: that is refused.' }),
+    }),
+    z.strictObject({ ...anyFault, kind: z.literal('bad-delete'), target: tableTarget }),
+    z.strictObject({ ...anyFault, kind: z.literal('bad-deploy'), target: tableTarget }),
+    z.strictObject({
+      ...anyFault,
+      kind: z.literal('bad-backup'),
+      target: servicesTarget(['objects'], '"objects.b" or "objects.*"'),
+    }),
+    z.strictObject({
+      ...anyFault,
+      kind: z.literal('backups-deleted'),
+      target: servicesTarget(['objects'], '"objects.a"'),
     }),
   ],
   { error: (issue) => whatKind((issue.input as { readonly kind?: unknown } | null | undefined)?.kind) },

@@ -307,6 +307,7 @@ export const journal = z.object({
     witness: topology.shape.witness,
     links: linksInMs.optional(),
     stores: topology.shape.stores,
+    backups: topology.shape.backups,
     home: regionName,
   }),
   /** The values of the runbook's parameters. */

@@ -28,6 +28,8 @@ export type Layout = Readonly<{
   links?: Links | undefined
   /** Of those that are not in every region. In a world that is seen through one data set: where they hold that one. */
   stores?: Placement<StoreName> | undefined
+  /** Each region has an object store, and the primary archives into it. */
+  backups?: boolean | undefined
 }>
 
 const mostRegions = 7
@@ -135,7 +137,8 @@ export function hostsOf(layout: Layout, site: Site): Readonly<Record<string, num
   const absent = storeNames.flatMap((store): readonly string[] =>
     regionsWith(layout, store).includes(site) ? [] : stores[store].hosts,
   )
-  return Object.fromEntries(Object.entries(regionHosts).filter(([host]) => !absent.includes(host)))
+  const isThere = (host: string): boolean => (host === 'objects' ? layout.backups === true : !absent.includes(host))
+  return Object.fromEntries(Object.entries(regionHosts).filter(([host]) => isThere(host)))
 }
 
 export function isRegion(layout: Layout, name: string): name is Region {
@@ -232,6 +235,8 @@ export function hostClass(layout: Layout, site: Site, host: number): LinkClass {
     case regionHosts.bridge:
     case regionHosts.redis:
       return 'kafka'
+    case regionHosts.objects:
+      return 'objects'
     case regionHosts.dns:
       return 'dns'
     default:

@@ -55,12 +55,15 @@ export const actionSpec = z.union(
   [
     z
       .enum(['failback', 'failover'])
-      .transform((kind) => ({ kind, to: undefined, 'accept-data-loss': false, wait: true })),
+      .transform((kind) => ({ kind, to: undefined, 'data-set': undefined, 'accept-data-loss': false, wait: true })),
     z.strictObject({
       kind: z
         .enum(['switchover', 'failover', 'failback'])
         .meta({ description: 'switchover: planned, to `to`. failover: now. failback: planned, home.' }),
       to: regionName.optional().meta({ description: 'The region that shall be primary.' }),
+      'data-set': someText
+        .optional()
+        .meta({ description: 'The one data set that it is for. Absent: each that it would move.' }),
       'accept-data-loss': z.boolean().default(false).meta({
         description:
           'A failover with commit: async, or where a Postgres loses its disk: promote even if acked writes are lost.',

@@ -46,6 +46,8 @@ export const regionHosts = {
   bridge: 7,
   dns: 8,
   gate: 9,
+  /** In a world with backups only. */
+  objects: 10,
 } as const
 /** Host numbers inside a witness. */
 export const witnessHosts = { etcd: regionHosts.etcd, controller: regionHosts.controller } as const
@@ -66,6 +68,8 @@ export const ports = {
   postgres: 5432,
   redis: 6379,
   kafka: 9092,
+  /** S3 over TLS. */
+  objects: 7070,
   etcd: 2379,
   etcdPeer: 2380,
   dns: 53,
@@ -80,11 +84,11 @@ export const ports = {
 } as const
 
 /** Classes of hosts to which a link setting can be limited. */
-export const linkClasses = ['control', 'postgres', 'kafka', 'app', 'dns'] as const
+export const linkClasses = ['control', 'postgres', 'kafka', 'app', 'dns', 'objects'] as const
 export type LinkClass = (typeof linkClasses)[number]
 
-/** The class of a packet between two hosts: the first class of `linkClasses`' order (dns before app) that either end has. */
+/** The class of a packet between two hosts: the first class of `linkClasses`' order (app last) that either end has. */
 export function packetClass(from: LinkClass, to: LinkClass): LinkClass {
-  const precedence: readonly LinkClass[] = ['control', 'postgres', 'kafka', 'dns', 'app']
+  const precedence: readonly LinkClass[] = ['control', 'postgres', 'kafka', 'objects', 'dns', 'app']
   return precedence.find((each) => each === from || each === to) ?? 'app'
 }

@@ -1,6 +1,7 @@
 // The topology of a world, as runbooks state it and as containers get it in their environment.
 import { z } from 'zod'
 import { type DataSet, dataSetName, mostFurtherDataSets } from './data-set.ts'
+import { failoverPolicy } from './failover-policy.ts'
 import { layoutShape, majorityOf, regionAt, regionsWith, standardLayout } from './layout.ts'
 import { linksInText } from './links.ts'
 import { patternNames, usualPattern } from './patterns/patterns.ts'
@@ -75,6 +76,14 @@ export const topology = z.strictObject({
   stores: layoutShape.shape.stores.meta({
     description:
       'The regions in which a store runs, such as `redis: [a, b]`. One that is not named runs in every region.',
+  }),
+  backups: z.boolean().default(false).meta({
+    description:
+      'Each region has an object store. The primary puts backups and its WAL there, and the stores copy each other.',
+  }),
+  'failover-region': failoverPolicy.default('most-wal').meta({
+    description:
+      'Which region takes over, of those that have the most WAL. most-wal: any. nearest: to the clients. capacity: one that runs, and is home to the fewest data sets. Or a list of regions, the first choice first.',
   }),
   /** With `null` the order service that comes with every world. */
   app: z

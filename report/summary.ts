@@ -7,6 +7,7 @@ import { collectionTexts, endedEarlyText, outsideTexts, stallTexts } from './har
 import { worstText } from './incident-rows.ts'
 import { section, state, table, words } from './markup.ts'
 import type { ReportInput } from './report-input.ts'
+import { backupTexts } from './backup-words.ts'
 import { scalingTexts } from './scaling-words.ts'
 import { storyOf } from './story.ts'
 import { busyMachine } from './words.ts'
@@ -25,7 +26,7 @@ function alerts({ journal, integrity, events }: ReportInput): readonly string[] 
     ...(operations.length === 0
       ? []
       : [{ kind: '', text: `Not every operation was sent and collected as planned: ${operations.join('. ')}.` }]),
-    ...scalingTexts(events).map((text) => ({ kind: '', text })),
+    ...[...scalingTexts(events), ...backupTexts(events, journal)].map((text) => ({ kind: '', text })),
     ...stallTexts(journal).map((text) => ({ kind: '', text: `The measuring was held up: ${text}.` })),
     ...(busy === null ? [] : [{ kind: '', text: busy }]),
   ].map(({ kind, text }) => `<p class="alert ${kind}">${escapeMarkup(text)}</p>`)

@@ -4,6 +4,7 @@ import { regionsHit } from '#chaos/hits.ts'
 import { standbyConflict } from '#chaos/holds.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { nameOf, servicesOf, unlessUnread } from '#chaos/proof/targets.ts'
+import { dataSetsOf, firstDataSet } from '#protocol/data-set.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { type Layout, otherRegions } from '#protocol/layout.ts'
 import { usualPattern } from '#protocol/patterns/patterns.ts'
@@ -14,6 +15,7 @@ import { disksTaken } from './disks-taken.ts'
 import { exactMs } from '#runtime/exact-ms.ts'
 import { faultTimeProblems } from './fault-times.ts'
 import { branchesOf, rollbackLeaves, type Leaf, type Path } from './method.ts'
+import { unusedHomes } from './pattern-problems.ts'
 import type { Problem } from './problems.ts'
 import { loadProblems } from './room.ts'
 import { steadyTakesMs } from './spans.ts'
@@ -57,7 +59,7 @@ export function meaningProblemsOfFault(layout: Layout, fault: FaultSpec): readon
 /** Of one whose sites are all known. @param canApprove false: there is neither a terminal nor `--yes` nor `--approve-in-dashboard` */
 export function meaningProblems(runbook: Runbook, canApprove: boolean): readonly Problem[] {
   const { topology } = runbook
-  const problems: Problem[] = []
+  const problems: Problem[] = [...unusedHomes(runbook)]
   if (topology.app !== null && runbook.load.workload !== 'set')
     problems.push({
       path: ['load', 'workload'],
@@ -190,7 +192,12 @@ function targetProblems(layout: Layout, path: Path, target: string): readonly Pr
 function actionProblems(path: Path, action: ActionSpec, runbook: Runbook): readonly Problem[] {
   const { commit, regions } = runbook.topology
   const mayLose = commit === 'async' || disksTaken(runbook).size > 0
-  const { kind, to } = action
+  const { kind, to, 'data-set': named } = action
+  const names = dataSetsOf(runbook.topology).map(({ name }) => name)
+  if (named !== undefined && !names.includes(named))
+    return [
+      { path: [...path, 'data-set'], expected: `expected one of ${names.join(', ')}`, found: JSON.stringify(named) },
+    ]
   // A rollback leaves out what is there already, as a failback does where the role can only be at home.
   if (kind === 'switchover' && regions.length === 1 && path[0] !== 'rollback')
     return [{ path, expected: 'expected two regions at least for a switchover', found: `one (${regions.join()})` }]
@@ -226,12 +233,15 @@ function noteHit(layout: Layout, fault: FaultSpec, past: Past): void {
 /** An order that moves nothing has no figures: what is demanded of it would be met by nothing. */
 function idleOrderProblems(
   path: Path,
-  { kind, to, wait: isWaitedFor }: ActionSpec,
+  { kind, to, wait: isWaitedFor, 'data-set': named = firstDataSet }: ActionSpec,
   runbook: Runbook,
   past: Past,
 ): readonly Problem[] {
   const { primary } = past
   const { objectives, topology } = runbook
+  // Only where the first data set is primary is followed here.
+  if (named !== firstDataSet) past.primary = null
+  if (named !== firstDataSet) return []
   const wanted = kind === 'failback' ? topology.home : kind === 'switchover' ? (to ?? null) : null
   // An order that was waited for has been done, and nothing that is in force undoes it.
   if (isWaitedFor && past.hitting.size === 0) past.primary = wanted

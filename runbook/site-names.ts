@@ -3,14 +3,23 @@
 import { z } from 'zod'
 import { endsOf, readTarget } from '#protocol/fault-target.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
-import { areasOf, entriesOf, isArea, isRegion, isSite, type Layout, namesOf, sitesOf } from '#protocol/layout.ts'
+import {
+  areasOf,
+  entriesOf,
+  isArea,
+  isRegion,
+  isSite,
+  type Layout,
+  namesOf,
+  regionAt,
+  sitesOf,
+} from '#protocol/layout.ts'
 import { areaWords, regionWords } from '#protocol/sites.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 import { leastDiskBytes } from '#protocol/values.ts'
-import { usualPattern } from '#protocol/patterns/patterns.ts'
-import { hasStandbySize } from '#world/view/sizes.ts'
 import { linkProblems } from './link-problems.ts'
 import { pathText, type Path } from './method.ts'
+import { impliedBy, patternProblems } from './pattern-problems.ts'
 import { placementProblems } from './placement-problems.ts'
 import type { Problem } from './problems.ts'
 
@@ -71,7 +80,8 @@ function textsIn(value: unknown, path: Path): readonly Text[] {
 function unknownAt(layout: Layout, { path, text }: Text): Told | null {
   const [block, key] = path
   const place = path.slice(-2).join('.')
-  if (block === 'topology' && key === 'home') return unknownRegion(layout, text)
+  if (block === 'topology' && (key === 'home' || (key === 'failover-region' && path.length > 2)))
+    return unknownRegion(layout, text)
   if (block === 'load' && key === 'from') return unknownArea(layout, text)
   if (place === 'action.to') return unknownRegion(layout, text)
   return place === 'fault.target' ? unknownInTarget(layout, text) : null
@@ -113,6 +123,9 @@ function dataSetProblems(
 
 const checkedKeys = {
   pattern: true,
+  home: true,
+  backups: true,
+  'failover-region': true,
   regions: true,
   areas: true,
   witness: true,
@@ -124,16 +137,6 @@ const checkedKeys = {
   replicas: true,
   stores: true,
 } as const
-
-function patternProblems(topology: Pick<Topology, 'pattern' | 'regions' | 'more-data-sets'>): readonly Problem[] {
-  if (!hasStandbySize(topology)) return []
-  const refused = (where: string): readonly Problem[] => [
-    { path: ['pattern'], expected: `expected ${usualPattern} ${where}`, found: JSON.stringify(topology.pattern) },
-  ]
-  if (topology.regions.length === 1) return refused('in a world of one region: it has no standby')
-  const hasSeveral = Object.keys(topology['more-data-sets']).length > 0
-  return hasSeveral ? refused('beside more-data-sets: a region has one size for all of them') : []
-}
 
 /** What is wrong with how the values of a topology fit together; paths are from the topology on. */
 function topologyProblems(
@@ -148,7 +151,8 @@ function topologyProblems(
     const unknown = unknownRegion(topology, nearest)
     return unknown === null ? [] : [{ path, ...unknown }]
   })
-  const ofDataSets = [...patternProblems(topology), ...dataSetProblems(topology)]
+  const ofPattern = patternProblems(topology)
+  const ofDataSets = ofPattern.length > 0 ? ofPattern : dataSetProblems(topology)
   if (ofDataSets.length > 0) return ofDataSets
   const isTaken = witness !== null && (isRegion(topology, witness) || isArea(topology, witness))
   if (isTaken)
@@ -176,16 +180,17 @@ const stated = z.object({
   topology: topologyShape.pick(checkedKeys).strip().prefault({}),
 })
 
-/** What a runbook leaves out is of the world that it states: home is its first region, and the load comes from all its areas. */
+/** What a runbook leaves out is of the world that it states: home is its first region, the load comes from all its areas, and a pattern brings its values. */
 export function withSites(root: unknown): unknown {
   const parsed = stated.safeParse(root)
   if (!parsed.success) return root
   const { regions, areas } = parsed.data.topology
   const { topology, load } = root as { readonly topology?: object; readonly load?: unknown }
+  const home = 'home' in (topology ?? {}) ? parsed.data.topology.home : regionAt(regions, 0)
   const isBlock = typeof load === 'object' && load !== null && !Array.isArray(load)
   return {
     ...(root as object),
-    topology: { home: regions[0], ...topology },
+    topology: { home: regions[0], ...impliedBy({ ...parsed.data.topology, home }), ...topology },
     ...(isBlock ? { load: { from: namesOf(areas), ...load } } : {}),
   }
 }

@@ -11,6 +11,7 @@ import { statedLinks, statedPlacement } from '#world/topology-environment.ts'
 import { meaningProblems } from './meaning.ts'
 import { pathText, type Path } from './method.ts'
 import { declaredNames, fillParameters, isDeclared, setParameter, usedIn } from './parameters.ts'
+import { impliedBy } from './pattern-problems.ts'
 import { placeIn } from './places.ts'
 import { cut, mostTold, problemsOf, problemWords, RunbookInvalid, type Problem } from './problems.ts'
 import { readText, readYaml, toPlain, valueOf } from './read-yaml.ts'
@@ -105,10 +106,13 @@ export async function sitesFor(nameOrPath: string, world: Topology): Promise<Sta
   const { regions, areas, witness, commit, 'more-data-sets': further } = world
   // One that states them itself, or can't have any, is of another world than this.
   const isOther = states('more-data-sets') || stated.getIn(['topology', 'commit']) === 'async'
+  // What the world's pattern has brought comes with the pattern, or not at all.
+  const implied = impliedBy(world)
+  const backups = world.backups && !states('backups') && !('backups' in implied) ? { backups: true } : {}
   const links = states('links') ? {} : statedLinks(world)
   const placed = (key: 'replicas' | 'stores') => (states(key) ? {} : statedPlacement(key, world))
-  const dataSets = isOther ? {} : { 'more-data-sets': further, ...placed('replicas') }
-  const sites = { regions, areas, witness, ...pattern, ...links, ...placed('stores'), ...dataSets }
+  const dataSets = isOther || 'more-data-sets' in implied ? {} : { 'more-data-sets': further, ...placed('replicas') }
+  const sites = { regions, areas, witness, ...pattern, ...backups, ...links, ...placed('stores'), ...dataSets }
   // Of so few regions no majority is left once one is lost, so such a world has no other mode.
   return regions.length < 3 && witness === null ? { ...sites, commit } : sites
 }

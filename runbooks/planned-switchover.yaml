@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The write region moves to b and back by order, under load. See planned-switchover.md.
 title: Move the write region by order
-topology: { steering: glb, commit: quorum }
+topology: { steering: glb }
 objectives: { rpo: 0s, longest-gap: 1s, failback-gap: 1s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

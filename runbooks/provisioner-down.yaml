@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # The primary region is lost while the cloud's control plane is down. See provisioner-down.md.
 title: Lose the primary region while nothing can be started
-topology: { steering: glb, commit: quorum }
+topology: { steering: glb }
 objectives: { rto: 8s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

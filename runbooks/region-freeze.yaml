@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # Every container of region a is paused: sockets stay open and nothing answers. See region-freeze.md.
 title: Freeze the primary region
-topology: { steering: glb, commit: quorum }
+topology: { steering: glb }
 objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

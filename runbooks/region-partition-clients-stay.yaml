@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # Region a is cut off from the other regions only; clients still reach it. See region-partition-clients-stay.md.
 title: Cut the primary region off from the other regions, not from its clients
-topology: { steering: glb, commit: quorum }
+topology: { steering: glb }
 objectives: { rto: 8s, rto-first-write: 5s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { z } from 'zod'
 import { type DataSet, dataSetsOf } from '#protocol/data-set.ts'
+import { type FailoverPolicy, failoverPolicy } from '#protocol/failover-policy.ts'
 import { type AddressPlan, areasOf, electorateOf, layoutShape, regionAt, standardLayout } from '#protocol/layout.ts'
 import { linksInWord } from '#protocol/links.ts'
 import { worldName } from '#protocol/names.ts'
@@ -50,6 +51,13 @@ const environment = z.object({
     .transform((image) => image || null),
   FIREDRILL_COMMIT: z.enum(commitModes).default('quorum'),
   FIREDRILL_PATTERN: z.enum(patternNames).default(usualPattern),
+  FIREDRILL_BACKUPS: z.stringbool().default(false),
+  /** `nearest`; a list of regions is `[c,b]`. */
+  FIREDRILL_FAILOVER_REGION: z
+    .string()
+    .default('most-wal')
+    .transform((word): unknown => (word.startsWith('[') ? word.slice(1, -1).split(',') : word))
+    .pipe(failoverPolicy),
   FIREDRILL_STEERING: z.enum(steerings).default('glb'),
   FIREDRILL_MAX_LOSS_MS: digits.pipe(maxLossMs).default(5000),
   FIREDRILL_ACCEPT_DATA_LOSS: z.stringbool().default(false),
@@ -90,6 +98,8 @@ export type WorldConfig = AddressPlan &
     app: string | null
     commit: z.infer<typeof environment>['FIREDRILL_COMMIT']
     pattern: z.infer<typeof environment>['FIREDRILL_PATTERN']
+    backups: boolean
+    failoverRegion: FailoverPolicy
     steering: Steering
     maxLossMs: number
     acceptDataLoss: boolean
@@ -174,6 +184,8 @@ export function loadWorldConfig(source: Source = process.env): WorldConfig {
     app: value.FIREDRILL_APP,
     commit: value.FIREDRILL_COMMIT,
     pattern: value.FIREDRILL_PATTERN,
+    backups: value.FIREDRILL_BACKUPS,
+    failoverRegion: value.FIREDRILL_FAILOVER_REGION,
     steering: value.FIREDRILL_STEERING,
     maxLossMs: value.FIREDRILL_MAX_LOSS_MS,
     acceptDataLoss: value.FIREDRILL_ACCEPT_DATA_LOSS,

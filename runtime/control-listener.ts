@@ -37,7 +37,8 @@ export function createControlListener(token: string, options: ControlListenerOpt
   server.setErrorHandler(async (error: Error & { statusCode?: number }, _request, reply) => {
     const status = error instanceof Malformed ? 400 : (error.statusCode ?? 500)
     if (status >= 500) failed?.(error)
-    await reply.code(status).send({ error: status < 500 ? 'malformed' : 'failed', reason: error.message })
+    const kind = status >= 500 ? 'failed' : status === 409 ? 'refused' : 'malformed'
+    await reply.code(status).send({ error: kind, reason: error.message })
   })
   server.setNotFoundHandler(async (request, reply) => {
     const reason = `no such route: ${request.method} ${request.url}`

@@ -8,7 +8,7 @@ import { phases } from './phases.ts'
 const yes = <Name extends string>(names: Readonly<Record<Name, true>>): readonly Name[] => Object.keys(names) as Name[]
 
 /** Simulated worlds are active-passive: nothing is provisioned in them. */
-const effects = yes<Exclude<Effect['kind'], 'provision'>>({
+const effects = yes<Exclude<Effect['kind'], 'provision' | 'restore'>>({
   claim: true,
   'read-record': true,
   prepare: true,

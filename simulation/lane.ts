@@ -131,6 +131,7 @@ export class Lane {
       ...dataSetSettings(dataSet, all, schedule.commit),
       electorate: regions,
       pattern: usualPattern,
+      successors: { by: 'most-wal', order: [] } as const,
       maxLossMs: schedule.maxLossMs,
       acceptDataLoss: schedule.acceptDataLoss,
     }

@@ -41,6 +41,7 @@ const rolesOfParts: Readonly<Record<ServiceName | 'secrets' | 'oob', FailoverRol
   redis: 'of-region',
   kafka: 'of-region',
   bridge: 'of-region',
+  objects: 'of-region',
   controller: 'arbiter',
   etcd: 'quorum-member',
   dns: 'steering',

@@ -123,7 +123,7 @@ export async function remakeMissing(options: RemakeOptions): Promise<Remaking> {
   say(`world ${world} lacks ${missing.join(', ')}: made again`)
   const { topology, variables } = await makingOf(options, { made, facts, kept })
   const hasBegun = made === undefined || !(await isUnfinished(world, made))
-  await bringImages(options, variables['FIREDRILL_TAG'] ?? '')
+  await bringImages(options, topology, variables['FIREDRILL_TAG'] ?? '')
   // Compose would start them as if they were dead, which Docker refuses.
   for (const { id, state } of containers) if (state === 'paused') await docker.getContainer(id).unpause()
   const composing = {
@@ -158,11 +158,11 @@ export async function remakeMissing(options: RemakeOptions): Promise<Remaking> {
 }
 
 /** Images are built from the checkout as it is: others can't be had again. @throws EnvironmentError where they are needed */
-async function bringImages({ engine, config, world }: RemakeOptions, tag: string): Promise<void> {
+async function bringImages({ engine, config, world }: RemakeOptions, topology: Topology, tag: string): Promise<void> {
   const there = await Promise.all(
-    worldImages.map((name) => imageId(engine.docker, `firedrill-${name}:${tag}`)),
+    worldImages(topology).map((name) => imageId(engine.docker, `firedrill-${name}:${tag}`)),
   )
-  if (!there.includes(null) || (await buildImages(engine, config)).tag === tag) return
+  if (!there.includes(null) || (await buildImages(engine, config, topology)).tag === tag) return
   throw new EnvironmentError(
     `world ${world} was made by another state of the code (images ${tag}), and Docker has these images no more; check that state out and heal it there, or recreate it: ${await recreateAsItIs(engine.docker, world)}`,
   )

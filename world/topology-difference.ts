@@ -32,6 +32,6 @@ export function topologyDifferences(wanted: Topology, seen: Topology): readonly 
 
 export function hasSameSites(left: Topology, right: Topology): boolean {
   return topologyDifferences(left, right).every(
-    ({ name }) => !['regions', 'areas', 'witness', 'more-data-sets', 'replicas', 'stores'].includes(name),
+    ({ name }) => !['regions', 'areas', 'witness', 'more-data-sets', 'replicas', 'stores', 'backups'].includes(name),
   )
 }

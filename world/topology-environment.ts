@@ -11,6 +11,7 @@ import { topologyDifferences, valueWord } from './topology-difference.ts'
 
 /** What every container is told of a topology. */
 export function settingVariables(topology: Topology): Readonly<Record<string, string>> {
+  const policy = topology['failover-region']
   return {
     FIREDRILL_REGIONS: valueWord(topology.regions),
     FIREDRILL_AREAS: valueWord(topology.areas),
@@ -23,6 +24,8 @@ export function settingVariables(topology: Topology): Readonly<Record<string, st
     FIREDRILL_APP: topology.app ?? '',
     FIREDRILL_COMMIT: topology.commit,
     FIREDRILL_PATTERN: topology.pattern,
+    FIREDRILL_BACKUPS: String(topology.backups),
+    FIREDRILL_FAILOVER_REGION: typeof policy === 'string' ? policy : `[${valueWord(policy)}]`,
     FIREDRILL_STEERING: topology.steering,
     FIREDRILL_MAX_LOSS_MS: String(topology['max-loss']),
     FIREDRILL_ACCEPT_DATA_LOSS: String(topology['accept-data-loss']),
@@ -101,6 +104,8 @@ export function topologyOf(variables: readonly string[]): Topology {
     witness: config.witness,
     ...statedLinks(config),
     pattern: config.pattern,
+    backups: config.backups,
+    'failover-region': config.failoverRegion,
     steering: config.steering,
     commit: config.commit,
     home: config.home,
@@ -142,7 +147,7 @@ export function topologyOptions(topology: Topology): string {
 /** The sites of a world and its pattern as settings of a runbook, each `topology.name=value`; none for the usual ones. */
 export function siteSettings(topology: Topology): readonly string[] {
   return settingsOf(topology)
-    .filter((each) => /^(pattern|regions|areas|witness|links|more-data-sets|replicas|stores)=/.test(each))
+    .filter((each) => /^(pattern|backups|regions|areas|witness|links|more-data-sets|replicas|stores)=/.test(each))
     .map((each) => `topology.${each}`)
 }
 
@@ -152,7 +157,8 @@ const inYaml = (text: string): string => stringify(text).trimEnd()
 /** `name=value` of all that is not as usual. */
 function settingsOf(topology: Topology): readonly string[] {
   const textOf = (name: keyof Topology, word: string): string => {
-    if (name === 'regions') return `[${topology.regions.map(inYaml).join(', ')}]`
+    const value = topology[name]
+    if (Array.isArray(value)) return `[${value.map(inYaml).join(', ')}]`
     if (name === 'areas' || name === 'more-data-sets' || name === 'links')
       return `{ ${Object.entries(name === 'links' ? linksText(topology.links) : topology[name])
         .map((pair) => pair.map(inYaml).join(': '))

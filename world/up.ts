@@ -76,7 +76,7 @@ export async function bringUp(options: UpOptions): Promise<BroughtUp> {
     await refuseUnfit(engine, topology)
     compose = await bringCompose(config, say)
   }
-  const images = await buildImages(engine, config, signal)
+  const images = await buildImages(engine, config, topology, signal)
   const existing = await lookAtExisting(engine.docker, world, topology, images)
   const course = courseFor(existing, options.mayGo !== null)
   if (course.does === 'refuse') throw new EnvironmentError(`world ${world} is left as it is: ${course.why}`)

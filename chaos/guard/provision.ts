@@ -1,6 +1,7 @@
 // The guard carries out the provisioner's orders, since no container may reach Docker (docs/decisions/014).
 import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
+import { patterns } from '#protocol/patterns/patterns.ts'
 import { nextOrderReply, type ProvisionOrder } from '#protocol/provisioner.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
@@ -44,9 +45,19 @@ export async function carryOutOrder(
     const waitsMs = runs && target.service === 'gate' ? drainMs : 0
     if (waitsMs > 0) await tellToLeave(world, target, waitsMs + timeoutMs)
     if (runs && !(await staysSo(isWanted, waitsMs))) return false
-    if (await isFree(world, target, 'dead', 'paused')) await (runs ? world.stop([target]) : world.start([target]))
+    if (await isFree(world, target, 'dead', 'paused')) await (runs ? putToRest(world, target) : world.start([target]))
   }
   return true
+}
+
+/** Nothing can be done in a container that is stopped: its processes are frozen, its disk is emptied, and then they are killed. */
+async function putToRest(world: RunningWorld, target: Target): Promise<void> {
+  const { emptied = [] } = patterns[world.topology.pattern].standby ?? {}
+  if (!emptied.some((host) => host === target.service)) return world.stop([target])
+  // What a rewind has thrown away is for people, and in no backup.
+  const remove = `find /var/lib/firedrill/${target.service} -mindepth 1 -maxdepth 1 ! -name exports -exec rm -rf {} +`
+  await world.exec(target, ['sh', '-c', `kill -STOP -1; ${remove}; kill -KILL -1`])
+  await world.kill([target])
 }
 
 /** A gate that does not answer is ready for nothing anyway. */

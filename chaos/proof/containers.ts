@@ -42,6 +42,7 @@ const answersCalls: Readonly<Record<ServiceName, boolean>> = {
   etcd: false,
   controller: true,
   bridge: true,
+  objects: true,
   dns: true,
   client: true,
   resolver: false,

@@ -19,6 +19,7 @@ const openPorts: Readonly<Record<Exclude<ServiceName, 'wan'>, number>> = {
   etcd: ports.etcd,
   controller: ports.control,
   bridge: ports.control,
+  objects: ports.control,
   dns: ports.control,
   client: ports.control,
   resolver: ports.dns,

@@ -9,10 +9,11 @@ export function registerBuild(program: Command): void {
   program
     .command('build')
     .description('build the images that are missing, and remove old ones')
-    .action(async () => {
+    .option('--backups', 'also the object store, which worlds with backups need')
+    .action(async (needs: { readonly backups?: true }) => {
       const config = hostConfig()
       const engine = await connectEngine(config, say)
-      const { tag, images } = await buildImages(engine, config)
+      const { tag, images } = await buildImages(engine, config, needs)
       const built = images.filter((image) => image.built).length
       print(`${images.length} images, ${built} built now, tag ${tag}`)
       const removed = await removeOldImages(engine.docker, new Set(images.map(({ id }) => id)), Date.now())

@@ -51,7 +51,7 @@ export function registerTest(program: Command): void {
 async function withImages(groups: readonly TestGroup[]): Promise<boolean> {
   const config = hostConfig()
   const engine = await connectEngine(config, say)
-  await buildImages(engine, config)
+  await buildImages(engine, config, { backups: true })
   const run = randomBytes(2).toString('hex')
   const signal = interruption('the tests end, and their worlds are removed')
   const removeWorlds = async (): Promise<void> => {

@@ -1,7 +1,7 @@
 // The agent of one data set's Postgres in one region: runs it, obeys controllers' orders, tells of itself.
 import { execFileSync } from 'node:child_process'
 import { effectiveHistory } from './core/history.ts'
-import { followerRegion, type Kept } from './core/decisions.ts'
+import { followerRegion } from './core/decisions.ts'
 import type { AgentStatus } from '#protocol/agent.ts'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import { electorateOf, otherRegions } from '#protocol/layout.ts'
@@ -9,10 +9,12 @@ import type { Region } from '#protocol/sites.ts'
 import type { Secrets, SiteConfig } from '#runtime/config.ts'
 import { EventLog } from '#runtime/event-log.ts'
 import type { Log } from '#runtime/log.ts'
+import type { Reign } from './archive.ts'
+import { Backups } from './backups.ts'
 import { Heartbeats } from './heartbeats.ts'
 import { createAgentMetrics } from './metrics.ts'
 import { Node } from './node.ts'
-import { type Cluster, clusterOf, paths } from './paths.ts'
+import { clusterOf, paths } from './paths.ts'
 import { Peers } from './peers.ts'
 import { postgresAccount } from './postgres-server.ts'
 import { Probe } from './probe.ts'
@@ -41,8 +43,12 @@ export type Agent = {
   end: () => Promise<void>
 }
 
-function readSystemIdentifier({ data }: Cluster): string {
-  const output = execFileSync(`${paths.programs}/pg_controldata`, [data], { encoding: 'utf8', env: { LC_ALL: 'C' } })
+/** Every node begins as a copy of the image's empty cluster. */
+function readSystemIdentifier(): string {
+  const output = execFileSync(`${paths.programs}/pg_controldata`, [paths.template], {
+    encoding: 'utf8',
+    env: { LC_ALL: 'C' },
+  })
   return /Database system identifier:\s+(\d+)/.exec(output)?.[1] ?? ''
 }
 
@@ -56,14 +62,20 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   // Whatever an earlier agent has left behind, a promotion under way included, ends here.
   await killPostgres(cluster, 10_000)
   const kept = await prepareVolume(cluster, account, log)
-  await writeClusterConfig(cluster)
+  await writeClusterConfig(cluster, config.backups ? dataSet.name : null)
   const regions = dataSet.replicas
   await writeHostRules(cluster, region, regions, config)
   const events = new EventLog('agent', region, dataSet.name, log)
   const link = await ReplicationLink.listen(paths.link, cluster.port, account, events, config.streamAhead)
   let heartbeats: Heartbeats | null = null
   const peers = new Peers(otherRegions({ regions }, region), dataSet, secrets.control, log)
-  const node = new Node({
+  const system = readSystemIdentifier()
+  const reign = (): Reign | null => {
+    const { duty, kept: now, epochCommitted } = node.view()
+    return duty.kind === 'primary' && epochCommitted ? { epoch: duty.epoch, history: now.history } : null
+  }
+  const backups = new Backups({ region, dataSet: dataSet.name, cluster, secrets, account, events, system, reign })
+  const node: Node = new Node({
     cluster,
     regions,
     region,
@@ -75,11 +87,12 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     log,
     events,
     link,
+    restoreBackup: (signal) => backups.restoreCluster(signal),
     changed: () => heartbeats?.now(),
     // Whoever does not ask ahead has no use for it.
     tell: (notice) => (config.streamAhead ? peers.tell(notice) : undefined),
   })
-  const status = statusTeller(options, node, kept, cluster)
+  const status = statusTeller(options, node, system)
   heartbeats = new Heartbeats(electorateOf(config), dataSet, secrets.control, status, log)
   const probe = new Probe(cluster, node.server, (sample, beganMs) => node.observe(sample, beganMs))
   const metrics = createAgentMetrics(status, () => diskRoomOf(paths.volume))
@@ -95,6 +108,10 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     log,
   })
 
+  if (config.backups) {
+    backups.addRoutes(server)
+    backups.start()
+  }
   await node.boot()
   await server.listen({ host: '0.0.0.0', port: ports.control })
   await heartbeats.start()
@@ -114,6 +131,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       probe.stop()
       heartbeats.stop()
       peers.stop()
+      await backups.stop()
       await node.shutDown()
       link.close()
     },
@@ -123,12 +141,10 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
 function statusTeller(
   { config, dataSet, incarnation, room }: AgentOptions,
   node: Node,
-  found: Kept,
-  cluster: Cluster,
+  systemIdentifier: string,
 ): () => AgentStatus {
   const { site: region } = config
   const regions = dataSet.replicas
-  const systemIdentifier = found.incomplete === null ? readSystemIdentifier(cluster) : ''
   return () => {
     const { kept, duty, sample, state, epochCommitted } = node.view()
     const { position } = node

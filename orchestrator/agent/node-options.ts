@@ -1,6 +1,7 @@
 // What a node under orders is given, and whom it tells.
 import type { Kept } from './core/decisions.ts'
 import type { TimelineNotice } from '#protocol/agent.ts'
+import type { History } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import type { EventLog } from '#runtime/event-log.ts'
@@ -21,6 +22,8 @@ export type NodeOptions = {
   events: EventLog
   /** Postgres's way to its source. */
   link: ReplicationLink
+  /** As the command of this name (core/node-commands.ts). */
+  restoreBackup: (signal: AbortSignal) => Promise<History>
   /** Called after every change that others decide by. */
   changed: () => void
   /** So long Postgres is given to see a new timeline, before it finds out by itself. */

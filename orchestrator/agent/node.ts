@@ -1,4 +1,5 @@
 // One Postgres node under orders. What is done, and in which order, is said by core/node-steps.ts; this carries it out.
+import { rm } from 'node:fs/promises'
 import { followerName, type Kept } from './core/decisions.ts'
 import type { Begun, NodeCommands, ServerState, Steps } from './core/node-commands.ts'
 import { NodeSteps } from './core/node-steps.ts'
@@ -10,6 +11,7 @@ import type {
   PromiseReply,
   PromoteReply,
 } from '#protocol/agent.ts'
+import type { RestoreOrder, RestoreReply } from '#protocol/backups.ts'
 import type { Position } from '#protocol/epoch.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import type { CommitMode } from '#protocol/topology.ts'
@@ -76,7 +78,7 @@ export class Node {
 
   /** What the steps ask for, on the real Postgres. */
   #commands(): Performer<NodeCommands<AbortSignal>> {
-    const { cluster, region, log, link, appPassword, tell } = this.#options
+    const { cluster, region, log, link, appPassword, tell, restoreBackup } = this.#options
     const { server } = this
     return {
       save: (kept: Kept) => saveState(cluster.state, kept),
@@ -94,6 +96,8 @@ export class Node {
       findEndOfWal: async (signal) => awaitEndOfReplay(await this.#orders(), signal),
       readForks: () => readForks(cluster),
       promotePostgres: async (epoch, startLsn, signal) => {
+        // The repository of an earlier epoch gets no WAL of this one.
+        await rm(cluster.archiveConfig, { force: true })
         const timeline = await promotePostgres(await this.#orders(), cluster, startLsn, signal)
         tell({ epoch, primary: region, ...timeline })
       },
@@ -105,6 +109,7 @@ export class Node {
       expectTimeline: (epoch, endLsn, signal) => (link.asksAhead ? this.timelines.expect(epoch, endLsn, signal) : null),
       rewind: (primary, signal) => rewind(primary, cluster, server.account, log, signal),
       baseBackup: (primary, signal) => baseBackup(primary, cluster, server.account, signal),
+      restoreBackup,
       until: (condition, withinMs, signal) => this.#waiting.until(condition, withinMs, signal),
       pause,
     }
@@ -179,6 +184,10 @@ export class Node {
 
   async follow(order: FollowOrder): Promise<FollowReply> {
     return { epoch: order.epoch, way: await this.#run(this.#steps.follow(order)) }
+  }
+
+  restore(order: RestoreOrder): Promise<RestoreReply> {
+    return this.#run(this.#steps.restore(order))
   }
 
   /** The session for orders, kept open so that a promise need not wait for a new one. */

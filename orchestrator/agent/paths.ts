@@ -31,6 +31,9 @@ export type Cluster = Readonly<{
   settings: string
   services: string
   hostRules: string
+  /** Says into which repository Postgres archives; it is there only while that is the one of its epoch. */
+  archiveConfig: string
+  storeCertificate: string
   exports: string
 }>
 
@@ -51,6 +54,8 @@ export function clusterOf(region: Region, dataSet: DataSet): Cluster {
     settings: `${agent}/postgres.conf`,
     services: `${agent}/pg_service.conf`,
     hostRules: `${agent}/pg_hba.conf`,
+    archiveConfig: `${agent}/pgbackrest.conf`,
+    storeCertificate: `${agent}/store.pem`,
     exports: `${folder}/exports`,
   }
 }

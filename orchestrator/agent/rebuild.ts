@@ -109,7 +109,7 @@ export async function baseBackup(
   account: Account,
   signal: AbortSignal,
 ): Promise<void> {
-  const { folder, data, dataNext, dataPrevious } = cluster
+  const { dataNext } = cluster
   await rm(dataNext, { recursive: true, force: true })
   const options = [
     `--pgdata=${dataNext}`,
@@ -120,6 +120,11 @@ export async function baseBackup(
   ]
   const { code, output } = await run('pg_basebackup', options, cluster, account, signal)
   if (code !== 0) throw new Error(`expected a base backup of ${source}, saw: ${output.trim()}`)
+  await replaceCluster(cluster)
+}
+
+/** `dataNext` is complete, and becomes the cluster. */
+export async function replaceCluster({ folder, data, dataNext, dataPrevious }: Cluster): Promise<void> {
   await rm(dataPrevious, { recursive: true, force: true })
   await rename(data, dataPrevious).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error

@@ -12,6 +12,7 @@ import {
   timelineNotice,
   type AgentStatus,
 } from '#protocol/agent.ts'
+import { restoreRequest } from '#protocol/backups.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'
@@ -75,6 +76,7 @@ export function createRoutes(options: RouteOptions): FastifyInstance {
     expectSite(options.regions, 'primary', request.primary)
     return node.follow({ ...request, ahead: request.ahead === true })
   })
+  order('/restore', restoreRequest, 202, async (request) => node.restore(request))
   order('/reach', reachRequest, 200, async ({ lsn, withinMs }) => ({ reached: await node.reach(lsn, withinMs) }))
   order('/timeline', timelineNotice, 200, async (notice) => node.timelines.receive(notice))
 

@@ -2,6 +2,7 @@
 import { rename, writeFile } from 'node:fs/promises'
 import { followerName } from './core/decisions.ts'
 import { startupPacket } from './core/replication-framing.ts'
+import { archiveTimeoutS } from '#protocol/backups.ts'
 import { type AddressPlan, addressOf } from '#protocol/layout.ts'
 import { regionHosts, type Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
@@ -87,8 +88,16 @@ export async function writeSettings(cluster: Cluster, settings: Settings): Promi
   await replaceFile(cluster.settings, `${lines.join('\n')}\n`)
 }
 
-/** What tells this cluster from others on the same host. Written before each start of the agent's Postgres, and the same each time. */
-export async function writeClusterConfig(cluster: Cluster): Promise<void> {
+/**
+ * What tells this cluster from others on the same host. Written before each start of the agent's Postgres, and the same each time.
+ * @param stanza as pgBackRest calls the data set; null: the world has no backups
+ */
+export async function writeClusterConfig(cluster: Cluster, stanza: string | null): Promise<void> {
+  const archiving = [
+    'archive_mode = on',
+    `archive_timeout = ${archiveTimeoutS}s`,
+    `archive_command = 'pgbackrest --config=${cluster.archiveConfig} --stanza=${stanza} --pg1-path=${cluster.data} archive-push %p'`,
+  ]
   const lines = [
     `include '${paths.settings}'`,
     `cluster_name = '${cluster.name}'`,
@@ -96,6 +105,7 @@ export async function writeClusterConfig(cluster: Cluster): Promise<void> {
     `data_directory = '${cluster.data}'`,
     `hba_file = '${cluster.hostRules}'`,
     `ident_file = '${cluster.data}/pg_ident.conf'`,
+    ...(stanza === null ? [] : archiving),
     `include_if_exists '${cluster.settings}'`,
   ]
   await replaceFile(cluster.config, `${lines.join('\n')}\n`)

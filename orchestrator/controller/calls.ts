@@ -19,6 +19,7 @@ import { drainReply, type Permit, permitRequest, type PermitRequest } from '#pro
 import { provisionOrder } from '#protocol/provisioner.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
+import { type RestoreOrder, restoreReply, type RestoreReply } from '#protocol/backups.ts'
 import { fenceReply } from '#protocol/wan.ts'
 import { CallRefused, reasonGiven } from '#runtime/call-refused.ts'
 import { type Call, call, type WarmConnections } from '#runtime/http.ts'
@@ -96,6 +97,10 @@ export class Calls {
 
   async follow(region: Region, order: Follow): Promise<FollowReply | Failure> {
     return this.#agent(region, '/follow', order, followReply, callLimits.followMs)
+  }
+
+  async restore(region: Region, order: RestoreOrder): Promise<RestoreReply | Failure> {
+    return this.#agent(region, '/restore', order, restoreReply, callLimits.restoreMs)
   }
 
   async confirm(region: Region, order: Confirm): Promise<boolean> {

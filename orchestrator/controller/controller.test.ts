@@ -19,6 +19,7 @@ function portsWith(store: Pick<Ports['store'], 'read'>): Ports {
     calls: {
       warm: neverCalled,
       provision: neverCalled,
+      restore: neverCalled,
       confirm: neverCalled,
       promise: neverCalled,
       promote: neverCalled,

@@ -194,6 +194,7 @@ export class Controller {
         return calls.givePermit(permit)
       },
       fence: (region, epoch) => calls.fence('/fence', region, epoch),
+      restore: (region, order) => calls.restore(region, order),
       provision: (region, epoch) => calls.provision(region, epoch),
       unfence: async (region, epoch) => {
         await calls.fence('/unfence', region, epoch)

@@ -1,6 +1,7 @@
 // The controllers' process: one controller for each data set.
 import { randomUUID } from 'node:crypto'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
+import { successorsOf } from '#protocol/failover-policy.ts'
 import { electorateOf, otherElectors } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadElectorConfig, loadSecrets } from '#runtime/config.ts'
@@ -35,6 +36,7 @@ async function startController(dataSet: DataSet): Promise<void> {
     region,
     incarnation,
     pattern: config.pattern,
+    successors: successorsOf(config.failoverRegion, config, dataSet, config.dataSets),
     maxLossMs: config.maxLossMs,
     acceptDataLoss: config.acceptDataLoss,
   })

@@ -1,10 +1,12 @@
 // What every pattern states (docs/adding-a-pattern.md).
-import type { RegionHost } from '../sites.ts'
+import type { Region, RegionHost } from '../sites.ts'
 
 /** How a region at its standby size differs from one at full size. Controller and etcd always run: every region votes. */
 export interface StandbySize {
   /** In the order in which they are started, and stopped. */
   readonly stopped: readonly RegionHost[]
+  /** Those of them whose disks are emptied before they stop. Absent: none. */
+  readonly emptied?: readonly RegionHost[]
   /** What each of these may use of one processor, from 0 to 1. */
   readonly processors: Readonly<Partial<Record<RegionHost, number>>>
 }
@@ -16,6 +18,13 @@ export interface Pattern {
   readonly summary: string
   /** What design guides say of it, as orders of magnitude. Not measured. */
   readonly quoted: { readonly rto: string; readonly rpo: string }
+  /** Values of a topology that come with it, as a file states them. One that states others is refused. Absent: none. */
+  readonly implies?: (sites: {
+    readonly regions: readonly Region[]
+    readonly home: Region
+  }) => Readonly<Record<string, unknown>>
+  /** The clients of an area use one data set only: that whose home is nearest to them. Absent: every area uses every data set. */
+  readonly usersHaveHomes?: true
   /** Null: every region is always at full size, and a failover needs no provisioner. */
   readonly standby: StandbySize | null
 }

@@ -1,14 +1,18 @@
 // All patterns, the cheapest first.
 import type { RegionHost } from '../sites.ts'
+import { activeActive } from './active-active.ts'
 import { activePassive } from './active-passive.ts'
+import { coldStandby } from './cold-standby.ts'
 import type { Pattern } from './pattern.ts'
 import { pilotLight } from './pilot-light.ts'
 import { warmStandby } from './warm-standby.ts'
 
 const built = {
+  'cold-standby': coldStandby,
   'pilot-light': pilotLight,
   'warm-standby': warmStandby,
   'active-passive': activePassive,
+  'active-active': activeActive,
 } as const
 
 export type PatternName = keyof typeof built
@@ -20,6 +24,11 @@ export const usualPattern: PatternName = 'active-passive'
 export function provisionedHosts(name: PatternName): readonly RegionHost[] {
   const { stopped = [], processors = {} } = patterns[name].standby ?? {}
   return [...stopped, ...(Object.keys(processors) as RegionHost[])]
+}
+
+/** Whether its standbys have no data but backups. */
+export function isCold(name: PatternName): boolean {
+  return patterns[name].standby?.emptied?.includes('postgres') === true
 }
 
 /** `DR level 2 of 4: standbys run …`. A world of one region has nowhere to recover to. */

@@ -343,6 +343,9 @@ export class Agent {
       seesPrimary: taking(process, (region, stop) => this.#asksPrimary(region, stop)),
       expectTimeline: (end) => process.after(chance.between(0, 60), () => end(null)),
       rewind: taking(process, (primary, stop) => this.#rewind(primary, stop)),
+      restoreBackup: () => {
+        throw new Error('a simulated world has no backups')
+      },
       baseBackup: taking(process, (primary, stop) => this.#baseBackup(primary, stop)),
       until: (end, condition, withinMs, stop) => this.#waits.until(end, condition, withinMs, stop),
       pause: (end, ms) => process.after(ms, end),

@@ -371,6 +371,7 @@ export class Controller {
       fence: (end, region, epoch) =>
         fence.order(process, 'fence', region, epoch, network, fenceMs, (fenced, reason) => end({ fenced, reason })),
       unfence: (end, region, epoch) => fence.order(process, 'unfence', region, epoch, network, fenceMs, () => end()),
+      restore: (end) => end({ promised: null, reason: 'a simulated world has no backups' }),
       provision: (end) => end({ stage: 'refused', reason: 'a simulated world has no provisioner' }),
     }
   }

@@ -165,7 +165,7 @@ test('no container has a capability, a way to more of them, or a user that it do
     // Others by their image: the Dockerfiles end as another user, but for that of Postgres, whose agent starts servers of another one.
     assert.equal(service.user, name === 'wan' ? 'root' : undefined, name)
   }
-  for (const image of worldImages.filter((each) => each !== 'postgres')) {
+  for (const image of worldImages({ backups: true }).filter((each) => each !== 'postgres')) {
     const users = readFileSync(join(checkout, 'services', image, 'Dockerfile'), 'utf8').match(/^USER \w+$/gm)
     assert.equal(users?.length, 1, image)
   }
@@ -186,7 +186,7 @@ test('everything carries the world, and every container is made of one of our im
   const { services, networks, volumes } = filled
   for (const [name, { labels }] of Object.entries({ ...services, ...networks, ...volumes }))
     assert.equal(labels['firedrill.world'], 'other', name)
-  const images = new Set(worldImages.map((name) => `firedrill-${name}:abc`))
+  const images = new Set(worldImages({}).map((name) => `firedrill-${name}:abc`))
   for (const [name, service] of Object.entries(services)) {
     assert.ok(images.has(service.image), name)
     assert.equal(service.init, true, name)

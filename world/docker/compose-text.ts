@@ -10,7 +10,6 @@ import {
   hostsOf,
   isArea,
   type Layout,
-  regionsWith,
   sitesOf,
 } from '#protocol/layout.ts'
 import {
@@ -224,6 +223,15 @@ function regionServices(layout: Topology, region: Region): string {
     volumes: [redis-${region}:/var/lib/firedrill/redis]
 
 `
+  const objects = `  objects-${region}:
+    <<: *container
+    image: firedrill-objects:${v('TAG', 'latest')}
+    environment: { <<: *environment-${region} }
+    labels: { <<: *labels-${region}, firedrill.service: objects }
+    ${at('objects')}
+    volumes: [secrets:/run/firedrill:ro, objects-${region}:/var/lib/firedrill/objects]
+
+`
   return `  # ---- region ${region}
   app-${region}:
     <<: *container
@@ -254,7 +262,7 @@ function regionServices(layout: Topology, region: Region): string {
     ${at('postgres')}
     volumes: [secrets:/run/firedrill:ro, postgres-${region}:/var/lib/firedrill/postgres]
 
-${'redis' in hostsOf(layout, region) ? redis : ''}  kafka-${region}:
+${'redis' in hostsOf(layout, region) ? redis : ''}${layout.backups ? objects : ''}  kafka-${region}:
     <<: *container
     image: firedrill-kafka:${v('TAG', 'latest')}
     cpu_shares: 512
@@ -356,8 +364,8 @@ function siteNetwork(layout: Layout, site: Site): string {
 }
 
 function regionVolumes(layout: Layout, region: Region): string {
-  return storeNames
-    .filter((store) => regionsWith(layout, store).includes(region))
+  return [...storeNames, 'objects']
+    .filter((store) => store in hostsOf(layout, region))
     .map((store) => `  ${store}-${region}: { labels: { <<: *labels-${region} } }\n`)
     .join('')
 }

@@ -53,6 +53,7 @@ const startOrder: Readonly<Record<ServiceName, number | null>> = {
   gate: ports.control,
   dns: ports.control,
   bridge: ports.control,
+  objects: ports.control,
   resolver: ports.dns,
   glb: ports.glb,
   client: ports.control,

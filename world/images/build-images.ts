@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
+import type { Layout } from '#protocol/layout.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { checkout, machineFolder } from '../host/checkout.ts'
 import { lastLines } from '../host/child-process.ts'
@@ -16,14 +17,35 @@ import { bringBase, imageId } from './base.ts'
 import { proxiesOfBuilds } from './build-proxies.ts'
 import { artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
 
-/** Each has services/<name>/Dockerfile and becomes firedrill-<name>. */
-export const imageNames = ['runtime', 'clock', 'node', 'postgres', 'redis', 'kafka', 'etcd', 'glb', 'resolver'] as const
+/** Each has services/<name>/Dockerfile and becomes firedrill-<name>. Every world needs these. */
+export const usualImages = [
+  'runtime',
+  'clock',
+  'node',
+  'postgres',
+  'redis',
+  'kafka',
+  'etcd',
+  'glb',
+  'resolver',
+] as const
+/** Built for the first world with backups: compiling the object store takes minutes. */
+const backupImages = ['versity', 'objects'] as const
+export const imageNames = [...usualImages, ...backupImages] as const
 export type ImageName = (typeof imageNames)[number]
 
-/** Those that containers run; the others are only built upon. */
-export const worldImages = imageNames.filter((name) => name !== 'runtime' && name !== 'clock')
+const ownParents = { RUNTIME: 'runtime', CLOCK: 'clock', VERSITY: 'versity' } as const
 
-const ownParents = { RUNTIME: 'runtime', CLOCK: 'clock' } as const
+/** What decides which images a world needs. */
+type Needs = Pick<Layout, 'backups'>
+
+const neededBy = ({ backups }: Needs): readonly ImageName[] => (backups === true ? imageNames : usualImages)
+
+/** Those that the containers of such a world run; the others are only built upon. */
+export function worldImages(needs: Needs): readonly ImageName[] {
+  return neededBy(needs).filter((name) => Object.values(ownParents).every((parent) => parent !== name))
+}
+
 const contentLabel = 'firedrill.content'
 
 export interface BuiltImages {
@@ -39,6 +61,7 @@ export interface BuiltImages {
 export async function buildImages(
   engine: Engine,
   config: HostConfig,
+  needs: Needs,
   signal: AbortSignal = AbortSignal.any([]),
 ): Promise<BuiltImages> {
   const onWait = (holder: Holder): void => {
@@ -46,7 +69,7 @@ export async function buildImages(
   }
   await using _lock = await waitForLock(join(machineFolder(), 'build.lock'), 'build images', onWait, signal)
   try {
-    return await new ImageBuild(engine, config, signal).run()
+    return await new ImageBuild(engine, config, signal).run(neededBy(needs))
   } catch (error) {
     // Whatever it has broken.
     signal.throwIfAborted()
@@ -68,9 +91,9 @@ class ImageBuild {
     this.signal = signal
   }
 
-  async run(): Promise<BuiltImages> {
+  async run(names: readonly ImageName[]): Promise<BuiltImages> {
     await showSteps(
-      imageNames.map((name) => ({
+      names.map((name) => ({
         title: `image ${name}`,
         work: async (note, rename) => {
           const { built } = await this.image(name, note)
@@ -79,11 +102,13 @@ class ImageBuild {
       })),
       { concurrent: true },
     )
-    const results = await Promise.all(imageNames.map(async (name) => ({ name, ...(await this.image(name, () => {})) })))
-    const tag = createHash('sha256')
-      .update(results.map((result) => result.content).join())
-      .digest('hex')
-      .slice(0, 12)
+    const results = await Promise.all(names.map(async (name) => ({ name, ...(await this.image(name, () => {})) })))
+    // The same whether those for backups were built or not.
+    const contents = [
+      ...results.slice(0, usualImages.length).map((result) => result.content),
+      ...backupImages.map((name) => hashContext(checkout, readContext(checkout, `services/${name}/Dockerfile`), [])),
+    ]
+    const tag = createHash('sha256').update(contents.join()).digest('hex').slice(0, 12)
     for (const { name, id } of results) {
       const image = this.engine.docker.getImage(id)
       for (const each of ['latest', tag]) await image.tag({ repo: `firedrill-${name}`, tag: each })

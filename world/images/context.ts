@@ -5,7 +5,7 @@ import { join, relative, sep } from 'node:path'
 import { pack } from 'tar-fs'
 
 /** The images that a Dockerfile may take by build argument. */
-const parents = ['BASE', 'RUNTIME', 'CLOCK'] as const
+const parents = ['BASE', 'RUNTIME', 'CLOCK', 'VERSITY'] as const
 type Parent = (typeof parents)[number]
 
 export interface BuildContext {
@@ -24,7 +24,7 @@ const packing = 'modes 755 and 644'
 const artifactPattern = /^\.firedrill\/artifacts\/([^/]+)/
 
 /**
- * Reads `ARG BASE|RUNTIME|CLOCK` and the sources of COPY (not those from other stages).
+ * Reads `ARG BASE|RUNTIME|CLOCK|VERSITY` and the sources of COPY (not those from other stages).
  * @param root the checkout
  */
 export function readContext(root: string, dockerfile: string): BuildContext {

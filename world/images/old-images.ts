@@ -111,7 +111,7 @@ async function brokenStates(docker: Dockerode): Promise<readonly string[]> {
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? [])
   const states = new Set(tags.flatMap((tag) => /^firedrill-[a-z]+:([0-9a-f]{12})$/.exec(tag)?.[1] ?? []))
   return [...states].flatMap((state) => {
-    const isWhole = worldImages.every((name) => tags.includes(`firedrill-${name}:${state}`))
+    const isWhole = worldImages({}).every((name) => tags.includes(`firedrill-${name}:${state}`))
     return isWhole ? [] : tags.filter((tag) => tag.startsWith('firedrill-') && tag.endsWith(`:${state}`))
   })
 }

@@ -21,6 +21,8 @@ export interface WorldView {
   /** Age of the oldest event that a region's relay has sent and that isn't known in every region's Kafka; null: none is relayed. */
   readonly relayBehindMs: Readonly<Record<Region, number | null>>
   readonly sizes: Sizes
+  /** What keeps the primary's data from being safe in every region's object store; empty also in a world without backups. */
+  readonly unarchived: readonly string[]
 }
 
 /** What the provisioner says. All are empty in a pattern of one size. */
@@ -64,6 +66,7 @@ function missingOf(view: WorldView, region: Region, primary: Region, primaryStat
   if (!view.readyForReads[region] && !isDormant) missing.push(`gate.${region} is not ready`)
   for (const store of valueOf(view.unreadyStores, region))
     missing.push(`${storeLabels[store]} of ${region} is not ready`)
+  if (isAmong(view.sizes.dormant, { site: region, service: 'postgres' })) return missing
   if (agent === null) return [...missing, `the agent of ${region} does not answer`]
   if (region === primary) return missing
   if (!agent.consistent) missing.push(`Postgres of ${region} is incomplete`)
@@ -83,7 +86,7 @@ export function missingForHealthy(view: WorldView): readonly string[] {
   if (primary === null) return ['no epoch is active']
   const primaryStatus = valueOf(view.agents, primary)
   if (primaryStatus === null) return [`the agent of primary ${primary} does not answer`]
-  const missing = [...view.sizes.missing]
+  const missing = [...view.sizes.missing, ...view.unarchived]
   if (primaryStatus.state !== 'primary' || !primaryStatus.epochCommitted)
     missing.push(`Postgres of ${primary} is ${primaryStatus.state}`)
   if (!view.readyForWrites[primary]) missing.push(`gate.${primary} is not ready for writes`)

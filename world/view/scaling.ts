@@ -1,5 +1,6 @@
 // An operator's orders to the provisioner: a planned move scales its target up first, and the other regions down afterwards.
 import { otherRegions, valueOf } from '#protocol/layout.ts'
+import { isCold } from '#protocol/patterns/patterns.ts'
 import { inForce, provisionOrder, type ProvisionRequest } from '#protocol/provisioner.ts'
 import type { Region } from '#protocol/sites.ts'
 import { reasonGiven } from '#runtime/call-refused.ts'
@@ -12,6 +13,8 @@ import { viewWorld } from './view-world.ts'
 import { readProvisioner } from './wan-calls.ts'
 
 const readyWithinMs = 60_000
+/** For a copy of all the data over the WAN. */
+const filledWithinMs = 120_000
 /** Until every load balancer and DNS server has seen that a gate is not ready. */
 const noticedWithinMs = 2000
 
@@ -46,16 +49,24 @@ export async function scaleUp(
     await orderSize(world, { region, size: 'full', epoch: record.epoch })
   }
   const look = async (): Promise<readonly string[]> => {
-    const { sizes, readyForReads, unreadyStores } = await viewWorld(world)
-    const serves = valueOf(readyForReads, region) && valueOf(unreadyStores, region).length === 0
+    const { sizes, agents, readyForReads, unreadyStores } = await viewWorld(world)
+    const hasData = valueOf(agents, region)?.empty === false
+    const serves = hasData && valueOf(readyForReads, region) && valueOf(unreadyStores, region).length === 0
     return [...sizes.missing, ...(serves ? [] : [`region ${region} does not serve yet`])]
   }
-  const withinMs = readyWithinMs + (broken?.delayMs ?? 0)
+  const withinMs = (isCold(world.topology.pattern) ? filledWithinMs : readyWithinMs) + (broken?.delayMs ?? 0)
   const missing = await until(look, withinMs, signal)
   if (missing.length > 0)
     throw new EnvironmentError(
       `region ${region} was not scaled up within ${withinMs / 1000} s: ${missing.join('; ')}; see: ./firedrill status --world ${world.name}`,
     )
+}
+
+/** A cold standby loses its disks. Until a backup of the epoch has reached it, they are the only other copy of the data. */
+async function untilArchived(world: RunningWorld): Promise<void> {
+  const look = async (): Promise<readonly string[]> => (await viewWorld(world)).unarchived
+  const missing = await until(look, filledWithinMs, new AbortController().signal)
+  if (missing.length > 0) throw new EnvironmentError(`no region is scaled down: ${missing.join('; ')}`)
 }
 
 /**
@@ -70,6 +81,7 @@ export async function scaleDown(
 ): Promise<void> {
   const { topology } = world
   if (!hasStandbySize(topology)) return
+  if (isCold(topology.pattern)) await untilArchived(world)
   const drainMs = hasClients ? noticedWithinMs + (topology.steering === 'dns' ? topology['dns-ttl'] : 0) : 0
   for (const region of otherRegions(topology, primary))
     await orderSize(world, { region, size: 'standby', epoch, drainMs })

@@ -1,14 +1,15 @@
 // Looks at a running world: asks controllers, agents, apps and stores of all regions side by side.
+import { archiveStatus } from '#protocol/backups.ts'
 import { busReply } from '#protocol/bus.ts'
-import { electorateOf, regionsWith } from '#protocol/layout.ts'
+import { electorateOf, entriesOf, regionsWith } from '#protocol/layout.ts'
 import { atStandbySize, inForce } from '#protocol/provisioner.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import { ports, type Region, type RegionHost } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, stores } from '#protocol/stores.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { askAgent, askController } from './ask.ts'
 import type { Sizes, WorldView } from './conditions.ts'
 import { getFromSite } from './site-http.ts'
-import { dormantIn, hasStandbySize, withoutDormant } from './sizes.ts'
+import { dormantIn, hasStandbySize, isAmong, withoutDormant } from './sizes.ts'
 import { readProvisioner } from './wan-calls.ts'
 
 const timeoutMs = 1500
@@ -48,6 +49,16 @@ async function sizesOf(world: RunningWorld): Promise<Sizes> {
   }
 }
 
+async function unarchivedIn({ topology, gateway }: RunningWorld, primary: Region): Promise<readonly string[]> {
+  if (!topology.backups) return []
+  return gateway
+    .control(`postgres.${primary}`, { method: 'GET', path: '/archive', reply: archiveStatus, timeoutMs })
+    .then(
+      ({ missing }) => missing,
+      () => [`the agent of ${primary} does not say what is archived`],
+    )
+}
+
 /** Never rejects: who does not answer in time is null or false. */
 export async function viewWorld(world: RunningWorld): Promise<WorldView> {
   const byRegion = async <Value>(
@@ -60,17 +71,28 @@ export async function viewWorld(world: RunningWorld): Promise<WorldView> {
   }
   const ready = (path: string) => async (region: Region) =>
     (await getFromSite(world, `gate.${region}`, 'app', path, timeoutMs)).status === 200
+  const relayBehind = async (region: Region): Promise<number | null> => {
+    const call = { method: 'GET', path: '/bus', timeoutMs, reply: busReply } as const
+    return (await world.gateway.control(`gate.${region}`, call)).relay.behindMs
+  }
   const sizes = await sizesOf(world)
+  /** A dormant container would be waited for until the time is over. */
+  const awake =
+    <Value>(service: RegionHost, look: (region: Region) => Promise<Value>) =>
+    (site: Region): Promise<Value> =>
+      isAmong(sizes.dormant, { site, service }) ? Promise.reject(new Error('dormant')) : look(site)
   const [controllers, agents, readyForReads, readyForWrites, unreadyStores, relayBehindMs] = await Promise.all([
     byRegion((region) => askController(world, region, timeoutMs), null, electorateOf(world.topology)),
-    byRegion((region) => askAgent(world, region, timeoutMs), null),
-    byRegion(ready('/readyz'), false),
-    byRegion(ready('/readyz?for=writes'), false),
+    byRegion(
+      awake('postgres', (region) => askAgent(world, region, timeoutMs)),
+      null,
+    ),
+    byRegion(awake('gate', ready('/readyz')), false),
+    byRegion(awake('gate', ready('/readyz?for=writes')), false),
     byRegion((region) => unreadyIn(world, region, sizes), derivedStores),
-    byRegion(async (region) => {
-      const call = { method: 'GET', path: '/bus', timeoutMs, reply: busReply } as const
-      return (await world.gateway.control(`gate.${region}`, call)).relay.behindMs
-    }, null),
+    byRegion(awake('gate', relayBehind), null),
   ])
-  return { controllers, agents, readyForReads, readyForWrites, unreadyStores, relayBehindMs, sizes }
+  const primary = entriesOf(agents).find(([, status]) => status?.state === 'primary')?.[0]
+  const unarchived = primary === undefined ? [] : await unarchivedIn(world, primary)
+  return { controllers, agents, readyForReads, readyForWrites, unreadyStores, relayBehindMs, sizes, unarchived }
 }

@@ -59,6 +59,8 @@ export interface NodeCommands<Signal extends StopSignal> {
   /** @returns the LSN to which the cluster went back; null if that failed, or nothing was seen to do */
   rewind(primary: Region, signal: Signal): string | null
   baseBackup(primary: Region, signal: Signal): void
+  /** The cluster becomes the newest backup of the region, with the archived WAL still to be replayed. @returns its history */
+  restoreBackup(signal: Signal): History
   /** Returns as soon as the condition holds, which is looked at again at each `wake`, or after so long. */
   until(condition: () => boolean, withinMs: number, signal: Signal | null): void
   pause(ms: number): void
@@ -71,6 +73,11 @@ export interface Begun {
   readonly history: History
   readonly promotedNs: string
   readonly committedNs: string
+}
+
+export interface FirstCommit {
+  readonly epoch: number
+  result: Begun | Error | null
 }
 
 export type Steps<Signal extends StopSignal, Result> = Procedure<NodeCommands<Signal>, Result>

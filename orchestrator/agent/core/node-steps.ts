@@ -1,6 +1,7 @@
 // One Postgres node under orders: promise, promote, follow. Decisions are in decisions.ts; this is the order of the steps around them,
 // one order at a time. The agent carries them out, and so does the simulator.
 import type { FollowReply, NodeState } from '#protocol/agent.ts'
+import type { RestoreOrder, RestoreReply } from '#protocol/backups.ts'
 import type { History, Position } from '#protocol/epoch.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import { asks } from '#runtime/procedure.ts'
@@ -26,9 +27,10 @@ import {
   type RebuildStep,
 } from './decisions.ts'
 import { positionAt } from './history.ts'
-import type { Begun, NodeCommands, NodePorts, Steps, Stop, StopSignal } from './node-commands.ts'
+import type { Begun, FirstCommit, NodeCommands, NodePorts, Steps, Stop, StopSignal } from './node-commands.ts'
 import { Refused, Superseded } from './refused.ts'
 import type { StreamStart } from './replication-anticipation.ts'
+import { Restoring } from './restoring.ts'
 import { Straying } from './straying.ts'
 import { Turns } from './turns.ts'
 
@@ -41,15 +43,8 @@ const primaryLookMs = 100
 type Copying = 'rewind' | 'basebackup'
 export type Standing = ReturnType<typeof standing>
 
-interface FirstCommit {
-  readonly epoch: number
-  result: Begun | Error | null
-}
-
 /** A search for the end of the WAL, once no more can arrive. */
-interface Search {
-  isOver: boolean
-}
+type Search = { isOver: boolean }
 
 export class NodeSteps<Signal extends StopSignal> {
   readonly #ports: NodePorts<Signal>
@@ -67,6 +62,7 @@ export class NodeSteps<Signal extends StopSignal> {
   #copying: Copying | null = null
   #first: FirstCommit | null = null
   #isPromoting = false
+  readonly #restoring: Restoring<Signal>
   readonly #straying: Straying<Signal>
   readonly #confirming: Confirming<Signal>
 
@@ -79,6 +75,13 @@ export class NodeSteps<Signal extends StopSignal> {
     this.#background = ports.newStop()
     this.#confirming = new Confirming(ports)
     this.#straying = new Straying(ports)
+    this.#restoring = new Restoring(ports, {
+      view: () => this.view(),
+      raise: (epoch) => this.#raise(epoch),
+      keep: (change) => this.#keep(change),
+      forgetEnd: () => this.#forgetEnd(),
+      background: () => this.#background.signal,
+    })
   }
 
   get kept(): Kept {
@@ -104,7 +107,7 @@ export class NodeSteps<Signal extends StopSignal> {
 
   state(): NodeState {
     if (this.#isPromoting) return 'promoting'
-    if (this.#copying !== null && this.#kept.incomplete !== null) return 'rewinding'
+    if (this.#restoring.isUnderWay || (this.#copying !== null && this.#kept.incomplete !== null)) return 'rewinding'
     const server = this.#ports.serverState()
     if (server !== 'up') return server
     return this.#duty.kind === 'primary' ? 'primary' : 'standby'
@@ -118,12 +121,11 @@ export class NodeSteps<Signal extends StopSignal> {
 
   /** Postgres ended by itself: whatever it was told to be, it is that no more. */
   postgresCrashed(): void {
-    if (this.#copying !== null) return
+    if (this.#copying !== null || this.#restoring.isUnderWay) return
     const was = this.#duty.kind
     this.#duty = { kind: 'none' }
     this.#first = null
-    this.#search = null
-    this.#endLsn = null
+    this.#forgetEnd()
     this.#endBackground(new Error('Postgres ended'))
     this.#ports.note('agent-crashed', this.#kept.promised, 'Postgres ended by itself', { was })
   }
@@ -204,7 +206,8 @@ export class NodeSteps<Signal extends StopSignal> {
 
   *#followInTurn(order: FollowOrder, signal: Signal): Steps<Signal, FollowReply['way']> {
     let decision = this.#decideFollow(order)
-    if (decision.kind === 'adopt') {
+    // A primary has more than any backup.
+    if (decision.kind === 'adopt' || (decision.kind !== 'refuse' && this.#restoring.isUnderWay)) {
       yield* this.#raise(order.epoch)
       decision = this.#decideFollow(order)
     }
@@ -261,7 +264,7 @@ export class NodeSteps<Signal extends StopSignal> {
   *#raise(epoch: number): Steps<Signal, void> {
     this.#ports.cutStream()
     this.#endBackground(new Superseded(epoch))
-    yield* this.#turns.until(() => this.#copying === null)
+    yield* this.#turns.until(() => this.#copying === null && !this.#restoring.isUnderWay)
     const wasPrimary = this.#duty.kind === 'primary'
     this.#duty = { kind: 'none' }
     this.#first = null
@@ -284,10 +287,7 @@ export class NodeSteps<Signal extends StopSignal> {
   /** Postgres up without a source, if its cluster is consistent. */
   *#revive(): Steps<Signal, void> {
     if (this.#kept.incomplete === null) yield* this.#makeBare()
-    else {
-      this.#search = null
-      this.#endLsn = null
-    }
+    else this.#forgetEnd()
   }
 
   /** Sees to it that the end of the WAL is sought, unless it is known, or WAL arrives. A search that failed is begun again. */
@@ -316,6 +316,11 @@ export class NodeSteps<Signal extends StopSignal> {
     }
     if (serverState() === 'stopped' || serverState() === 'crashed') yield* this.#ask('start')
     this.#seekEnd()
+  }
+
+  #forgetEnd(): void {
+    this.#search = null
+    this.#endLsn = null
   }
 
   #forgetStream(): void {
@@ -392,8 +397,7 @@ export class NodeSteps<Signal extends StopSignal> {
       throw new Refused(this.#kept.promised, `${reason}; take a new epoch`)
     }
     this.#isPromoting = false
-    this.#search = null
-    this.#endLsn = null
+    this.#forgetEnd()
     this.#ports.note(
       'agent-promoted',
       epoch,
@@ -431,12 +435,17 @@ export class NodeSteps<Signal extends StopSignal> {
     this.#ports.wake()
   }
 
+  /** Begins it, or tells how it stands. @throws Refused, also once for each restore that has failed; Superseded */
+  *restore(order: RestoreOrder): Steps<Signal, RestoreReply> {
+    this.#interruptBelow(order.epoch)
+    return { isDone: yield* this.#turns.inTurn(() => this.#restoring.take(order, this.#commit)) }
+  }
+
   // ---- following
 
   #beginFollowing({ epoch, primary }: FollowOrder): void {
     this.#duty = { kind: 'follower', epoch, primary }
-    this.#search = null
-    this.#endLsn = null
+    this.#forgetEnd()
     this.#forgetStream()
     this.#ports.changed()
   }

@@ -2,6 +2,7 @@
 
 /** An order that the node does not obey: 409. */
 export class Refused extends Error {
+  readonly statusCode = 409
   readonly promised: number
   constructor(promised: number, reason: string) {
     super(reason)

@@ -24,3 +24,10 @@ export function keptFrom(names: readonly string[], endLsn: string): string {
   const startLsn = first * segmentBytes
   return lsnFromBigInt(startLsn < end ? startLsn : end)
 }
+
+/** The name of the segment that comes `count` after the one named, on the same timeline. */
+export function segmentAfter(name: string, count: number): string {
+  const number = BigInt(`0x${name.slice(8, 16)}`) * segmentsPerId + BigInt(`0x${name.slice(16)}`) + BigInt(count)
+  const digits = (value: bigint): string => value.toString(16).toUpperCase().padStart(8, '0')
+  return `${name.slice(0, 8)}${digits(number / segmentsPerId)}${digits(number % segmentsPerId)}`
+}

@@ -60,8 +60,10 @@ export type Effect =
       /** From the request on, by the app's clock. */
       readonly validForMs: number
     }
-  /** Have the primary's region brought to full size; answered by `provision-reply`. */
-  | { readonly kind: 'provision'; readonly promotion: Promotion }
+  /** Have a region brought to full size; answered by `provision-reply`. */
+  | { readonly kind: 'provision'; readonly claim: Claim; readonly region: Region }
+  /** Have an empty node made from its region's backups; answered by `restore-reply`. */
+  | { readonly kind: 'restore'; readonly claim: Claim; readonly region: Region; readonly disk: string }
   | { readonly kind: 'write-region'; readonly promotion: Promotion }
   | {
       readonly kind: 'activate'

@@ -6,7 +6,6 @@ import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import { comparePositions } from '../../agent/core/history.ts'
 import { answerGoal, higherEpoch } from './attempt.ts'
-import { order } from './candidate.ts'
 import {
   aloneFromSwap,
   type Attachment,
@@ -29,6 +28,7 @@ import { isNamed, nameSuccessor } from './pairing.ts'
 import { askFollows, isDue, orderFollow } from './promoting.ts'
 import { majorityOf, timings } from './settings.ts'
 import { announce, claimOf, type Goal, type Move, type State, type Turn } from './state.ts'
+import { awaitedSuccessor, policyWords, successors } from './successors.ts'
 
 type Fencing = Extract<Move, { phase: 'fencing' }>
 type Promoting = Extract<Move, { phase: 'promoting' }>
@@ -72,6 +72,7 @@ export function beginFencing(
     floor,
     refused: false,
     alone: { asked: null, is: claim.alone === null ? null : aloneFromSwap(claim.epoch, claim.alone, claim.revision) },
+    restoring: { region: null, stage: null, nextMs: now, failed: [] },
   }
   turn.state = { ...turn.state, move }
   askPromises(turn)
@@ -352,7 +353,7 @@ function targetOf(state: State, goal: Goal): Region | null {
  * was acknowledged than the target of a plan that has every drained write, while new ones are held back.
  */
 function mustWait(state: State, move: Fencing, now: number): boolean {
-  const target = targetOf(state, move.goal)
+  const target = targetOf(state, move.goal) ?? awaitedSuccessor(state, move.goal, now)
   const promise = move.promises.find((each) => each.region === target)
   if (target !== null && promise === undefined) {
     const limitMs = move.goal.kind === 'failover' ? timings.preferMs : timings.plannedPreferMs
@@ -373,9 +374,9 @@ function mustWait(state: State, move: Fencing, now: number): boolean {
   return missing && now - (move.fencedMs ?? now) < timings.asyncGatherMs
 }
 
-/** The greatest position; ties go to the asked target, then this controller's own region, then home, then the others. */
+/** The greatest position; ties go to the asked target, then to the best of the successors. */
 export function choose(state: State, goal: Goal, fence: Fence): WeightedPromise | null {
-  const sequence = [targetOf(state, goal), state.settings.region, ...order(state.settings)]
+  const sequence = [targetOf(state, goal), ...successors(state, goal)]
   const sorted = [...fence.promises].sort(
     (left, right) =>
       comparePositions(right.position, left.position) || sequence.indexOf(left.region) - sequence.indexOf(right.region),
@@ -394,7 +395,9 @@ function promote(turn: Turn, move: Fencing, fence: Fence, chosen: WeightedPromis
     epoch,
     { way: fence.way, nodes },
   )
-  const reason = `${chosen.region} has the greatest position, ${chosen.position.epoch}:${chosen.position.lsn}, of ${nodes.join(', ')}${floor}`
+  const whyNot = (region: Region): string => (nodes.includes(region) ? 'has less WAL' : 'has not promised')
+  const policy = policyWords(turn.state, move.goal, chosen.region, whyNot)
+  const reason = `${chosen.region} has the greatest position, ${chosen.position.epoch}:${chosen.position.lsn}, of ${nodes.join(', ')}${floor}${policy}`
   announce(turn, 'promote', gateReason === null ? reason : `${reason}; ${gateReason}`, epoch, { region: chosen.region })
   const history: History = [...chosen.history, { epoch, startLsn: chosen.position.lsn }]
   const alone = move.alone.is

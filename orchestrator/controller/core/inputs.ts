@@ -3,6 +3,7 @@ import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/agent.ts'
 import type { ControllerHeartbeat } from '#protocol/heartbeat.ts'
 import type { EpochRecord, History } from '#protocol/epoch.ts'
 import type { PermitRequest } from '#protocol/permit.ts'
+import type { RestoreReply } from '#protocol/backups.ts'
 import type { Region } from '#protocol/sites.ts'
 
 /** How a call failed: the node holds a higher promise, or nothing is known. */
@@ -63,7 +64,18 @@ export type Input =
     }
   /** The request of the primary's app that the next permit answers; null: it gave none. */
   | { readonly kind: 'permit-request'; readonly epoch: number; readonly request: PermitRequest | null }
-  | { readonly kind: 'provision-reply'; readonly epoch: number; readonly outcome: ProvisionOutcome }
+  | {
+      readonly kind: 'provision-reply'
+      readonly epoch: number
+      readonly region: Region
+      readonly outcome: ProvisionOutcome
+    }
+  | {
+      readonly kind: 'restore-reply'
+      readonly epoch: number
+      readonly region: Region
+      readonly outcome: RestoreReply | Failure
+    }
   /** The primary's app took the write region of `epoch`. */
   | { readonly kind: 'steered'; readonly epoch: number; readonly region: Region }
   | { readonly kind: 'activate-reply'; readonly epoch: number; readonly outcome: SwapOutcome }

@@ -1,6 +1,7 @@
 // What becomes of an effect: which call it is, and with which input its outcome comes back. The controller's process makes the calls, and
 // so does the simulator.
 import type { Confirm, Follow, FollowReply, PromiseReply } from '#protocol/agent.ts'
+import type { RestoreOrder, RestoreReply } from '#protocol/backups.ts'
 import type { EpochRecord, History } from '#protocol/epoch.ts'
 import type { Permit, PermitRequest } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -36,6 +37,7 @@ export interface ControllerCommands {
   givePermit(permit: Omit<Permit, 'dataSet'>): PermitRequest
   fence(region: Region, epoch: number): { readonly fenced: boolean; readonly reason: string }
   unfence(region: Region, epoch: number): void
+  restore(region: Region, order: RestoreOrder): RestoreReply | Failure
   provision(region: Region, epoch: number): ProvisionOutcome
 }
 
@@ -92,10 +94,6 @@ export function* obey(effect: Called): Procedure<ControllerCommands, Input | nul
     case 'unfence':
       yield* ask('unfence', effect.region, effect.claim.epoch)
       return null
-    case 'provision': {
-      const { epoch } = effect.promotion.fence.claim
-      return { kind: 'provision-reply', epoch, outcome: yield* ask('provision', effect.promotion.region, epoch) }
-    }
     case 'undrain':
       yield* ask('undrain', effect.region)
       return null
@@ -109,6 +107,8 @@ export function* obey(effect: Called): Procedure<ControllerCommands, Input | nul
     case 'fence':
     case 'promote':
     case 'follow':
+    case 'provision':
+    case 'restore':
       break
   }
   return yield* move(effect)
@@ -132,7 +132,18 @@ function* permit(
 
 type MoveEffect = Extract<
   Called,
-  { readonly kind: 'prepare' | 'drain' | 'await-position' | 'promise' | 'fence' | 'promote' | 'follow' }
+  {
+    readonly kind:
+      | 'prepare'
+      | 'drain'
+      | 'await-position'
+      | 'promise'
+      | 'fence'
+      | 'promote'
+      | 'follow'
+      | 'provision'
+      | 'restore'
+  }
 >
 
 /** The steps of a move: calls whose answers the core waits for. */
@@ -158,6 +169,15 @@ function* move(effect: MoveEffect): Procedure<ControllerCommands, Input> {
       return { kind: 'promise-reply', epoch, region, outcome: yield* ask('promise', region, epoch) }
     case 'fence':
       return { kind: 'fence-reply', epoch, ...(yield* ask('fence', region, epoch)) }
+    case 'provision':
+      return { kind: 'provision-reply', epoch, region, outcome: yield* ask('provision', region, epoch) }
+    case 'restore':
+      return {
+        kind: 'restore-reply',
+        epoch,
+        region,
+        outcome: yield* ask('restore', region, { epoch, disk: effect.disk }),
+      }
     case 'promote':
       break
   }

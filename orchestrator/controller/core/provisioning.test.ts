@@ -21,7 +21,7 @@ function holdFor5s(pattern: PatternName, answerAt: (now: number) => ProvisionOut
     state = ticked.state
     if (!ticked.effects.some(({ kind }) => kind === 'provision')) continue
     asked.push(now)
-    const answered = step(state, { kind: 'provision-reply', epoch: 2, outcome: answerAt(now) }, now)
+    const answered = step(state, { kind: 'provision-reply', epoch: 2, region: b, outcome: answerAt(now) }, now)
     state = answered.state
     told.push(...answered.effects.flatMap((each) => (each.kind === 'announce' ? [each.event.kind] : [])))
   }

@@ -1,5 +1,6 @@
 // The numbers that the control plane decides by, in one frozen object, and what a controller knows of itself.
 import type { DataSet } from '#protocol/data-set.ts'
+import type { Successors } from '#protocol/failover-policy.ts'
 import type { PatternName } from '#protocol/patterns/patterns.ts'
 import { permitRenewMs, permitValidMs } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -83,6 +84,9 @@ export const timings = Object.freeze({
   standBackMs: 15_000,
   confirmRetryMs: 300,
   provisionPaceMs: 500,
+  restorePaceMs: 200,
+  /** After every region has failed to be restored. */
+  restoreAgainMs: 5000,
 })
 
 /** How long each call may take, ms. */
@@ -103,6 +107,7 @@ export const callLimits = Object.freeze({
   permitMs: permitValidMs,
   fenceMs: 1500,
   provisionMs: 1500,
+  restoreMs: 3000,
   writeRegionMs: 1000,
 })
 
@@ -137,6 +142,7 @@ export interface Settings {
   /** Some data set of the world has two nodes only (`isPair`): etcd's leader then lives with the witness. */
   readonly hasPair: boolean
   readonly pattern: PatternName
+  readonly successors: Successors
   readonly home: Region
   readonly commit: CommitMode
   readonly maxLossMs: number

@@ -123,6 +123,7 @@ export type Move =
       readonly refused: boolean
       /** Of two regions: whom the record was last asked to name, and what it says by now. */
       readonly alone: { readonly asked: Region | null; readonly is: Alone | null }
+      readonly restoring: Restoring
     }
   | {
       readonly phase: 'promoting'
@@ -182,7 +183,17 @@ export interface Hold {
   /** Of two regions: who confirms commits; null elsewhere. */
   readonly pairing: Pairing | null
   /** When the provisioner was last asked for the primary's region, and what it has said; null: nothing yet. */
-  readonly provisioning: { readonly askedMs: number; readonly stage: 'taken' | 'done' | 'refused' | null }
+  readonly provisioning: { readonly askedMs: number; readonly stage: ProvisionStage }
+}
+
+export type ProvisionStage = 'taken' | 'done' | 'refused' | null
+
+/** Cold standby: the region that is started and restored, when it is asked next, and those that could not be restored. */
+export interface Restoring {
+  readonly region: Region | null
+  readonly stage: ProvisionStage
+  readonly nextMs: number
+  readonly failed: readonly Region[]
 }
 
 export interface Suspicion {

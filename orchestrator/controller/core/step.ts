@@ -15,6 +15,7 @@ import type { ReceivedController, Input } from './inputs.ts'
 import { noteFollower, onAloneReply, onConfirmReply } from './pairing.ts'
 import { hearWal, learnWal } from './primary-wal.ts'
 import { onProvisionReply } from './provisioning.ts'
+import { onRestoreReply, restoreRegion } from './restoring.ts'
 import {
   onDrainReply,
   onEarlyPromise,
@@ -84,7 +85,9 @@ function take(turn: Turn, input: Input): void {
     case 'permit-request':
       return onPermitRequest(turn, input.epoch, input.request)
     case 'provision-reply':
-      return onProvisionReply(turn, input.epoch, input.outcome)
+      return onProvisionReply(turn, input.epoch, input.region, input.outcome)
+    case 'restore-reply':
+      return onRestoreReply(turn, input.epoch, input.region, input.outcome)
     case 'steered':
       return onSteered(turn, input.epoch, input.region)
     case 'activate-reply':
@@ -103,6 +106,7 @@ function take(turn: Turn, input: Input): void {
 
 function tick(turn: Turn): void {
   askPromises(turn)
+  restoreRegion(turn)
   askFollows(turn)
   evaluate(turn)
   superviseSwitchover(turn)

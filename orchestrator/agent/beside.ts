@@ -1,0 +1,96 @@
+// A second Postgres beside the node's own, as the data was at an earlier time: what an operator takes lost rows from.
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { rm, writeFile } from 'node:fs/promises'
+import type { BesideReply } from '#protocol/backups.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { Session } from '#runtime/postgres.ts'
+import { Refused } from './core/refused.ts'
+import { type Cluster, paths } from './paths.ts'
+import { type Account, localTarget } from './postgres-server.ts'
+import type { Restored } from './restore.ts'
+import { pause } from './waits.ts'
+
+/** Above the node's own port, and below that of the next data set. */
+const portShift = 50
+const lookEveryMs = 50
+
+export class Beside {
+  readonly #cluster: Cluster
+  readonly #account: Account
+  readonly #restore: (into: string, beforeMs: number) => Promise<Restored>
+  #child: ChildProcess | null = null
+  #isOpening = false
+
+  constructor(cluster: Cluster, account: Account, restore: (into: string, beforeMs: number) => Promise<Restored>) {
+    this.#cluster = { ...cluster, data: `${cluster.folder}/beside`, port: cluster.port + portShift }
+    this.#account = account
+    this.#restore = restore
+  }
+
+  /** In the place of an earlier one. @throws Refused with the reason, and nothing is left then */
+  async open(beforeMs: number): Promise<BesideReply> {
+    if (this.#isOpening) throw new Refused(0, 'expected no other restore in this region, saw one under way')
+    const time = new Date(beforeMs).toISOString()
+    this.#isOpening = true
+    try {
+      await this.close()
+      const { backup, segments } = await this.#restore(this.#cluster.data, beforeMs)
+      await this.#replayUntil(time)
+      return { host: paths.sockets, port: this.#cluster.port, label: backup.label, segments }
+    } catch (error) {
+      await this.close()
+      throw new Refused(0, messageOf(error))
+    } finally {
+      this.#isOpening = false
+    }
+  }
+
+  async close(): Promise<void> {
+    const child = this.#child
+    if (child !== null && child.kill('SIGQUIT')) await once(child, 'exit')
+    await rm(this.#cluster.data, { recursive: true, force: true })
+  }
+
+  async #replayUntil(time: string): Promise<void> {
+    const { data, port } = this.#cluster
+    const settings = {
+      data_directory: data,
+      hba_file: `${data}/pg_hba.conf`,
+      ident_file: `${data}/pg_ident.conf`,
+      listen_addresses: '',
+      port,
+      cluster_name: 'beside',
+      fsync: 'off',
+      // All WAL is in its folder already.
+      restore_command: 'false',
+      recovery_target_time: time.replace('Z', '+00'),
+      recovery_target_inclusive: 'off',
+      recovery_target_action: 'promote',
+    }
+    await writeFile(`${data}/recovery.signal`, '')
+    await rm(`${paths.sockets}/.s.PGSQL.${port}.lock`, { force: true })
+    const argv = [`--config-file=${paths.settings}`, ...Object.entries(settings).map((pair) => `--${pair.join('=')}`)]
+    const env = { LC_ALL: 'C.UTF-8', PATH: '/usr/bin:/bin' }
+    const child = spawn(`${paths.programs}/postgres`, argv, { ...this.#account, cwd: data, env, stdio: 'pipe' })
+    this.#child = child
+    let said = ''
+    child.stderr.setEncoding('utf8').on('data', (text: string) => (said = (said + text).slice(-20_000)))
+    const state = { hasEnded: false }
+    child.once('close', () => (state.hasEnded = true))
+    while (!(await this.#isReplayed())) {
+      if (state.hasEnded) {
+        const why = /startup: (?:FATAL|PANIC): +(.*)/.exec(said)?.[1] ?? said.trim().split('\n').at(-1)
+        throw new Error(`expected an archive that reaches ${time}, saw Postgres end: ${why}`)
+      }
+      await pause(lookEveryMs)
+    }
+  }
+
+  async #isReplayed(): Promise<boolean> {
+    const session = await Session.open(localTarget(this.#cluster, 'agent-beside')).catch(() => null)
+    const answer = await session?.query('SELECT pg_is_in_recovery() AS replays', [], 2000).catch(() => null)
+    session?.close()
+    return answer?.rows[0]?.['replays'] === false
+  }
+}

@@ -1,0 +1,56 @@
+// Whether a pattern fits the rest of a topology, and the load of a runbook.
+import { dataSetsOf, mostFurtherDataSets } from '#protocol/data-set.ts'
+import { patterns, usualPattern } from '#protocol/patterns/patterns.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { areasUsing } from '#protocol/users.ts'
+import { valueWord } from '#world/topology-difference.ts'
+import type { Problem } from './problems.ts'
+
+type Patterned = Pick<Topology, 'pattern' | 'regions' | 'areas' | 'witness' | 'home' | 'more-data-sets'>
+
+/** The values that come with a topology's pattern. None for more regions than it can have: that is told of the pattern. */
+export function impliedBy(topology: Pick<Topology, 'pattern' | 'regions' | 'home'>): Readonly<Record<string, unknown>> {
+  const { implies, usersHaveHomes } = patterns[topology.pattern]
+  return usersHaveHomes === true && topology.regions.length > mostFurtherDataSets + 1 ? {} : (implies?.(topology) ?? {})
+}
+
+/** Where a pattern can't be, as the end of a sentence; null: it can. */
+function misfit(topology: Patterned): string | null {
+  const { standby, usersHaveHomes } = patterns[topology.pattern]
+  const { regions } = topology
+  if (standby === null && usersHaveHomes !== true) return null
+  if (regions.length === 1) return 'in a world of one region: it has no standby'
+  if (standby !== null && Object.keys(topology['more-data-sets']).length > 0)
+    return 'beside more-data-sets: a region has one size for all of them'
+  if (usersHaveHomes !== true) return null
+  if (regions.length > mostFurtherDataSets + 1)
+    return `in a world of more than ${mostFurtherDataSets + 1} regions: it can't have a data set for each`
+  const lonely = dataSetsOf(topology).find(
+    ({ home }) => regions.includes(home) && areasUsing(topology, home).length === 0,
+  )
+  return lonely === undefined ? null : `where no client area is near region ${lonely.home}: it would be home to nobody`
+}
+
+/** Paths are from the topology on. */
+export function patternProblems(topology: Patterned): readonly Problem[] {
+  const { pattern } = topology
+  const where = misfit(topology)
+  if (where !== null)
+    return [{ path: ['pattern'], expected: `expected ${usualPattern} ${where}`, found: JSON.stringify(pattern) }]
+  return Object.entries(impliedBy(topology)).flatMap(([key, value]) => {
+    const [wanted, found] = [valueWord(value), valueWord(Reflect.get(topology, key))]
+    const expected = `expected no ${key} beside pattern: ${pattern}, which has ${wanted}`
+    return wanted === found ? [] : [{ path: [key], expected, found: found || 'none' }]
+  })
+}
+
+/** A data set without load has no figures. */
+export function unusedHomes({ topology, load }: Runbook): readonly Problem[] {
+  return dataSetsOf(topology).flatMap(({ home }) => {
+    const areas = areasUsing(topology, home)
+    if (areas.some((area) => load.from.includes(area))) return []
+    const expected = `expected ${areas.join(' or ')} among them: in ${topology.pattern} nobody else uses region ${home}`
+    return [{ path: ['load', 'from'], expected, found: load.from.join(', ') }]
+  })
+}

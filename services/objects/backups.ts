@@ -1,0 +1,119 @@
+// The backups in this store, as pgBackRest lists and verifies them.
+import { z } from 'zod'
+import { type Backup, type BackupsReply, repositoryOf, type VerifyReply } from '#protocol/backups.ts'
+import { history } from '#protocol/epoch.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { pgbackrest, type PgbackrestOptions } from '#runtime/pgbackrest.ts'
+
+/** Nobody restores what is older, and each costs a process. */
+const mostEpochs = 3
+
+/** Of `pgbackrest info --output=json`. */
+const info = z.array(
+  z.object({
+    status: z.object({ code: z.number(), message: z.string() }),
+    repo: z.array(z.object({ status: z.object({ message: z.string() }) })),
+    db: z.array(z.object({ 'system-id': z.number() })),
+    backup: z.array(
+      z.object({
+        label: z.string(),
+        type: z.enum(['full', 'diff', 'incr']),
+        timestamp: z.object({ stop: z.number() }),
+        archive: z.object({ start: z.string(), stop: z.string() }),
+        info: z.object({ size: z.number(), repository: z.object({ delta: z.number() }) }),
+        annotation: z.object({ history: z.string() }),
+      }),
+    ),
+  }),
+)
+/** All is well, or the first backup is still to come. */
+const readable: ReadonlySet<number> = new Set([0, 2])
+
+/** @throws Error if the repository can't be read */
+export function parseInfo(epoch: number, text: string): readonly Backup[] {
+  const [stanza] = info.parse(JSON.parse(text))
+  if (stanza === undefined) throw new Error('it has no stanza')
+  const { status, repo, db, backup } = stanza
+  if (!readable.has(status.code)) throw new Error((repo[0]?.status.message ?? status.message).split('\n')[0])
+  return backup.toReversed().map(({ label, type, timestamp, archive, info: sizes, annotation }) => ({
+    epoch,
+    label,
+    type,
+    endedMs: timestamp.stop * 1000,
+    bytes: sizes.size,
+    storedBytes: sizes.repository.delta,
+    walFrom: archive.start,
+    walTo: archive.stop,
+    history: history.parse(JSON.parse(annotation.history)),
+    system: db.at(-1)?.['system-id'] ?? 0,
+  }))
+}
+
+/**
+ * What `pgbackrest verify --verbose --output=text` has found. A backup that it does not call valid is not taken for it.
+ * @returns the flaw of a backup by its label, and those of the archive
+ */
+export function parseVerify(text: string): { flawOf(label: string): string | null; readonly troubles: string[] } {
+  const lines = text.split('\n').map((line) => line.trim())
+  const countsAfter = (index: number): string =>
+    (lines[index + 1] ?? '')
+      .split(', ')
+      .filter((each) => /^[a-z ]+: [1-9]\d*$/.test(each))
+      .join(', ')
+  const troubles = lines.flatMap((line, index) => {
+    const [, checked, valid] = /^archiveId: .*total WAL checked: (\d+), total valid WAL: (\d+)/.exec(line) ?? []
+    return checked === valid ? [] : [`${valid} of ${checked} segments of WAL are whole (${countsAfter(index)})`]
+  })
+  const flawOf = (label: string): string | null => {
+    const index = lines.findIndex((line) => line.startsWith(`backup: ${label}, `))
+    const status = /status: ([^,]+)/.exec(lines[index] ?? '')?.[1] ?? 'not verified'
+    return status === 'valid' ? null : (index === -1 ? '' : countsAfter(index)) || status
+  }
+  return { flawOf, troubles }
+}
+
+export class Backups {
+  readonly #keys: () => readonly string[]
+  readonly #optionsOf: (dataSet: string, epoch: number) => PgbackrestOptions
+
+  /** @param keys all that the store has ever had */
+  constructor(keys: () => readonly string[], optionsOf: (dataSet: string, epoch: number) => PgbackrestOptions) {
+    this.#keys = keys
+    this.#optionsOf = optionsOf
+  }
+
+  /** The newest first. */
+  #epochsOf(dataSet: string): readonly number[] {
+    const prefix = repositoryOf(dataSet, 0).slice(0, -1)
+    const ofDataSet = this.#keys().filter((key) => key.startsWith(prefix))
+    return [...new Set(ofDataSet.map((key) => Number.parseInt(key.slice(prefix.length), 10)))].sort(
+      (left, right) => right - left,
+    )
+  }
+
+  async list(dataSet: string, only?: number): Promise<BackupsReply> {
+    const reply: BackupsReply = { backups: [], troubles: [] }
+    for (const epoch of this.#epochsOf(dataSet).filter((each) => each === (only ?? each))) {
+      if (new Set(reply.backups.map((each) => each.epoch)).size === mostEpochs) break
+      try {
+        const argv = ['info', `--stanza=${dataSet}`, '--output=json']
+        reply.backups.push(...parseInfo(epoch, await pgbackrest(argv, this.#optionsOf(dataSet, epoch))))
+      } catch (error) {
+        reply.troubles.push(`the repository of epoch ${epoch} can't be read: ${messageOf(error)}`)
+      }
+    }
+    return reply
+  }
+
+  async verify(dataSet: string, only?: number): Promise<VerifyReply> {
+    const { backups, troubles } = await this.list(dataSet, only)
+    const reply: VerifyReply = { backups: [], troubles }
+    for (const [epoch, ofEpoch] of Map.groupBy(backups, (each) => each.epoch)) {
+      const argv = ['verify', `--stanza=${dataSet}`, '--verbose', '--output=text']
+      const found = parseVerify(await pgbackrest(argv, this.#optionsOf(dataSet, epoch)))
+      reply.backups.push(...ofEpoch.map((each) => ({ ...each, flaw: found.flawOf(each.label) })))
+      reply.troubles.push(...found.troubles.map((each) => `epoch ${epoch}: ${each}`))
+    }
+    return reply
+  }
+}

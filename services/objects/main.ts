@@ -1,0 +1,112 @@
+// A region's object store: runs Versity S3 Gateway, and copies what the stores of the other regions hold (docs/decisions/015).
+import { execFileSync, spawn } from 'node:child_process'
+import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
+import { Agent } from 'node:https'
+import { S3Client } from '@aws-sdk/client-s3'
+import fastify from 'fastify'
+import { z } from 'zod'
+import { otherRegions } from '#protocol/layout.ts'
+import { ports } from '#protocol/sites.ts'
+import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
+import { createLog } from '#runtime/log.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { repositoryOptions, storeCredentials, storeRegion } from '#runtime/pgbackrest.ts'
+import { repeat } from '#runtime/repeat.ts'
+import { untilAnswered } from '#runtime/wait.ts'
+import { Backups } from './backups.ts'
+import { Changes } from './changes.ts'
+import { replicate } from './replicate.ts'
+import { createRoutes } from './routes.ts'
+import { Store } from './store.ts'
+
+const volume = '/var/lib/firedrill/objects'
+const certificateFile = `${volume}/certificate.pem`
+const keyFile = `${volume}/key.pem`
+const eventsPort = 9001
+/** Events are sent once, and may be lost: a scan finds what they have missed. */
+const scanEveryMs = 60_000
+const startsWithinMs = 120_000
+
+const config = loadRegionConfig()
+const { site: region } = config
+const host = `objects.${region}`
+const log = createLog('objects', config.logLevel, { site: region })
+const secrets = await loadSecrets(config)
+const credentials = storeCredentials(secrets)
+
+function makeCertificate(): void {
+  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', keyFile]
+  const names = ['-subj', `/CN=${host}`, '-addext', `subjectAltName=DNS:${host}`]
+  execFileSync('openssl', ['req', '-x509', '-days', '3650', ...key, ...names, '-out', `${certificateFile}.next`], {
+    stdio: 'pipe',
+  })
+  renameSync(`${certificateFile}.next`, certificateFile)
+}
+
+function startVersity(): void {
+  const [current, older] = [`${volume}/buckets`, `${volume}/versions`]
+  for (const folder of [current, older]) mkdirSync(folder, { recursive: true })
+  const listening = ['--port', `:${ports.objects}`, '--cert', certificateFile, '--key', keyFile, '--keep-alive']
+  const events = ['--event-webhook-url', `http://127.0.0.1:${eventsPort}/`]
+  const env = { ROOT_ACCESS_KEY_ID: credentials.accessKeyId, ROOT_SECRET_ACCESS_KEY: credentials.secretAccessKey }
+  const argv = [...listening, ...events, '--quiet', 'posix', '--versioning-dir', older, current]
+  spawn('/usr/local/bin/versitygw', argv, { env, stdio: ['ignore', 'ignore', 'inherit'] }).once('exit', (code) => {
+    log.fatal({ code }, 'the S3 server has ended')
+    process.exit(1)
+  })
+}
+
+/** As S3 sends its event notifications. Versity tries the address with a body of another shape. */
+const notification = z.object({
+  Records: z
+    .array(z.object({ s3: z.object({ object: z.object({ key: z.string(), versionId: z.string().nullish() }) }) }))
+    .default([]),
+})
+
+async function listenForEvents(store: Store, notice: (prefix: string) => Promise<void>): Promise<void> {
+  const server = fastify({ logger: false })
+  server.post('/', (incoming) => {
+    for (const { s3 } of notification.parse(incoming.body).Records)
+      if (!store.changes.has(s3.object.key, s3.object.versionId ?? '')) void notice(s3.object.key)
+    return {}
+  })
+  await server.listen({ host: '127.0.0.1', port: eventsPort })
+}
+
+if (!existsSync(certificateFile)) makeCertificate()
+const certificate = readFileSync(certificateFile, 'utf8')
+const s3 = new S3Client({
+  endpoint: `https://${host}:${ports.objects}`,
+  region: storeRegion,
+  forcePathStyle: true,
+  credentials,
+  requestHandler: { httpsAgent: new Agent({ ca: certificate, keepAlive: true }) },
+  requestChecksumCalculation: 'WHEN_REQUIRED',
+  responseChecksumValidation: 'WHEN_REQUIRED',
+  // Who calls tries again, with a body that can be read again.
+  maxAttempts: 1,
+})
+const store = new Store(s3, new Changes(`${volume}/changes.ndjson`, () => performance.now()))
+const notice = (prefix: string): Promise<void> =>
+  store.notice(prefix).catch((error: unknown) => log.warn({ reason: messageOf(error) }, 'the store was not listed'))
+
+await listenForEvents(store, notice)
+startVersity()
+await untilAnswered(() => store.makeBucket(), startsWithinMs, new AbortController().signal)
+// Before anything is copied: what the log lacks would be fetched a second time.
+await store.notice('')
+repeat(() => notice(''), scanEveryMs)
+
+const others = otherRegions(config, region)
+const backups = new Backups(
+  () => store.changes.keys(),
+  (dataSet, epoch) => repositoryOptions({ host, certificateFile, secrets, dataSet, epoch }),
+)
+const server = createRoutes({ token: secrets.control, others, certificate, store, backups, log })
+await server.listen({ host: '0.0.0.0', port: ports.control })
+for (const other of others) {
+  const source = { authority: `objects.${other}:${ports.control}`, token: secrets.control, region }
+  void replicate(source, store, log.child({ from: other }))
+}
+log.info(store.changes.totals, 'open')
+process.on('SIGTERM', () => process.exit(0))

@@ -1,0 +1,80 @@
+// Copies every version of another region's store, in the order of its log. So whatever is here is a beginning of what was there.
+import { buffer } from 'node:stream/consumers'
+import type { Readable } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { request } from 'undici'
+import type { Region } from '#protocol/sites.ts'
+import { call, keptConnections } from '#runtime/http.ts'
+import type { Log } from '#runtime/log.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { type Change, changesReply } from './changes.ts'
+import type { Store } from './store.ts'
+
+/** The source answers after so long that it has nothing. */
+export const longPollMs = 1000
+const silentMs = 3000
+const againAfterMs = 500
+/** Small ones are fetched side by side: one after another, each would cost a round trip. */
+const ahead = { count: 32, bytes: 256 * 1024 }
+
+export interface Source {
+  /** Of its control listener. */
+  readonly authority: string
+  readonly token: string
+  /** Who copies. */
+  readonly region: Region
+}
+
+const dispatcher = keptConnections(ahead.count)
+
+async function fetchVersion({ authority, token }: Source, { key, versionId }: Change): Promise<Readable> {
+  const headers = { authorization: `Bearer ${token}` }
+  const { statusCode, body } = await request(`http://${authority}/version`, {
+    dispatcher,
+    headers,
+    query: { key, versionId },
+    headersTimeout: silentMs,
+    bodyTimeout: silentMs,
+  })
+  if (statusCode === 200) return body
+  throw new Error(`expected ${key} of ${authority}, saw status ${statusCode}: ${await body.text()}`)
+}
+
+async function copyAll(source: Source, store: Store, changes: readonly Change[], log: Log): Promise<void> {
+  const wanted = changes.filter((each) => store.changes.wants(each))
+  for (let first = 0; first < wanted.length; first += ahead.count) {
+    const some = wanted.slice(first, first + ahead.count)
+    const small = await Promise.all(
+      some.map(async (each) =>
+        each.etag === null || each.bytes > ahead.bytes ? null : buffer(await fetchVersion(source, each)),
+      ),
+    )
+    for (const [index, each] of some.entries())
+      await store
+        .copy(each, async () => small[index] ?? fetchVersion(source, each))
+        .catch((error: Error) => {
+          if (error.name !== 'BadDigest') throw error
+          log.warn({ key: each.key }, 'a damaged object is not copied: another region may have it whole')
+        })
+  }
+}
+
+/** For as long as the process lives. After a restart of either side it reads the log from its beginning, and fetches what it lacks. */
+export async function replicate(source: Source, store: Store, log: Log): Promise<never> {
+  let place = { run: '', from: 0 }
+  let told = ''
+  for (;;) {
+    try {
+      const path = `/changes?region=${source.region}&run=${place.run}&from=${place.from}`
+      const asked = { ...source, method: 'GET', path, reply: changesReply, timeoutMs: longPollMs + silentMs } as const
+      const { run, from, changes } = await call(asked)
+      await copyAll(source, store, changes, log)
+      place = { run, from: from + changes.length }
+      told = ''
+    } catch (error) {
+      if (messageOf(error) !== told) log.warn({ reason: messageOf(error) }, 'replication waits')
+      told = messageOf(error)
+      await sleep(againAfterMs)
+    }
+  }
+}
