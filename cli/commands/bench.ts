@@ -5,6 +5,7 @@ import { benchKinds, type BenchKind } from '#lab/bench/bench.ts'
 import { runBench } from '#lab/bench/run-bench.ts'
 import { allBenched } from '#lab/bench/failover.ts'
 import { guardTopology } from '#lab/bench/guard.ts'
+import { restoreTopology } from '#lab/bench/restore.ts'
 import { faultKinds } from '#protocol/faults.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
@@ -27,6 +28,7 @@ interface BenchOptions extends RecreateOptions {
   readonly duration: number
   readonly rate: number
   readonly kind: readonly string[]
+  readonly megabytes: readonly number[]
   readonly json?: true
 }
 
@@ -36,7 +38,7 @@ export function registerBench(program: Command): void {
   const command = program
     .command('bench')
     .description(
-      'measure: failover (many drills), steady (false failovers), wan (delay and throughput), footprint (memory, CPU), growth (disk and memory use after a long write load), guard (how long the faults of a killed drill last), gate (what the gate before an app costs)',
+      'measure: failover (many drills), steady (false failovers), wan (delay and throughput), footprint (memory, CPU), growth (disk and memory use after a long write load), guard (how long the faults of a killed drill last), gate (what the gate before an app costs), restore (how the RTO of cold standby grows with the data)',
     )
     .addArgument(new Argument('<kind>', 'what to measure').choices([...benchKinds]))
     .addOption(worldOption())
@@ -48,6 +50,11 @@ export function registerBench(program: Command): void {
     .option('--rate <number>', 'growth: operations per second', wholeNumber('--rate', 10, 1000), 300)
     .addOption(
       new Option('--kind <fault>', 'guard: only this one (repeatable)').argParser(faultKindFrom).default([], 'all'),
+    )
+    .addOption(
+      new Option('--megabytes <numbers>', 'restore: sizes of the data')
+        .argParser((text) => text.split(',').map(wholeNumber('--megabytes', 50, 1_000_000)))
+        .default([100, 1000, 4000], '100,1000,4000'),
     )
     .option('--json', 'print the figures as JSON')
     .addHelpText(
@@ -85,6 +92,7 @@ async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
     durationMs: options.duration,
     rate: options.rate,
     kinds: options.kind,
+    sizes: options.megabytes.map((each) => each * 1e6),
     drillsFolder: join(checkout, 'drills'),
     stateFile,
     progress: drillProgress,
@@ -96,6 +104,7 @@ async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
 }
 
 async function topologyFor(kind: BenchKind, file: string | undefined): Promise<Topology> {
+  if (file === undefined && kind === 'restore') return topologyFrom({ ...restoreTopology, set: [] })
   if (file === undefined) return topologyShape.parse(kind === 'guard' ? guardTopology : {})
   if (!ofAnyWorld.includes(kind))
     throw new EnvironmentError(

@@ -4,7 +4,7 @@ import type { Verdict } from '#protocol/journal.ts'
 import type { LoadedRunbook } from '#runbook/validate.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 
-export const benchKinds = ['failover', 'steady', 'wan', 'footprint', 'growth', 'guard', 'gate'] as const
+export const benchKinds = ['failover', 'steady', 'wan', 'footprint', 'growth', 'guard', 'gate', 'restore'] as const
 export type BenchKind = (typeof benchKinds)[number]
 
 export interface BenchOptions {
@@ -20,6 +20,8 @@ export interface BenchOptions {
   readonly rate: number
   /** guard: which kinds of faults; empty for all. */
   readonly kinds: readonly string[]
+  /** restore: of the data, bytes. */
+  readonly sizes: readonly number[]
   readonly drillsFolder: string
   /** failover: finished runs are kept in this file, and those of an interrupted bench are not repeated. */
   readonly stateFile: string

@@ -5,6 +5,7 @@ import { benchFootprint } from './footprint.ts'
 import { benchGate } from './gate.ts'
 import { benchGrowth } from './growth.ts'
 import { benchGuard } from './guard.ts'
+import { benchRestore } from './restore.ts'
 import { benchSteady } from './steady.ts'
 import { benchWan } from './wan.ts'
 
@@ -16,6 +17,7 @@ const benches: Readonly<Record<BenchKind, (options: BenchOptions) => Promise<Ben
   growth: benchGrowth,
   guard: benchGuard,
   gate: benchGate,
+  restore: benchRestore,
 }
 
 export function runBench(options: BenchOptions): Promise<BenchResult> {
