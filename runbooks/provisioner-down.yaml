@@ -9,7 +9,7 @@ method:
   - hold: 10s
   - fault: { id: cloud, kind: provisioner-down, target: provisioner, background: true }
   - fault: { id: outage, kind: power-loss, target: region a }
-  - wait-for: { event: failover-complete, within: 30s }
+  - wait-for: { event: suspected, within: 30s }
   - hold: 15s
   - heal: cloud
   - wait-for: { event: write-acked, within: 60s }
