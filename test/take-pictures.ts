@@ -1,6 +1,6 @@
 // Takes the pictures of docs/pictures: the dashboard in the midst of region-loss, and the report of that same drill, at 1280 and 390 px,
 // light and dark. `npm run pictures`, or of them
-// `npm run pictures data-sets` alone; it makes and removes worlds of its own.
+// `npm run pictures data-sets` or those of one pattern, `npm run pictures cold-standby`, alone; it makes and removes worlds of its own.
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url'
 import type { Browser, Page } from 'playwright-core'
 import { dashboardAddress, urlOf } from '#observe/dashboard/address.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
+import { type PatternName, patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { dashboardFile } from '#world/host/world-files.ts'
 import { openChromium } from './rigs/chromium.ts'
@@ -22,10 +23,12 @@ const looks = [
   { name: '390-light', width: 390, colorScheme: 'light' },
   { name: '390-dark', width: 390, colorScheme: 'dark' },
 ] as const
+type Look = (typeof looks)[number]
+const light = looks.filter(({ colorScheme }) => colorScheme === 'light')
 
 /** One page in all looks: several would take the world's processors from it. */
-async function takeAll(page: Page, what: string, height: number): Promise<void> {
-  for (const { name, width, colorScheme } of looks) {
+async function takeAll(page: Page, what: string, height: number, wanted: readonly Look[] = looks): Promise<void> {
+  for (const { name, width, colorScheme } of wanted) {
     await page.setViewportSize({ width, height })
     await page.emulateMedia({ colorScheme })
     await page.screenshot({ path: join(folder, `${what}-${name}.png`) })
@@ -35,8 +38,8 @@ async function takeAll(page: Page, what: string, height: number): Promise<void> 
 const dashboardUrl = (): string => urlOf(dashboardAddress.parse(JSON.parse(readFileSync(dashboardFile(world), 'utf8'))))
 
 /** The dashboard of a new world. */
-async function openDashboard(browser: Browser, topology: string): Promise<Page> {
-  const up = await firedrill('up', '--world', world, '--topology', topology)
+async function openDashboard(browser: Browser, ...options: readonly string[]): Promise<Page> {
+  const up = await firedrill('up', '--world', world, ...options)
   assert.equal(up.exitCode, 0, up.stderr)
   const page = await browser.newPage({ viewport: { width: 1280, height: 1250 } })
   await page.goto(dashboardUrl())
@@ -60,7 +63,7 @@ async function openReport(page: Page): Promise<void> {
 }
 
 async function takeBoth(browser: Browser): Promise<void> {
-  const page = await openDashboard(browser, 'standard')
+  const page = await openDashboard(browser)
   await page.keyboard.press('d')
   await page.locator('dialog[open] button[type=submit]').click()
   await untilMoved(page)
@@ -71,7 +74,7 @@ async function takeBoth(browser: Browser): Promise<void> {
 
 /** What differs where there are several data sets. Each has the whole load, which two processors don't carry beside a browser. */
 async function takeDataSets(browser: Browser): Promise<void> {
-  const page = await openDashboard(browser, 'two-data-sets')
+  const page = await openDashboard(browser, '--topology', 'two-data-sets')
   const drill = firedrill('run', 'region-loss', '--world', world, '--set', 'load.rate=20/s')
   await untilMoved(page)
   await page.locator('[data-set="orders"][data-primary]:not([data-primary="a"])').waitFor({ timeout: slowMs })
@@ -85,12 +88,26 @@ async function takeDataSets(browser: Browser): Promise<void> {
   await page.locator('section[aria-labelledby="data-sets"]').screenshot({ path: join(folder, 'data-sets-report.png') })
 }
 
+/** The dashboard at rest, and the report of a short region loss. */
+async function takePattern(browser: Browser, pattern: PatternName): Promise<void> {
+  const page = await openDashboard(browser, '--pattern', pattern)
+  await takeAll(page, `${pattern}-dashboard`, 900, light)
+  await page.goto('about:blank')
+  const short = ['load.rate=30/s', 'objectives={}', 'method[0].hold=5s', 'method[3].hold=8s']
+  await firedrill('run', 'region-loss', '--world', world, ...short.flatMap((each) => ['--set', each]))
+  await page.goto(pathToFileURL(join(checkout, 'drills', 'latest', 'report.html')).href)
+  await takeAll(page, `${pattern}-report`, 1100, light)
+}
+
+const takers: Record<string, (browser: Browser) => Promise<void>> = { usual: takeBoth, 'data-sets': takeDataSets }
+for (const pattern of patternNames) if (pattern !== usualPattern) takers[pattern] = (each) => takePattern(each, pattern)
+
 const browser = await openChromium()
 if ('missing' in browser) throw new Error(browser.missing)
 mkdirSync(folder, { recursive: true })
 const [only] = process.argv.slice(2)
 try {
-  for (const [name, take] of Object.entries({ usual: takeBoth, 'data-sets': takeDataSets })) {
+  for (const [name, take] of Object.entries(takers)) {
     if (only !== undefined && only !== name) continue
     try {
       await take(browser)

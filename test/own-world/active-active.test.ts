@@ -1,4 +1,4 @@
-// Two data sets with different homes on the same hosts: losing a region for real moves only the one that is at home there.
+// Active-active: three data sets on the same hosts. Losing a region for real moves only the one that is at home there.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
@@ -9,22 +9,23 @@ import { firedrill } from '../rigs/firedrill.ts'
 import { shortDrill } from '../rigs/short-drill.ts'
 import { testWorldName } from '../rigs/world-name.ts'
 
-const world = testWorldName('sets')
+const world = testWorldName('active')
 const settings = [...shortDrill, 'method[7].hold=3s'].flatMap((each) => ['--set', each])
 
 after(async () => {
   await removeWorld(dockerOf(loadHostConfig()), world)
 })
 
-void test('losing region a moves orders and brings it home again; stock stays in b; neither loses an acked write', async () => {
-  const topology = ['--topology', 'two-data-sets']
+void test('losing region a moves orders and brings it home again; the other homes stay; none loses an acked write', async () => {
+  const topology = ['--pattern', 'active-active']
   const argv = ['run', 'region-loss', ...topology, '--world', world, '--seed', '1', '--json', ...settings]
   const { stdout, stderr } = await firedrill(...argv)
   assert.notEqual(stdout, '', stderr)
   const { dataSets = {}, drill, interruption } = journalShape.parse(JSON.parse(stdout))
   assert.equal(interruption, null)
-  const seen = Object.entries(dataSets).map(([name, { epochs, rpo, splitBrain, requests }]) => ({
+  const seen = Object.entries(dataSets).map(([name, { epochs, rpo, rto, splitBrain, requests }]) => ({
     name,
+    users: Object.keys(rto.areas).join(),
     primaries: epochs.map(({ region }) => region).join(),
     lost: [rpo.postgres.lostCount, rpo.kafka.lostCount, rpo.redis.lostCount],
     split: splitBrain.count,
@@ -34,8 +35,9 @@ void test('losing region a moves orders and brings it home again; stock stays in
   assert.deepEqual(
     seen,
     [
-      { name: 'orders', primaries: 'a,b,a', ...sound },
-      { name: 'stock', primaries: 'b', ...sound },
+      { name: 'orders', users: 'na', primaries: 'a,b,a', ...sound },
+      { name: 'orders2', users: 'eu', primaries: 'b', ...sound },
+      { name: 'orders3', users: 'ap', primaries: 'c', ...sound },
     ],
     drill,
   )

@@ -11,6 +11,11 @@ const elsewhere: ReadonlySet<FaultKind> = new Set([
   ...[...networkForms.map(([form]) => form), ...storeForms].map(({ kind }) => kind),
   // It needs a Postgres with a disk of its own: ../own-world/region-loss-lagging.test.ts has one.
   'disk-full',
+  // They need backups: ../own-world/cold-standby.test.ts has them.
+  'bad-delete',
+  'bad-deploy',
+  'bad-backup',
+  'backups-deleted',
 ])
 
 describe('every fault in a healthy world', () => {
