@@ -49,7 +49,7 @@ function regionLines(status: WorldStatus, region: Region): string[] {
     `region ${region} (designed ${designedRole(region, status.topology.home)})${status.standbys.includes(region) ? ', at its standby size' : ''}`,
     `  containers  ${containersLine(status, region)}`,
     `  controller  ${controllerLine(controller)}`,
-    `  postgres    ${postgresLine(status, region)}`,
+    `  postgres    ${isResting(status, region) ? 'dormant: the region holds backups only' : postgresLine(status, region)}`,
     ...status.others.flatMap((other) => dataSetLines(other, region)),
     `  room        ${roomLine(status, region)}`,
     '',
@@ -99,6 +99,10 @@ function controllerLine(controller: WorldStatus['controllers'][number] | undefin
 function aloneWords({ alone, primary }: EpochRecord): string {
   if (alone === null) return ''
   return alone === primary ? ', which commits alone: the other region is behind' : `; ${alone} has to be back first`
+}
+
+function isResting({ topology, standbys }: WorldStatus, site: Region): boolean {
+  return isAmong(dormantIn(topology, standbys), { site, service: 'postgres' })
 }
 
 /** As the controller that has the latest heartbeat of the agent tells it. */

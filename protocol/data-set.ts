@@ -53,6 +53,10 @@ export function dataSetsOf(stated: StatedDataSets): readonly DataSet[] {
   return [firstOf(stated), ...others]
 }
 
+export function homesOf(stated: StatedDataSets): readonly Region[] {
+  return dataSetsOf(stated).map(({ home }) => home)
+}
+
 /** Those that a region holds. */
 export function heldIn(dataSets: readonly DataSet[], region: Region): readonly DataSet[] {
   return dataSets.filter(({ replicas }) => replicas.includes(region))

@@ -36,7 +36,14 @@ export function successorsOf(
   const cost = (region: Region): number => {
     if (typeof policy !== 'string') return policy.includes(region) ? policy.indexOf(region) : policy.length
     if (policy === 'capacity') return all.filter((each) => each.home === region && region !== home).length
-    const areas = policy === 'nearest' ? areasUsing(world, home) : []
+    const areas =
+      policy === 'nearest'
+        ? areasUsing(
+            world,
+            home,
+            all.map((each) => each.home),
+          )
+        : []
     return areas.reduce((sum, area) => sum + baseDelayMs(world, area, region), 0)
   }
   const by = typeof policy === 'string' ? policy : 'a list'

@@ -1,10 +1,20 @@
 // Whose users the clients of an area are.
-import { areasOf, type Layout, nearestRegion } from './layout.ts'
+import { areasOf, baseDelayMs, type Layout } from './layout.ts'
 import { type PatternName, patterns } from './patterns/patterns.ts'
 import type { Area, Region } from './sites.ts'
 
-/** The client areas that use the data set with this home. */
-export function areasUsing(world: Layout & { readonly pattern: PatternName }, home: Region): readonly Area[] {
-  const { usersHaveHomes = false } = patterns[world.pattern]
-  return areasOf(world).filter((area) => !usersHaveHomes || nearestRegion(world, area) === home)
+/**
+ * The client areas that use the data set with this home.
+ * @param homes of all data sets; of two that are equally near, the first one counts
+ */
+export function areasUsing(
+  world: Layout & { readonly pattern: PatternName },
+  home: Region,
+  homes: readonly Region[],
+): readonly Area[] {
+  const distance = (area: Area, region: Region): number =>
+    world.areas[area] === region ? 0 : baseDelayMs(world, area, region)
+  const homeOf = (area: Area): Region | undefined =>
+    homes.toSorted((left, right) => distance(area, left) - distance(area, right))[0]
+  return areasOf(world).filter((area) => patterns[world.pattern].usersHaveHomes !== true || homeOf(area) === home)
 }

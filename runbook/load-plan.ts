@@ -1,4 +1,5 @@
 // What each load client of a drill is given to do, from the runbook. Pure.
+import { homesOf } from '#protocol/data-set.ts'
 import type { LoadPlan } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -17,7 +18,8 @@ function inFlightLimit(ratePerSecond: number, timeoutMs: number): number {
 
 /** The share of a runbook's load that the data set with this home gets. An area sends as much to each data set that it uses. */
 export function loadOn({ load, topology }: Runbook, home: Region): Runbook['load'] {
-  const from = load.from.filter((area) => areasUsing(topology, home).includes(area))
+  const users = areasUsing(topology, home, homesOf(topology))
+  const from = load.from.filter((area) => users.includes(area))
   return from.length === load.from.length ? load : { ...load, from, rate: (load.rate * from.length) / load.from.length }
 }
 

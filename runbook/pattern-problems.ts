@@ -1,5 +1,5 @@
 // Whether a pattern fits the rest of a topology, and the load of a runbook.
-import { dataSetsOf, mostFurtherDataSets } from '#protocol/data-set.ts'
+import { homesOf, mostFurtherDataSets } from '#protocol/data-set.ts'
 import { patterns, usualPattern } from '#protocol/patterns/patterns.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -26,10 +26,9 @@ function misfit(topology: Patterned): string | null {
   if (usersHaveHomes !== true) return null
   if (regions.length > mostFurtherDataSets + 1)
     return `in a world of more than ${mostFurtherDataSets + 1} regions: it can't have a data set for each`
-  const lonely = dataSetsOf(topology).find(
-    ({ home }) => regions.includes(home) && areasUsing(topology, home).length === 0,
-  )
-  return lonely === undefined ? null : `where no client area is near region ${lonely.home}: it would be home to nobody`
+  const homes = homesOf(topology)
+  const lonely = homes.find((home) => regions.includes(home) && areasUsing(topology, home, homes).length === 0)
+  return lonely === undefined ? null : `where no client area is near region ${lonely}: it would be home to nobody`
 }
 
 /** Paths are from the topology on. */
@@ -47,8 +46,8 @@ export function patternProblems(topology: Patterned): readonly Problem[] {
 
 /** A data set without load has no figures. */
 export function unusedHomes({ topology, load }: Runbook): readonly Problem[] {
-  return dataSetsOf(topology).flatMap(({ home }) => {
-    const areas = areasUsing(topology, home)
+  return homesOf(topology).flatMap((home, _, homes) => {
+    const areas = areasUsing(topology, home, homes)
     if (areas.some((area) => load.from.includes(area))) return []
     const expected = `expected ${areas.join(' or ')} among them: in ${topology.pattern} nobody else uses region ${home}`
     return [{ path: ['load', 'from'], expected, found: load.from.join(', ') }]

@@ -11,7 +11,7 @@ import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { holdOn } from '../held.ts'
 import { shell } from '../proof/disk-aside.ts'
 import { runningNames, runningTargets } from '../proof/stores.ts'
-import { nameOf, regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { nameOf, regionOf, servicesOf } from '../proof/targets.ts'
 
 const copiedWithinMs = 60_000
 /** Each version of a store is asked for. */
@@ -31,6 +31,9 @@ const ofStores = {
   touches: (layout, { target }) => servicesOf(layout, target).map(nameOf),
   strikes: (layout, { target }) => servicesOf(layout, target).map(nameOf),
 } satisfies Partial<FaultHandler>
+
+const regionsHit = ({ topology }: RunningWorld, target: string): readonly Region[] =>
+  servicesOf(topology, target).map(({ site }) => regionOf(topology, site ?? ''))
 
 async function runningStores(world: RunningWorld): Promise<readonly Region[]> {
   const running = await runningNames(world)
@@ -85,7 +88,7 @@ export const badBackup: FaultHandler<'bad-backup'> = {
   },
 
   async prove(world, { target }) {
-    const seen = regionsOfServices(world.topology, target).map(async (region) => {
+    const seen = regionsHit(world, target).map(async (region) => {
       const damaged = (await verifyBackups(world, region)).backups.find(({ flaw }) => flaw !== null)
       if (damaged === undefined) throw new FaultUnproven(`expected a damaged backup in objects.${region}, saw none`)
       return `objects.${region}: backup ${damaged.label} is damaged (${damaged.flaw})`
@@ -106,8 +109,7 @@ export const badBackup: FaultHandler<'bad-backup'> = {
   },
 }
 
-const regionHit = ({ topology }: RunningWorld, target: string): Region =>
-  regionAt(regionsOfServices(topology, target), 0)
+const regionHit = (world: RunningWorld, target: string): Region => regionAt(regionsHit(world, target), 0)
 
 function deletedIn(world: RunningWorld, target: string, detail: unknown): Promise<z.infer<typeof deletedReply>> {
   const path = `/deleted?since=${undeleteRequest.parse(detail).since}`

@@ -39,7 +39,8 @@ export async function carryOutOrder(
   for (const { processors, ...target } of smallIn(topology, [region]))
     if (await isFree(world, target, 'cpu'))
       await world.limit(target, { processors: size === 'full' ? null : processors })
-  for (const target of dormantIn(topology, [region])) {
+  const isLater = ({ service }: Target): number => Number(size === 'standby' && service !== 'gate')
+  for (const target of dormantIn(topology, [region]).toSorted((left, right) => isLater(left) - isLater(right))) {
     const runs = (await factsOf(world, [target])).some(({ state }) => state === 'running')
     if (runs === (size === 'full')) continue
     const waitsMs = runs && target.service === 'gate' ? drainMs : 0

@@ -23,6 +23,7 @@ function targetsIn(layout: Layout): readonly string[] {
     'all',
     'fence device',
     'provisioner',
+    'table orders',
     ...services(regionHosts, regions),
     ...services(areaHosts, areasOf(layout)),
     ...(witness === null ? [] : Object.keys(witnessHosts).map((service) => `${service}.${witness}`)),

@@ -6,10 +6,12 @@ import type { History } from '#protocol/epoch.ts'
 import { entriesOf } from '#protocol/layout.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { Session } from '#runtime/postgres.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { Refused } from './core/refused.ts'
 import type { OwnStore } from './own-store.ts'
 import { type Cluster, paths } from './paths.ts'
+import { localTarget } from './postgres-server.ts'
 
 const lookEveryMs = 500
 const backupEveryMs = 300_000
@@ -132,8 +134,7 @@ export class Archive {
     const { epoch, history } = archiving
     try {
       await this.#store.status()
-      if (!archiving.hasRepository) await this.#onCluster(archiving, ['stanza-create'])
-      archiving.hasRepository = true
+      if (!archiving.hasRepository) await this.#makeRepository(archiving)
       if (this.#reign()?.epoch !== epoch) throw new Error('the epoch has ended')
       this.#store.archiveInto(epoch)
       const how = ['--start-fast', '--repo1-bundle', '--repo1-retention-full=2', '--no-resume']
@@ -157,6 +158,14 @@ export class Archive {
       Object.assign(archiving, { dueMs: performance.now() + againAfterMs, trouble })
       throw error
     }
+  }
+
+  async #makeRepository(archiving: Archiving): Promise<void> {
+    // Until the first one after a promotion, pgBackRest finds the old timeline in the control file and refuses.
+    const session = await Session.open(localTarget(this.#cluster, 'agent-archive'))
+    await session.query('CHECKPOINT').finally(() => session.close())
+    await this.#onCluster(archiving, ['stanza-create'])
+    archiving.hasRepository = true
   }
 
   #onCluster({ epoch, stop }: Archiving, argv: readonly string[]): Promise<string> {

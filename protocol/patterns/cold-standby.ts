@@ -8,7 +8,7 @@ export const coldStandby: Pattern = {
   // Nobody streams, so nobody could confirm a commit.
   implies: () => ({ commit: 'async', backups: true }),
   standby: {
-    stopped: ['gate', 'app', 'postgres', 'redis', 'kafka', 'bridge'],
+    stopped: ['postgres', 'gate', 'app', 'redis', 'kafka', 'bridge'],
     emptied: ['postgres', 'redis', 'kafka'],
     processors: {},
   },

@@ -3,7 +3,7 @@ import type { Region, RegionHost } from '../sites.ts'
 
 /** How a region at its standby size differs from one at full size. Controller and etcd always run: every region votes. */
 export interface StandbySize {
-  /** In the order in which they are started, and stopped. */
+  /** In the order in which they are started. The gate is stopped first. */
   readonly stopped: readonly RegionHost[]
   /** Those of them whose disks are emptied before they stop. Absent: none. */
   readonly emptied?: readonly RegionHost[]

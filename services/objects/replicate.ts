@@ -12,10 +12,12 @@ import type { Store } from './store.ts'
 
 /** The source answers after so long that it has nothing. */
 export const longPollMs = 1000
-const silentMs = 3000
+/** Long, for a busy machine: what is given up is fetched again from its beginning. */
+const silentMs = 15_000
+const pollWithinMs = longPollMs + 4000
 const againAfterMs = 500
 /** Small ones are fetched side by side: one after another, each would cost a round trip. */
-const ahead = { count: 32, bytes: 256 * 1024 }
+const ahead = { count: 16, bytes: 256 * 1024 }
 
 export interface Source {
   /** Of its control listener. */
@@ -44,14 +46,17 @@ async function copyAll(source: Source, store: Store, changes: readonly Change[],
   const wanted = changes.filter((each) => store.changes.wants(each))
   for (let first = 0; first < wanted.length; first += ahead.count) {
     const some = wanted.slice(first, first + ahead.count)
-    const small = await Promise.all(
-      some.map(async (each) =>
-        each.etag === null || each.bytes > ahead.bytes ? null : buffer(await fetchVersion(source, each)),
-      ),
+    // One that fails is fetched again in its turn, so those before it are kept.
+    const small = some.map((each) =>
+      each.etag === null || each.bytes > ahead.bytes
+        ? null
+        : fetchVersion(source, each)
+            .then(buffer)
+            .catch(() => null),
     )
     for (const [index, each] of some.entries())
       await store
-        .copy(each, async () => small[index] ?? fetchVersion(source, each))
+        .copy(each, async () => (await small[index]) ?? fetchVersion(source, each))
         .catch((error: Error) => {
           if (error.name !== 'BadDigest') throw error
           log.warn({ key: each.key }, 'a damaged object is not copied: another region may have it whole')
@@ -66,7 +71,7 @@ export async function replicate(source: Source, store: Store, log: Log): Promise
   for (;;) {
     try {
       const path = `/changes?region=${source.region}&run=${place.run}&from=${place.from}`
-      const asked = { ...source, method: 'GET', path, reply: changesReply, timeoutMs: longPollMs + silentMs } as const
+      const asked = { ...source, method: 'GET', path, reply: changesReply, timeoutMs: pollWithinMs } as const
       const { run, from, changes } = await call(asked)
       await copyAll(source, store, changes, log)
       place = { run, from: from + changes.length }

@@ -226,6 +226,7 @@ function regionServices(layout: Topology, region: Region): string {
   const objects = `  objects-${region}:
     <<: *container
     image: firedrill-objects:${v('TAG', 'latest')}
+    cpu_shares: 2048
     environment: { <<: *environment-${region} }
     labels: { <<: *labels-${region}, firedrill.service: objects }
     ${at('objects')}

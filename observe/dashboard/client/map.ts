@@ -1,5 +1,6 @@
 // The map: sites, links with their state and traffic, and where each area's writes and reads go.
 import { h, type ComponentChild } from 'preact'
+import { isCold } from '../model/dormant.ts'
 import { formatBits, formatBytes } from '../model/format.ts'
 import { type Box, linkLine, mapGeometry, type LinkLine, type MapGeometry, type Shape } from '../model/map-geometry.ts'
 import type { AreaState, DashboardState, LinkState, RegionState } from '../model/state.ts'
@@ -198,6 +199,7 @@ function epochWords(
 
 function postgresWords(each: RegionState): string {
   const { answers, state, lagBytes } = each.postgres
+  if (isCold(each)) return 'backups only'
   if (!answers) return 'Postgres does not answer'
   if (state !== 'standby' || lagBytes === null) return `Postgres ${state}`
   return lagBytes < 16_384 ? 'Postgres in step' : `Postgres lags ${formatBytes(lagBytes)}`

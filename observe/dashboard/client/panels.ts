@@ -1,6 +1,7 @@
 // Header, faults, drill, timeline, guard and the regions in detail. Each gives the nodes of its section.
 import { h, type ComponentChild } from 'preact'
 import type { LiveDrill } from '#protocol/live-drill.ts'
+import { isCold } from '../model/dormant.ts'
 import { formatBytes, formatClock, formatMs, formatShare, formatSpan } from '../model/format.ts'
 import type { DashboardState, FaultState, RegionState } from '../model/state.ts'
 import type { Connection } from './connection.ts'
@@ -346,7 +347,9 @@ function regionDetail(state: DashboardState, region: string, each: RegionState):
       !controller.answers,
     ],
     ['etcd', controller.etcd, controller.etcd === 'unreachable'],
-    ['Postgres', postgres.state, !postgres.answers || ['incomplete', 'disk lost'].includes(postgres.state)],
+    isCold(each)
+      ? ['Postgres', 'dormant', false]
+      : ['Postgres', postgres.state, !postgres.answers || ['incomplete', 'disk lost'].includes(postgres.state)],
     [
       'follows',
       postgres.following === null
@@ -354,7 +357,7 @@ function regionDetail(state: DashboardState, region: string, each: RegionState):
           ? 'nobody, it leads'
           : 'nobody'
         : postgres.following.toUpperCase(),
-      each.role !== 'primary' && postgres.following === null,
+      each.role !== 'primary' && postgres.following === null && !isCold(each),
     ],
     ['WAL lag', each.role === 'primary' ? '–' : formatBytes(postgres.lagBytes), (postgres.lagBytes ?? 0) > 1_048_576],
     ['promised', postgres.promised === null ? 'unknown' : `epoch ${postgres.promised}`, false],
