@@ -17,7 +17,8 @@ export type Ahead = { epoch: number; timeline: number }
 
 /**
  * What a node keeps on disk. `disk` is drawn when the disk is made. `empty`: an earlier disk of the node may have held and promised what
- * this one doesn't know of. `begun`: the highest epoch that the node itself ever began as primary; 0: none.
+ * this one doesn't know of. `begun`: the highest epoch that the node itself ever began as primary; 0: none, or it was
+ * restored from a backup since.
  */
 export type Kept = {
   disk: string

@@ -19,7 +19,7 @@ function decided(kept: Partial<Kept>, commit: 'async' | 'quorum' = 'async', duty
   return decideRestore(view, order, commit).kind
 }
 
-void test('a restore needs commit: async, an epoch that stands, the right disk, and an empty node without a duty', () => {
+void test('a restore needs commit: async, an epoch that stands, the right disk, and a node without data or duty', () => {
   assert.equal(decided({}), 'restore')
   assert.equal(decided({ promised: 3 }), 'adopt')
   assert.equal(decided({ empty: false }), 'whole')
@@ -29,7 +29,7 @@ void test('a restore needs commit: async, an epoch that stands, the right disk, 
   assert.equal(decided({}, 'async', { kind: 'follower', epoch: 4, primary: a }), 'refuse')
 })
 
-/** An empty node whose commands end at once, but for copies: the test ends a restore, and a base backup never ends. */
+/** A node whose commands end at once, but for copies: the test ends a restore, and a base backup never ends. */
 class Node {
   readonly steps: NodeSteps<AbortSignal>
   readonly restores: { readonly signal: AbortSignal; readonly end: (outcome: History | Error) => void }[] = []
@@ -37,7 +37,7 @@ class Node {
   #endLsn = '0/100'
   #woken = Promise.withResolvers<void>()
 
-  constructor() {
+  constructor(kept: Partial<Kept> = {}) {
     const ports: Partial<NodePorts<AbortSignal>> = {
       regions: [a, b, c],
       region: b,
@@ -51,7 +51,7 @@ class Node {
     }
     const told = { cutStream: nothing, forgetStream: nothing, reload: nothing, changed: nothing }
     const all = { ...ports, ...told, note: nothing, decided: nothing } as NodePorts<AbortSignal>
-    this.steps = new NodeSteps(all, newDisk('disk'), 'async')
+    this.steps = new NodeSteps(all, { ...newDisk('disk'), ...kept }, 'async')
   }
 
   /** Returns once all that it has begun rests. */
@@ -110,6 +110,14 @@ suite('a node that is restored', () => {
     await node.endRestore(history)
     const { consistent, empty, position } = await node.run(node.steps.promise(4))
     assert.deepEqual([consistent, empty, position], [true, false, { epoch: 3, lsn: '0/2000' }])
+  })
+
+  test('may be what a broken-off rewind has left; no epoch that it began is on it afterwards', async () => {
+    const node = new Node({ empty: false, begun: 3, promised: 4, incomplete: { epoch: 4, primary: c } })
+    assert.deepEqual(await node.run(node.steps.restore(order)), { isDone: false })
+    await node.endRestore(history)
+    const { position, begun } = await node.run(node.steps.promise(4))
+    assert.deepEqual([position, begun], [{ epoch: 3, lsn: '0/2000' }, 0])
   })
 
   test('is restored once, however often it is ordered', async () => {

@@ -1,4 +1,4 @@
-// An empty node is made from the backups of its region, where no primary is left to copy (docs/decisions/015).
+// A node without data is made from the backups of its region, where no primary is left to copy (docs/decisions/015).
 import type { RestoreOrder } from '#protocol/backups.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import { asks } from '#runtime/procedure.ts'
@@ -9,12 +9,15 @@ import { Refused } from './refused.ts'
 /** `adopt`: raise the promise to the order's epoch first. `whole`: the node has data of its own, which nothing may replace. */
 export type RestoreDecision = Refuse | { kind: 'adopt' | 'whole' | 'restore' }
 
+/** What a broken-off copy has left is of no use without its source; what the node itself had was exported before that copy. */
+const hasData = ({ empty, incomplete }: Kept): boolean => !empty && incomplete === null
+
 export function decideRestore({ kept, duty }: NodeView, order: RestoreOrder, commit: CommitMode): RestoreDecision {
   const refuse = (reason: string): Refuse => ({ kind: 'refuse', reason })
   if (commit === 'quorum') return refuse('a backup may lack what a quorum has confirmed: it needs commit: async')
   if (order.epoch < kept.promised) return refuse(`expected epoch ${kept.promised} or above, saw ${order.epoch}`)
   if (order.disk !== kept.disk) return refuse(`expected an order for disk ${kept.disk}, saw one for ${order.disk}`)
-  if (!kept.empty) return { kind: 'whole' }
+  if (hasData(kept)) return { kind: 'whole' }
   if (order.epoch > kept.promised) return { kind: 'adopt' }
   return duty.kind === 'none' ? { kind: 'restore' } : refuse(`the node is ${duty.kind} in epoch ${duty.epoch}`)
 }
@@ -49,11 +52,11 @@ export class Restoring<Signal extends StopSignal> {
     this.#ports.decided('restore', decision.kind)
     if (decision.kind === 'refuse') throw new Refused(node.view().kept.promised, decision.reason)
     if (decision.kind === 'adopt') yield* node.raise(order.epoch)
-    const { empty, promised } = node.view().kept
-    if (!empty || this.isUnderWay) return !empty
+    const { kept } = node.view()
+    if (hasData(kept) || this.isUnderWay) return hasData(kept)
     const failure = this.#failure
     this.#failure = null
-    if (failure !== null) throw new Refused(promised, failure.message)
+    if (failure !== null) throw new Refused(kept.promised, failure.message)
     yield* node.keep({ incomplete: { epoch: order.epoch, primary: this.#ports.region } })
     // The end of the empty cluster's WAL is not that of the restored one.
     node.forgetEnd()
@@ -69,7 +72,8 @@ export class Restoring<Signal extends StopSignal> {
       yield* this.#ask('configure', 'async', '', null, null)
       yield* this.#ask('start')
       yield* this.#ask('ready', () => false, signal)
-      yield* this.#node.keep({ incomplete: null, empty: false, history, ahead: null })
+      // A backup may lack what the node wrote in an epoch of its own.
+      yield* this.#node.keep({ incomplete: null, empty: false, history, begun: 0, ahead: null })
       this.#ports.note('agent-restored', epoch, 'consistent by its backup, and replays the rest of the archive')
     } catch (error) {
       this.#failure = signal.aborted ? null : (error as Error)
