@@ -253,7 +253,10 @@ export function evaluate(turn: Turn): void {
   const chosen = choose(turn.state, move.goal, fence)
   if (chosen === null) return
   const goal = move.goal
-  if (goal.kind === 'switchover' && !coversDrain(turn.state, move, chosen)) return failOver(turn, move, goal, chosen)
+  if (goal.kind === 'switchover' && !coversDrain(turn.state, move, chosen)) {
+    const why = `${goal.to} did not promise in time, and ${chosen.region} does not cover the drain's ${move.floor}`
+    return failOver(turn, move, goal, why)
+  }
   const accepted = goal.kind === 'failover' && goal.acceptDataLoss
   const suspectedMs = goal.kind === 'failover' ? goal.suspectedMs : turn.now
   const verdict = goal.kind === 'failover' ? gate(turn.state, fence, chosen, suspectedMs, accepted) : null
@@ -273,14 +276,8 @@ function coversDrain({ settings }: State, { floor }: Fencing, { position }: Weig
   return settings.commit === 'quorum' || floor === null || compareLsns(position.lsn, floor) >= 0
 }
 
-/** The target of a plan has not promised, and who has lacks drained writes: the rules of a failover finish the move, its gate among them. */
-function failOver(
-  turn: Turn,
-  move: Fencing,
-  planned: Extract<Goal, { kind: 'switchover' }>,
-  chosen: WeightedPromise,
-): void {
-  const why = `${planned.to} did not promise in time, and ${chosen.region} does not cover the drain's ${move.floor}`
+/** Nobody who has the drained writes has promised: the rules of a failover finish the move, its gate among them. */
+export function failOver(turn: Turn, move: Fencing, planned: Extract<Goal, { kind: 'switchover' }>, why: string): void {
   announce(turn, 'switchover-forced', `${why}; the rules of a failover finish the move`, move.claim.epoch)
   const { from: old, to, request } = planned
   const suspectedMs = suspectableMs(turn.state, old, turn.now)

@@ -1,4 +1,5 @@
 // The data-loss gate. With commit: quorum the fence itself guarantees that nothing acked is lost; this is for commit: async.
+import { isCold } from '#protocol/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { comparePositions } from '../../agent/core/history.ts'
 import { lastPrimary } from './attempt.ts'
@@ -29,6 +30,12 @@ export function lossWindowMs(state: State, chosen: WeightedPromise, suspectedMs:
   return Math.max(suspectedMs, ended.receivedMs) - covered.earliestMs
 }
 
+/** Whether the promise of the old primary is of the data that it wrote. In cold standby it may be of a backup, which has less. */
+function hasOwnWal({ settings, move, record }: State, old: Region): boolean {
+  if (!isCold(settings.pattern)) return true
+  return move?.phase === 'fencing' && (move.begun[old] ?? 0) >= (record?.record?.history.at(-1)?.epoch ?? 0)
+}
+
 /**
  * @param fence with the promises that the choice was made from: with the old primary's own among them, nothing that it acked can be
  * missing. Over an epoch that was only claimed, whoever has not promised may have been its primary.
@@ -47,10 +54,8 @@ export function gate(
   const isMissing = (region: Region): boolean => !promises.some((each) => each.region === region)
   const isUnknown =
     claim.replaced === 'claimed' && state.settings.regions.some((each) => each !== old && isMissing(each))
-  if (
-    !isUnknown &&
-    promises.some((each) => each.region === old && comparePositions(each.position, chosen.position) <= 0)
-  )
+  const own = promises.find((each) => each.region === old && hasOwnWal(state, old))
+  if (!isUnknown && own !== undefined && comparePositions(own.position, chosen.position) <= 0)
     return { open: true, reason: `all that ${old} has written is there` }
   const windowMs = isUnknown ? Number.POSITIVE_INFINITY : lossWindowMs(state, chosen, suspectedMs)
   const window = Number.isFinite(windowMs) ? `${Math.round(windowMs)} ms` : 'of unknown length'

@@ -92,3 +92,43 @@ suite('restoring a region', () => {
     assert.deepEqual(run.ordered('promote'), [a])
   })
 })
+
+void test('a planned move whose nodes with data are all gone becomes a failover, and restores', () => {
+  const run = new FailingOver(cold, { kind: 'switchover', from: a, to: a, why: 'orphan', request: null })
+  run.hear(a)
+  run.tick(pace, c)
+  assert.equal(run.state.move?.goal.kind, 'switchover')
+  run.tick(timings.reachableMs, c)
+  assert.equal(run.state.move?.goal.kind, 'failover')
+  run.tick(pace, c)
+  assert.deepEqual(run.ordered('provision'), [b])
+})
+
+/** a has lost its disk, and its backup ends at 0/2000. */
+function promiseRestored(run: FailingOver): void {
+  run.hear(a, { disk: 'new', position: { epoch: 3, lsn: '0/2000' } })
+  run.promise(a, '0/2000', { disk: 'new', begun: 0 })
+}
+
+suite('an old primary that was restored', () => {
+  for (const [maxLossMs, promoted] of [
+    [500, []],
+    [5000, [a]],
+  ] as const)
+    test(`is judged by what it lacks: 2 s, where ${maxLossMs} ms are allowed`, () => {
+      const run = new FailingOver({ ...cold, maxLossMs })
+      for (const lsn of ['0/2000', '0/3000']) {
+        run.hear(a, { state: 'primary', position: { epoch: 3, lsn } })
+        for (let leftMs = 2000; leftMs > 0; leftMs -= 25) run.tick(25, c)
+      }
+      promiseRestored(run)
+      assert.deepEqual(run.ordered('promote'), promoted)
+      assert.match(run.told('promote') + run.told('refused'), /the loss window is 2000 ms/)
+    })
+
+  test('does not tell a controller that has just started where its lost WAL ended', () => {
+    const run = new FailingOver(cold)
+    promiseRestored(run)
+    assert.match(run.told('refused'), /of unknown length/)
+  })
+})

@@ -5,6 +5,7 @@ import { isCold } from '#protocol/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { higherEpoch } from './attempt.ts'
 import { diskToOrder, isFit } from './disks.ts'
+import { failOver } from './fencing.ts'
 import { agentSilenceMs, controllerSilenceMs } from './health.ts'
 import type { Failure } from './inputs.ts'
 import { timings } from './settings.ts'
@@ -39,10 +40,11 @@ function regionToRestore({ state, now }: Turn, { goal, restoring }: Fencing): Re
 export function restoreRegion(turn: Turn): void {
   const { state, now } = turn
   const { move, settings } = state
-  if (move?.phase !== 'fencing' || move.goal.kind !== 'failover' || !isCold(settings.pattern)) return
+  if (move?.phase !== 'fencing' || move.goal.kind === 'first-start' || !isCold(settings.pattern)) return
   const hasData = (region: Region): boolean => isInSight(state, region, now) && isFit(state, region)
   if (now < move.restoring.nextMs || move.promises.length > 0 || settings.regions.some(hasData)) return
   const { claim, goal, restoring } = move
+  if (goal.kind === 'switchover') return failOver(turn, move, goal, 'no node with data is in sight')
   const region = regionToRestore(turn, move)
   if (region === null) return keep(turn, move, { region, failed: [], nextMs: now + timings.restoreAgainMs })
   if (region !== restoring.region) {

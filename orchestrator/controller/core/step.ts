@@ -1,5 +1,6 @@
 // The control plane's decisions: one pure step from a state and an input to the next state and the effects, in their order.
 import type { AgentStatus } from '#protocol/agent.ts'
+import { isCold } from '#protocol/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { isPair } from '#protocol/topology.ts'
 import { isOwnOrphan, mayAct, mayStartFirst, standbyReadyCount } from './candidate.ts'
@@ -129,8 +130,10 @@ function onAgentHeartbeat(turn: Turn, region: Region, status: AgentStatus): void
   }
   // Also while its successor is chosen, since until it is fenced it may go on; and then where it stopped.
   const isLastPrimary = lastPrimary(state.record?.record ?? null) === region
+  // The end of a backup is not where it stopped.
+  const mayBeRestored = isCold(state.settings.pattern) && status.state !== 'primary'
   const { heardWal, primaryWal } =
-    state.settings.commit === 'async' && isLastPrimary && status.position !== null
+    state.settings.commit === 'async' && isLastPrimary && !mayBeRestored && status.position !== null
       ? hearWal(state, { region, receivedMs: now, earliestMs, ...status.position })
       : state
   const agents = { ...state.agents }
