@@ -1,14 +1,15 @@
 // What was reached, and how often: so that "nothing was found" means something. What can be reached and never was is named.
 import type { Effect } from '#orchestrator/controller/core/effects.ts'
 import type { FollowDecision, PromiseDecision, PromoteDecision } from '#orchestrator/agent/core/decisions.ts'
+import type { RestoreDecision } from '#orchestrator/agent/core/restoring.ts'
 import type { Move, Suspicion } from '#orchestrator/controller/core/state.ts'
-import { faultKinds } from './faults/kinds.ts'
+import { patternNames } from '#protocol/patterns/patterns.ts'
+import { allFaultKinds } from './faults/kinds.ts'
 import { phases } from './phases.ts'
 
 const yes = <Name extends string>(names: Readonly<Record<Name, true>>): readonly Name[] => Object.keys(names) as Name[]
 
-/** Simulated worlds are active-passive: nothing is provisioned in them. */
-const effects = yes<Exclude<Effect['kind'], 'provision' | 'restore'>>({
+const effects = yes<Effect['kind']>({
   claim: true,
   'read-record': true,
   prepare: true,
@@ -22,6 +23,8 @@ const effects = yes<Exclude<Effect['kind'], 'provision' | 'restore'>>({
   'record-alone': true,
   confirm: true,
   follow: true,
+  provision: true,
+  restore: true,
   'ask-for-request': true,
   permit: true,
   'write-region': true,
@@ -74,6 +77,7 @@ export const universe: Readonly<Record<string, readonly string[]>> = {
   'promise decision': promise,
   'promote decision': promote,
   'follow decision': follow,
+  'restore decision': yes<RestoreDecision['kind']>({ refuse: true, adopt: true, whole: true, restore: true }),
   'settle decision': ['none', 'settle', 'refuse'],
   'confirm decision': ['confirm', 'refuse'],
   'fence way': [
@@ -90,8 +94,10 @@ export const universe: Readonly<Record<string, readonly string[]>> = {
   drain: ['accepted', 'refused'],
   bridge: ['copy', 'foreign', 'refused'],
   'data sets': ['one', 'several', 'in some regions only'],
-  fault: faultKinds,
-  'fault in phase': faultKinds.flatMap((kind) => phases.map((phase) => `${kind} while ${phase}`)),
+  pattern: patternNames,
+  provisioner: ['full', 'standby', 'down', 'old-epoch'],
+  fault: allFaultKinds,
+  'fault in phase': allFaultKinds.flatMap((kind) => phases.map((phase) => `${kind} while ${phase}`)),
 }
 
 export type Counts = Record<string, Record<string, number>>

@@ -1,6 +1,8 @@
 // A schedule from a seed: the options of a world, and the faults that will befall it. Drawn before anything runs, so that it can be
 // printed, replayed and made smaller.
+import { type PatternName, patterns } from '#protocol/patterns/patterns.ts'
 import { Chance } from '#runtime/chance.ts'
+import { drawPatternFaults, drawPolicy, withPattern } from './draw-pattern.ts'
 import { drawFault } from './faults/draw-fault.ts'
 import { type Fault, type FaultKind, faultKinds } from './faults/kinds.ts'
 import { drawProbe } from './faults/probe.ts'
@@ -17,6 +19,9 @@ export interface Schedule {
   readonly replicaCount: number | null
   /** The place of the data set at which faults are aimed. They hit all that run in the same containers. */
   readonly aimedAt: number
+  readonly pattern: PatternName
+  /** A list names regions by their places. */
+  readonly failoverRegion: 'most-wal' | 'nearest' | 'capacity' | readonly number[]
   readonly commit: 'quorum' | 'async'
   readonly acceptDataLoss: boolean
   readonly maxLossMs: number
@@ -45,6 +50,8 @@ export interface DrawOptions {
   readonly hasWitness?: boolean
   /** More than one needs `commit: quorum`. Absent: drawn where the regions are, else one. */
   readonly dataSetCount?: number | undefined
+  /** It must fit the others (`misfit`). Absent: drawn where the regions are, else the usual one. */
+  readonly pattern?: PatternName | undefined
 }
 
 /** Streams of chance: options and faults here, the run's own delays there. */
@@ -59,7 +66,9 @@ const longestPpm = 500
 const longestUptimeMs = 30 * 24 * 3_600_000
 const fewestFaults = 3
 
-export function drawSchedule(seed: number, options: DrawOptions): Schedule {
+export function drawSchedule(seed: number, asked: DrawOptions): Schedule {
+  const options = withPattern(seed, asked)
+  const { pattern } = options
   const chance = new Chance(seed, scheduleStream)
   const usual = chance.pick([3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7])
   const regionCount = options.regionCount ?? drawFew(seed, options.commit) ?? usual
@@ -74,12 +83,15 @@ export function drawSchedule(seed: number, options: DrawOptions): Schedule {
     .shuffle(Array.from({ length: regionCount }, (_, at) => at))
     .slice(0, chance.between(0, survivable))
   const hasWitness = drawWitness(seed, regionCount, options.hasWitness)
+  const homes = patterns[pattern].usersHaveHomes === true ? { dataSetCount: regionCount - Number(hasWitness) } : {}
   return {
     seed,
     regionCount,
     hasWitness,
     replicaCount: drawReplicas(seed, regionCount, hasWitness),
-    ...drawDataSets(seed, commit, options),
+    ...drawDataSets(seed, commit, { ...options, ...homes }),
+    pattern,
+    failoverRegion: drawPolicy(seed, regionCount, asked),
     commit,
     acceptDataLoss: commit === 'async' && chance.is(0.1),
     maxLossMs: chance.pick([0, 500, 5000, 60_000]),
@@ -87,7 +99,9 @@ export function drawSchedule(seed: number, options: DrawOptions): Schedule {
     writeEveryMs: chance.pick([150, 400, 1000, 1000]),
     clockPpm: Array.from({ length: regionCount }, () => (chance.is(0.5) ? 0 : chance.between(-longestPpm, longestPpm))),
     chaosMs,
-    faults: [...faults].sort((left, right) => left.begin.atMs - right.begin.atMs),
+    faults: [...faults, ...drawPatternFaults(seed, pattern, regionCount, chaosMs)].sort(
+      (left, right) => left.begin.atMs - right.begin.atMs,
+    ),
     rest,
     restCrash: chance.is(0.3),
     walKept: chance.is(0.3) ? chance.between(50, 400) : null,

@@ -1,24 +1,28 @@
 // One data set of a simulated world: the real cores in every region, the models around them, its clients, and the checker that watches.
-import { usualPattern } from '#protocol/patterns/patterns.ts'
 import { dataSetSettings } from '#orchestrator/controller/core/settings.ts'
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { DataSet } from '#protocol/data-set.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
-import { areasOf, standardLayout } from '#protocol/layout.ts'
+import { successorsOf } from '#protocol/failover-policy.ts'
+import { areasOf, regionAt, standardLayout, tableOf } from '#protocol/layout.ts'
+import { isCold } from '#protocol/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { isPair } from '#protocol/topology.ts'
+import { areasUsing } from '#protocol/users.ts'
 import type { Chance } from '#runtime/chance.ts'
 import type { Clocks } from './clocks.ts'
 import type { Coverage } from './coverage.ts'
 import type { Schedule } from './draw.ts'
 import { Checker } from './invariants.ts'
 import { Agent } from './models/agent.ts'
+import { Archive } from './models/archive.ts'
 import { Area } from './models/area.ts'
 import { Bridge } from './models/bridge.ts'
 import { Controller } from './models/controller.ts'
 import type { Etcd, Keys } from './models/etcd.ts'
 import type { FenceDevice } from './models/fence-device.ts'
 import { Gate } from './models/gate.ts'
+import type { Provisioner } from './models/provisioner.ts'
 import { Relay } from './models/relay.ts'
 import type { Network } from './network.ts'
 import type { WorldPhase } from './phases.ts'
@@ -37,6 +41,8 @@ export interface Ground {
   readonly coverage: Coverage
   readonly etcd: Etcd
   readonly fence: FenceDevice
+  readonly provisioner: Provisioner
+  readonly lanes: readonly Lane[]
   trace(site: number, text: string): void
 }
 
@@ -53,6 +59,8 @@ export class Lane {
   readonly replicas: readonly Region[]
   readonly isPair: boolean
   readonly checker: Checker
+  /** Null: its standbys stream, and nothing is restored. */
+  readonly archive: Archive | null
   readonly controllers: readonly Controller[]
   /** From here to the bridges: one for each replica, in their order. */
   readonly agents: readonly Agent[]
@@ -67,8 +75,9 @@ export class Lane {
   #seq = 0
 
   constructor(ground: Ground, schedule: Schedule, dataSet: DataSet, all: readonly DataSet[]) {
-    const { regions, timeline, chance, network, clocks, coverage, etcd, fence } = ground
+    const { regions, timeline, chance, network, clocks, coverage, etcd, fence, provisioner } = ground
     const { replicas } = dataSet
+    const { pattern, failoverRegion } = schedule
     this.#ground = ground
     this.replicas = replicas
     this.isPair = isPair(replicas, schedule.commit)
@@ -94,6 +103,7 @@ export class Lane {
       gates: () => this.gates,
       bridges: () => this.bridges,
     }
+    this.archive = isCold(pattern) ? new Archive(shared) : null
     const each = <Value>(make: (site: number, region: Region) => Value): readonly Value[] =>
       replicas.map((region) => make(regions.indexOf(region), region))
     this.bridges = each((site, region) => new Bridge({ ...shared, site, region }))
@@ -103,6 +113,7 @@ export class Lane {
           ...shared,
           region,
           site,
+          archive: this.archive,
           nodeOf: (other) => this.agents[replicas.indexOf(other)] as Agent,
           sendHeartbeat: (status) => this.#sendAgentHeartbeat(site, status),
         }),
@@ -127,11 +138,15 @@ export class Lane {
         permittedEpoch: () => gate.permittedEpoch,
       })
     })
+    const areas = tableOf(areaNames, (name) => regionAt(regions, areaNames.indexOf(name) % regions.length))
+    const layout = { regions, areas, witness: null, pattern }
+    const policy =
+      typeof failoverRegion === 'string' ? failoverRegion : failoverRegion.flatMap((at) => regions[at] ?? [])
     const settings = {
       ...dataSetSettings(dataSet, all, schedule.commit),
       electorate: regions,
-      pattern: usualPattern,
-      successors: { by: 'most-wal', order: [] } as const,
+      pattern,
+      successors: successorsOf(policy, layout, dataSet, all),
       maxLossMs: schedule.maxLossMs,
       acceptDataLoss: schedule.acceptDataLoss,
     }
@@ -145,17 +160,19 @@ export class Lane {
           etcd,
           keys: this.#keys,
           fence,
+          provisioner,
+          gatesBeside: (gate) => this.#gatesBeside(gate),
           phaseChanged: () => this.#phaseChanged(),
           answered: (request, done, reason) => this.answers.push({ request, done, reason }),
         }),
     )
-    this.areas = areaNames.map(
-      (name, at) =>
+    this.areas = areasUsing(layout, this.home).map(
+      (name) =>
         new Area({
           ...shared,
           home: this.home,
           name,
-          site: schedule.regionCount + at,
+          site: schedule.regionCount + areaNames.indexOf(name),
           writeEveryMs: schedule.writeEveryMs,
         }),
     )
@@ -170,6 +187,7 @@ export class Lane {
       inSite(this.relays, site)?.boot()
     }
     for (const area of this.areas) area.boot()
+    this.archive?.boot()
   }
 
   get record(): EpochRecord | null {
@@ -186,6 +204,10 @@ export class Lane {
       this.#ground.network.datagram(site, controller.process.site, 'postgres', () =>
         controller.process.deliver(() => controller.receive(seq, input)),
       )
+  }
+
+  #gatesBeside({ process }: Gate): readonly Gate[] {
+    return this.#ground.lanes.flatMap((lane) => (lane === this ? [] : (inSite(lane.gates, process.site) ?? [])))
   }
 
   #tellAreas(region: Region): void {

@@ -10,6 +10,7 @@ import { sidesOf } from './faults/sides.ts'
 import type { Lane } from './lane.ts'
 import type { Agent } from './models/agent.ts'
 import { holdAll } from './models/kafka.ts'
+import { scaleDown, scaleUp } from './operator.ts'
 import { type Invariant, Violation } from './violation.ts'
 import { World } from './world.ts'
 
@@ -82,8 +83,10 @@ class Run {
     world.coverage.count('data sets', world.lanes.length === 1 ? 'one' : 'several')
     if (new Set(world.lanes.map(({ replicas }) => replicas.length)).size > 1)
       world.coverage.count('data sets', 'in some regions only')
+    world.coverage.count('pattern', this.#schedule.pattern)
     world.boot()
     this.#until('comes-back', bounds.firstEpoch, 'a first epoch', ({ record }) => record?.state === 'active')
+    this.#resize('standby')
     const startMs = world.now
     const { faults, chaosMs } = this.#schedule
     for (const fault of faults) world.timeline.at(fault.begin.atMs, () => this.#await(fault))
@@ -93,6 +96,7 @@ class Run {
     this.#healAll()
     this.#rest()
     for (const lane of world.lanes) this.#comeHome(lane)
+    this.#resize('full')
     if (world.now < shortestMs) world.timeline.run(shortestMs)
     this.#finish()
   }
@@ -183,6 +187,7 @@ class Run {
     // Those that were just mended must be consistent before others may go: else what is left is no majority of consistent nodes.
     for (const lane of world.lanes) this.#acceptLossAgain(lane)
     if (rest.length > 0 || restCrash) this.#becomesHealthy()
+    this.#resize('standby')
     if (world.lanes.some((lane) => lane.isPair)) {
       // Of two nodes one is no minority while it is behind, which is noticed a little later.
       this.#becomesHealthy()
@@ -215,7 +220,7 @@ class Run {
       agents.filter(
         (each) => each.process.isAtWork && each.isConsistent && (each.isStreaming || each.status().epochCommitted),
       )
-    const needed = lane.isPair ? 1 : majorityOf(agents.length)
+    const needed = lane.isPair || lane.archive !== null ? 1 : majorityOf(agents.length)
     const isSurvivable = (): boolean => able().length >= needed && able().some((each) => each.isPrimary)
     timeline.run(this.#world.now + crashAfterMs)
     timeline.run(this.#world.now + bounds.comesBack, isSurvivable)
@@ -238,16 +243,19 @@ class Run {
     world.timeline.at(1000, ask)
   }
 
-  #isHealthy({ record, agents, controllers, gates, isPair }: Lane): boolean {
-    const { etcd, fence, regions } = this.#world
+  #isHealthy({ record, agents, controllers, gates, isPair, archive }: Lane): boolean {
+    const { etcd, fence, regions, provisioner } = this.#world
     if (record?.state !== 'active' || record.primary === null || !etcd.isWhole) return false
     if (controllers.some((each) => each.state.move !== null)) return false
+    if (!provisioner.isIdle || archive?.isEverywhere(record.epoch) === false) return false
     if (isPair && (record.alone !== null || etcd.leader !== regions.at(-1))) return false
     const held = controllers.filter(
       (each) => each.phase === 'steered' && each.state.hold?.promotion.fence.claim.epoch === record.epoch,
     )
-    if (held.length !== 1 || fence.fenced.length > 0 || gates.some((each) => each.isDraining)) return false
+    if (held.length !== 1 || fence.fenced.length > 0 || gates.some((each) => each.process.isUp && each.isDraining))
+      return false
     return agents.every((each) => {
+      if (each.region !== record.primary && provisioner.isDormant('postgres', each.process.site)) return true
       const status = each.status()
       if (!each.isConsistent || status.promised !== record.epoch) return false
       return each.region === record.primary
@@ -260,6 +268,17 @@ class Run {
     this.#until('as-fresh', bounds.healthy, 'a healthy world', (lane) => this.#isHealthy(lane))
   }
 
+  /** Of all regions but the primary, in a healthy world. What a dormant region lacks is judged once it runs. */
+  #resize(size: 'full' | 'standby'): void {
+    const world = this.#world
+    if (!world.hasSizes) return
+    this.#becomesHealthy()
+    if (size === 'standby') scaleDown(world, 0)
+    else for (const site of world.regions.keys()) scaleUp(world, site)
+    world.timeline.run(world.now + lookEveryMs)
+    this.#becomesHealthy()
+  }
+
   #comeHome(lane: Lane): void {
     const world = this.#world
     const { home } = lane
@@ -270,7 +289,7 @@ class Run {
       if (lane.record?.primary === home) return
       if (world.now - startMs > bounds.healthy + bounds.failback)
         throw new Violation('as-fresh', world.now, `expected the role to be back in ${home}, saw ${this.#state(lane)}`)
-      order(world, to, { kind: 'switchover', to }, lane)
+      scaleUp(world, to, () => order(world, to, { kind: 'switchover', to }, lane))
       const before = lane.record?.epoch
       world.timeline.run(world.now + 8000, () => lane.record?.epoch !== before && this.#isHealthy(lane))
     }

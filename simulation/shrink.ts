@@ -1,5 +1,6 @@
 // From a schedule that breaks an invariant to a smaller one that breaks the same: fewer faults, fewer regions, simpler options, a
 // shorter chaos. Greedy, and bounded in runs; the same schedule always shrinks to the same one.
+import { usualPattern } from '#protocol/patterns/patterns.ts'
 import type { Schedule } from './draw.ts'
 import type { Fault } from './faults/kinds.ts'
 import type { Invariant } from './violation.ts'
@@ -89,6 +90,8 @@ function without(schedule: Schedule, site: number): Schedule {
 }
 
 const plain: readonly ((schedule: Schedule) => Schedule)[] = [
+  (schedule) => ({ ...schedule, pattern: usualPattern }),
+  (schedule) => ({ ...schedule, failoverRegion: 'most-wal' }),
   (schedule) => ({ ...schedule, replicaCount: null }),
   (schedule) => ({ ...schedule, hasWitness: false, replicaCount: null }),
   (schedule) => ({ ...schedule, dataSetCount: schedule.aimedAt + 1 }),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { call } from './calls.ts'
+import { patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
 import { Chance } from '#runtime/chance.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { Network } from './network.ts'
@@ -54,6 +55,19 @@ suite('the simulator', () => {
         assert.ok(fewestFaults >= 3)
         assert.ok(acks > run * 50)
       }
+    })
+
+  for (const pattern of patternNames.filter((each) => each !== usualPattern))
+    test(`schedules of ${pattern} break no invariant, and reach what the pattern adds`, () => {
+      const drawn = [1, 2, 3].map((seed) => drawSchedule(seed, { regionCount: 3, commit: null, pattern }))
+      // In the first one, home is lost and nothing else happens.
+      const outcomes = drawn.map((each, at) => runSchedule(at === 0 ? { ...each, faults: [], rest: [0] } : each))
+      for (const { violation } of outcomes) assert.equal(violation, null)
+      const reached = (group: string, name: string): boolean =>
+        outcomes.some(({ counts }) => name in (counts[group] ?? {}))
+      assert.equal(reached('data sets', 'several'), pattern === 'active-active')
+      assert.equal(reached('provisioner', 'standby'), pattern !== 'active-active')
+      assert.equal(reached('restore decision', 'restore'), pattern === 'cold-standby')
     })
 
   test('a lost write, an ack under a lower epoch and a second primary are found', () => {

@@ -1,6 +1,7 @@
 // A simulated world: its sites, links, clocks and etcd, and the containers in which the processes of all its data sets run.
 import { type DataSet, dataSetsOf } from '#protocol/data-set.ts'
 import { regionAt, standardLayout } from '#protocol/layout.ts'
+import { patterns } from '#protocol/patterns/patterns.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import { Chance } from '#runtime/chance.ts'
 import { Clocks } from './clocks.ts'
@@ -10,6 +11,7 @@ import { areaNames, type Ground, Lane } from './lane.ts'
 import type { Agent } from './models/agent.ts'
 import { Etcd } from './models/etcd.ts'
 import { FenceDevice } from './models/fence-device.ts'
+import { Provisioner } from './models/provisioner.ts'
 import { Network } from './network.ts'
 import { inSite, Process } from './process.ts'
 import { Timeline } from './timeline.ts'
@@ -55,6 +57,9 @@ export class World implements Ground {
   readonly coverage: Coverage
   readonly etcd: Etcd
   readonly fence: FenceDevice
+  readonly provisioner: Provisioner
+  /** Its standbys are small or stopped. */
+  readonly hasSizes: boolean
   readonly members: readonly Process[]
   /** One for each data set. They share hosts, links, clocks and etcd. */
   readonly lanes: readonly Lane[]
@@ -63,6 +68,8 @@ export class World implements Ground {
   readonly #transcript: Watch['transcript']
   /** What is starting region by region; null: nothing. */
   readonly #returns: (object | null)[]
+  /** Containers that a fault has killed, until its heal. */
+  readonly #killed = new Set<`${Container} ${number}`>()
 
   constructor(schedule: Schedule, watch: Watch) {
     const { timeline } = this
@@ -88,6 +95,9 @@ export class World implements Ground {
       trace: (site, text) => this.trace(site, text),
     })
     this.fence = new FenceDevice(this.regions)
+    const { standby } = patterns[schedule.pattern]
+    this.hasSizes = standby !== null
+    this.provisioner = new Provisioner(this, standby)
     const dataSets = dataSetsIn(schedule, schedule.hasWitness ? regions.slice(0, -1) : regions)
     this.lanes = dataSets.map((dataSet) => new Lane(this, schedule, dataSet, dataSets))
     this.lane = this.lanes[schedule.aimedAt] as Lane
@@ -127,13 +137,31 @@ export class World implements Ground {
   }
 
   kill(container: Container, site: number): void {
+    this.#killed.add(`${container} ${site}`)
+    this.#end(container, site)
+  }
+
+  #end(container: Container, site: number): void {
     for (const each of container === 'postgres' ? this.agentsIn(site) : this.processesIn(container, site)) each.kill()
   }
 
-  /** One that runs is restarted. */
+  isHeld(container: Container, site: number): boolean {
+    return this.#killed.has(`${container} ${site}`) || this.processesIn(container, site).some((each) => each.isFrozen)
+  }
+
+  /** By the provisioner, which may start it again. */
+  putToRest(container: Container, site: number, isEmptied: boolean): void {
+    this.#end(container, site)
+    if (isEmptied && container === 'postgres') for (const agent of this.agentsIn(site)) agent.loseDisk()
+    if (isEmptied && container === 'bridge') for (const { bridges } of this.lanes) inSite(bridges, site)?.empty()
+  }
+
+  /** One that runs is restarted; one that is dormant stays down. */
   start(container: Container, site: number): void {
     const processes = this.processesIn(container, site)
-    if (processes.some((each) => each.isUp)) this.kill(container, site)
+    if (processes.some((each) => each.isUp)) this.#end(container, site)
+    this.#killed.delete(`${container} ${site}`)
+    if (this.provisioner.isDormant(container, site)) return
     for (const each of processes) each.start()
     if (container === 'etcd') return
     for (const lane of this.lanes) {

@@ -1,9 +1,11 @@
 // `simulate`: the real cores in a simulated world, many schedules of faults from seeds; or one of them, replayed with its transcript.
 import { Option, type Command } from 'commander'
 import { mostFurtherDataSets } from '#protocol/data-set.ts'
+import { type PatternName, patternNames } from '#protocol/patterns/patterns.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { Coverage, universe } from '#simulation/coverage.ts'
 import { type DrawOptions, drawSchedule, type Schedule } from '#simulation/draw.ts'
+import { misfit } from '#simulation/draw-pattern.ts'
 import { runSchedule } from '#simulation/run.ts'
 import { search, type Searched } from '#simulation/search.ts'
 import { shrink } from '#simulation/shrink.ts'
@@ -20,6 +22,7 @@ interface Options {
   readonly regions?: number
   readonly dataSets?: number
   readonly commit?: 'quorum' | 'async'
+  readonly pattern?: PatternName
   readonly mutations?: true
   readonly only?: string
   readonly json?: true
@@ -47,6 +50,11 @@ export function registerSimulate(program: Command): void {
       wholeNumber('--data-sets', 1, 1 + mostFurtherDataSets),
     )
     .addOption(new Option('--commit <mode>', 'what confirms an ack (default: drawn)').choices(['quorum', 'async']))
+    .addOption(
+      new Option('--pattern <name>', 'what standbys run (default: drawn; with --regions: active-passive)').choices(
+        patternNames,
+      ),
+    )
     .option(
       '--mutations',
       'remove the safety rules, one at a time, from a copy of the code, and search until an invariant is broken',
@@ -68,7 +76,7 @@ export function registerSimulate(program: Command): void {
     })
 }
 
-function drawOf({ regions, commit, dataSets }: Options): DrawOptions {
+function drawOf({ regions, commit, dataSets, pattern }: Options): DrawOptions {
   if (regions === 1 && commit === 'quorum')
     throw new EnvironmentError('--commit: expected async beside --regions 1: a quorum needs more, saw quorum')
   const hasSeveral = dataSets !== undefined && dataSets > 1
@@ -76,7 +84,18 @@ function drawOf({ regions, commit, dataSets }: Options): DrawOptions {
     throw new EnvironmentError(
       `--data-sets: expected 1 beside --regions 1 or --commit async: several need a quorum, saw ${dataSets}`,
     )
-  return { ...sizeOf(regions), commit: hasSeveral ? 'quorum' : (commit ?? null), dataSetCount: dataSets }
+  const draw: DrawOptions = {
+    ...sizeOf(regions),
+    commit: hasSeveral ? 'quorum' : (commit ?? null),
+    dataSetCount: dataSets,
+    pattern,
+  }
+  const needed = pattern === undefined ? null : misfit(pattern, draw)
+  if (needed !== null)
+    throw new EnvironmentError(
+      `--pattern: expected one that fits the other options, saw ${pattern}: it needs ${needed}`,
+    )
+  return draw
 }
 
 function sizeOf(regions: number | undefined): Pick<DrawOptions, 'regionCount' | 'hasWitness'> {
@@ -133,7 +152,8 @@ async function searchAll(options: Options, draw: DrawOptions): Promise<number> {
   print(`${searched.found.length} violations in ${seconds} s`)
   const first = searched.found[0]
   if (first === undefined) return 0
-  const drawn = Object.entries({ regions: options.regions, commit: options.commit, 'data-sets': options.dataSets })
+  const { regions, commit, dataSets, pattern } = options
+  const drawn = Object.entries({ regions, commit, 'data-sets': dataSets, pattern })
     .map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`))
     .join('')
   print(

@@ -3,6 +3,7 @@ import { majorityOf } from '#orchestrator/controller/core/settings.ts'
 import type { Lane } from '../lane.ts'
 import type { LinkClass } from '../network.ts'
 import type { Agent } from '../models/agent.ts'
+import { scaleDown, scaleUp } from '../operator.ts'
 import { inSite, type Process } from '../process.ts'
 import type { Container, World } from '../world.ts'
 import type { Fault, FaultKind } from './kinds.ts'
@@ -33,6 +34,13 @@ const pausing =
   (container: Container): Injection =>
   (world, { site }) =>
     freeze(world.processesIn(container, site))
+
+const ofStore =
+  (state: 'stalled' | 'damaged'): Injection =>
+  ({ lane }, { site }) => {
+    lane.archive?.[state].add(site)
+    return () => lane.archive?.[state].delete(site)
+  }
 
 const injections: Readonly<Record<FaultKind, Injection>> = {
   'container-kill controller': killing('controller'),
@@ -98,7 +106,8 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     return nothing
   },
   'kafka-loss': (world, { site }) => {
-    for (const { bridges } of world.lanes) inSite(bridges, site)?.loseKafka()
+    if (world.provisioner.isDormant('bridge', site)) world.putToRest('bridge', site, true)
+    else for (const { bridges } of world.lanes) inSite(bridges, site)?.loseKafka()
     return nothing
   },
   'disk-loss postgres': (world, { site, variant }) => {
@@ -114,7 +123,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     return () => world.start('etcd', site)
   },
   'order switchover': (world, { site }) => {
-    order(world, site, { kind: 'switchover', to: site })
+    scaleUp(world, site, () => order(world, site, { kind: 'switchover', to: site }))
     return nothing
   },
   'order failover': (world, { site, other, variant, amountMs }) => {
@@ -127,6 +136,20 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     world.timeline.at(amountMs, () => order(world, 0, { kind: 'switchover', to: 0 }))
     return nothing
   },
+  'provisioner-down': ({ provisioner }) => {
+    provisioner.setDown(true)
+    return () => provisioner.setDown(false)
+  },
+  'order scale-up': (world, { site }) => {
+    scaleUp(world, site)
+    return nothing
+  },
+  'order scale-down': (world, { amountMs }) => {
+    scaleDown(world, amountMs)
+    return nothing
+  },
+  'container-pause objects': ofStore('stalled'),
+  'bad-backup': ofStore('damaged'),
 }
 
 function losesMinority({ lanes }: World, site: number): boolean {

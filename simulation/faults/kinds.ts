@@ -50,7 +50,16 @@ export const faultKinds = [
   'order failover',
   'order failback-twice',
 ] as const satisfies readonly AnyKind[]
-export type FaultKind = (typeof faultKinds)[number]
+/** Only where standbys have a size of their own. */
+export const sizeFaultKinds = [
+  'provisioner-down',
+  'order scale-up',
+  'order scale-down',
+] as const satisfies readonly AnyKind[]
+/** Only in cold standby. */
+export const archiveFaultKinds = ['container-pause objects', 'bad-backup'] as const satisfies readonly AnyKind[]
+export const allFaultKinds = [...faultKinds, ...sizeFaultKinds, ...archiveFaultKinds] as const
+export type FaultKind = (typeof allFaultKinds)[number]
 
 /** When it begins: at a time after the chaos has begun, or so long after a controller enters a phase, from that time on. */
 export interface Begin {

@@ -2,13 +2,11 @@
 // what they meet: a disk that takes its time, a Postgres that starts, ends, streams and is copied.
 import {
   followerName,
-  followerRegion,
   type ConfirmOrder,
   type FollowOrder,
   type Kept,
   type PromoteOrder,
 } from '#orchestrator/agent/core/decisions.ts'
-import { effectiveHistory } from '#orchestrator/agent/core/history.ts'
 import type {
   NodeCommands,
   NodePorts,
@@ -18,6 +16,7 @@ import type {
 import { NodeSteps } from '#orchestrator/agent/core/node-steps.ts'
 import { Refused } from '#orchestrator/agent/core/refused.ts'
 import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/agent.ts'
+import type { RestoreOrder, RestoreReply } from '#protocol/backups.ts'
 import type { History } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
@@ -30,6 +29,8 @@ import { Process } from '../process.ts'
 import { Stop, type Steps } from '../steps.ts'
 import type { Timeline } from '../timeline.ts'
 import { Waits } from '../waits.ts'
+import { statusOf } from './agent-status.ts'
+import type { Archive } from './archive.ts'
 import { Disk } from './disk.ts'
 import { Postgres } from './postgres.ts'
 import { lsnText, type WalRecord } from './wal.ts'
@@ -45,6 +46,7 @@ export interface AgentPorts {
   readonly chance: Chance
   readonly coverage: Coverage
   readonly checker: Checker
+  readonly archive: Archive | null
   readonly trace: (site: number, text: string) => void
   readonly nodeOf: (region: Region) => Agent
   readonly sendHeartbeat: (status: AgentStatus) => void
@@ -52,7 +54,6 @@ export interface AgentPorts {
 
 const heartbeatMs = 100
 const promotionTimeoutMs = 10_000
-const historyEntries = 4
 
 /** What Postgres finds when it reads its settings. */
 interface Settings {
@@ -210,42 +211,8 @@ export class Agent {
   }
 
   status(): AgentStatus {
-    this.#status ??= this.#describe()
+    this.#status ??= statusOf(this, this.#steps, this.#ports.regions, this.#incarnation)
     return this.#status
-  }
-
-  #describe(): AgentStatus {
-    const { postgres, isStreaming: streaming } = this
-    const { kept, duty, epochCommitted } = this.#steps
-    const lsn = postgres.role === 'primary' ? postgres.flushedLsn : postgres.replayedLsn
-    const position = this.#steps.positionFrom(postgres.isUp ? lsnText(lsn) : null)
-    const history = position === null ? kept.history : effectiveHistory(kept.history, position.lsn)
-    return {
-      region: this.region,
-      incarnation: `${this.region}-agent-${this.#incarnation}`,
-      state: this.#steps.state(),
-      promised: kept.promised,
-      consistent: kept.incomplete === null,
-      disk: kept.disk,
-      empty: kept.empty,
-      position,
-      history: history.slice(-historyEntries),
-      following: streaming && duty.kind === 'follower' ? duty.primary : null,
-      streaming,
-      epochCommitted,
-      followers: duty.kind === 'primary' ? this.#followers(duty.epoch) : [],
-      responsive: postgres.isUp,
-      systemIdentifier: '1',
-    }
-  }
-
-  #followers(epoch: number): AgentStatus['followers'] {
-    const followers: AgentStatus['followers'] = []
-    for (const { name, flushLsn } of this.postgres.followers()) {
-      const region = followerRegion(this.#ports.regions, name, epoch)
-      if (region !== null && region !== this.region) followers.push({ region, flushLsn: lsnText(flushLsn) })
-    }
-    return followers
   }
 
   #changed(): void {
@@ -301,6 +268,10 @@ export class Agent {
     this.#whenUp(() => this.#run(this.#steps.follow(order), followed, this.#refusing(answer)))
   }
 
+  restore(order: RestoreOrder, answer: (reply: RestoreReply | Refused) => void): void {
+    this.#whenUp(() => this.#run(this.#steps.restore(order), answer, this.#refusing(answer)))
+  }
+
   #refusing(answer: (reply: Refused) => void): (error: Error) => void {
     return (error) => answer(error instanceof Refused ? error : new Refused(this.#steps.kept.promised, error.message))
   }
@@ -343,9 +314,7 @@ export class Agent {
       seesPrimary: taking(process, (region, stop) => this.#asksPrimary(region, stop)),
       expectTimeline: (end) => process.after(chance.between(0, 60), () => end(null)),
       rewind: taking(process, (primary, stop) => this.#rewind(primary, stop)),
-      restoreBackup: () => {
-        throw new Error('a simulated world has no backups')
-      },
+      restoreBackup: taking(process, (stop) => this.#restoreBackup(stop)),
       baseBackup: taking(process, (primary, stop) => this.#baseBackup(primary, stop)),
       until: (end, condition, withinMs, stop) => this.#waits.until(end, condition, withinMs, stop),
       pause: (end, ms) => process.after(ms, end),
@@ -503,6 +472,13 @@ export class Agent {
   *#baseBackup(primary: Region, stop: Stop): Steps<void> {
     yield* this.#transfer(primary, this.#ports.chance.between(1500, 5000), stop)
     this.postgres.baseBackup(this.#ports.nodeOf(primary).postgres)
+  }
+
+  *#restoreBackup(stop: Stop): Steps<History> {
+    const { archive } = this.#ports
+    if (archive === null) throw new Error('expected a world with backups')
+    this.#replaced ??= [...this.postgres.wal]
+    return yield* archive.restore(this.postgres, stop)
   }
 
   /** Data on its way from a running primary: broken off if that is lost from sight. */

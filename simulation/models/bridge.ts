@@ -79,12 +79,17 @@ export class Bridge {
 
   /** The region's Kafka is recreated, and with it all that the bridge knew. */
   loseKafka(): void {
+    this.empty()
+    this.process.start()
+    this.boot()
+  }
+
+  /** It stays down. */
+  empty(): void {
     const others = this.#ports.bridges().filter((each) => each !== this)
     this.kafka.lose(others.map((each) => each.kafka))
     this.#checkpoints = new Map()
     this.process.kill()
-    this.process.start()
-    this.boot()
   }
 
   learnEpoch(epoch: number): void {

@@ -11,6 +11,7 @@ import { heartbeatOf, isPostgresWell, isReadDue } from '#orchestrator/controller
 import { initialState, type State } from '#orchestrator/controller/core/state.ts'
 import { step } from '#orchestrator/controller/core/step.ts'
 import type { FollowReply, PromiseReply } from '#protocol/agent.ts'
+import type { RestoreReply } from '#protocol/backups.ts'
 import type { History } from '#protocol/epoch.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { PermitRequest } from '#protocol/permit.ts'
@@ -30,6 +31,7 @@ import type { Gate } from './gate.ts'
 import type { Bridge } from './bridge.ts'
 import type { Etcd, Keys } from './etcd.ts'
 import type { FenceDevice } from './fence-device.ts'
+import type { Provisioner } from './provisioner.ts'
 import { Waits } from '../waits.ts'
 import { lsnNumber } from './wal.ts'
 
@@ -53,6 +55,9 @@ export interface ControllerPorts {
   readonly etcd: Etcd
   readonly keys: Keys
   readonly fence: FenceDevice
+  readonly provisioner: Provisioner
+  /** Those of the other data sets in the same container. */
+  readonly gatesBeside: (gate: Gate) => readonly Gate[]
   readonly controllers: () => readonly Controller[]
   readonly agents: () => readonly Agent[]
   readonly gates: () => readonly Gate[]
@@ -291,7 +296,7 @@ export class Controller {
   }
 
   #simulated(): Simulated<ControllerCommands> {
-    const { etcd, keys, fence, network } = this.#ports
+    const { etcd, keys, fence, network, provisioner, settings } = this.#ports
     const { process } = this
     const { confirmMs, etcdMs, fenceMs, followMs, permitMs, promiseMs, promoteMs, reachGraceMs, undrainMs } = callLimits
     return {
@@ -336,7 +341,7 @@ export class Controller {
         call<boolean>({ ...route, serve, done: (reached) => end(reached === true) })
       },
       drain: (end, region, epoch, forwardTo) => {
-        const { dataSet } = this.#ports.settings
+        const { dataSet } = settings
         const request = { dataSet, epoch, forwardTo, holdMs: timings.drainHoldMs }
         this.#tellGate<{ lsn: string } | { reason: string }>(
           region,
@@ -360,7 +365,7 @@ export class Controller {
           (request, reason) => (request === null ? end.failed(new Error(reason)) : end(request)),
         ),
       givePermit: (end, permit) => {
-        const given = { dataSet: this.#ports.settings.dataSet, ...permit }
+        const given = { dataSet: settings.dataSet, ...permit }
         this.#tellGate<PermitRequest | null>(
           permit.region,
           permitMs,
@@ -371,8 +376,10 @@ export class Controller {
       fence: (end, region, epoch) =>
         fence.order(process, 'fence', region, epoch, network, fenceMs, (fenced, reason) => end({ fenced, reason })),
       unfence: (end, region, epoch) => fence.order(process, 'unfence', region, epoch, network, fenceMs, () => end()),
-      restore: (end) => end({ promised: null, reason: 'a simulated world has no backups' }),
-      provision: (end) => end({ stage: 'refused', reason: 'a simulated world has no provisioner' }),
+      restore: (end, region, order) =>
+        this.#ask<RestoreReply>(region, callLimits.restoreMs, (agent, answer) => agent.restore(order, answer), end),
+      provision: (end, region, epoch) =>
+        provisioner.ask(process, settings.electorate.indexOf(region), epoch, callLimits.provisionMs, end),
     }
   }
 
@@ -411,7 +418,11 @@ export class Controller {
       this.#tellGate<boolean>(
         each,
         callLimits.writeRegionMs,
-        (gate, answer) => answer(gate.takeWriteRegion(told)),
+        (gate, answer) => {
+          // As if it came to the wrong port as well: no other data set may take it.
+          for (const other of this.#ports.gatesBeside(gate)) other.takeWriteRegion(told)
+          answer(gate.takeWriteRegion(told))
+        },
         (isTaken) => {
           if (isTaken === true && each === region) this.take({ kind: 'steered', epoch, region })
         },

@@ -37,7 +37,7 @@ export class FenceDevice {
     }
     from.after(timeoutMs, () => end(false, 'The fence device failed: time-out'))
     from.after(orderMs, () => {
-      if (this.#isCut(from.site, network) || this.broken === 'silent') return
+      if (this.isCut(from.site, network) || this.broken === 'silent') return
       if (this.broken === 'refuse') return end(false, 'The fence device failed: it is out of order')
       if (epoch < this.#highest) return end(false, 'The fence device failed: a higher epoch was seen')
       if (kind === 'fence' && this.#leavesNoMajority(region))
@@ -50,7 +50,7 @@ export class FenceDevice {
   }
 
   /** By faults or by a fence of its own: what is cut only because the other end is fenced doesn't count. */
-  #isCut(site: number, network: Network): boolean {
+  isCut(site: number, network: Network): boolean {
     if (this.#fenced.has(regionAt(this.#regions, site))) return true
     return this.#regions.every((region, other) => {
       const ofFence = this.#fenced.has(region) ? 1 : 0
