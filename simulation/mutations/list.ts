@@ -2,7 +2,14 @@
 import { appMutations } from './of-apps.ts'
 import { diskMutations } from './of-disks.ts'
 import { pairMutations } from './of-pairs.ts'
+import { patternMutations } from './of-patterns.ts'
 import { promiseMutations } from './of-promises.ts'
 import type { Mutation } from './mutation.ts'
 
-export const mutations: readonly Mutation[] = [...promiseMutations, ...diskMutations, ...pairMutations, ...appMutations]
+export const mutations: readonly Mutation[] = [
+  ...promiseMutations,
+  ...diskMutations,
+  ...pairMutations,
+  ...appMutations,
+  ...patternMutations,
+]

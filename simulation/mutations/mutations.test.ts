@@ -56,7 +56,7 @@ suite('mutations', () => {
     assert.equal(existsSync(copy), false)
   })
 
-  for (const name of ['steered-before-promoted', 'sets-shrink', 'tail-not-exported'])
+  for (const name of ['steered-before-promoted', 'sets-shrink', 'tail-not-exported', 'epoch-of-another'])
     test(`${name} is found`, async () => {
       const mutation = mutations.find((each) => each.name === name)
       assert.ok(mutation)
