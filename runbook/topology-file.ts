@@ -1,27 +1,25 @@
 // A topology in a file of its own, as `--topology` takes it: what a runbook has under `topology`.
-import { existsSync } from 'node:fs'
-import { readdir } from 'node:fs/promises'
-import { basename, join } from 'node:path'
-import { LineCounter } from 'yaml'
 import { z } from 'zod'
 import { electorateOf } from '#protocol/layout.ts'
-import { printable } from '#protocol/names.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
-import { placeIn } from './places.ts'
-import { type Problem, problemsOf, problemWords, RunbookInvalid } from './problems.ts'
-import { readText, readYaml, toPlain, type YamlKind } from './read-yaml.ts'
+import { type OptionFile, parseChecked, readNamed, shippedNames } from './option-file.ts'
+import { type Problem, problemsOf } from './problems.ts'
 import { withSiteProblems, withSites } from './site-names.ts'
 
-const kind: YamlKind = { what: 'a topology', mostAliases: 100, hasOwnTags: false }
-const shippedFolder = join(import.meta.dirname, '..', 'topologies')
+const kind: OptionFile = {
+  what: 'a topology',
+  option: '--topology',
+  folder: 'topologies',
+  mostAliases: 100,
+  hasOwnTags: false,
+}
 
 /** What a topology states; what it leaves out is as usual. */
 export type StatedTopology = Readonly<Record<string, unknown>>
 
 /** Names of the topologies that come with the tool. */
 export async function shippedTopologies(): Promise<readonly string[]> {
-  const files = await readdir(shippedFolder)
-  return files.filter((file) => file.endsWith('.yaml')).map((file) => basename(file, '.yaml'))
+  return shippedNames(kind)
 }
 
 /**
@@ -29,14 +27,8 @@ export async function shippedTopologies(): Promise<readonly string[]> {
  * @throws RunbookInvalid with a line for each problem
  */
 export async function loadTopology(nameOrPath: string): Promise<StatedTopology> {
-  const shipped = join(shippedFolder, `${nameOrPath}.yaml`)
-  const isShipped = /^[\w-]+$/.test(nameOrPath) && existsSync(shipped)
-  if (!isShipped && !existsSync(nameOrPath))
-    throw new RunbookInvalid([
-      `--topology: expected one of ${(await shippedTopologies()).join(', ')}, or the path of a YAML file, found ${JSON.stringify(nameOrPath)}`,
-    ])
-  const file = isShipped ? shipped : nameOrPath
-  return parseTopology(isShipped ? `topologies/${nameOrPath}.yaml` : printable(file), await readText(file, kind))
+  const { file, text } = await readNamed(nameOrPath, kind)
+  return parseTopology(file, text)
 }
 
 /**
@@ -44,14 +36,7 @@ export async function loadTopology(nameOrPath: string): Promise<StatedTopology> 
  * @throws RunbookInvalid with a line for each problem
  */
 export function parseTopology(file: string, text: string): StatedTopology {
-  const lineCounter = new LineCounter()
-  const document = readYaml(file, text, lineCounter, kind)
-  const stated = toPlain(document, file, kind)
-  const { problems } = checkTopology(stated)
-  if (problems.length === 0) return stated as StatedTopology
-  throw new RunbookInvalid(
-    problems.map((problem) => `${placeIn(file, document, lineCounter, problem)}: ${problemWords(problem)}`),
-  )
+  return parseChecked(file, text, kind, (stated) => checkTopology(stated).problems) as StatedTopology
 }
 
 /** What is allowed, and not what one may expect of it. */
