@@ -75,7 +75,13 @@ export interface Limits {
 export interface ContainerStatistics {
   /** Periods in which it was made to wait because its share of the processors was used up. */
   readonly throttledPeriods: number
+  /** Docker's wall clock when it read these, ms. */
+  readonly wallMs: number
+  /** Time of processors that it has used since it was started; null: Docker does not say. */
+  readonly processorMs: number | null
   readonly memoryBytes: number
+  /** Of these, what no file backs; null: Docker does not say. */
+  readonly anonymousBytes: number | null
   /** Null: none below the machine's memory. */
   readonly memoryLimitBytes: number | null
   /** The kernel has killed a process of it for want of memory since it was started. */

@@ -49,17 +49,31 @@ export async function limitContainer(
 
 /** What of Docker's statistics is used; all zero or absent where the container does not run. */
 interface Statistics {
-  readonly cpu_stats: { readonly throttling_data?: { readonly throttled_periods: number } }
-  readonly memory_stats: { readonly usage?: number; readonly limit?: number }
+  readonly read: string
+  readonly cpu_stats: {
+    readonly throttling_data?: { readonly throttled_periods: number }
+    /** Nanoseconds. */
+    readonly cpu_usage?: { readonly total_usage: number }
+  }
+  readonly memory_stats: {
+    readonly usage?: number
+    readonly limit?: number
+    /** By the names of cgroups: `anon` in version 2, `total_rss` in version 1. */
+    readonly stats?: { readonly anon?: number; readonly total_rss?: number }
+  }
 }
 
 export async function statisticsOf(docker: Dockerode, container: Dockerode.Container): Promise<ContainerStatistics> {
   const seen = (await container.stats({ stream: false, 'one-shot': true })) as Statistics
   const limitBytes = seen.memory_stats.limit ?? 0
   const isLimited = limitBytes > 0 && limitBytes < (await machineMemoryBytes(docker))
+  const usedNs = seen.cpu_stats.cpu_usage?.total_usage
   return {
     throttledPeriods: seen.cpu_stats.throttling_data?.throttled_periods ?? 0,
+    wallMs: Date.parse(seen.read),
+    processorMs: usedNs === undefined ? null : usedNs / 1e6,
     memoryBytes: seen.memory_stats.usage ?? 0,
+    anonymousBytes: seen.memory_stats.stats?.anon ?? seen.memory_stats.stats?.total_rss ?? null,
     memoryLimitBytes: isLimited ? limitBytes : null,
     ranOutOfMemory: (await container.inspect()).State.OOMKilled,
   }
