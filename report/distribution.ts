@@ -18,6 +18,10 @@ export function distribution(values: readonly (number | null)[]): Distribution |
   return { n: sorted.length, min, median: (lower + upper) / 2, max }
 }
 
+export function sum(values: readonly number[]): number {
+  return values.reduce((all, each) => all + each, 0)
+}
+
 /** Columns padded to their widest cell; the first column is text, the others stand right. */
 export function renderTable(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? '').length)))
