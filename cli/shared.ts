@@ -1,6 +1,8 @@
 // What several commands need: the world option, lines for people, interruption by Ctrl-C.
+import { writeFile } from 'node:fs/promises'
 import { Option } from 'commander'
 import { printable, worldNameOf } from '#protocol/names.ts'
+import { parseDuration } from '#protocol/values.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 
@@ -11,6 +13,14 @@ export function say(line: string): void {
 
 export function print(text: string): void {
   process.stdout.write(printable(text.endsWith('\n') ? text : `${text}\n`))
+}
+
+/** Where `--html` says. @throws EnvironmentError if it can't be written */
+export async function writePage(file: string, html: string): Promise<void> {
+  await writeFile(file, html).catch((error: unknown) => {
+    throw new EnvironmentError(`--html: ${(error as Error).message}`, { cause: error })
+  })
+  say(`page: ${file}`)
 }
 
 /** As a shell takes it for one word. */
@@ -65,6 +75,17 @@ export function wholeNumber(name: string, least: number, most: number): (text: s
         `${name}: expected a whole number from ${least} to ${most}, saw ${JSON.stringify(text)}`,
       )
     return value
+  }
+}
+
+/** Milliseconds. @throws EnvironmentError unless the text is a duration */
+export function duration(name: string): (text: string) => number {
+  return (text) => {
+    try {
+      return parseDuration(text)
+    } catch (error) {
+      throw new EnvironmentError(`${name}: ${(error as Error).message}`, { cause: error })
+    }
   }
 }
 

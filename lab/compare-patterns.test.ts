@@ -1,24 +1,65 @@
-// The table of patterns: what was not measured is never shown as a figure.
+// The drill that patterns are compared by, and what is taken from its journal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { figuresOf } from '#measure/data-sets.ts'
 import { measure } from '#measure/measure.ts'
+import type { DataSetFigures } from '#protocol/journal.ts'
+import { type PatternName, patternNames } from '#protocol/patterns/patterns.ts'
+import { runOf } from '#test/fixtures/comparisons.ts'
+import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { figuresOf } from './bench/failover.ts'
-import type { FinishedRun } from './bench/state.ts'
-import { patternTable } from './compare-patterns.ts'
+import { a, b, c } from '#test/fixtures/layouts.ts'
+import { measurePatterns, patternRunOf, regionLossIn } from './compare-patterns.ts'
+import type { PatternMeasured } from './patterns/comparison.ts'
 
-const good = figuresOf(measure(goodRecord()), 'folder')
-const restoredIn = (restoredMs: number): FinishedRun => ({ ...good, verdict: 'pass', restoredMs })
-const standbys = { cores: 0.25, memoryMb: 300 }
+async function stepsOf(pattern: PatternName): Promise<string> {
+  const { method } = (await regionLossIn(pattern)).runbook
+  return method
+    .flatMap((step) => step.hold ?? step['wait-for']?.within ?? [])
+    .map((ms) => ms / 1000)
+    .join(' ')
+}
 
-void test('a drill that never came back, or whose figure is unknown, is named beside the median, and not in it', () => {
-  const stillOut: FinishedRun = { ...good, verdict: 'fail', restoredMs: null, stillOutMs: 20_000 }
-  const unknown: FinishedRun = { ...good, verdict: 'unknown', restoredMs: null, unknown: { restoredMs: 'too few' } }
-  const { screen, verdict } = patternTable([
-    { pattern: 'pilot-light', standbys, runs: [restoredIn(3000), stillOut, restoredIn(5000)] },
-    { pattern: 'active-passive', standbys, runs: [unknown] },
-  ])
-  assert.match(screen, /^RTO, restored +4\.00 s \(3\.00 s to 5\.00 s\), 1 still out +1 unknown$/m)
-  assert.match(screen, /^needs the provisioner +yes +no$/m)
-  assert.equal(verdict, 'fail')
+void test('only a pattern that commits alone may lose writes, and it is loaded for longer than it may lose', async () => {
+  const rpos = await Promise.all(patternNames.map(async (each) => (await regionLossIn(each)).runbook.objectives.rpo))
+  assert.deepEqual(rpos, [5000, 0, 0, 0, 0])
+  assert.equal(await stepsOf('cold-standby'), '10 120 60 5 120 10')
+  assert.equal(await stepsOf('pilot-light'), '5 30 60 5 120 10')
+})
+
+void test('loss is that of all data sets, and failures elsewhere those of the other homes', () => {
+  const journal = measure(goodRecord())
+  const dataSet = (home: DataSetFigures['home'], failed: number | null, lostCount: number | null): DataSetFigures => ({
+    ...figuresOf(journal),
+    home,
+    requests: { ok: 1, failed, unknown: 1 },
+    rpo: { ...journal.rpo, postgres: { lostCount, windowMs: lostCount === null ? null : lostCount * 100 } },
+  })
+  const runWith = (last: DataSetFigures) =>
+    patternRunOf(runOf(1), { ...journal, dataSets: { orders: dataSet(a, 50, 0), two: dataSet(b, 2, 3), last } })
+  const known = runWith(dataSet(c, 0, 1))
+  assert.deepEqual([known.lost, known.rpoMs, known.failedElsewhere], [4, 300, 4])
+  const unknown = runWith({ ...dataSet(c, null, null), unknown: { 'rpo.postgres': 'not read' } })
+  assert.deepEqual([unknown.lost, unknown.rpoMs, unknown.failedElsewhere], [null, null, null])
+  assert.equal(unknown.unknown['rpoMs'], 'not read')
+  assert.equal(patternRunOf(runOf(1), journal).rpoMs, journal.rpo.postgres.windowMs)
+})
+
+void test('what was measured before a world failed to come up is given, with the reasons of what is unknown', async () => {
+  let asked = 0
+  const measuring = measurePatterns({
+    runs: 2,
+    ready: () => (++asked < 3 ? Promise.resolve(createFakeWorld()) : Promise.reject(new Error('no world'))),
+    drillsFolder: 'unused',
+    progress: { step: () => Promise.reject(new Error('broken')) },
+    signal: new AbortController().signal,
+  })
+  const given: PatternMeasured[] = []
+  await assert.rejects(async () => {
+    for await (const each of measuring) given.push(each)
+  }, /no world/)
+  assert.deepEqual(
+    given.map(({ pattern, use, runs }) => [pattern, use, runs.map(({ rpoMs }) => rpoMs)]),
+    [['cold-standby', { unknown: 'broken' }, [null]]],
+  )
 })

@@ -1,20 +1,19 @@
-// The same region loss under every pattern: what each costs, and how fast it comes back.
+// The same region loss under every pattern: what each uses, and how fast it comes back.
 import type { DrillOptions } from '#drill/run-drill.ts'
-import { type PatternName, patternNames, patterns } from '#protocol/patterns/patterns.ts'
-import type { Runbook } from '#protocol/runbook.ts'
-import { distribution, renderTable } from '#report/distribution.ts'
-import { formatMs } from '#runbook/objectives.ts'
+import { figuresOf } from '#measure/data-sets.ts'
+import { type DataSetFigures, type Journal, withoutSuccess } from '#protocol/journal.ts'
+import { isCold, type PatternName, patternNames } from '#protocol/patterns/patterns.ts'
+import type { Runbook, Step } from '#protocol/runbook.ts'
+import { sum } from '#report/distribution.ts'
+import { reasonOf } from '#report/figures.ts'
+import { readJournal } from '#report/past-drill.ts'
 import { type LoadedRunbook, loadRunbook } from '#runbook/validate.ts'
-import { pause } from '#runtime/wait.ts'
+import { messageOf } from '#runtime/message-of.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { BenchResult } from './bench/bench.ts'
-import { notInN, runOnce, troubleLines, worstVerdict } from './bench/failover.ts'
-import { useOf } from './bench/footprint.ts'
+import { runOnce } from './bench/failover.ts'
 import type { FinishedRun } from './bench/state.ts'
-
-/** Processes that have just started still compile and collect. */
-const restMs = 10_000
-const useSpanMs = 10_000
+import { measureUse } from './cost/measure-use.ts'
+import type { PatternMeasured, PatternRun } from './patterns/comparison.ts'
 
 export interface PatternOptions extends Pick<DrillOptions, 'drillsFolder' | 'progress' | 'signal'> {
   /** Drills of each pattern. */
@@ -23,89 +22,91 @@ export interface PatternOptions extends Pick<DrillOptions, 'drillsFolder' | 'pro
   readonly ready: (runbook: Runbook) => Promise<RunningWorld>
 }
 
-export interface PatternMeasured {
-  readonly pattern: PatternName
-  /** Of all standby regions together, without load. Home is the same in every pattern. */
-  readonly standbys: { readonly cores: number; readonly memoryMb: number }
-  readonly runs: readonly FinishedRun[]
-}
+/** A failover may be complete long before service is back. This step ends when it has been back for 3 s. */
+const untilSteady: Step = { 'wait-for': { event: 'steady', within: 60_000 } }
 
-/** Only loss is judged: how long a pattern takes is what is to be found out. */
-async function regionLossIn(pattern: PatternName): Promise<LoadedRunbook> {
-  const set = [`topology.pattern=${pattern}`, 'objectives={ rpo: 0s }', 'method[0].hold=5s']
-  return { ...(await loadRunbook('region-loss', { set, canApprove: false })), name: `region-loss-${pattern}` }
-}
-
-async function standbyUse(world: RunningWorld, signal: AbortSignal): Promise<PatternMeasured['standbys']> {
-  const { regions, home } = world.topology
-  await pause(restMs, signal)
-  const containers = (await world.containers()).filter(
-    ({ site, state }) => state === 'running' && regions.some((region) => region === site && region !== home),
+/** Only loss is judged: how long a pattern takes is what is to be found out. Holds are as short as the figures allow. */
+export async function regionLossIn(pattern: PatternName): Promise<LoadedRunbook> {
+  const load = (...set: string[]): Promise<LoadedRunbook> =>
+    loadRunbook('region-loss', { set: [`topology.pattern=${pattern}`, ...set], canApprove: false })
+  const mayLose = (await load()).runbook.topology.commit === 'async'
+  const loaded = await load(
+    `objectives={ rpo: ${mayLose ? '5s' : '0s'} }`,
+    // No more can be lost than was written: after 5 s of load an RPO of 5 s could not be missed.
+    `method[0].hold=${mayLose ? '10s' : '5s'}`,
+    ...(isCold(pattern) ? ['method[2].wait-for.within=120s'] : []),
+    'method[3].hold=5s',
   )
-  const rows = await useOf(world, containers, useSpanMs, signal)
-  const sum = (key: 'cores' | 'memoryMb'): number => rows.reduce((all, row) => all + row[key], 0)
-  return { cores: sum('cores'), memoryMb: sum('memoryMb') }
+  const method = loaded.runbook.method.flatMap((step) =>
+    step['wait-for']?.event === 'failover-complete' ? [step, untilSteady] : [step],
+  )
+  return { ...loaded, name: `region-loss-${pattern}`, runbook: { ...loaded.runbook, method } }
+}
+
+/** A figure over several data sets is unknown as soon as that of one is. @param journal null: the drill left none */
+export function patternRunOf(run: FinishedRun, journal: Journal | null): PatternRun {
+  if (journal === null) {
+    const unknown = { ...run.unknown, rpoMs: run.unknown['lost'] ?? run.why }
+    return { ...run, rpoMs: null, failedElsewhere: null, unknown }
+  }
+  const dataSets = Object.values(journal.dataSets ?? [figuresOf(journal)])
+  const elsewhere = dataSets.filter(({ home }) => home !== journal.topology.home)
+  const unknown = { ...run.unknown }
+  const over = (
+    key: keyof PatternRun,
+    path: string,
+    among: readonly DataSetFigures[],
+    valueOf: (dataSet: DataSetFigures) => number | null,
+    together = sum,
+  ): number | null => {
+    const lacking = among.find((each) => valueOf(each) === null)
+    if (lacking === undefined) return together(among.flatMap((each) => valueOf(each) ?? []))
+    unknown[key] = reasonOf({ ...journal, ...lacking }, path) ?? 'not measured'
+    return null
+  }
+  return {
+    ...run,
+    lost: over('lost', 'rpo.postgres.lostCount', dataSets, ({ rpo }) => rpo.postgres.lostCount),
+    rpoMs: over(
+      'rpoMs',
+      'rpo.postgres.windowMs',
+      dataSets,
+      ({ rpo }) => rpo.postgres.windowMs,
+      (all) => Math.max(...all),
+    ),
+    failedElsewhere: over('failedElsewhere', 'requests.failed', elsewhere, withoutSuccess),
+    unknown,
+  }
 }
 
 /**
- * Each pattern in a new world. What Ctrl-C has cut short is left out.
- * @throws EnvironmentError if a world does not come up
+ * Each pattern in a new world, and given as soon as it is done. What Ctrl-C has cut short is left out.
+ * @throws EnvironmentError if a world does not come up; the drills before that were given
  */
-export async function measurePatterns(options: PatternOptions): Promise<readonly PatternMeasured[]> {
+export async function* measurePatterns(options: PatternOptions): AsyncGenerator<PatternMeasured> {
   const { progress, signal, ready } = options
-  const measured: PatternMeasured[] = []
   try {
     for (const pattern of patternNames) {
       const loaded = await regionLossIn(pattern)
       const fresh = await ready(loaded.runbook)
-      const standbys = await progress.step(`What the standbys use in ${pattern}`, () => standbyUse(fresh, signal))
-      const runs: FinishedRun[] = []
-      measured.push({ pattern, standbys, runs })
-      for (let seed = 1; seed <= options.runs; seed += 1) {
-        const ended = await runOnce({ ...options, world: await ready(loaded.runbook), loaded, seed })
-        signal.throwIfAborted()
-        runs.push(ended)
+      const use = await progress
+        .step(`What the regions use under load in ${pattern}`, () => measureUse(fresh, loaded.runbook, signal))
+        .then((regions) => ({ regions }))
+        .catch((error: unknown) => ({ unknown: messageOf(error) }))
+      signal.throwIfAborted()
+      const runs: PatternRun[] = []
+      try {
+        for (let seed = 1; seed <= options.runs; seed += 1) {
+          const ended = await runOnce({ ...options, world: await ready(loaded.runbook), loaded, seed })
+          signal.throwIfAborted()
+          runs.push(patternRunOf(ended, ended.folder === null ? null : await readJournal(ended.folder)))
+        }
+      } finally {
+        // Also the drills before one that was cut short are kept.
+        yield { pattern, use, runs }
       }
     }
   } catch (error) {
     if (!signal.aborted) throw error
   }
-  return measured
-}
-
-/** `median (min to max)`, with the runs that are not in it. */
-function spread(
-  runs: readonly FinishedRun[],
-  key: 'firstWriteMs' | 'restoredMs' | 'lost',
-  shown: (value: number) => string,
-): string {
-  const of = distribution(runs.map((each) => each[key]))
-  const range = of === null || of.min === of.max ? '' : ` (${shown(of.min)} to ${shown(of.max)})`
-  const words = [of === null ? '' : `${shown(of.median)}${range}`, notInN(runs, key)]
-  return words.filter((each) => each !== '').join(', ') || 'unknown'
-}
-
-export function patternTable(measured: readonly PatternMeasured[]): BenchResult {
-  const rows: Readonly<Record<string, (each: PatternMeasured) => string>> = {
-    '': ({ pattern }) => pattern,
-    'DR level': ({ pattern }) => String(patterns[pattern].level),
-    'RTO, as guides say': ({ pattern }) => patterns[pattern].quoted.rto,
-    'RPO, as guides say': ({ pattern }) => patterns[pattern].quoted.rpo,
-    drills: ({ runs }) => String(runs.length),
-    'RTO, first write': ({ runs }) => spread(runs, 'firstWriteMs', formatMs),
-    'RTO, restored': ({ runs }) => spread(runs, 'restoredMs', formatMs),
-    'acked writes lost': ({ runs }) => spread(runs, 'lost', String),
-    'standbys: memory': ({ standbys }) => `${standbys.memoryMb.toFixed(0)} MB`,
-    'standbys: processors': ({ standbys }) => standbys.cores.toFixed(2),
-    'needs the provisioner': ({ pattern }) => (patterns[pattern].standby === null ? 'no' : 'yes'),
-  }
-  const all = measured.flatMap(({ runs }) => runs)
-  const screen = [
-    renderTable(Object.entries(rows).map(([title, cell]) => [title, ...measured.map(cell)])),
-    '',
-    'Times are medians, with the shortest and the longest. A container starts in a second, where a machine takes minutes.',
-    'Standbys: what all standby regions use without load. etcd and a controller run in every region, in every pattern.',
-    ...troubleLines(all),
-  ]
-  return { screen: screen.join('\n'), json: measured, verdict: worstVerdict(all) }
 }

@@ -9,14 +9,13 @@ import { restoreTopology } from '#lab/bench/restore.ts'
 import { faultKinds } from '#protocol/faults.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
-import { parseDuration } from '#protocol/values.ts'
 import { loadTopology } from '#runbook/topology-file.ts'
 import { lockWorld } from '#world/holds/busy-lock.ts'
 import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { hostConfig, interruption, print, say, wholeNumber, worldOption } from '../shared.ts'
+import { duration, hostConfig, interruption, print, say, wholeNumber, worldOption } from '../shared.ts'
 import { addTopologyFile, collect, topologyFrom } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
 
@@ -45,7 +44,9 @@ export function registerBench(program: Command): void {
     .option('--runs <number>', 'failover: runs of each runbook', wholeNumber('--runs', 1, 1000), 10)
     .option('--runbook <name>', 'failover: only this one (repeatable)', collect, [])
     .addOption(
-      new Option('--duration <time>', 'steady, growth: how long').argParser(durationFrom).default(600_000, '10m'),
+      new Option('--duration <time>', 'steady, growth: how long')
+        .argParser(duration('--duration'))
+        .default(600_000, '10m'),
     )
     .option('--rate <number>', 'growth: operations per second', wholeNumber('--rate', 10, 1000), 300)
     .addOption(
@@ -122,12 +123,4 @@ function faultKindFrom(text: string, previous: readonly string[]): readonly stri
   if (!faultKinds.some((each) => each === text))
     throw new EnvironmentError(`--kind: expected one of ${faultKinds.join(', ')}, saw ${JSON.stringify(text)}`)
   return [...previous, text]
-}
-
-function durationFrom(text: string): number {
-  try {
-    return parseDuration(text)
-  } catch (error) {
-    throw new EnvironmentError(`--duration: ${(error as Error).message}`, { cause: error })
-  }
 }

@@ -1,12 +1,11 @@
 // `compare`: drills or designs side by side.
-import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { compareGroups, compareHtml, compareScreen } from '#report/compare.ts'
 import { allDrills, findGroup, sameGroups } from '#report/find-drills.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { print, say } from '../shared.ts'
+import { print, say, writePage } from '../shared.ts'
 import { registerComparePatterns } from './compare-patterns.ts'
 
 export function registerCompare(program: Command): void {
@@ -44,9 +43,5 @@ async function compare(
     print(JSON.stringify(compared, null, 2))
     for (const each of groups.flatMap(({ changed }) => changed)) say(each)
   }
-  if (options.html === undefined) return
-  await writeFile(options.html, compareHtml(groups, compared)).catch((error: unknown) => {
-    throw new EnvironmentError(`--html: ${(error as Error).message}`, { cause: error })
-  })
-  say(`page: ${options.html}`)
+  if (options.html !== undefined) await writePage(options.html, compareHtml(groups, compared))
 }

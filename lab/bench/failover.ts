@@ -174,7 +174,7 @@ function figures(finished: readonly FinishedRun[], names: readonly string[]): Fi
 }
 
 /** What is not in n: `2 unknown, 1 still out`. */
-export function notInN(runs: readonly FinishedRun[], key: (typeof columns)[number][1]): string {
+export function notInN(runs: readonly FinishedRun[], key: string): string {
   const stillOut = key === 'restoredMs' ? runs.filter((each) => each.stillOutMs !== null).length : 0
   return notKnownText({ stillOut, unknown: runs.filter((each) => each.unknown[key] !== undefined).length })
 }

@@ -45,7 +45,7 @@ export async function anonymousMemory(world: RunningWorld): Promise<ReadonlyMap<
 }
 
 /** What each of these running containers uses: its memory now, and processors over the next `spanMs`. @throws Interrupted */
-export async function useOf(
+async function useOf(
   world: RunningWorld,
   containers: readonly ContainerFacts[],
   spanMs: number,

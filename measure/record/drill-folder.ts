@@ -44,10 +44,15 @@ export interface DrillFolder {
  * begins idempotency keys and ids of the ledger (protocol/names.ts), with room for a number at its end.
  */
 export function drillName(runbookName: string, now: Date): string {
-  return `${now
+  return `${timeName(now)}-${slugOf(runbookName)}`
+}
+
+/** `2026-12-25T22-20-54Z`: sorts as time does, and every file system takes it. */
+export function timeName(now: Date): string {
+  return now
     .toISOString()
     .replace(/\.\d+Z$/, 'Z')
-    .replaceAll(':', '-')}-${slugOf(runbookName)}`
+    .replaceAll(':', '-')
 }
 
 /** Lines that are appended while a drill runs, and remembered by their sum. */

@@ -1,0 +1,96 @@
+// Cost against RTO as SVG. Labels stand in a column beside the plot, so none covers a point or another label. Pure.
+import type { Distribution } from '#report/distribution.ts'
+import { escapeMarkup } from '#report/escape.ts'
+
+export interface Point {
+  readonly label: string
+  readonly level: number
+  readonly cost: number
+  readonly rtoMs: Distribution
+}
+
+export interface Size {
+  readonly width: number
+  readonly height: number
+}
+
+const margin = { left: 38, right: 136, top: 28, bottom: 44 }
+const labelHeight = 18
+/** A logarithmic axis has no 0: what is shorter is drawn here. */
+export const shortestMs = 100
+
+export const scatterStyle = `
+.scatter { display: block; width: 100%; height: auto; margin-bottom: .75rem } .scatter text { font-size: 12px; fill: var(--soft) } .scatter .label { fill: currentColor; font-weight: 600 }
+.scatter circle { fill: currentColor; stroke: var(--card) } .whisker { stroke: currentColor; stroke-width: 1.7; fill: none } .leader { stroke: currentColor; stroke-opacity: .55; stroke-dasharray: 1 3; fill: none }`
+
+/** One for each point: two patterns may have the same level, and nearly the same cost. */
+const colours = ['teal', 'doubt', 'bad', 'blue', 'violet', 'good']
+
+/** @param wanted heights in rising order. @returns the nearest that are a line apart, and not beyond `lowest` */
+function apart(wanted: readonly number[], lowest: number): readonly number[] {
+  const pushed: number[] = []
+  for (const each of wanted) pushed.push(Math.max(each, (pushed.at(-1) ?? Number.NEGATIVE_INFINITY) + labelHeight))
+  return pushed.map((each, index) => Math.min(each, lowest - (pushed.length - 1 - index) * labelHeight))
+}
+
+/** Round steps from 0 to above the dearest. */
+function costTicks(dearest: number): readonly number[] {
+  const rough = (dearest || 1) / 5
+  const unit = 10 ** Math.floor(Math.log10(rough))
+  const step = unit * ([1, 2, 5].find((each) => each * unit >= rough) ?? 10)
+  return Array.from({ length: Math.floor(dearest / step) + 2 }, (_, index) => Number((index * step).toPrecision(6)))
+}
+
+/** Powers of ten around all whiskers, two at least. */
+function timeTicks(points: readonly Point[]): readonly number[] {
+  const powers = points.flatMap(({ rtoMs }) => [rtoMs.min, rtoMs.max]).map((ms) => Math.log10(Math.max(ms, shortestMs)))
+  const first = Math.floor(Math.min(...powers))
+  const last = Math.max(first + 1, Math.ceil(Math.max(...powers)))
+  return Array.from({ length: last - first + 1 }, (_, index) => 10 ** (first + index))
+}
+
+const rounded = (value: number): number => Math.round(value * 10) / 10
+
+/** @param points one at least */
+export function scatter(points: readonly Point[], currency: string, { width, height }: Size): string {
+  const [right, bottom] = [width - margin.right, height - margin.bottom]
+  const times = timeTicks(points)
+  const costs = costTicks(Math.max(...points.map(({ cost }) => cost)))
+  const xOf = (ms: number): number => {
+    const share = Math.log10(Math.max(ms, shortestMs) / Math.min(...times)) / (times.length - 1)
+    return rounded(margin.left + share * (right - margin.left))
+  }
+  const yOf = (cost: number): number => rounded(bottom - (cost / Math.max(...costs)) * (bottom - margin.top))
+  const text = (x: number, y: number, anchor: string, words: string): string =>
+    `<text x="${x}" y="${y}" text-anchor="${anchor}">${escapeMarkup(words)}</text>`
+  const between = times.slice(0, -1).flatMap((ms) => [2 * ms, 5 * ms])
+  const hasRoom = (right - margin.left) / (times.length - 1) > 150
+  const axes = [
+    ...[...times, ...between].map((ms) => `<path class="grid" d="M${xOf(ms)} ${margin.top}V${bottom}"/>`),
+    ...[...times, ...(hasRoom ? between : [])].map((ms) => text(xOf(ms), bottom + 18, 'middle', `${ms / 1000} s`)),
+    ...costs.map((cost) => `<path class="grid" d="M${margin.left} ${yOf(cost)}H${right}"/>`),
+    ...costs.map((cost) =>
+      text(margin.left - 8, yOf(cost) + 4, 'end', cost >= 1000 ? `${cost / 1000}k` : String(cost)),
+    ),
+    text(0, 12, 'start', `${currency} per month`),
+    text((margin.left + right) / 2, height - 6, 'middle', 'RTO, restored (log scale)'),
+  ]
+  const sorted = points
+    .map((point, index) => ({ ...point, colour: colours[index % colours.length] }))
+    .toSorted((one, other) => other.cost - one.cost)
+  const heights = apart(
+    sorted.map(({ cost }) => yOf(cost)),
+    bottom,
+  )
+  const marks = sorted.map(({ label, level, cost, rtoMs, colour }, index) => {
+    const [y, from, to] = [yOf(cost), xOf(rtoMs.min), xOf(rtoMs.max)]
+    const labelY = rounded(heights[index] ?? y)
+    return [
+      `<g style="color: var(--${colour})"><path class="leader" d="M${to} ${y}H${right}L${right + 10} ${labelY}"/>`,
+      `<path class="whisker" d="M${from} ${y - 5}v10m0 -5H${to}m0 -5v10"/>`,
+      `<circle cx="${xOf(rtoMs.median)}" cy="${y}" r="4.5"/>`,
+      `<text class="label" x="${right + 13}" y="${rounded(labelY + 4)}">L${level} ${escapeMarkup(label)}</text></g>`,
+    ].join('')
+  })
+  return `<svg class="scatter" viewBox="0 0 ${width} ${height}" role="img" aria-label="Cost per month against RTO; the table has the same figures">${[...axes, ...marks].join('\n')}</svg>`
+}
