@@ -28,6 +28,7 @@ const commands: Readonly<Record<string, () => Promise<Register>>> = {
   down: async () => (await import('./commands/down.ts')).registerDown,
   report: async () => (await import('./commands/report.ts')).registerReport,
   compare: async () => (await import('./commands/compare.ts')).registerCompare,
+  advise: async () => (await import('./commands/advise.ts')).registerAdvise,
   history: async () => (await import('./commands/history.ts')).registerHistory,
   metrics: async () => (await import('./commands/metrics.ts')).registerMetrics,
   bench: async () => (await import('./commands/bench.ts')).registerBench,
