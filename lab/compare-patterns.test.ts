@@ -23,8 +23,13 @@ async function stepsOf(pattern: PatternName): Promise<string> {
 void test('only a pattern that commits alone may lose writes, and it is loaded for longer than it may lose', async () => {
   const rpos = await Promise.all(patternNames.map(async (each) => (await regionLossIn(each)).runbook.objectives.rpo))
   assert.deepEqual(rpos, [5000, 0, 0, 0, 0])
-  assert.equal(await stepsOf('cold-standby'), '10 120 60 5 120 10')
+  assert.equal(await stepsOf('cold-standby'), '10 120 60 12 120 10')
   assert.equal(await stepsOf('pilot-light'), '5 30 60 5 120 10')
+})
+
+void test('a pattern that loses writes does not wait for steady, which reads of lost orders would keep away', async () => {
+  const awaited = async (pattern: PatternName) => (await regionLossIn(pattern)).runbook.method[3]?.['wait-for']?.event
+  assert.deepEqual([await awaited('cold-standby'), await awaited('pilot-light')], ['write-acked', 'steady'])
 })
 
 void test('loss is that of all data sets, and failures elsewhere those of the other homes', () => {

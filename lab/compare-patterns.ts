@@ -22,23 +22,30 @@ export interface PatternOptions extends Pick<DrillOptions, 'drillsFolder' | 'pro
   readonly ready: (runbook: Runbook) => Promise<RunningWorld>
 }
 
-/** A failover may be complete long before service is back. This step ends when it has been back for 3 s. */
-const untilSteady: Step = { 'wait-for': { event: 'steady', within: 60_000 } }
+/** Where nothing may be lost. `steady` comes when service has been back for 3 s, so the hold after it ends at 8 s. */
+const lossless = { rpo: '0s', firstHold: '5s', serviceBack: 'steady', outageHold: '5s' } as const
+/**
+ * Where writes may be lost. No more can be lost than was written, so the load runs for longer than the RPO before the fault. `steady` may
+ * never come, since it takes reads of lost orders for failures; the hold leaves time for service to follow the first write.
+ */
+const lossy = { rpo: '5s', firstHold: '10s', serviceBack: 'write-acked', outageHold: '12s' } as const
 
 /** Only loss is judged: how long a pattern takes is what is to be found out. Holds are as short as the figures allow. */
 export async function regionLossIn(pattern: PatternName): Promise<LoadedRunbook> {
   const load = (...set: string[]): Promise<LoadedRunbook> =>
     loadRunbook('region-loss', { set: [`topology.pattern=${pattern}`, ...set], canApprove: false })
-  const mayLose = (await load()).runbook.topology.commit === 'async'
+  const { commit } = (await load()).runbook.topology
+  const { rpo, firstHold, serviceBack, outageHold } = commit === 'async' ? lossy : lossless
   const loaded = await load(
-    `objectives={ rpo: ${mayLose ? '5s' : '0s'} }`,
-    // No more can be lost than was written: after 5 s of load an RPO of 5 s could not be missed.
-    `method[0].hold=${mayLose ? '10s' : '5s'}`,
+    `objectives={ rpo: ${rpo} }`,
+    `method[0].hold=${firstHold}`,
     ...(isCold(pattern) ? ['method[2].wait-for.within=120s'] : []),
-    'method[3].hold=5s',
+    `method[3].hold=${outageHold}`,
   )
+  // A failover may be complete long before service is back.
+  const untilBack: Step = { 'wait-for': { event: serviceBack, within: 60_000 } }
   const method = loaded.runbook.method.flatMap((step) =>
-    step['wait-for']?.event === 'failover-complete' ? [step, untilSteady] : [step],
+    step['wait-for']?.event === 'failover-complete' ? [step, untilBack] : [step],
   )
   return { ...loaded, name: `region-loss-${pattern}`, runbook: { ...loaded.runbook, method } }
 }
