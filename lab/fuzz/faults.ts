@@ -1,8 +1,8 @@
 // Draws one fault of a kind: target, options, how long it lasts. As a runbook states it, so that it can be written down and replayed.
 import type { z } from 'zod'
 import type { faultSpec } from '#protocol/faults.ts'
-import { areasOf, sitesOf } from '#protocol/layout.ts'
-import { linkClasses, regionHosts, type Region } from '#protocol/sites.ts'
+import { areasOf, hostsOf, sitesOf } from '#protocol/layout.ts'
+import { type LinkClass, linkClasses, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Chance } from '#runtime/chance.ts'
 
@@ -35,6 +35,13 @@ function region(chance: Chance, { regions, home }: Topology): Region {
   return chance.is(0.5) ? home : chance.pick(regions)
 }
 
+/** Those that every region sends: a cut that drops nothing can't be shown to be one. */
+function classesOf(topology: Topology): readonly LinkClass[] {
+  return linkClasses.filter(
+    (each) => each === 'control' || topology.regions.every((site) => each in hostsOf(topology, site)),
+  )
+}
+
 function powerLoss(chance: Chance, topology: Topology): DrawnFault {
   return {
     words: { kind: 'power-loss', target: `region ${region(chance, topology)}` },
@@ -43,7 +50,7 @@ function powerLoss(chance: Chance, topology: Topology): DrawnFault {
 }
 
 function partition(chance: Chance, topology: Topology): DrawnFault {
-  const linkClass = chance.is(0.4) ? chance.pick(linkClasses) : null
+  const linkClass = chance.is(0.4) ? chance.pick(classesOf(topology)) : null
   const target = `region ${region(chance, topology)}`
   const clients = chance.pick(['cut', 'stay'] as const)
   return {
@@ -84,9 +91,10 @@ function linkDegrade(chance: Chance, topology: Topology): DrawnFault {
   const lastsMs = chance.between(2000, 8000, 500)
   if (chance.is(0.3))
     return { words: { kind: 'link-degrade', target: 'all', ...poorLink(chance), background: true }, lastsMs }
-  const [from, to] = chance.shuffle(chance.is(0.7) ? topology.regions : sitesOf(topology))
+  const isBetweenRegions = chance.is(0.7) && topology.regions.length > 1
+  const [from, to] = chance.shuffle(isBetweenRegions ? topology.regions : sitesOf(topology))
   const target = `${from} ${chance.pick(['->', '<->'])} ${to}`
-  const linkClass = chance.is(0.3) ? chance.pick(linkClasses) : null
+  const linkClass = chance.is(0.3) ? chance.pick(classesOf(topology)) : null
   const ill = chance.pick([
     { loss: 1 },
     { loss: chance.pick([0.05, 0.2, 0.5]) },
@@ -104,7 +112,9 @@ function containerKill(chance: Chance, topology: Topology): DrawnFault {
   const signal = chance.is(0.75) ? 'kill' : 'stop'
   const lastsMs = chance.between(1000, 7000, 500)
   const site = region(chance, topology)
-  const vital = Object.keys(regionHosts).filter((each) => !(harmlessServices as readonly string[]).includes(each))
+  const hosts = hostsOf(topology, site)
+  const harmless: readonly string[] = harmlessServices.filter((each) => each in hosts)
+  const vital = Object.keys(hosts).filter((each) => !harmless.includes(each))
   const shape = chance.between(0, 9)
   if (shape === 0)
     return { words: { kind: 'container-kill', target: `glb.${chance.pick(areasOf(topology))}`, signal }, lastsMs }
@@ -114,7 +124,7 @@ function containerKill(chance: Chance, topology: Topology): DrawnFault {
     return {
       words: {
         kind: 'container-kill',
-        target: `${chance.pick(harmlessServices)}.${chance.is(0.3) ? '*' : site}`,
+        target: `${chance.pick(harmless)}.${chance.is(0.3) ? '*' : site}`,
         signal,
         background: true,
       },
