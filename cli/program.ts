@@ -34,6 +34,7 @@ const commands: Readonly<Record<string, () => Promise<Register>>> = {
   bench: async () => (await import('./commands/bench.ts')).registerBench,
   simulate: async () => (await import('./commands/simulate.ts')).registerSimulate,
   fuzz: async () => (await import('./commands/fuzz.ts')).registerFuzz,
+  soak: async () => (await import('./commands/soak.ts')).registerSoak,
   test: async () => (await import('./commands/test.ts')).registerTest,
 }
 

@@ -4,7 +4,7 @@ import { patternNames } from '#protocol/patterns/patterns.ts'
 import { commitModes, steerings, type Topology } from '#protocol/topology.ts'
 import { problemWords } from '#runbook/problems.ts'
 import { valueOf } from '#runbook/read-yaml.ts'
-import { checkTopology, loadTopology } from '#runbook/topology-file.ts'
+import { checkTopology, loadTopology, type StatedTopology } from '#runbook/topology-file.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 
 export interface TopologyOptions {
@@ -34,11 +34,11 @@ export function collect(value: string, previous: readonly string[]): readonly st
 }
 
 /**
- * What the file states, then what the options do.
- * @throws EnvironmentError that names the value
+ * What the file states, then what the options do; not checked yet.
+ * @throws EnvironmentError for a `--set` that is no setting
  * @throws RunbookInvalid for a file that can't be read, or is none
  */
-export async function topologyFrom(options: TopologyOptions): Promise<Topology> {
+export async function statedBy(options: TopologyOptions): Promise<StatedTopology> {
   const values: Record<string, unknown> =
     options.topology === undefined ? {} : { ...(await loadTopology(options.topology)) }
   for (const each of options.set) {
@@ -51,7 +51,12 @@ export async function topologyFrom(options: TopologyOptions): Promise<Topology> 
   }
   for (const key of ['pattern', 'commit', 'home', 'steering'] as const)
     if (options[key] !== undefined) values[key] = options[key]
-  const { topology, problems } = checkTopology(values)
+  return values
+}
+
+/** @throws EnvironmentError that names the value, and what `statedBy` throws */
+export async function topologyFrom(options: TopologyOptions): Promise<Topology> {
+  const { topology, problems } = checkTopology(await statedBy(options))
   if (topology === null) throw new EnvironmentError(problems.map(problemWords).join('; '))
   return topology
 }

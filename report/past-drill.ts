@@ -35,7 +35,7 @@ async function readSeen(folder: string): Promise<Omit<Lines, 'operations'>> {
  * @param drill a folder, a name below `drillsFolder`, or undefined for the latest
  * @throws EnvironmentError if there is no such drill
  */
-async function findDrill(drillsFolder: string, drill: string | undefined): Promise<string> {
+export async function findDrill(drillsFolder: string, drill: string | undefined): Promise<string> {
   const candidates = drill === undefined ? [join(drillsFolder, 'latest')] : [join(drillsFolder, drill), drill]
   const found = candidates.find((each) => existsSync(join(each, 'journal.json')))
   if (found !== undefined) return realpath(found)

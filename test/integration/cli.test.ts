@@ -32,6 +32,7 @@ const commands = [
   'metrics',
   'bench',
   'fuzz',
+  'soak',
   'test',
 ]
 
