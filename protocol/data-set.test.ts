@@ -4,7 +4,16 @@ import { test } from 'node:test'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { dataSetsOf, mostFurtherDataSets, type Ports, portsOf, topicPrefixOf } from './data-set.ts'
 
-const shared: readonly (keyof Ports)[] = ['redis', 'kafka', 'etcd', 'etcdPeer', 'dns', 'provisioner', 'gateway']
+const shared: readonly (keyof Ports)[] = [
+  'redis',
+  'kafka',
+  'objects',
+  'etcd',
+  'etcdPeer',
+  'dns',
+  'provisioner',
+  'gateway',
+]
 
 void test('each data set listens at ports that no other one has, but for what serves all of them', () => {
   const all = Array.from({ length: mostFurtherDataSets + 1 }, (_, place) => portsOf({ place }))

@@ -13,6 +13,7 @@ import {
   namesOf,
   regionAt,
   sitesOf,
+  standardLayout,
 } from '#protocol/layout.ts'
 import { areaWords, regionWords } from '#protocol/sites.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
@@ -176,8 +177,10 @@ const areasText = (areas: Topology['areas']): string =>
     .map((pair) => pair.join(': '))
     .join(', ')
 
+/** One that is no name is told with the names that there are. */
+const anyHome = topologyShape.shape.home.catch(regionAt(standardLayout.regions, 0))
 const stated = z.object({
-  topology: topologyShape.pick(checkedKeys).strip().prefault({}),
+  topology: topologyShape.pick(checkedKeys).extend({ home: anyHome }).strip().prefault({}),
 })
 
 /** What a runbook leaves out is of the world that it states: home is its first region, the load comes from all its areas, and a pattern brings its values. */

@@ -100,10 +100,26 @@ for (const [what, text, expected] of [
     'regions: [a, b, The West]\n',
     /^world\.yaml:1:17: regions\[2\]: expected the name of a region .*, found "The West"$/,
   ],
+  ['a pattern that is none', 'pattern: hot-standby\n', /^world\.yaml:1:10: pattern: expected one of cold-standby, /],
   [
-    'a pattern that is not built',
-    'pattern: cold-standby\n',
-    /^world\.yaml:1:10: pattern: expected one of pilot-light, /,
+    'a cold standby that is to confirm commits',
+    'pattern: cold-standby\ncommit: quorum\n',
+    /^world\.yaml:2:9: commit: expected no commit beside pattern: cold-standby, which has async, found quorum$/,
+  ],
+  [
+    'active-active with a region that is home to nobody',
+    'pattern: active-active\nareas: { na: a, eu: b }\n',
+    /^world\.yaml:1:10: pattern: expected active-passive where no client area is near region c/,
+  ],
+  [
+    'active-active in five regions',
+    'pattern: active-active\nregions: [a, b, c, d, e]\nareas: { na: a }\n',
+    /^world\.yaml:1:10: pattern: expected active-passive in a world of more than 4 regions/,
+  ],
+  [
+    'a first choice that is no region',
+    'failover-region: [c, z]\n',
+    /^world\.yaml:1:22: failover-region\[1\]: expected one of a, b, c, found "z"$/,
   ],
   [
     'a standby size without a standby',

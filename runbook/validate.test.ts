@@ -108,10 +108,10 @@ const mistakes: readonly (readonly [string, string, string, string])[] = [
     'book.yaml:3:1: lod: expected a key of title, parameters, topology, objectives, load, steady-state-hypothesis, abort-when, method, rollback, found the key "lod"',
   ],
   [
-    'a pattern that is not built',
+    'a pattern that is none',
     'commit: quorum',
-    'pattern: active-active',
-    'book.yaml:2:22: topology.pattern: expected one of pilot-light, warm-standby, active-passive, found "active-active"',
+    'pattern: hot',
+    'book.yaml:2:22: topology.pattern: expected one of cold-standby, pilot-light, warm-standby, active-passive, active-active, found "hot"',
   ],
   [
     'a world without a majority',

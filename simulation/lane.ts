@@ -166,7 +166,11 @@ export class Lane {
           answered: (request, done, reason) => this.answers.push({ request, done, reason }),
         }),
     )
-    this.areas = areasUsing(layout, this.home).map(
+    this.areas = areasUsing(
+      layout,
+      this.home,
+      all.map(({ home }) => home),
+    ).map(
       (name) =>
         new Area({
           ...shared,

@@ -4,7 +4,8 @@ import { faultKinds } from '#protocol/faults.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { faultForms, readForm } from './fault-form.ts'
 
-const forms = new Map(faultForms(standardLayout).map((form) => [form.kind, form]))
+const layout = { ...standardLayout, backups: true }
+const forms = new Map(faultForms(layout).map((form) => [form.kind, form]))
 
 void test('every kind of fault has a form with a summary, and its first suggestions are a fault that the schema takes', () => {
   assert.deepEqual([...forms.keys()], [...faultKinds])
@@ -16,7 +17,7 @@ void test('every kind of fault has a form with a summary, and its first suggesti
   for (const [kind, form] of forms) {
     assert.notEqual(form.summary, '', kind)
     const values = Object.fromEntries(form.fields.map((field) => [field.name, field.initial]))
-    const read = readForm(standardLayout, { kind, ...values, ...needed[kind] })
+    const read = readForm(layout, { kind, ...values, ...needed[kind] })
     assert.ok('spec' in read, `${kind}: ${JSON.stringify(read)}`)
     assert.equal(read.spec.for, 30_000)
   }

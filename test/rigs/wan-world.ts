@@ -1,7 +1,7 @@
 // A small world for the WAN's tests: the WAN on six internal networks and an out-of-band one, and a few bare hosts.
 import { fileURLToPath } from 'node:url'
-import { isArea, isSite, lastOctet, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { areaHosts, ports, regionHosts, siteHosts, type Site } from '#protocol/sites.ts'
+import { hostsOf, isSite, lastOctet, sitesOf, standardLayout } from '#protocol/layout.ts'
+import { ports, siteHosts, type Site } from '#protocol/sites.ts'
 import { eventually, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
 
 const sites = sitesOf(standardLayout)
@@ -61,7 +61,7 @@ export class WanWorld implements AsyncDisposable {
     const [name = '', site = ''] = host.split('.')
     if (!isSite(standardLayout, site)) throw new Error(`expected <host>.<site>, saw ${host}`)
     const hosts: Readonly<Record<string, number>> = {
-      ...(isArea(standardLayout, site) ? areaHosts : regionHosts),
+      ...hostsOf(standardLayout, site),
       ...siteHosts,
     }
     return `${this.#network(from).net}.${lastOctet(standardLayout, site, hosts[name] ?? 0)}`

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
-import { addressOf, isArea, layoutShape, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { areaHosts, ports, regionHosts, type Site, siteHosts } from '#protocol/sites.ts'
+import { hostsOf, addressOf, layoutShape, sitesOf, standardLayout } from '#protocol/layout.ts'
+import { ports, type Site, siteHosts } from '#protocol/sites.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
 import { loadSiteConfig, smallLayout, topologyWith, wideLayout, witnessedLayout } from '#test/fixtures/layouts.ts'
 import { checkout } from '../host/checkout.ts'
@@ -64,8 +64,7 @@ function environmentOf(service: Service | undefined): Record<string, string> {
 const file = readComposeFile()
 const sites = sitesOf(standardLayout)
 const plan = { ...standardLayout, nets: sites.map((_, index) => `198.18.${index}`) }
-const hostsOf = (site: Site): readonly (readonly [string, number])[] =>
-  Object.entries(isArea(standardLayout, site) ? areaHosts : regionHosts)
+const hostsOf = (site: Site): readonly (readonly [string, number])[] => Object.entries(hostsOf(standardLayout, site))
 
 test('docker-compose.yml is that of the usual world', () => {
   const expected = composeText(topology.parse({}))

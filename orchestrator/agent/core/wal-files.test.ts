@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { keptFrom } from './wal-files.ts'
+import { keptFrom, segmentAfter } from './wal-files.ts'
 
 void test('WAL is there from the first file on after which none is missing, whatever its timeline', () => {
   const file = (timeline: number, id: number, segment: number): string =>
@@ -17,4 +17,9 @@ void test('WAL is there from the first file on after which none is missing, what
   assert.equal(keptFrom([...names, file(2, 0, 0xffd)], '1/42'), '0/FFD00000')
   assert.equal(keptFrom([file(1, 0, 8)], '0/900000'), '0/800000')
   assert.equal(keptFrom([], '0/900010'), '0/900000')
+})
+
+void test('after the last segment of 4 GiB comes the first of the next, on the same timeline', () => {
+  assert.equal(segmentAfter('000000030000000000000FFE', 1), '000000030000000000000FFF')
+  assert.equal(segmentAfter('000000030000000000000FFE', 2), '000000030000000100000000')
 })

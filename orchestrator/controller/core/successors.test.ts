@@ -25,7 +25,8 @@ suite('the order of a policy', () => {
   test('nearest goes by the clients that use the data set', () => {
     const world = { ...usual, areas: { [na]: a, [eu]: c, [ap]: c } }
     assert.deepEqual(successorsOf('nearest', world, orders, [orders]).order, [c, a, b])
-    assert.deepEqual(successorsOf('nearest', { ...world, pattern: 'active-active' }, orders, [orders]).order, [a, b, c])
+    const all = dataSetsOf({ regions, home: a, 'more-data-sets': { orders2: c } })
+    assert.deepEqual(successorsOf('nearest', { ...world, pattern: 'active-active' }, orders, all).order, [a, b, c])
   })
 
   test('capacity avoids the homes of other data sets', () => {

@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict'
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { type Change, Changes } from './changes.ts'
+
+const version = (key: string, stamp: string): Change => ({
+  key,
+  versionId: `here-${stamp}`,
+  stamp,
+  etag: '"x"',
+  bytes: 10,
+})
+
+function fileOf(context: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), 'changes-'))
+  context.after(() => rmSync(folder, { recursive: true }))
+  return join(folder, 'changes.ndjson')
+}
+
+void test('a version of another store is wanted only if it is newer than all of its key, deletes included', (context) => {
+  const changes = new Changes(fileOf(context), () => 0)
+  changes.add(version('info', '2'))
+  changes.add({ ...version('info', '4'), etag: null })
+  const wanted = ['1', '2', '3', '4', '5'].filter((stamp) => changes.wants({ key: 'info', stamp }))
+  assert.deepEqual(wanted, ['5'])
+  assert.ok(changes.wants({ key: 'other', stamp: '1' }))
+})
+
+void test('the log outlives a crash in the middle of a line', (context) => {
+  const file = fileOf(context)
+  new Changes(file, () => 0).add(version('one', '1'))
+  appendFileSync(file, '{"key":"tw')
+  new Changes(file, () => 0).add(version('two', '2'))
+  const changes = new Changes(file, () => 0)
+  assert.deepEqual(changes.from(0, 10), [version('one', '1'), version('two', '2')])
+  assert.deepEqual(changes.totals, { versions: 2, bytes: 20, newest: '2' })
+})
+
+void test('who is behind is so by the age of the first change that he lacks, not of the last', (context) => {
+  const clock = { ms: 1000 }
+  const changes = new Changes(fileOf(context), () => clock.ms)
+  changes.add(version('one', '1'))
+  clock.ms = 8000
+  changes.add(version('two', '2'))
+  clock.ms = 9000
+  assert.deepEqual(
+    [0, 1, 2].map((position) => changes.ageMs(position)),
+    [8000, 1000, 0],
+  )
+})
