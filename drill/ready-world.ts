@@ -73,6 +73,7 @@ export async function bringHome(
   if (!hasStandbySize(world.topology)) return
   const { home } = world.topology
   const record = currentEpoch(await viewWorld(world))
-  if (record?.primary === home) await scaleDown(world, { primary: home, epoch: record.epoch, hasClients: false })
+  if (record?.primary === home)
+    await scaleDown(world, { primary: home, epoch: record.epoch, hasClients: false }, signal)
   await demand(async () => missingForFresh(await viewWorld(world), home))
 }

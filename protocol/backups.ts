@@ -27,6 +27,8 @@ export const storeStatus = z.object({
   bytes: z.number(),
   /** For each other region, the age of the oldest change that it has not copied from here; 0: none. */
   behindMs: z.record(regionName, z.number()),
+  /** The regions whose whole log it has copied at some moment since it started: a new disk has nothing before that. */
+  caughtUpWith: z.array(regionName),
 })
 export type StoreStatus = z.infer<typeof storeStatus>
 
@@ -50,6 +52,11 @@ export const backup = z.object({
   system: z.number(),
 })
 export type Backup = z.infer<typeof backup>
+
+/** Whether the data of that time can be restored from it. Its end is cut to a whole second, and may have been almost one later. */
+export function hasEndedBy({ endedMs }: Pick<Backup, 'endedMs'>, ms: number): boolean {
+  return endedMs + 1000 <= ms
+}
 
 /** GET /backups and POST /verify take these as a query. Without `epoch`: the last epochs that have backups. */
 export const backupsQuery = z.object({ dataSet: z.string(), epoch: z.coerce.number().int().positive().optional() })

@@ -21,6 +21,9 @@ void test('in active-active each home gets the load of the areas near it, and th
     'b: 15 from eu',
   ])
   await assert.rejects(shares(active, 'load.from=[na, eu]'), /load\.from.*expected ap among them/)
+  // The whole load would carry this demand.
+  await assert.rejects(shares(active, 'objectives.rto-first-write=200ms'), /region a gets 20\/s of the load/)
+  await shares('objectives.rto-first-write=200ms')
 })
 
 void test('in other patterns each data set gets all of it', async () => {

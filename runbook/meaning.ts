@@ -4,7 +4,7 @@ import { regionsHit } from '#chaos/hits.ts'
 import { standbyConflict } from '#chaos/holds.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { nameOf, servicesOf, unlessUnread } from '#chaos/proof/targets.ts'
-import { dataSetsOf, firstDataSet } from '#protocol/data-set.ts'
+import { dataSetsOf, firstDataSet, homesOf } from '#protocol/data-set.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { type Layout, otherRegions } from '#protocol/layout.ts'
 import { usualPattern } from '#protocol/patterns/patterns.ts'
@@ -15,7 +15,7 @@ import { disksTaken } from './disks-taken.ts'
 import { exactMs } from '#runtime/exact-ms.ts'
 import { faultTimeProblems } from './fault-times.ts'
 import { branchesOf, rollbackLeaves, type Leaf, type Path } from './method.ts'
-import { unusedHomes } from './pattern-problems.ts'
+import { ofEachHome, unusedHomes } from './pattern-problems.ts'
 import type { Problem } from './problems.ts'
 import { loadProblems } from './room.ts'
 import { steadyTakesMs } from './spans.ts'
@@ -95,7 +95,7 @@ export function meaningProblems(runbook: Runbook, canApprove: boolean): readonly
   }
   // A rollback may find a fault healed already, or not injected yet.
   for (const leaf of rollbackLeaves(runbook)) look(leaf, { ...past, healed: new Set(), primary: null })
-  return [...problems, ...faultTimeProblems(runbook), ...demandProblems(runbook), ...loadProblems(runbook)]
+  return [...problems, ...faultTimeProblems(runbook), ...ofEachHome(runbook, demandProblems), ...loadProblems(runbook)]
 }
 
 function stepProblems(
@@ -165,6 +165,12 @@ function faultProblems(
   injected.add(fault.id)
   if (readTarget(fault.target).form === 'services')
     problems.push(...targetProblems(layout, [...path, 'target'], fault.target))
+  if ('class' in fault && fault.class === 'objects' && layout.backups !== true)
+    problems.push({
+      path: [...path, 'class'],
+      expected: 'expected it with topology.backups: true',
+      found: 'no object stores',
+    })
   const handler = handlerOf(fault.kind)
   for (const { key, expected, found } of handler.flaws?.(layout, fault) ?? [])
     problems.push({ path: key === null ? path : [...path, key], expected, found })
@@ -217,13 +223,13 @@ function actionProblems(path: Path, action: ActionSpec, runbook: Runbook): reado
   return []
 }
 
-/** A fault of another region leaves the role where it is, unless a second region is hit as well. */
-function noteHit(layout: Layout, fault: FaultSpec, past: Past): void {
+/** A fault of another region leaves the role where it is, unless a second region is hit as well, or another data set is at home there. */
+function noteHit(layout: Runbook['topology'], fault: FaultSpec, past: Past): void {
   const hit = unlessUnread<readonly string[] | null>(() => regionsHit(layout, fault), null)
   if (hit === null || hit.length > 0) past.hitting.add(fault.id)
   if (
     hit === null ||
-    hit.some((region) => region === past.primary) ||
+    hit.some((region) => region === past.primary || homesOf(layout).includes(region, 1)) ||
     (hit.length > 0 && past.hitting.size > 1) ||
     new Set(hit).size > 1
   )

@@ -1,10 +1,11 @@
 // Whether a world has room for what a drill will write: a full Redis projects nothing, and a full disk ends Postgres and Kafka, so a
 // drill on such a world would tell of the world's age. Pure.
 import { regionsWith } from '#protocol/layout.ts'
-import { dataSetsOf } from '#protocol/data-set.ts'
+import { homesOf } from '#protocol/data-set.ts'
 import { inMegabytes, orderBytes, redisLimitBytes } from '#protocol/room.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { RegionRoom, WorldRoom } from '#world/view/room.ts'
+import { loadOn } from './load-plan.ts'
 import type { Problem } from './problems.ts'
 import { spanOfSteps } from './spans.ts'
 
@@ -23,9 +24,9 @@ const recordBaseBytes = 64 * 2 ** 20
 /** A line of ops.ndjson, and what the final reads say of an order. */
 const recordedOperationBytes = 600
 
-/** Each data set has the whole load. */
-function perSecond({ load, topology }: Runbook): number {
-  return load.rate * dataSetsOf(topology).length
+/** Of all data sets. */
+function perSecond(runbook: Runbook): number {
+  return homesOf(runbook.topology).reduce((sum, home) => sum + loadOn(runbook, home).rate, 0)
 }
 
 /** What a drill's folder takes. */

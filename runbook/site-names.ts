@@ -1,7 +1,7 @@
 // Which regions and client areas a runbook or a fault may name: the shapes take any well-formed name, and here it is held against a
 // layout.
 import { z } from 'zod'
-import { endsOf, readTarget } from '#protocol/fault-target.ts'
+import { endsOf, readTarget, servicesNamed } from '#protocol/fault-target.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import {
   areasOf,
@@ -62,7 +62,8 @@ function unknownService(layout: Layout, target: string): Told | null {
     return null
   } catch (error) {
     const [expected = '', found = ''] = (error as Error).message.split(', saw ')
-    return { expected, found }
+    const lacksStores = layout.backups !== true && servicesNamed(target).some(({ service }) => service === 'objects')
+    return { expected: lacksStores ? 'expected topology.backups: true for an object store' : expected, found }
   }
 }
 

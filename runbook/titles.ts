@@ -13,6 +13,7 @@ export function titleOf(step: SingleStep): string {
   if (step.approve !== undefined) return `Approve: ${step.approve}`
   if (step.heal !== undefined) return `Heal ${step.heal}`
   const { kind, to } = step.action ?? { kind: 'failback', to: undefined }
-  const order = to === undefined ? `Order a ${kind}` : `Order a ${kind} to ${to}`
+  const dataSet = step.action?.['data-set']
+  const order = `Order a ${kind}${dataSet === undefined ? '' : ` of ${dataSet}`}${to === undefined ? '' : ` to ${to}`}`
   return step.action?.wait === false ? `${order}, not waiting` : order
 }

@@ -104,7 +104,7 @@ for (const [what, text, expected] of [
   [
     'a cold standby that is to confirm commits',
     'pattern: cold-standby\ncommit: quorum\n',
-    /^world\.yaml:2:9: commit: expected no commit beside pattern: cold-standby, which has async, found quorum$/,
+    /^world\.yaml:2:9: commit: expected async, as pattern cold-standby needs it: leave commit out, found quorum$/,
   ],
   [
     'active-active with a region that is home to nobody',

@@ -49,7 +49,8 @@ export async function lookAtExisting(
     difference,
     recreate: recreateCommand(name, topology),
     faults: asked?.faults ?? null,
-    orders: mostOrders(counts, asked?.isAsMade ?? false),
+    // Backups may hold orders that were deleted.
+    orders: mostOrders(counts, asked?.isAsMade === true && given?.backups !== true),
   }
 }
 

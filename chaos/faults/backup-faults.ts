@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { backupBucket, deletedReply, repositoryOf, undeleteRequest } from '#protocol/backups.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
+import { allDone } from '#runtime/all-done.ts'
 import { until } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { askStore, listBackups, storeOf, takeBackup, verifyBackups } from '#world/view/backups.ts'
@@ -88,7 +89,10 @@ export const badBackup: FaultHandler<'bad-backup'> = {
   },
 
   async prove(world, { target }) {
-    const seen = regionsHit(world, target).map(async (region) => {
+    const running = await runningStores(world)
+    const hit = regionsHit(world, target).filter((region) => running.includes(region))
+    if (hit.length === 0) throw new FaultUnproven(`expected a store of ${target} to run, saw none`)
+    const seen = hit.map(async (region) => {
       const damaged = (await verifyBackups(world, region)).backups.find(({ flaw }) => flaw !== null)
       if (damaged === undefined) throw new FaultUnproven(`expected a damaged backup in objects.${region}, saw none`)
       return `objects.${region}: backup ${damaged.label} is damaged (${damaged.flaw})`
@@ -101,7 +105,8 @@ export const badBackup: FaultHandler<'bad-backup'> = {
   },
 
   async heal(world, { target }) {
-    for (const store of servicesOf(world.topology, target)) await shell(world, store, unrot)
+    // One that is dead holds up no other, and is healed when it runs again.
+    await allDone(servicesOf(world.topology, target).map((store) => shell(world, store, unrot)))
   },
 
   async isHealed(world, { target }) {

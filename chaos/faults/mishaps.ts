@@ -1,15 +1,17 @@
 // Damage that replication copies to every region: only a backup helps. The heal is the recovery: a restore to the moment before, beside the
 // live world. When that moment was is written by the damaging transaction itself, as the comment of the table.
 import { z } from 'zod'
+import { hasEndedBy } from '#protocol/backups.ts'
+import { until } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { bringBack, insertMissing, primaryOf, runSql } from '#world/view/backups.ts'
+import { bringBack, insertMissing, listBackups, primaryOf, runSql } from '#world/view/backups.ts'
 import { between } from '#world/view/wan-calls.ts'
-import { FaultUnproven, type FaultHandler } from '../fault.ts'
+import { FaultUnproven, NothingToBreak, type FaultHandler } from '../fault.ts'
 import { needsBackups } from './backup-faults.ts'
 
 const comment = z.union([
   z.object({ fault: z.string(), rows: z.number(), beforeMs: z.number() }),
-  z.object({ fault: z.string(), rows: z.number(), back: z.number(), label: z.string() }),
+  z.object({ fault: z.string(), rows: z.number(), back: z.number(), found: z.number(), label: z.string() }),
 ])
 
 /** Null: nothing of this fault has reached the table. */
@@ -17,6 +19,16 @@ async function commentOf(world: RunningWorld, id: string): Promise<z.infer<typeo
   const text = await runSql(world, await primaryOf(world), `SELECT obj_description('orders'::regclass)`)
   const said = text === '' ? null : comment.parse(JSON.parse(text))
   return said?.fault === id ? said : null
+}
+
+const backupWithinMs = 30_000
+
+async function lacksBackup(world: RunningWorld): Promise<readonly string[]> {
+  const primary = await primaryOf(world)
+  const now = 'SELECT max(epoch), floor(extract(epoch FROM now()) * 1000) FROM firedrill.epoch'
+  const [epoch, nowMs = 0] = (await runSql(world, primary, now)).split('|').map(Number)
+  const { backups } = await listBackups(world, primary)
+  return backups.some((each) => each.epoch === epoch && hasEndedBy(each, nowMs)) ? [] : [`none of epoch ${epoch}`]
 }
 
 const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`
@@ -44,12 +56,22 @@ function handlerFor({ damage, repair, lost, back }: Mishap) {
     holds: () => ['broken:table orders'],
     detail: () => ({}),
 
+    // Right after a failover there is none yet, and nothing could be brought back.
+    async survey(world) {
+      const missing = await until(() => lacksBackup(world), backupWithinMs, new AbortController().signal)
+      if (missing.length > 0) throw new NothingToBreak(`expected a backup to recover from, saw ${missing.join()}`)
+      return {}
+    },
+
     async inject(world, { id }) {
       const primary = await primaryOf(world)
       // The time is cut to whole milliseconds, and must still be after each commit that the damage has seen.
       const now = `'beforeMs', floor(extract(epoch FROM clock_timestamp()) * 1000)`
       const sql = commented(id, `${damage}; PERFORM pg_sleep(0.002)`, `'rows', touched, ${now}`)
-      return between(world, () => runSql(world, primary, sql))
+      const effect = await between(world, () => runSql(world, primary, sql))
+      // The recovery needs this WAL, also if the primary is lost right after.
+      await runSql(world, primary, 'SELECT pg_switch_wal()')
+      return effect
     },
 
     async prove(world, { id }) {
@@ -67,16 +89,17 @@ function handlerFor({ damage, repair, lost, back }: Mishap) {
     async heal(world, { id }) {
       const said = await commentOf(world, id)
       if (said === null || !('beforeMs' in said)) return
-      const values = (label: string): string => `'rows', ${said.rows}, 'back', touched, 'label', ${literal(label)}`
+      const values = (label: string): string =>
+        `'rows', ${said.rows}, 'back', touched, 'found', (SELECT count(*) FROM earlier), 'label', ${literal(label)}`
       await bringBack(world, said.beforeMs, (label) => commented(id, repair, values(label)))
     },
 
     async isHealed(world, { id }) {
       const said = await commentOf(world, id)
       if (said === null) return 'the primary does not have the damage'
-      return 'back' in said
-        ? `${lost(said.rows)}; ${back(said.back)}, from backup ${said.label} and the WAL after it`
-        : null
+      if (!('back' in said)) return null
+      const gone = said.found < said.rows ? `; ${said.rows - said.found} were not in the restore, and are LOST` : ''
+      return `${lost(said.rows)}; ${back(said.back)}, from backup ${said.label} and the WAL after it${gone}`
     },
   } satisfies Partial<FaultHandler>
 }

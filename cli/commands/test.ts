@@ -10,7 +10,7 @@ import { listWorlds } from '#world/docker/world-containers.ts'
 import { hostConfig, interruption, say } from '../shared.ts'
 import { runTestGroups, type TestGroup } from '../test-runner.ts'
 
-const parts = ['unit', 'property', 'integration', 'shared-world', 'own-world', 'all'] as const
+const parts = ['unit', 'property', 'integration', 'shared-world', 'own-world', 'more-worlds', 'all'] as const
 type Part = (typeof parts)[number]
 
 /** Where a part's tests lie; property tests are unit tests as well. */
@@ -20,7 +20,10 @@ const patterns: Readonly<Record<Exclude<Part, 'all'>, string>> = {
   integration: 'test/integration/**/*.test.ts',
   'shared-world': 'test/shared-world/**/*.test.ts',
   'own-world': 'test/own-world/**/*.test.ts',
+  'more-worlds': 'test/more-worlds/**/*.test.ts',
 }
+/** `property` is within `unit`. With `more-worlds` a slow machine would not end within CI's 45 minutes. */
+const byNameOnly: readonly Part[] = ['property', 'more-worlds']
 /** Looks at what the tests left. */
 const afterwards = 'test/afterwards/**/*.test.ts'
 
@@ -32,7 +35,7 @@ export function registerTest(program: Command): void {
     .action(async (part: Part) => {
       const files = (...wanted: readonly (keyof typeof patterns)[]): readonly string[] =>
         wanted
-          .filter((each) => part === each || (part === 'all' && each !== 'property'))
+          .filter((each) => part === each || (part === 'all' && !byNameOnly.includes(each)))
           .flatMap((each) => globSync(patterns[each], { cwd: checkout }))
       const needsDocker = part !== 'unit' && part !== 'property'
       const groups = [
@@ -40,7 +43,7 @@ export function registerTest(program: Command): void {
         { files: [...files('integration'), ...files('unit', 'property')], concurrency: 3 },
         // Two worlds at once are more than two processors can carry, and drills judge how fast a world is: one at a time.
         { files: files('shared-world'), concurrency: 1 },
-        { files: files('own-world'), concurrency: 1 },
+        { files: files('own-world', 'more-worlds'), concurrency: 1 },
         { files: needsDocker ? globSync(afterwards, { cwd: checkout }) : [], concurrency: 1 },
       ]
       const passed = needsDocker ? await withImages(groups) : await runTestGroups(groups, checkout)

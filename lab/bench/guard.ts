@@ -104,8 +104,8 @@ export async function strike(world: RunningWorld, spec: FaultSpec, signal: Abort
   }
 }
 
-/** What its worlds need beside the usual: disks that can be filled. */
-export const guardTopology = { disk: '512MiB' }
+/** What its worlds need beside the usual: disks that can be filled, and backups. */
+export const guardTopology = { disk: '512MiB', backups: true }
 
 function drillText(world: RunningWorld, kind: FaultKind): string {
   const { home, commit, steering } = world.topology

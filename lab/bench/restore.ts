@@ -3,6 +3,7 @@ import { readyWorld } from '#drill/ready-world.ts'
 import { renderTable } from '#report/distribution.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { type LoadedRunbook, loadRunbook } from '#runbook/validate.ts'
+import { messageOf } from '#runtime/message-of.ts'
 import { until } from '#runtime/wait.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -132,7 +133,7 @@ export function restoreSummary(measured: readonly SizeMeasured[]): BenchResult {
   }
 }
 
-/** The data that it adds is removed again; its backups stay in the stores. What Ctrl-C has cut short is left out. */
+/** The data that it adds is removed again; its backups stay in the stores. */
 export async function benchRestore(options: BenchOptions): Promise<BenchResult> {
   const { world, signal } = options
   const loaded = await regionLoss()
@@ -141,7 +142,10 @@ export async function benchRestore(options: BenchOptions): Promise<BenchResult> 
     for (const bytes of options.sizes.toSorted((left, right) => left - right))
       measured.push(await measureSize(options, bytes, loaded))
   } catch (error) {
-    if (!signal.aborted) throw error
+    if (measured.length === 0 && !signal.aborted) throw error
+    const summary = restoreSummary(measured)
+    const verdict = summary.verdict === 'fail' ? 'fail' : 'unknown'
+    return { ...summary, screen: `${summary.screen}\nThe next size was not measured: ${messageOf(error)}`, verdict }
   } finally {
     // Without a primary there is nobody to remove it from.
     await primaryOf(world)

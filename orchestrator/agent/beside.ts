@@ -14,6 +14,8 @@ import { pause } from './waits.ts'
 /** Above the node's own port, and below that of the next data set. */
 const portShift = 50
 const lookEveryMs = 50
+/** Whoever has opened it may die before he closes it. */
+const longestLifeMs = 600_000
 
 export class Beside {
   readonly #cluster: Cluster
@@ -21,6 +23,7 @@ export class Beside {
   readonly #restore: (into: string, beforeMs: number) => Promise<Restored>
   #child: ChildProcess | null = null
   #isOpening = false
+  #expiry: NodeJS.Timeout | undefined
 
   constructor(cluster: Cluster, account: Account, restore: (into: string, beforeMs: number) => Promise<Restored>) {
     this.#cluster = { ...cluster, data: `${cluster.folder}/beside`, port: cluster.port + portShift }
@@ -34,19 +37,26 @@ export class Beside {
     const time = new Date(beforeMs).toISOString()
     this.#isOpening = true
     try {
-      await this.close()
+      await this.#remove()
       const { backup, segments } = await this.#restore(this.#cluster.data, beforeMs)
       await this.#replayUntil(time)
+      this.#expiry = setTimeout(() => void this.close().catch(() => {}), longestLifeMs).unref()
       return { host: paths.sockets, port: this.#cluster.port, label: backup.label, segments }
     } catch (error) {
-      await this.close()
+      await this.#remove()
       throw new Refused(0, messageOf(error))
     } finally {
       this.#isOpening = false
     }
   }
 
+  /** One that is just being opened is somebody else's. */
   async close(): Promise<void> {
+    if (!this.#isOpening) await this.#remove()
+  }
+
+  async #remove(): Promise<void> {
+    clearTimeout(this.#expiry)
     const child = this.#child
     if (child !== null && child.kill('SIGQUIT')) await once(child, 'exit')
     await rm(this.#cluster.data, { recursive: true, force: true })

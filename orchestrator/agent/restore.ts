@@ -1,6 +1,6 @@
 // Makes a cluster from the region's object store: a backup, and all WAL that the archive has after it.
 import { readdir, rm, writeFile } from 'node:fs/promises'
-import type { Backup } from '#protocol/backups.ts'
+import { type Backup, hasEndedBy } from '#protocol/backups.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { PgbackrestFailed } from '#runtime/pgbackrest.ts'
 import { segmentAfter } from './core/wal-files.ts'
@@ -33,7 +33,7 @@ export async function restoreNewest(options: RestoreOptions): Promise<Restored> 
   const { store, into, beforeMs = Number.POSITIVE_INFINITY, signal } = options
   const { backups, troubles } = await store.backups()
   const reasons = [...troubles]
-  for (const backup of backups.filter(({ endedMs }) => endedMs <= beforeMs))
+  for (const backup of backups.filter((each) => hasEndedBy(each, beforeMs)))
     try {
       return { backup, segments: await restoreOne(options, backup) }
     } catch (error) {

@@ -17,6 +17,9 @@ export type Change = z.infer<typeof change>
 /** GET /changes?from=N&run=R&region=X: waits a moment for one. `run` differs after a restart: the answer then begins at 0. */
 export const changesReply = z.object({ run: z.string(), from: z.number().int(), changes: z.array(change) })
 
+/** Of one answer: with fewer, the log has no more. */
+export const mostChanges = 500
+
 export class Changes {
   readonly #file: string
   readonly #nowMs: () => number

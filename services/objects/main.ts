@@ -6,7 +6,7 @@ import { S3Client } from '@aws-sdk/client-s3'
 import fastify from 'fastify'
 import { z } from 'zod'
 import { otherRegions } from '#protocol/layout.ts'
-import { ports } from '#protocol/sites.ts'
+import { ports, type Region } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
 import { createLog } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -102,11 +102,12 @@ const backups = new Backups(
   () => store.changes.keys(),
   (dataSet, epoch) => repositoryOptions({ host, certificateFile, secrets, dataSet, epoch }),
 )
-const server = createRoutes({ token: secrets.control, others, certificate, store, backups, log })
+const caughtUpWith = new Set<Region>()
+const server = createRoutes({ token: secrets.control, others, caughtUpWith, certificate, store, backups, log })
 await server.listen({ host: '0.0.0.0', port: ports.control })
 for (const other of others) {
   const source = { authority: `objects.${other}:${ports.control}`, token: secrets.control, region }
-  void replicate(source, store, log.child({ from: other }))
+  void replicate(source, store, log.child({ from: other }), () => caughtUpWith.add(other))
 }
 log.info(store.changes.totals, 'open')
 process.on('SIGTERM', () => process.exit(0))

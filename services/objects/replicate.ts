@@ -7,7 +7,7 @@ import type { Region } from '#protocol/sites.ts'
 import { call, keptConnections } from '#runtime/http.ts'
 import type { Log } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { type Change, changesReply } from './changes.ts'
+import { type Change, changesReply, mostChanges } from './changes.ts'
 import type { Store } from './store.ts'
 
 /** The source answers after so long that it has nothing. */
@@ -16,6 +16,8 @@ export const longPollMs = 1000
 const silentMs = 15_000
 const pollWithinMs = longPollMs + 4000
 const againAfterMs = 500
+/** An object that is damaged at the source may be mended there. */
+const damagedEveryMs = 10_000
 /** Small ones are fetched side by side: one after another, each would cost a round trip. */
 const ahead = { count: 16, bytes: 256 * 1024 }
 
@@ -42,7 +44,9 @@ async function fetchVersion({ authority, token }: Source, { key, versionId }: Ch
   throw new Error(`expected ${key} of ${authority}, saw status ${statusCode}: ${await body.text()}`)
 }
 
-async function copyAll(source: Source, store: Store, changes: readonly Change[], log: Log): Promise<void> {
+/** @returns those that are not what their checksum says */
+async function copyAll(source: Source, store: Store, changes: readonly Change[]): Promise<readonly Change[]> {
+  const damaged: Change[] = []
   const wanted = changes.filter((each) => store.changes.wants(each))
   for (let first = 0; first < wanted.length; first += ahead.count) {
     const some = wanted.slice(first, first + ahead.count)
@@ -59,22 +63,32 @@ async function copyAll(source: Source, store: Store, changes: readonly Change[],
         .copy(each, async () => (await small[index]) ?? fetchVersion(source, each))
         .catch((error: Error) => {
           if (error.name !== 'BadDigest') throw error
-          log.warn({ key: each.key }, 'a damaged object is not copied: another region may have it whole')
+          damaged.push(each)
         })
   }
+  return damaged
 }
 
 /** For as long as the process lives. After a restart of either side it reads the log from its beginning, and fetches what it lacks. */
-export async function replicate(source: Source, store: Store, log: Log): Promise<never> {
+export async function replicate(source: Source, store: Store, log: Log, caughtUp: () => void): Promise<never> {
   let place = { run: '', from: 0 }
   let told = ''
+  let damaged: Change[] = []
+  let damagedAgainMs = 0
   for (;;) {
     try {
       const path = `/changes?region=${source.region}&run=${place.run}&from=${place.from}`
       const asked = { ...source, method: 'GET', path, reply: changesReply, timeoutMs: pollWithinMs } as const
       const { run, from, changes } = await call(asked)
-      await copyAll(source, store, changes, log)
+      const left = await copyAll(source, store, changes)
+      for (const { key } of left) log.warn({ key }, 'a damaged object is not copied: another region may have it whole')
+      damaged.push(...left)
       place = { run, from: from + changes.length }
+      if (changes.length < mostChanges) caughtUp()
+      if (performance.now() >= damagedAgainMs) {
+        damaged = [...(await copyAll(source, store, damaged))]
+        damagedAgainMs = performance.now() + damagedEveryMs
+      }
       told = ''
     } catch (error) {
       if (messageOf(error) !== told) log.warn({ reason: messageOf(error) }, 'replication waits')

@@ -9,24 +9,24 @@ import { createControlListener } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
 import { expectShape, expectSite } from '#runtime/malformed.ts'
 import type { Backups } from './backups.ts'
-import { change } from './changes.ts'
+import { change, mostChanges } from './changes.ts'
 import { longPollMs } from './replicate.ts'
 import type { Store } from './store.ts'
-
-const mostChanges = 500
 
 const changesQuery = z.object({ region: regionName, run: z.string(), from: z.coerce.number().int().nonnegative() })
 
 export interface RouteOptions {
   readonly token: string
   readonly others: readonly Region[]
+  readonly caughtUpWith: ReadonlySet<Region>
   readonly certificate: string
   readonly store: Store
   readonly backups: Backups
   readonly log: Log
 }
 
-export function createRoutes({ token, others, certificate, store, backups, log }: RouteOptions): FastifyInstance {
+export function createRoutes(options: RouteOptions): FastifyInstance {
+  const { token, others, caughtUpWith, certificate, store, backups, log } = options
   const server = createControlListener(token, { failed: (error) => log.error({ err: error }, 'a call failed') })
   const { changes } = store
   const run = randomUUID()
@@ -46,7 +46,7 @@ export function createRoutes({ token, others, certificate, store, backups, log }
   )
   server.get('/store', (): StoreStatus => {
     const behindMs = tableOf(others, (region) => changes.ageMs(copied.get(region) ?? 0))
-    return { certificate, ...changes.totals, behindMs }
+    return { certificate, ...changes.totals, behindMs, caughtUpWith: [...caughtUpWith] }
   })
   server.get('/backups', async (incoming) => {
     const { dataSet, epoch } = expectShape(backupsQuery, incoming.query)

@@ -1,5 +1,6 @@
 // The region's bucket over S3, and the log of its versions kept equal to it.
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import {
   CopyObjectCommand,
   CreateBucketCommand,
@@ -8,6 +9,8 @@ import {
   HeadObjectCommand,
   ListObjectVersionsCommand,
   PutObjectCommand,
+  type PutObjectCommandInput,
+  type PutObjectCommandOutput,
   PutObjectLockConfigurationCommand,
   type S3Client,
   S3ServiceException,
@@ -91,9 +94,16 @@ export class Store {
       const { VersionId: versionId = '' } =
         etag === null
           ? await this.#s3.send(new DeleteObjectCommand({ Bucket, Key }))
-          : await this.#s3.send(new PutObjectCommand({ ...written, Body: await content() }))
+          : await this.#put({ ...written, Body: await content() })
       this.#add({ ...theirs, versionId })
     })
+  }
+
+  /** The client would wait for ever for the rest of a stream that has broken off. */
+  async #put(input: PutObjectCommandInput): Promise<PutObjectCommandOutput> {
+    const broken = new AbortController()
+    if (input.Body instanceof Readable) finished(input.Body).catch((error: unknown) => broken.abort(error))
+    return this.#s3.send(new PutObjectCommand(input), { abortSignal: broken.signal })
   }
 
   /** As ransomware does it: first each version for good, then each key. */

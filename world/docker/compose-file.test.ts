@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
-import { hostsOf, addressOf, layoutShape, sitesOf, standardLayout } from '#protocol/layout.ts'
+import { addressOf, hostsOf, layoutShape, sitesOf, standardLayout } from '#protocol/layout.ts'
 import { ports, type Site, siteHosts } from '#protocol/sites.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
 import { loadSiteConfig, smallLayout, topologyWith, wideLayout, witnessedLayout } from '#test/fixtures/layouts.ts'
@@ -64,7 +64,7 @@ function environmentOf(service: Service | undefined): Record<string, string> {
 const file = readComposeFile()
 const sites = sitesOf(standardLayout)
 const plan = { ...standardLayout, nets: sites.map((_, index) => `198.18.${index}`) }
-const hostsOf = (site: Site): readonly (readonly [string, number])[] => Object.entries(hostsOf(standardLayout, site))
+const hostsIn = (site: Site): readonly (readonly [string, number])[] => Object.entries(hostsOf(standardLayout, site))
 
 test('docker-compose.yml is that of the usual world', () => {
   const expected = composeText(topology.parse({}))
@@ -116,7 +116,7 @@ test('a site may be called as a word that YAML takes for another value', () => {
 
 test('every host of every site is a service with its address, site and name', () => {
   for (const site of sites)
-    for (const [host, number] of hostsOf(site)) {
+    for (const [host, number] of hostsIn(site)) {
       const service = file.services[`${host}-${site}`]
       assert.ok(service, `${host}-${site}`)
       assert.deepEqual(service.networks, {
@@ -133,10 +133,10 @@ test('every host of every site is a service with its address, site and name', ()
 test('every site knows all names, each at the address in its own network', () => {
   for (const site of sites) {
     const expected = sites.flatMap((other) =>
-      hostsOf(other).map(([host, number]) => `${host}.${other}:${addressOf(plan, site, other, number)}`),
+      hostsIn(other).map(([host, number]) => `${host}.${other}:${addressOf(plan, site, other, number)}`),
     )
     expected.push(`wan:${addressOf(plan, site, site, siteHosts.wan)}`)
-    for (const [host] of hostsOf(site)) assert.deepEqual(file.services[`${host}-${site}`]?.extra_hosts, expected)
+    for (const [host] of hostsIn(site)) assert.deepEqual(file.services[`${host}-${site}`]?.extra_hosts, expected)
   }
 })
 

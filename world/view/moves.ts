@@ -154,7 +154,7 @@ export async function moveEach(views: readonly RunningWorld[], move: Move, watch
 /** The move is done whatever the provisioner says. */
 async function scaleDownAfter(view: RunningWorld, { primary, epoch }: MoveReply, watcher: MoveWatcher): Promise<void> {
   if (primary !== null)
-    await scaleDown(view, { primary, epoch, hasClients: true }).catch((error: unknown) =>
+    await scaleDown(view, { primary, epoch, hasClients: true }, watcher.signal).catch((error: unknown) =>
       watcher.told(messageOf(error)),
     )
 }

@@ -63,9 +63,12 @@ export async function scaleUp(
 }
 
 /** A cold standby loses its disks. Until a backup of the epoch has reached it, they are the only other copy of the data. */
-async function untilArchived(world: RunningWorld): Promise<void> {
-  const look = async (): Promise<readonly string[]> => (await viewWorld(world)).unarchived
-  const missing = await until(look, filledWithinMs, new AbortController().signal)
+async function untilArchived(world: RunningWorld, primary: Region, signal: AbortSignal): Promise<void> {
+  const look = async (): Promise<readonly string[]> => {
+    const { agents, unarchived } = await viewWorld(world)
+    return valueOf(agents, primary)?.state === 'primary' ? unarchived : [`${primary} does not say what it has archived`]
+  }
+  const missing = await until(look, filledWithinMs, signal)
   if (missing.length > 0) throw new EnvironmentError(`no region is scaled down: ${missing.join('; ')}`)
 }
 
@@ -78,10 +81,11 @@ async function untilArchived(world: RunningWorld): Promise<void> {
 export async function scaleDown(
   world: RunningWorld,
   { primary, epoch, hasClients }: { readonly primary: Region; readonly epoch: number; readonly hasClients: boolean },
+  signal = new AbortController().signal,
 ): Promise<void> {
   const { topology } = world
   if (!hasStandbySize(topology)) return
-  if (isCold(topology.pattern)) await untilArchived(world)
+  if (isCold(topology.pattern)) await untilArchived(world, primary, signal)
   const drainMs = hasClients ? noticedWithinMs + (topology.steering === 'dns' ? topology['dns-ttl'] : 0) : 0
   for (const region of otherRegions(topology, primary))
     await orderSize(world, { region, size: 'standby', epoch, drainMs })

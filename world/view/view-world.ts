@@ -1,7 +1,7 @@
 // Looks at a running world: asks controllers, agents, apps and stores of all regions side by side.
-import { archiveStatus } from '#protocol/backups.ts'
+import { archiveStatus, storeStatus } from '#protocol/backups.ts'
 import { busReply } from '#protocol/bus.ts'
-import { electorateOf, entriesOf, regionsWith } from '#protocol/layout.ts'
+import { electorateOf, entriesOf, otherRegions, regionsWith } from '#protocol/layout.ts'
 import { atStandbySize, inForce } from '#protocol/provisioner.ts'
 import { ports, type Region, type RegionHost } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, stores } from '#protocol/stores.ts'
@@ -51,12 +51,19 @@ async function sizesOf(world: RunningWorld): Promise<Sizes> {
 
 async function unarchivedIn({ topology, gateway }: RunningWorld, primary: Region): Promise<readonly string[]> {
   if (!topology.backups) return []
-  return gateway
-    .control(`postgres.${primary}`, { method: 'GET', path: '/archive', reply: archiveStatus, timeoutMs })
-    .then(
-      ({ missing }) => missing,
-      () => [`the agent of ${primary} does not say what is archived`],
-    )
+  const asking = { method: 'GET', timeoutMs } as const
+  const ofAgent = gateway.control(`postgres.${primary}`, { ...asking, path: '/archive', reply: archiveStatus }).then(
+    ({ missing }) => missing,
+    () => [`the agent of ${primary} does not say what is archived`],
+  )
+  // The primary's store knows only how far another one once was.
+  const ofStores = otherRegions(topology, primary).map((region) =>
+    gateway.control(`objects.${region}`, { ...asking, port: ports.control, path: '/store', reply: storeStatus }).then(
+      ({ caughtUpWith }) => (caughtUpWith.includes(primary) ? [] : [`objects.${region} is being filled`]),
+      () => [`objects.${region} does not answer`],
+    ),
+  )
+  return (await Promise.all([ofAgent, ...ofStores])).flat()
 }
 
 /** Never rejects: who does not answer in time is null or false. */

@@ -1,6 +1,6 @@
 // Active-active: three data sets on the same hosts. Losing a region for real moves only the one that is at home there.
 import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
+import { after, before, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
@@ -10,15 +10,18 @@ import { shortDrill } from '../rigs/short-drill.ts'
 import { testWorldName } from '../rigs/world-name.ts'
 
 const world = testWorldName('active')
-const settings = [...shortDrill, 'method[7].hold=3s'].flatMap((each) => ['--set', each])
+const settings = [...shortDrill, 'load.rate=15/s', 'method[7].hold=3s'].flatMap((each) => ['--set', each])
 
+before(async () => {
+  const { exitCode, stderr } = await firedrill('up', '--pattern', 'active-active', '--world', world)
+  assert.equal(exitCode, 0, stderr)
+})
 after(async () => {
   await removeWorld(dockerOf(loadHostConfig()), world)
 })
 
 void test('losing region a moves orders and brings it home again; the other homes stay; none loses an acked write', async () => {
-  const topology = ['--pattern', 'active-active']
-  const argv = ['run', 'region-loss', ...topology, '--world', world, '--seed', '1', '--json', ...settings]
+  const argv = ['run', 'region-loss', '--world', world, '--seed', '1', '--json', ...settings]
   const { stdout, stderr } = await firedrill(...argv)
   assert.notEqual(stdout, '', stderr)
   const { dataSets = {}, drill, interruption } = journalShape.parse(JSON.parse(stdout))

@@ -1,0 +1,43 @@
+// Pilot light for real: the home region is lost while the provisioner is down. No figure of speed is judged.
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import { dockerOf } from '#world/docker/docker-engine.ts'
+import { removeWorld } from '#world/down.ts'
+import { firedrill } from '../rigs/firedrill.ts'
+import { testWorldName } from '../rigs/world-name.ts'
+
+const world = testWorldName('pilot')
+const downMs = 5000
+const holds = Object.entries({ 0: 4000, 4: downMs, 7: 5000, 11: 3000 }).map(([at, ms]) => `method[${at}].hold=${ms}ms`)
+const settings = [...holds, 'load.rate=20/s', 'steady-state-hypothesis.p99=<= 2s'].flatMap((each) => ['--set', each])
+
+after(async () => {
+  await removeWorld(dockerOf(loadHostConfig()), world)
+})
+
+void test('nobody serves until the provisioner is back; then nothing is lost, and the standbys are dormant again', async () => {
+  const argv = ['run', 'provisioner-down', '--pattern', 'pilot-light', '--world', world, '--seed', '1', '--json']
+  const { stdout, stderr } = await firedrill(...argv, ...settings)
+  assert.notEqual(stdout, '', stderr)
+  const { rto, rpo, splitBrain, faults, checks, interruption, drill } = journalShape.parse(JSON.parse(stdout))
+  assert.equal(interruption, null)
+  assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
+  const lost = [rpo.postgres.lostCount, rpo.kafka.lostCount, rpo.redis.lostCount]
+  assert.deepEqual([lost, splitBrain.count], [[0, 0, 0], 0], drill)
+  assert.deepEqual(
+    faults.filter(({ outside }) => outside),
+    [],
+  )
+  assert.equal(checks.find(({ name }) => name.includes('fresh'))?.status, 'pass', drill)
+})
+
+void test('heal and up leave dormant what is dormant', async () => {
+  const healed = await firedrill('heal', '--world', world)
+  assert.match(healed.stdout, /has no fault and no load/, healed.stderr)
+  const up = await firedrill('up', '--pattern', 'pilot-light', '--world', world)
+  assert.match(up.stderr, /is up already/)
+  const { stdout } = await firedrill('status', '--world', world)
+  assert.equal(stdout.match(/\(dormant\)/g)?.length, 10, stdout)
+})
