@@ -54,7 +54,7 @@ export async function regionLossIn(pattern: PatternName): Promise<LoadedRunbook>
 export function patternRunOf(run: FinishedRun, journal: Journal | null): PatternRun {
   if (journal === null) {
     const unknown = { ...run.unknown, rpoMs: run.unknown['lost'] ?? run.why }
-    return { ...run, rpoMs: null, failedElsewhere: null, unknown }
+    return { ...run, rpoMs: null, failedElsewhere: null, saturated: null, unknown }
   }
   const dataSets = Object.values(journal.dataSets ?? [figuresOf(journal)])
   const elsewhere = dataSets.filter(({ home }) => home !== journal.topology.home)
@@ -82,6 +82,7 @@ export function patternRunOf(run: FinishedRun, journal: Journal | null): Pattern
       (all) => Math.max(...all),
     ),
     failedElsewhere: over('failedElsewhere', 'requests.failed', elsewhere, withoutSuccess),
+    saturated: journal.machineLoad?.saturatedShare ?? null,
     unknown,
   }
 }

@@ -18,6 +18,8 @@ const patternRun = finishedRun.extend({
   rpoMs: z.number().nullable(),
   /** Requests without success in the whole drill, of data sets that are at home in other regions. */
   failedElsewhere: z.number().nullable(),
+  /** The share of the drill in which the machine had no processor free, 0 to 1. */
+  saturated: z.number().nullable().default(null),
 })
 export type PatternRun = z.infer<typeof patternRun>
 

@@ -53,6 +53,10 @@ export function patternRows(
     'acked writes lost': ({ runs }) => spread(runs, 'lost', String),
     'failed elsewhere': ({ pattern, runs }) =>
       patterns[pattern].usersHaveHomes === true ? spread(runs, 'failedElsewhere', String) : ['-'],
+    'machine saturated': ({ runs }) => {
+      const shares = distribution(runs.map(({ saturated }) => saturated))
+      return [shares === null ? 'unknown' : `${Math.round(100 * shares.median)} %`]
+    },
     'cost per month': (each) => [moneyText(costOf(each, sheet)?.world ?? null, sheet)],
     'standbys: cost': (each) => [moneyText(costOf(each, sheet)?.standbys ?? null, sheet)],
     'standbys: memory': (each) => standbyUse(each, 'memoryBytes', bytesText),
@@ -72,6 +76,7 @@ export function patternNotes(measured: readonly PatternMeasured[], sheet: PriceS
   return [
     'Figures of drills are medians, with the least and the most below them.',
     smallWorldWords,
+    'Machine saturated: the share of a drill without a free processor. Where it is high, the times are those of this machine.',
     'Failed elsewhere: requests that failed in the whole drill, of users whose home is not the lost region.',
     'Standbys: all regions but the lost one, also where they have users. etcd and a controller run in every region, in every pattern.',
     ...priceLines(sheet),

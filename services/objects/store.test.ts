@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import { test } from 'node:test'
+import { S3Client } from '@aws-sdk/client-s3'
+import { Changes } from './changes.ts'
+import { Store } from './store.ts'
+
+void test(
+  'a copy whose source breaks off fails, and the next one of that key is not held up',
+  { timeout: 60_000 },
+  async (context) => {
+    // As a store does: it answers once it has the whole object.
+    const server = createServer((request, response) =>
+      request.resume().once('end', () => response.setHeader('x-amz-version-id', 'here').end()),
+    )
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const s3 = new S3Client({
+      endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      region: 'none',
+      forcePathStyle: true,
+      credentials: { accessKeyId: 'key', secretAccessKey: 'secret' },
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      maxAttempts: 1,
+    })
+    const folder = mkdtempSync(join(tmpdir(), 'store-'))
+    context.after(() => {
+      s3.destroy()
+      server.close().closeAllConnections()
+      rmSync(folder, { recursive: true })
+    })
+    const store = new Store(s3, new Changes(join(folder, 'changes'), () => 0))
+    const theirs = { key: 'bundle', versionId: 'there', stamp: '1', etag: '"in-parts"', bytes: 8 }
+
+    const half = new PassThrough().on('error', () => {})
+    half.write('half')
+    server.once('request', () => half.destroy(new Error('the link is cut')))
+    await assert.rejects(store.copy(theirs, () => Promise.resolve(half)))
+    assert.ok(store.changes.wants(theirs))
+
+    await store.copy(theirs, () => Promise.resolve(Buffer.from('complete')))
+    assert.deepEqual(store.changes.versionsOf('bundle'), [{ ...theirs, versionId: 'here' }])
+  },
+)
