@@ -23,7 +23,7 @@ const terabyte = 1e12
 /** Half of each row is what compression can't help with. */
 const fill = (rows: number): string =>
   `CREATE TABLE IF NOT EXISTS ballast (id bigint GENERATED ALWAYS AS IDENTITY, filling text);
-  INSERT INTO ballast (filling) SELECT repeat(md5(n::text), 16) || (SELECT string_agg(md5(random()::text || n), '') FROM generate_series(1, 16))
+  INSERT INTO ballast (filling) SELECT repeat(md5(n::text), 16) || (SELECT string_agg(md5(random()::text || n || part), '') FROM generate_series(1, 16) AS part)
   FROM generate_series(1, ${rows}) AS n`
 const clusterBytes = 'SELECT sum(pg_database_size(oid)) FROM pg_database'
 /** Of all rows, in any order. */
