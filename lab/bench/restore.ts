@@ -19,6 +19,8 @@ const settlesWithinMs = 3_600_000
 const rowBytes = 1170
 const mostRowsAtOnce = 50_000
 const terabyte = 1e12
+/** Of the time that the line gains from the smallest size to the largest. */
+const mostMissShare = 0.25
 
 /** Half of each row is what compression can't help with. */
 const fill = (rows: number): string =>
@@ -73,9 +75,11 @@ async function measureSize(options: BenchOptions, bytes: number, loaded: LoadedR
   await settle(world, options)
   await readyWorld(world, { ...options, remake: (why) => Promise.reject(new EnvironmentError(why)) })
   await progress.step(`Fill to ${Math.round(bytes / 1e6)} MB`, () => growTo(world, bytes, options))
+  // The first read of new rows writes each page into the WAL. After the backup, the restore would have to fetch all of that too.
+  await runSql(world, home, 'VACUUM ballast')
+  const source = await runSql(world, home, checksum)
   await settle(world, options)
   const { label } = await progress.step('Full backup', () => takeBackup(world, 'full'))
-  const source = await runSql(world, home, checksum)
   const look = async (): Promise<readonly string[]> => {
     const lists = await Promise.all(world.topology.regions.map((region) => listBackups(world, region)))
     return lists.every(({ backups }) => backups.some((each) => each.label === label)) ? [] : ['it is being copied']
@@ -89,7 +93,7 @@ async function measureSize(options: BenchOptions, bytes: number, loaded: LoadedR
   return { bytes: backup?.bytes ?? bytes, storedBytes: backup?.storedBytes ?? 0, source, restored, run }
 }
 
-/** By least squares. Null: fewer than two sizes have a time, or it does not grow with them. */
+/** By least squares. Null: fewer than two sizes have a time, it does not grow with them, or chance weighs as much as the size. */
 export function fitLine(
   points: readonly { readonly bytes: number; readonly ms: number }[],
 ): { readonly fixedMs: number; readonly msPerByte: number; readonly worstMissMs: number } | null {
@@ -100,7 +104,10 @@ export function fitLine(
   if (!(msPerByte > 0) || !Number.isFinite(msPerByte)) return null
   const fixedMs = ms - msPerByte * bytes
   const misses = points.map((each) => Math.abs(fixedMs + msPerByte * each.bytes - each.ms))
-  return { fixedMs, msPerByte, worstMissMs: Math.max(...misses) }
+  const worstMissMs = Math.max(...misses)
+  const sizes = points.map((each) => each.bytes)
+  const growthMs = msPerByte * (Math.max(...sizes) - Math.min(...sizes))
+  return worstMissMs > mostMissShare * growthMs ? null : { fixedMs, msPerByte, worstMissMs }
 }
 
 export function restoreSummary(measured: readonly SizeMeasured[]): BenchResult {
@@ -119,7 +126,9 @@ export function restoreSummary(measured: readonly SizeMeasured[]): BenchResult {
   )
   const told =
     fit === null
-      ? ['No line: it needs two sizes, of which the larger takes longer.']
+      ? [
+          'No line, so the time for 1 TB is unknown: the times do not grow steadily with the sizes. Try more sizes, and larger ones.',
+        ]
       : [
           `First write = ${formatMs(fit.fixedMs)} + data at ${Math.round(1 / fit.msPerByte / 1000)} MB/s; no drill is more than ${formatMs(fit.worstMissMs)} from that line.`,
           `1 TB would take ${((fit.fixedMs + fit.msPerByte * terabyte) / 3_600_000).toFixed(1)} h, if the line held that far: the same disk and processors, data that compresses as well, and a full backup just before the loss. Here the backup may still be in the machine's memory.`,
