@@ -225,7 +225,7 @@ function actionProblems(path: Path, action: ActionSpec, runbook: Runbook): reado
 
 /** A fault of another region leaves the role where it is, unless a second region is hit as well, or another data set is at home there. */
 function noteHit(layout: Runbook['topology'], fault: FaultSpec, past: Past): void {
-  const hit = unlessUnread<readonly string[] | null>(() => regionsHit(layout, fault), null)
+  const hit = unlessUnread<readonly Region[] | null>(() => regionsHit(layout, fault), null)
   if (hit === null || hit.length > 0) past.hitting.add(fault.id)
   if (
     hit === null ||
