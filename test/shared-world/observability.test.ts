@@ -88,7 +88,7 @@ suite('a world that is watched', () => {
     )
     assert.equal(samplesOf(page, 'firedrill_agent_follower_lag_bytes').length, 2)
     assert.ok(samplesOf(page, 'firedrill_controller_heartbeats_received_total').some((each) => !each.endsWith(' 0')))
-    assert.equal(samplesOf(page, 'firedrill_wan_link_delay_seconds').length, 30 * 5)
+    assert.equal(samplesOf(page, 'firedrill_wan_link_delay_seconds').length, 30 * 6)
   })
 
   test('is drilled, and its drill is sent as traces', async () => {
