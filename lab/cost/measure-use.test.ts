@@ -57,8 +57,8 @@ void test('a region uses what its running containers use; a dormant disk is name
   assert.deepEqual(standby, {
     region: 'b',
     isHome: false,
-    processorSecondsPerHour: 9 * 360,
-    memoryBytes: 9 * 5,
+    processorSecondsPerHour: 8 * 360,
+    memoryBytes: 8 * 5,
     toRegionsBytesPerHour: 2 * link,
     toClientsBytesPerHour: 3 * link,
     diskBytes: 2 * 2048,
