@@ -1,10 +1,10 @@
 // Events that a region got more than once, and events that it applied more than once.
 import { regionsWith } from '#protocol/layout.ts'
 import type { Journal } from '#protocol/journal.ts'
-import { type DerivedStore, derivedStores, eventStores } from '#protocol/stores.ts'
+import { type DerivedStore, eventStores, fedByEvents } from '#protocol/stores.ts'
 import type { DrillRecord, Held } from './record/record.ts'
 
-const appliers = derivedStores.filter((store) => !eventStores.includes(store))
+const appliers = fedByEvents.filter((store) => !eventStores.includes(store))
 
 /**
  * Delivered twice is expected of an at-least-once bus; applied twice must be 0. Both are summed over the regions, and null where one was

@@ -245,7 +245,7 @@ void test('a background fault explains no failover', () => {
 
 void test('what was not read is null and makes the verdict unknown, never a pass and never zero', () => {
   const good = goodRecord()
-  const finalReads = { postgres: null, kafka: null, redis: null }
+  const finalReads = { postgres: null, kafka: null, redis: null, objects: null }
   const journal = measure({ ...good, finalReads, interruption: 'SIGINT' })
   assert.deepEqual(journal.rpo.postgres, { lostCount: null, windowMs: null })
   assert.deepEqual(journal.duplicates, { delivered: null, appliedTwice: null })

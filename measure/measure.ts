@@ -11,7 +11,7 @@ import {
   type StoreLoss,
 } from '#protocol/journal.ts'
 import type { ActionSpec } from '#protocol/runbook.ts'
-import { derivedStores, ofStores, storeLabels, type StoreName, storeNames } from '#protocol/stores.ts'
+import { derivedStores, fedByEvents, ofStores, storeLabels, type StoreName, storeNames } from '#protocol/stores.ts'
 import { allLeaves, methodLeaves } from '#runbook/method.ts'
 import { parameterValues } from '#runbook/parameters.ts'
 import {
@@ -407,7 +407,7 @@ export function measure(record: DrillRecord): Journal {
   for (const name of ['delivered', 'appliedTwice'] as const)
     if (duplicated[name] === null)
       reasons.unknown[`duplicates.${name}`] =
-        `${derivedStores.map((store) => storeLabels[store]).join(' or ')} was not read`
+        `${fedByEvents.map((store) => storeLabels[store]).join(' or ')} was not read`
   const journal: Journal = {
     schemaVersion: 1,
     verdict,
@@ -424,10 +424,7 @@ export function measure(record: DrillRecord): Journal {
       open: longest.open,
     },
     failback: failbackOf(record, figures, reasons),
-    rpo: {
-      ...lossByStore(record, (store) => reasons.store(`rpo.${store}`, stores[store])),
-      objects: notMeasured,
-    },
+    rpo: lossByStore(record, (store) => reasons.store(`rpo.${store}`, stores[store])),
     splitBrain: {
       count: reasons.count('splitBrain.count', split),
       ms: split.count === null ? null : figures.split.ms,

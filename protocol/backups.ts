@@ -16,7 +16,7 @@ export const archiveTimeoutS = 2
 /** An archive that lacks more than this is behind: the world is not healthy, and the timeline says so. */
 export const longestArchiveLagMs = 5000
 
-/** GET /store of `objects.<region>`. */
+/** GET /<bucket>/store of `objects.<region>`. */
 export const storeStatus = z.object({
   /** PEM. The store has signed it itself. */
   certificate: z.string(),

@@ -265,7 +265,10 @@ export const faultSpec = z.discriminatedUnion(
     z.strictObject({
       ...anyFault,
       kind: z.literal('disk-loss'),
-      target: servicesTarget(['postgres', 'etcd'], '"postgres.a", "postgres.*" or "etcd.b"').refine(
+      target: servicesTarget(
+        ['postgres', 'etcd', 'objects'],
+        '"postgres.a", "postgres.*", "etcd.b" or "objects.a"',
+      ).refine(
         (text) => !namesMembers(text),
         'expected at most one member of etcd: what a majority of them has acknowledged would be gone for good',
       ),

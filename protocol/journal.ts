@@ -190,7 +190,10 @@ export const incident = z.object({
   longestGapOpen: z.boolean().default(false),
   /** Operations intended in the span that failed or ended as unknown. */
   failed: count,
-  rpo: z.object(ofStores(storeNames, () => storeLoss)),
+  rpo: z.object({
+    ...ofStores(storeNames, () => storeLoss),
+    objects: storeLoss.default({ lostCount: null, windowMs: null }),
+  }),
   splitBrain: z.object({ count, ms }),
 })
 export type Incident = z.infer<typeof incident>
@@ -256,7 +259,7 @@ const figures = {
     failed: count,
     phases: phases.default(noPhases),
   }),
-  rpo: z.object({ ...ofStores(storeNames, () => storeLoss), objects: storeLoss }),
+  rpo: z.object(ofStores(storeNames, () => storeLoss)),
   splitBrain: z.object({ count: count, ms: ms }),
   /** Null where operations are missing. */
   requests: z.object({ ok: count, failed: count, unknown: count }),
@@ -308,6 +311,7 @@ export const journal = z.object({
     links: linksInMs.optional(),
     stores: topology.shape.stores,
     backups: topology.shape.backups,
+    attachments: topology.shape.attachments,
     home: regionName,
   }),
   /** The values of the runbook's parameters. */
@@ -324,7 +328,7 @@ export const journal = z.object({
   checks: z.array(check),
   lost: z.object({
     postgres: z.array(z.string()),
-    ...ofStores(derivedStores, () => z.array(z.object({ region: regionName, orderId: z.string() }))),
+    ...ofStores(derivedStores, () => z.array(z.object({ region: regionName, orderId: z.string() })).default([])),
   }),
   /** Events that a region's Kafka holds more than once. */
   duplicated: z.array(z.object({ region: regionName, eventId: z.string(), times: z.number().int() })).default([]),

@@ -30,6 +30,8 @@ export type Layout = Readonly<{
   stores?: Placement<StoreName> | undefined
   /** Each region has an object store, and the primary archives into it. */
   backups?: boolean | undefined
+  /** Each region has an object store, and the app keeps attachments in it. */
+  attachments?: boolean | undefined
 }>
 
 const mostRegions = 7
@@ -116,15 +118,23 @@ export function sitesOf(layout: Layout): readonly Site[] {
   return [...electorateOf(layout), ...areasOf(layout)]
 }
 
-/** The regions that have a store, in their order. */
-export function regionsWith(layout: Pick<Layout, 'regions' | 'stores'>, store: StoreName): readonly Region[] {
+export function hasObjectStores({ attachments, backups }: Pick<Layout, 'attachments' | 'backups'>): boolean {
+  return attachments === true || backups === true
+}
+
+/** The regions in which a store holds what clients write, in their order. */
+export function regionsWith(
+  layout: Pick<Layout, 'regions' | 'stores' | 'attachments'>,
+  store: StoreName,
+): readonly Region[] {
+  if (store === 'objects' && layout.attachments !== true) return []
   const stated = layout.stores?.[store]
   return stated === undefined ? layout.regions : layout.regions.filter((region) => stated.includes(region))
 }
 
 /** Those of these stores that some region has. */
 export function storesIn<Name extends StoreName>(
-  layout: Pick<Layout, 'regions' | 'stores'>,
+  layout: Pick<Layout, 'regions' | 'stores' | 'attachments'>,
   names: readonly Name[],
 ): readonly Name[] {
   return names.filter((store) => regionsWith(layout, store).length > 0)
@@ -137,7 +147,7 @@ export function hostsOf(layout: Layout, site: Site): Readonly<Record<string, num
   const absent = storeNames.flatMap((store): readonly string[] =>
     regionsWith(layout, store).includes(site) ? [] : stores[store].hosts,
   )
-  const isThere = (host: string): boolean => (host === 'objects' ? layout.backups === true : !absent.includes(host))
+  const isThere = (host: string): boolean => (host === 'objects' ? hasObjectStores(layout) : !absent.includes(host))
   return Object.fromEntries(Object.entries(regionHosts).filter(([host]) => isThere(host)))
 }
 

@@ -55,9 +55,9 @@ export const errorReply = z.object({
 })
 export type ErrorReply = z.infer<typeof errorReply>
 
-/** Kafka topic and header names. Record key: order id; value: `orderEvent` as JSON. */
+/** Kafka topic and header names. Record key: order id; value: `orderEvent` as JSON. An event of another type says that in the header `type`. */
 export const ordersTopic = 'orders'
-export const eventHeaders = { id: 'event-id', origin: 'origin-region', epoch: 'epoch' } as const
+export const eventHeaders = { id: 'event-id', origin: 'origin-region', epoch: 'epoch', type: 'event-type' } as const
 export const orderEvent = z.object({ type: z.literal('order-placed'), eventId: z.uuid(), order })
 
 /** Redis keys of a region. */

@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { type DataSet, dataSetName, mostFurtherDataSets } from './data-set.ts'
 import { failoverPolicy } from './failover-policy.ts'
-import { layoutShape, majorityOf, regionAt, regionsWith, standardLayout } from './layout.ts'
+import { layoutShape, majorityOf, regionAt, regionsWith, standardLayout, storesIn } from './layout.ts'
 import { linksInText } from './links.ts'
 import { patternNames, usualPattern } from './patterns/patterns.ts'
 import { replicasShape } from './placement.ts'
@@ -81,6 +81,10 @@ export const topology = z.strictObject({
     description:
       'Each region has an object store. The primary puts backups and its WAL there, and the stores copy each other.',
   }),
+  attachments: z.boolean().default(false).meta({
+    description:
+      'Each region has an object store, and each order of a drill gets an attachment of 64 KiB in it. The stores copy each other.',
+  }),
   'failover-region': failoverPolicy.default('most-wal').meta({
     description:
       'Which region takes over, of those that have the most WAL. most-wal: any. nearest: to the clients. capacity: one that runs, and is home to the fewest data sets. Or a list of regions, the first choice first.',
@@ -132,6 +136,8 @@ export type Topology = z.infer<typeof topology>
 export function seenThrough({ replicas: _stated, ...world }: Topology, { home, replicas }: DataSet): Topology {
   const alone = { ...world, home, 'more-data-sets': {} }
   if (replicas.length === world.regions.length) return alone
-  const stores = ofStores(storeNames, (store) => regionsWith(world, store).filter((each) => replicas.includes(each)))
-  return { ...alone, stores }
+  const stores = ofStores(storesIn(world, storeNames), (store) =>
+    regionsWith(world, store).filter((each) => replicas.includes(each)),
+  )
+  return { ...alone, stores: { ...world.stores, ...stores } }
 }

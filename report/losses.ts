@@ -60,7 +60,7 @@ function regional(store: DerivedStore, missing: Journal['lost'][DerivedStore]): 
   return missing.length === 0
     ? ''
     : idList(
-        `Orders whose ${stores[store].holds} is missing in a region’s ${storeLabels[store]}`,
+        `Orders whose ${stores[store].holds} is missing in a region’s ${store === 'objects' ? 'object store' : storeLabels[store]}`,
         missing.map(({ region, orderId }) => `${region} ${orderId}`),
       )
 }

@@ -75,7 +75,7 @@ void test('the plot shades the fault and marks the epochs', async () => {
 })
 
 void test('junit.xml has a case for each objective and check, and what is unknown is an error', () => {
-  const unread = measure({ ...record, finalReads: { postgres: null, kafka: null, redis: null } })
+  const unread = measure({ ...record, finalReads: { postgres: null, kafka: null, redis: null, objects: null } })
   const xml = renderJunit({ ...unread, drill: hostile.title })
   assert.equal(xml.match(/<testcase /g)?.length, unread.objectives.length + unread.checks.length)
   assert.match(xml, /name="objective rpo"><error /)

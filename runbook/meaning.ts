@@ -6,7 +6,7 @@ import { handlerOf } from '#chaos/library.ts'
 import { nameOf, servicesOf, unlessUnread } from '#chaos/proof/targets.ts'
 import { dataSetsOf, firstDataSet, homesOf } from '#protocol/data-set.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
-import { type Layout, otherRegions } from '#protocol/layout.ts'
+import { hasObjectStores, type Layout, otherRegions } from '#protocol/layout.ts'
 import { usualPattern } from '#protocol/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
@@ -165,10 +165,10 @@ function faultProblems(
   injected.add(fault.id)
   if (readTarget(fault.target).form === 'services')
     problems.push(...targetProblems(layout, [...path, 'target'], fault.target))
-  if ('class' in fault && fault.class === 'objects' && layout.backups !== true)
+  if ('class' in fault && fault.class === 'objects' && !hasObjectStores(layout))
     problems.push({
       path: [...path, 'class'],
-      expected: 'expected it with topology.backups: true',
+      expected: 'expected it with topology.backups or topology.attachments',
       found: 'no object stores',
     })
   const handler = handlerOf(fault.kind)

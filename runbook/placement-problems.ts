@@ -1,6 +1,6 @@
 // Whether `replicas` and `stores` fit the rest of a topology (docs/decisions/012).
 import { firstDataSet } from '#protocol/data-set.ts'
-import { isRegion, regionsWith } from '#protocol/layout.ts'
+import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { storeNames, stores } from '#protocol/stores.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -35,7 +35,7 @@ function replicaProblems(topology: Placed, name: string, replicas: readonly Regi
 function missingStores(topology: Placed): readonly Problem[] {
   return storeNames.flatMap((store) => {
     const { label, neededFor } = stores[store]
-    const without = topology.regions.filter((region) => !regionsWith(topology, store).includes(region))
+    const without = topology.regions.filter((region) => topology.stores?.[store]?.includes(region) === false)
     if (neededFor === null || without.length === 0) return []
     const expected = `expected ${label} in every region: each may become primary, and every workload needs it there for ${neededFor}`
     return [{ path: ['stores', store], expected, found: `none in ${without.join(', ')}` }]

@@ -6,6 +6,7 @@ import { servicesOf } from '#chaos/proof/targets.ts'
 import {
   areasOf,
   entriesOf,
+  hasObjectStores,
   isArea,
   isRegion,
   isSite,
@@ -62,8 +63,11 @@ function unknownService(layout: Layout, target: string): Told | null {
     return null
   } catch (error) {
     const [expected = '', found = ''] = (error as Error).message.split(', saw ')
-    const lacksStores = layout.backups !== true && servicesNamed(target).some(({ service }) => service === 'objects')
-    return { expected: lacksStores ? 'expected topology.backups: true for an object store' : expected, found }
+    const lacksStores = !hasObjectStores(layout) && servicesNamed(target).some(({ service }) => service === 'objects')
+    return {
+      expected: lacksStores ? 'expected topology.backups or topology.attachments for an object store' : expected,
+      found,
+    }
   }
 }
 
@@ -127,6 +131,7 @@ const checkedKeys = {
   pattern: true,
   home: true,
   backups: true,
+  attachments: true,
   'failover-region': true,
   regions: true,
   areas: true,
@@ -153,6 +158,14 @@ function topologyProblems(
     const unknown = unknownRegion(topology, nearest)
     return unknown === null ? [] : [{ path, ...unknown }]
   })
+  if (topology.attachments && topology.app !== null)
+    return [
+      {
+        path: ['attachments'],
+        expected: 'expected false beside an app of your own: only the order service has them',
+        found: 'true',
+      },
+    ]
   const ofPattern = patternProblems(topology)
   const ofDataSets = ofPattern.length > 0 ? ofPattern : dataSetProblems(topology)
   if (ofDataSets.length > 0) return ofDataSets

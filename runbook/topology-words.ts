@@ -9,7 +9,7 @@ import { formatMs } from './objectives.ts'
 function isTold(name: string, value: unknown, topology: Readonly<Record<string, unknown>>): boolean {
   if (name === 'max-loss' || name === 'accept-data-loss') return topology['commit'] === 'async'
   if (name === 'dns-ttl') return topology['steering'] === 'dns'
-  if (name === 'backups') return value === true
+  if (name === 'backups' || name === 'attachments') return value === true
   if (name === 'failover-region') return value !== 'most-wal'
   if (name === 'stream-ahead') return value === false
   if (['more-data-sets', 'links', 'replicas', 'stores'].includes(name)) return Object.keys(value as object).length > 0

@@ -109,10 +109,21 @@ export async function sitesFor(nameOrPath: string, world: Topology): Promise<Sta
   // What the world's pattern has brought comes with the pattern, or not at all.
   const implied = impliedBy(world)
   const backups = world.backups && !states('backups') && !('backups' in implied) ? { backups: true } : {}
+  const attachments = world.attachments && !states('attachments') ? { attachments: true } : {}
   const links = states('links') ? {} : statedLinks(world)
   const placed = (key: 'replicas' | 'stores') => (states(key) ? {} : statedPlacement(key, world))
   const dataSets = isOther || 'more-data-sets' in implied ? {} : { 'more-data-sets': further, ...placed('replicas') }
-  const sites = { regions, areas, witness, ...pattern, ...backups, ...links, ...placed('stores'), ...dataSets }
+  const sites = {
+    regions,
+    areas,
+    witness,
+    ...pattern,
+    ...backups,
+    ...attachments,
+    ...links,
+    ...placed('stores'),
+    ...dataSets,
+  }
   // Of so few regions no majority is left once one is lost, so such a world has no other mode.
   return regions.length < 3 && witness === null ? { ...sites, commit } : sites
 }

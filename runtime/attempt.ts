@@ -14,8 +14,8 @@ export interface Ending {
   readonly error: string | null
 }
 
-/** `headers`: none until there is a status. */
-export type EndingWithHeaders = Ending & { readonly headers: IncomingHttpHeaders }
+/** `headers`: none until there is a status. `bytes`: the body as it came. */
+export type EndingWithHeaders = Ending & { readonly headers: IncomingHttpHeaders; readonly bytes: Buffer | null }
 
 export interface AttemptRequest {
   /** `http://host:port`. */
@@ -23,7 +23,7 @@ export interface AttemptRequest {
   readonly method: Dispatcher.HttpMethod
   readonly path: string
   readonly headers: Readonly<Record<string, string>>
-  readonly body: string | null
+  readonly body: string | Buffer | null
   /** Null: as long as it takes. */
   readonly timeoutMs: number | null
 }
@@ -55,11 +55,11 @@ export function attempt(dispatcher: Dispatcher, request: AttemptRequest): Promis
     let ended = false
     const chunks: Buffer[] = []
     let bodyBytes = 0
-    const finish = (body: string | null, error: string | null): void => {
+    const finish = (bytes: Buffer | null, error: string | null): void => {
       if (ended) return
       ended = true
       clearTimeout(timer)
-      resolve({ sentNs, status, headers, body, error })
+      resolve({ sentNs, status, headers, bytes, body: bytes?.toString('utf8') ?? null, error })
     }
     const giveUp = (): void => {
       finish(null, 'timeout')
@@ -95,7 +95,7 @@ export function attempt(dispatcher: Dispatcher, request: AttemptRequest): Promis
           else chunks.push(chunk)
         },
         onResponseEnd() {
-          finish(Buffer.concat(chunks).toString('utf8'), null)
+          finish(Buffer.concat(chunks), null)
         },
         onResponseError(_controller, error) {
           finish(null, (error as NodeJS.ErrnoException).code ?? error.message)

@@ -52,6 +52,7 @@ const environment = z.object({
   FIREDRILL_COMMIT: z.enum(commitModes).default('quorum'),
   FIREDRILL_PATTERN: z.enum(patternNames).default(usualPattern),
   FIREDRILL_BACKUPS: z.stringbool().default(false),
+  FIREDRILL_ATTACHMENTS: z.stringbool().default(false),
   /** `nearest`; a list of regions is `[c,b]`. */
   FIREDRILL_FAILOVER_REGION: z
     .string()
@@ -99,6 +100,7 @@ export type WorldConfig = AddressPlan &
     commit: z.infer<typeof environment>['FIREDRILL_COMMIT']
     pattern: z.infer<typeof environment>['FIREDRILL_PATTERN']
     backups: boolean
+    attachments: boolean
     failoverRegion: FailoverPolicy
     steering: Steering
     maxLossMs: number
@@ -185,6 +187,7 @@ export function loadWorldConfig(source: Source = process.env): WorldConfig {
     commit: value.FIREDRILL_COMMIT,
     pattern: value.FIREDRILL_PATTERN,
     backups: value.FIREDRILL_BACKUPS,
+    attachments: value.FIREDRILL_ATTACHMENTS,
     failoverRegion: value.FIREDRILL_FAILOVER_REGION,
     steering: value.FIREDRILL_STEERING,
     maxLossMs: value.FIREDRILL_MAX_LOSS_MS,

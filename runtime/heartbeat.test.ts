@@ -18,7 +18,7 @@ const controllerBody: HeartbeatBody = {
   etcdReachable: true,
   lastPrimary: null,
   suspects: [{ region: b, why: 'a reason with "quotes", "mac":"and braces"}' }],
-  local: { app: true, postgres: true, redis: true, kafka: false },
+  local: { app: true, postgres: true, redis: true, kafka: false, objects: false },
 }
 const lsn = 'FFFFFFFF/FFFFFFFF'
 const largestAgentBody: HeartbeatBody = {

@@ -32,6 +32,7 @@ export function topologyDifferences(wanted: Topology, seen: Topology): readonly 
 
 export function hasSameSites(left: Topology, right: Topology): boolean {
   return topologyDifferences(left, right).every(
-    ({ name }) => !['regions', 'areas', 'witness', 'more-data-sets', 'replicas', 'stores', 'backups'].includes(name),
+    ({ name }) =>
+      !['regions', 'areas', 'witness', 'more-data-sets', 'replicas', 'stores', 'backups', 'attachments'].includes(name),
   )
 }

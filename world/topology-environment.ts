@@ -25,6 +25,7 @@ export function settingVariables(topology: Topology): Readonly<Record<string, st
     FIREDRILL_COMMIT: topology.commit,
     FIREDRILL_PATTERN: topology.pattern,
     FIREDRILL_BACKUPS: String(topology.backups),
+    FIREDRILL_ATTACHMENTS: String(topology.attachments),
     FIREDRILL_FAILOVER_REGION: typeof policy === 'string' ? policy : `[${valueWord(policy)}]`,
     FIREDRILL_STEERING: topology.steering,
     FIREDRILL_MAX_LOSS_MS: String(topology['max-loss']),
@@ -105,6 +106,7 @@ export function topologyOf(variables: readonly string[]): Topology {
     ...statedLinks(config),
     pattern: config.pattern,
     backups: config.backups,
+    attachments: config.attachments,
     'failover-region': config.failoverRegion,
     steering: config.steering,
     commit: config.commit,
@@ -147,7 +149,9 @@ export function topologyOptions(topology: Topology): string {
 /** The sites of a world and its pattern as settings of a runbook, each `topology.name=value`; none for the usual ones. */
 export function siteSettings(topology: Topology): readonly string[] {
   return settingsOf(topology)
-    .filter((each) => /^(pattern|backups|regions|areas|witness|links|more-data-sets|replicas|stores)=/.test(each))
+    .filter((each) =>
+      /^(pattern|backups|attachments|regions|areas|witness|links|more-data-sets|replicas|stores)=/.test(each),
+    )
     .map((each) => `topology.${each}`)
 }
 

@@ -1,9 +1,10 @@
-// A Postgres or a member of etcd dies by kill -9 and comes back with an empty disk.
+// A Postgres, a member of etcd or an object store dies by kill -9 and comes back with an empty disk.
 import { z } from 'zod'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import { shownInEach } from '#world/view/by-data-set.ts'
+import { storeOf } from '#world/view/object-stores.ts'
 import { findPrimary, nodeStatus } from '../proof/containers.ts'
 import { type AsideScripts, shell, startWithout } from '../proof/disk-aside.ts'
 import { memberIsBack } from './etcd-loss.ts'
@@ -45,15 +46,16 @@ async function isBack(
   running: ReadonlySet<string>,
 ): Promise<string | null> {
   if (site === null || !isElector(world.topology, site)) return null
+  if (service === 'objects') return storeOf(world, site).then(() => `the object store of region ${site} answers`)
   return service === 'etcd'
     ? memberIsBack(world, site, running)
     : shownInEach(world, site, (view) => nodeIsBack(view, site))
 }
 
 export const diskLoss: FaultHandler<'disk-loss'> = {
-  summary: 'a Postgres or a member of etcd dies by kill -9 and comes back with an empty disk',
+  summary: 'a Postgres, a member of etcd or an object store dies by kill -9 and comes back with an empty disk',
   expected: (_, spec) =>
-    `${spec.target} is gone with its data; with an empty disk it votes for nothing until it has been filled from those that are left`,
+    `${spec.target} is gone with its data; with an empty disk it counts for nothing until it has been filled from those that are left`,
   touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
   hits: regionsOfServices,
   takesDisks: true,

@@ -5,6 +5,7 @@ import { benchKinds, type BenchKind } from '#lab/bench/bench.ts'
 import { runBench } from '#lab/bench/run-bench.ts'
 import { allBenched } from '#lab/bench/failover.ts'
 import { guardTopology } from '#lab/bench/guard.ts'
+import { objectsTopology } from '#lab/bench/objects.ts'
 import { restoreTopology } from '#lab/bench/restore.ts'
 import { faultKinds } from '#protocol/faults.ts'
 import { exitCodes } from '#protocol/journal.ts'
@@ -37,14 +38,14 @@ export function registerBench(program: Command): void {
   const command = program
     .command('bench')
     .description(
-      'measure: failover (many drills), steady (false failovers), wan (delay and throughput), footprint (memory, CPU), growth (disk and memory use after a long write load), guard (how long the faults of a killed drill last), gate (what the gate before an app costs), restore (how the RTO of cold standby grows with the data)',
+      'measure: failover (many drills), steady (false failovers), wan (delay and throughput), footprint (memory, CPU), growth (disk and memory use after a long write load), guard (how long the faults of a killed drill last), gate (what the gate before an app costs), restore (how the RTO of cold standby grows with the data), objects (how long attachments take to the other regions)',
     )
     .addArgument(new Argument('<kind>', 'what to measure').choices([...benchKinds]))
     .addOption(worldOption())
     .option('--runs <number>', 'failover: runs of each runbook', wholeNumber('--runs', 1, 1000), 10)
     .option('--runbook <name>', 'failover: only this one (repeatable)', collect, [])
     .addOption(
-      new Option('--duration <time>', 'steady, growth: how long')
+      new Option('--duration <time>', 'steady, growth, objects: how long')
         .argParser(duration('--duration'))
         .default(600_000, '10m'),
     )
@@ -106,6 +107,7 @@ async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
 
 async function topologyFor(kind: BenchKind, file: string | undefined): Promise<Topology> {
   if (file === undefined && kind === 'restore') return topologyFrom({ ...restoreTopology, set: [] })
+  if (file === undefined && kind === 'objects') return topologyShape.parse(objectsTopology)
   if (file === undefined) return topologyShape.parse(kind === 'guard' ? guardTopology : {})
   if (!ofAnyWorld.includes(kind))
     throw new EnvironmentError(

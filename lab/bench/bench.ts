@@ -4,7 +4,17 @@ import type { Verdict } from '#protocol/journal.ts'
 import type { LoadedRunbook } from '#runbook/validate.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 
-export const benchKinds = ['failover', 'steady', 'wan', 'footprint', 'growth', 'guard', 'gate', 'restore'] as const
+export const benchKinds = [
+  'failover',
+  'steady',
+  'wan',
+  'footprint',
+  'growth',
+  'guard',
+  'gate',
+  'restore',
+  'objects',
+] as const
 export type BenchKind = (typeof benchKinds)[number]
 
 export interface BenchOptions {
@@ -14,7 +24,7 @@ export interface BenchOptions {
   readonly runs: number
   /** failover: what is run. */
   readonly runbooks: readonly LoadedRunbook[]
-  /** steady, growth: how long, ms. */
+  /** steady, growth, objects: how long, ms. */
   readonly durationMs: number
   /** growth: operations per second. */
   readonly rate: number

@@ -5,6 +5,7 @@ import { benchFootprint } from './footprint.ts'
 import { benchGate } from './gate.ts'
 import { benchGrowth } from './growth.ts'
 import { benchGuard } from './guard.ts'
+import { benchObjects } from './objects.ts'
 import { benchRestore } from './restore.ts'
 import { benchSteady } from './steady.ts'
 import { benchWan } from './wan.ts'
@@ -18,6 +19,7 @@ const benches: Readonly<Record<BenchKind, (options: BenchOptions) => Promise<Ben
   guard: benchGuard,
   gate: benchGate,
   restore: benchRestore,
+  objects: benchObjects,
 }
 
 export function runBench(options: BenchOptions): Promise<BenchResult> {

@@ -24,7 +24,7 @@ async function worldOf(pattern: PatternName, usedMs = 100) {
     gateway: {
       ...fake.gateway,
       control: async (host, { path, method, body, port, reply }) => {
-        if (path === '/store')
+        if (path === '/backups/store')
           return reply.parse({ certificate: '', newest: '', versions: 1, bytes: 77, behindMs: {}, caughtUpWith: [] })
         if (method === 'POST') assert.ok(loadPlan.parse(body).durationMs < 120_000, 'it ends by itself')
         loads.push(`${method} ${host}:${port ?? ''}`)

@@ -3,7 +3,7 @@ import { nameOf } from '#chaos/proof/targets.ts'
 import { seedOf } from '#drill/conduct.ts'
 import { startLoad, stopLoad } from '#drill/load.ts'
 import { drillName } from '#measure/record/drill-folder.ts'
-import { electorateOf, hostsOf, isArea } from '#protocol/layout.ts'
+import { electorateOf, isArea } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
 import { storeNames } from '#protocol/stores.ts'
@@ -13,7 +13,7 @@ import { loadOn, planFor } from '#runbook/load-plan.ts'
 import { allDone } from '#runtime/all-done.ts'
 import { pause } from '#runtime/wait.ts'
 import type { ContainerFacts, RunningWorld } from '#world/running-world.ts'
-import { storeOf } from '#world/view/backups.ts'
+import { storedBytes } from '#world/view/object-stores.ts'
 import { byDataSet } from '#world/view/by-data-set.ts'
 import { clockNs, linkCounters } from '#world/view/wan-calls.ts'
 import type { RegionUse } from './cost.ts'
@@ -123,12 +123,12 @@ async function storedIn(
   containers: readonly ContainerFacts[],
 ): Promise<Pick<RegionUse, 'diskBytes' | 'objectBytes' | 'unaskedDisks'>> {
   const stores = containers.filter(
-    ({ site, service }) => site === region && storeNames.some((each) => each === service),
+    ({ site, service }) => site === region && service !== 'objects' && storeNames.some((each) => each === service),
   )
   const running = stores.filter(({ state }) => state === 'running')
   return {
     diskBytes: sum(await Promise.all(running.map((store) => diskBytesOf(world, store)))),
-    objectBytes: 'objects' in hostsOf(world.topology, region) ? (await storeOf(world, region)).bytes : 0,
+    objectBytes: await storedBytes(world, region),
     unaskedDisks: stores.filter((store) => !running.includes(store)).map(({ service }) => service),
   }
 }

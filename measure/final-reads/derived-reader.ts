@@ -8,6 +8,7 @@ import type { EntityStores } from './entity.ts'
 
 export interface Wanted {
   readonly world: EntityStores
+  readonly primary: Region | null
   readonly live: readonly Region[]
   /** Writes that are waited for. */
   readonly awaitedIds: readonly string[]
@@ -20,7 +21,7 @@ export interface Wanted {
 
 export interface Read {
   readonly held: ReadonlyMap<Region, Held>
-  /** Awaited writes that some region still lacks. */
+  /** Awaited writes that some region still lacks, and that the outbox may bring. */
   readonly left: readonly string[]
 }
 

@@ -9,6 +9,7 @@ import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { everyStoreRead, FinalStores, stillToCome, type FinalReadOptions } from './final-reads.ts'
 import { KafkaFinalReads } from './kafka-reads.ts'
 import { Outstanding } from './outstanding.ts'
+import { ObjectReads } from './object-reads.ts'
 import { RedisFinalReads } from './redis-reads.ts'
 import type { EntityStores } from './entity.ts'
 
@@ -66,7 +67,11 @@ function storesOf(options: Pick<FinalReadOptions, 'primary' | 'live'>): FinalSto
     finalRead: readOrders,
     world: silent,
     drill: 'd',
-    readers: { kafka: () => new KafkaFinalReads(new Map()), redis: () => new RedisFinalReads(new Set()) },
+    readers: {
+      kafka: () => new KafkaFinalReads(new Map()),
+      redis: () => new RedisFinalReads(new Set()),
+      objects: () => new ObjectReads(),
+    },
     givenUpBelow: 0,
     ackedIds: ['one'],
     signal,

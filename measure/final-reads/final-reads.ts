@@ -160,7 +160,6 @@ export function stillToCome(ackedIds: readonly string[], present: ReadonlySet<st
 }
 
 export function everyStoreRead(problems: readonly Failure[], isInterrupted: boolean): Check {
-  const derived = derivedStores.map((store) => storeLabels[store]).join(' and ')
-  const passed = `${storeLabels.postgres} of the primary, ${derived} of every region that has them`
+  const passed = `${storeLabels.postgres} of the primary, and the other stores of every region that has them`
   return checkOf('every store was read', problems, { passed, isInterrupted })
 }

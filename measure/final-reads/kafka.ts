@@ -65,7 +65,8 @@ export class KafkaReader implements AsyncDisposable {
       await readUntil(session, this.#topic, next.offsets, null, (record) => {
         const { eventId, writeId } = this.#events.saw(this.region, seenIn(record))
         if (this.#isClosed) return
-        this.writeIds.add(writeId)
+        // The event of an attachment does not stand for that of its order.
+        if (record.headers[eventHeaders.type] === undefined) this.writeIds.add(writeId)
         this.eventIds.push(eventId)
       })
     })

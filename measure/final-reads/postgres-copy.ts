@@ -14,6 +14,7 @@ export interface Table {
 /** Whatever the service keeps. Its probe's only row is left out: it changes all the time, and nothing reads it. */
 export const tablesOf = (entity: Entity): readonly Table[] => [
   { name: entity.table, key: 'id', type: 'uuid' },
+  { name: 'attachments', key: 'order_id', type: 'uuid' },
   { name: 'outbox', key: 'seq', type: 'bigint' },
   { name: 'firedrill.epoch', key: 'epoch', type: 'bigint' },
 ]

@@ -4,10 +4,15 @@ import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores } from '#protocol/stores.ts'
 import type { DerivedReader, PrepareReader } from './derived-reader.ts'
 import { prepareKafka } from './kafka-reads.ts'
+import { prepareObjects } from './object-reads.ts'
 import { prepareRedis } from './redis-reads.ts'
 import type { EntityStores } from './entity.ts'
 
-const prepare: Readonly<Record<DerivedStore, PrepareReader>> = { kafka: prepareKafka, redis: prepareRedis }
+const prepare: Readonly<Record<DerivedStore, PrepareReader>> = {
+  kafka: prepareKafka,
+  redis: prepareRedis,
+  objects: prepareObjects,
+}
 
 export type Readers = Readonly<Record<DerivedStore, () => DerivedReader>>
 

@@ -95,6 +95,7 @@ function regionOf(
       permit: app === null ? 'unknown' : app.isPermitted ? 'valid' : 'none',
     },
     relayBehindMs: app?.relayBehindMs ?? null,
+    ...(seen.topology.attachments ? { objectsBehindMs: answerIn(seen.objects[region]) } : {}),
     fenced: answerIn(seen.links)?.fenced.includes(region) ?? false,
   }
 }

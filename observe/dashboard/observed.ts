@@ -48,6 +48,8 @@ export interface Observed {
   /** From here on of the regions alone: a witness has no more than a controller. */
   readonly agents: Record<Region, Seen<AgentStatus>>
   readonly apps: Record<Region, Seen<AppSeen>>
+  /** As `objectsBehindMs`; never seen in a world without attachments. */
+  readonly objects: Record<Region, Seen<number>>
   readonly steering: Record<Area, Seen<Steering>>
   readonly loads: Record<Area, LoadSeries>
   /** By name; empty where there is one. */
@@ -83,6 +85,7 @@ export function nothingSeen(world: string, given: Topology | null = null): Obser
     controllers: tableOf(electorateOf(topology), () => null),
     agents: tableOf(regions, () => null),
     apps: tableOf(regions, () => null),
+    objects: tableOf(regions, () => null),
     steering: tableOf(areas, () => null),
     loads: tableOf(areas, () => new LoadSeries()),
     dataSets: {},

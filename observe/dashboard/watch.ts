@@ -14,6 +14,7 @@ import { hasSameSites } from '#world/topology-difference.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { DrillFiles } from './drill-files.ts'
 import { askAgent, askController } from '#world/view/ask.ts'
+import { objectsBehindMs } from '#world/view/object-stores.ts'
 import { Followed, lookAtApp, lookAtDataSets, lookAtLoad, lookAtWan, timeoutMs, type WanSeen } from './look.ts'
 import type { Observed, Seen } from './observed.ts'
 import { lookAtSteering } from './steering.ts'
@@ -217,6 +218,9 @@ export class Watch {
       }),
       this.#repeat(lookMs, async (world) => {
         observed.apps[region] = await seen(lookAtApp(world, region))
+      }),
+      this.#repeat(lookMs, async (world) => {
+        if (world.topology.attachments) observed.objects[region] = await seen(objectsBehindMs(world, region, timeoutMs))
       }),
       this.#repeat(lookMs, (world) => this.#keepEvents(followed, `postgres.${region}`, world)),
     ]

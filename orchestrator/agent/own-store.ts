@@ -1,6 +1,6 @@
 // The object store of the agent's own region, and pgBackRest on it for one data set.
 import { renameSync, writeFileSync } from 'node:fs'
-import { backupsReply, type BackupsReply, storeStatus, type StoreStatus } from '#protocol/backups.ts'
+import { backupsReply, type BackupsReply, backupBucket, storeStatus, type StoreStatus } from '#protocol/backups.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Secrets } from '#runtime/config.ts'
 import { call } from '#runtime/http.ts'
@@ -28,7 +28,12 @@ export class OwnStore {
 
   /** Also keeps its certificate where pgBackRest looks for it: a store that has lost its disk has a new one. @throws Error */
   async status(): Promise<StoreStatus> {
-    const status = await call({ ...this.#asking(), path: '/store', reply: storeStatus, timeoutMs: 2000 })
+    const status = await call({
+      ...this.#asking(),
+      path: `/${backupBucket}/store`,
+      reply: storeStatus,
+      timeoutMs: 2000,
+    })
     if (status.certificate !== this.#certificate)
       this.#replace(this.#options.cluster.storeCertificate, status.certificate)
     this.#certificate = status.certificate

@@ -2,7 +2,7 @@
 import { connect, type Socket } from 'node:net'
 import { Agent, request } from 'undici'
 import { type Layout, regionsWith } from '#protocol/layout.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, ofStores, stores } from '#protocol/stores.ts'
 
 /** Long beside the period: a busy machine is slow to answer, and a slow app is not a dead one. A refusal is noticed at once. */
@@ -76,7 +76,12 @@ export const nothingToProbe: LocalProbes = {
 export function createLocalProbes(layout: Layout, region: Region, appPort: number): LocalProbes {
   const probes = ofStores(
     derivedStores,
-    (store) => new SocketProbe(`${store}.${region}`, ports[store], Buffer.from(stores[store].probe.question, 'latin1')),
+    (store) =>
+      new SocketProbe(
+        `${store}.${region}`,
+        stores[store].probe.port,
+        Buffer.from(stores[store].probe.question, 'latin1'),
+      ),
   )
   return {
     async ask() {

@@ -6,6 +6,7 @@ import { monotonicNs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { arrivals, type Arrival } from '#runtime/arrivals.ts'
 import type { AttemptRequest, Ending } from '#runtime/attempt.ts'
+import { withAttachment } from './attach.ts'
 import { isOwnShortage } from './ending.ts'
 import type { Locate } from './locate.ts'
 import type { OperationLog } from './operation-log.ts'
@@ -67,7 +68,7 @@ export function startLoad(options: LoadOptions): Load {
       return
     }
     inFlight += 1
-    const ending = await sendWithin(options, operation)
+    const ending = await send(options, operation)
     inFlight -= 1
     const doneNs = monotonicNs()
     const conclusion = workload.classify(operation, ending, doneNs)
@@ -115,9 +116,16 @@ export function startLoad(options: LoadOptions): Load {
   }
 }
 
-/** Finds the other side and sends; both together within the plan's time limit. */
-async function sendWithin(options: LoadOptions, operation: Described): Promise<Ending> {
+/** All requests of an operation together within the plan's time limit. */
+async function send(options: LoadOptions, operation: Described): Promise<Ending> {
   const deadlineNs = monotonicNs() + BigInt(Math.round(options.plan.timeoutMs * 1e6))
+  const ending = await sendBy(deadlineNs, options, operation)
+  if (options.layout.attachments !== true || operation.kind === 'read') return ending
+  return withAttachment(operation.key, ending, (request) => sendBy(deadlineNs, options, { ...operation, request }))
+}
+
+/** Finds the other side and sends. */
+async function sendBy(deadlineNs: bigint, options: LoadOptions, operation: Described): Promise<Ending> {
   let origin: string
   try {
     origin = await options.locate(operation.kind)

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import type { RedisPort } from '#runtime/redis.ts'
 import { Cache } from './cache.ts'
 
-const page = { status: 200, type: 'text/plain', body: 'one', maxAgeS: 60 }
+const page = { status: 200, type: 'text/plain', body: Buffer.from([0xff, 0, 0x80]), maxAgeS: 60 }
 
 void test('a second read is served in the same epoch and within the age, and Redis gets the time that is left', async ({
   mock,
@@ -16,7 +16,7 @@ void test('a second read is served in the same epoch and within the age, and Red
   const cache = new Cache(redis as unknown as RedisPort)
   for (const path of ['/soon', '/next-epoch', '/late']) await cache.put(path, page, 1)
   nowMs = 45_000
-  assert.equal((await cache.get('/soon', 1))?.body, 'one')
+  assert.deepEqual((await cache.get('/soon', 1))?.body, page.body)
   assert.equal(await cache.get('/next-epoch', 2), null)
   nowMs = 60_000
   assert.equal(await cache.get('/late', 1), null)

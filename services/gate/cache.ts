@@ -13,12 +13,13 @@ if epoch > highest then redis.call('SET', KEYS[2], ARGV[1]) end
 redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
 return 1`
 
-/** Answers that were read once lately wait in memory: so many, of so many characters each. A longer one goes to Redis at once. */
+/** Answers that were read once lately wait in memory: so many, of so many bytes each. A longer one goes to Redis at once. */
 const mostSeen = 4000
 const longestSeen = 1024
 /** Paths whose answers are in Redis. */
 const mostKept = 20_000
 
+/** One character of the body is one byte. */
 const entry = z.object({ epoch: z.number(), type: z.string(), body: z.string() })
 
 interface Answer extends z.infer<typeof entry> {
@@ -42,14 +43,14 @@ export class Cache {
     this.#seen.delete(path)
     if (seen?.epoch === epoch && performance.now() < seen.untilMs) {
       void this.#keep(path, seen)
-      return { status: 200, type: seen.type, body: seen.body, maxAgeS: 0 }
+      return { status: 200, type: seen.type, body: Buffer.from(seen.body, 'latin1'), maxAgeS: 0 }
     }
     if (!this.#kept.has(path)) return null
     try {
       const text = await this.#redis.get(redisKeys.page(path))
       if (text === null) return null
       const { epoch: cachedEpoch, type, body } = entry.parse(JSON.parse(text))
-      return cachedEpoch === epoch ? { status: 200, type, body, maxAgeS: 0 } : null
+      return cachedEpoch === epoch ? { status: 200, type, body: Buffer.from(body, 'latin1'), maxAgeS: 0 } : null
     } catch {
       return null
     }
@@ -57,7 +58,7 @@ export class Cache {
 
   /** It goes to Redis with its second read: what is read only once is not worth a write there. */
   async put(path: string, { body, maxAgeS, type }: Page, epoch: number): Promise<void> {
-    const answer = { epoch, type, body, untilMs: performance.now() + maxAgeS * 1000 }
+    const answer = { epoch, type, body: body.toString('latin1'), untilMs: performance.now() + maxAgeS * 1000 }
     if (body.length > longestSeen || this.#kept.has(path)) await this.#keep(path, answer)
     else this.#seen.set(path, answer)
   }

@@ -38,7 +38,7 @@ const knowsLate: RequestListener = (request, response) => void setTimeout(() => 
 async function read(context: TestContext, ...answers: readonly RequestListener[]): Promise<string | number | null> {
   const regions = await Promise.all(answers.map(async (answer) => region(context, answer)))
   const page = await forwardRead(regions, `/orders/${id}`, performance.now() + 1000)
-  return page?.status === 200 ? page.body : (page?.status ?? null)
+  return page?.status === 200 ? String(page.body) : (page?.status ?? null)
 }
 
 void test('a region that hangs leaves time for a slow one', async (context) => {

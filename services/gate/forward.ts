@@ -79,7 +79,8 @@ async function lookAt(
   try {
     const headers = { [forwardedHeader]: '1' }
     const response = await request(`http://${authority}${path}`, { dispatcher, headers, signal })
-    if (response.statusCode < 500) return pageOf(response.statusCode, response.headers, await response.body.text())
+    if (response.statusCode < 500)
+      return pageOf(response.statusCode, response.headers, Buffer.from(await response.body.bytes()))
     await response.body.dump()
     return null
   } catch {

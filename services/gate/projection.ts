@@ -187,6 +187,7 @@ export class Projection {
 
   #scriptArguments(record: FetchedRecord): string[] {
     const { headers } = record
+    if (headers[eventHeaders.type] !== undefined) return []
     const eventId = headers[eventHeaders.id]
     const origin = headers[eventHeaders.origin]
     const epoch = Number(headers[eventHeaders.epoch])

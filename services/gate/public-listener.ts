@@ -1,6 +1,7 @@
 // What clients and load balancers reach: the app's own paths, passed to it, and beside them the gate's.
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { z } from 'zod'
+import { largestBodyBytes } from '#protocol/attachments.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Answer } from './core/gate-commands.ts'
 import type { Readiness } from './core/readiness.ts'
@@ -39,11 +40,10 @@ export interface PublicDuties {
 
 /** The longest that a check of readiness is kept open. */
 const longestWaitMs = 2000
-const bodyLimitBytes = 64 * 1024
 const idempotencyKey = z.string().regex(/^[\x20-\x7e]{8,128}$/)
 
 export function createPublicListener(duties: PublicDuties): FastifyInstance {
-  const server = fastify({ logger: false, bodyLimit: bodyLimitBytes, forceCloseConnections: true })
+  const server = fastify({ logger: false, bodyLimit: largestBodyBytes, forceCloseConnections: true })
   const fail = (reply: FastifyReply, status: number, error: string, reason: string): FastifyReply =>
     reply.code(status).send({ error, outcome: 'failed', reason, primary: duties.primary() })
 
@@ -53,7 +53,7 @@ export function createPublicListener(duties: PublicDuties): FastifyInstance {
   })
   // What a body means, the app knows.
   server.removeAllContentTypeParsers()
-  server.addContentTypeParser('*', { parseAs: 'string' }, (_incoming, body, done) => done(null, body))
+  server.addContentTypeParser('*', { parseAs: 'buffer' }, (_incoming, body, done) => done(null, body))
 
   server.route({
     method: ['POST', 'PUT', 'PATCH', 'DELETE'],
@@ -80,7 +80,7 @@ export function createPublicListener(duties: PublicDuties): FastifyInstance {
     const { page, permitted, source } = found
     void reply.header('x-firedrill-source', source)
     if (!permitted) void reply.header('x-firedrill-permit', 'none')
-    if (page.status >= 400) return fail(reply, page.status, 'refused', reasonIn(page.body))
+    if (page.status >= 400) return fail(reply, page.status, 'refused', reasonIn(String(page.body)))
     return reply.code(page.status).type(page.type).send(page.body)
   })
   server.get('/livez', async (_incoming, reply) => {
@@ -122,7 +122,7 @@ function writeFrom({ body, headers, method, url }: FastifyRequest): Write {
     method: method as Write['method'],
     path: url,
     headers: Object.fromEntries(passed) as Write['headers'],
-    body: typeof body === 'string' ? body : null,
+    body: Buffer.isBuffer(body) ? body : null,
   }
 }
 

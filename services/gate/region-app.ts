@@ -12,14 +12,14 @@ export interface Write {
   readonly method: 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   readonly path: string
   readonly headers: Readonly<Record<string, string>>
-  readonly body: string | null
+  readonly body: Buffer | null
 }
 
 /** What was found at a path. */
 export interface Page {
   readonly status: number
   readonly type: string
-  readonly body: string
+  readonly body: Buffer
   /** For how long it may be kept; 0: not at all. */
   readonly maxAgeS: number
 }
@@ -79,10 +79,10 @@ export class RegionApp {
       body: null,
       timeoutMs: readTimeoutMs,
     } as const
-    const { body, error, headers, status } = await attempt(this.#connections, asked)
-    if (status === null || body === null) throw new Error(`the app gave no answer: ${error}`)
-    if (status >= 500) throw new Error(`the app: ${reasonIn(body)}`)
-    return pageOf(status, headers, body)
+    const { bytes, error, headers, status } = await attempt(this.#connections, asked)
+    if (status === null || bytes === null) throw new Error(`the app gave no answer: ${error}`)
+    if (status >= 500) throw new Error(`the app: ${reasonIn(String(bytes))}`)
+    return pageOf(status, headers, bytes)
   }
 
   /** Whether it answers at all. */
@@ -102,7 +102,7 @@ export class RegionApp {
   }
 }
 
-export function pageOf(status: number, headers: IncomingHttpHeaders, body: string): Page {
+export function pageOf(status: number, headers: IncomingHttpHeaders, body: Buffer): Page {
   const maxAgeS = Number(/(?:^|[\s,])max-age=(\d+)/.exec(headers['cache-control'] ?? '')?.[1] ?? 0)
   return { status, type: headers['content-type'] ?? 'text/plain', body, maxAgeS }
 }

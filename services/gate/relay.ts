@@ -19,7 +19,7 @@ const lookStatement = `
 SELECT current.epoch::text, pg_snapshot_xmin(now)::text AS xmin,
   greatest(pg_snapshot_xmax(now)::text::bigint, assigned.above)::text AS xmax,
   CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END::text AS flushed,
-  event.seq::text, event.event_id, event.order_id, event.payload::text
+  event.seq::text, event.event_id, event.order_id, event.type, event.payload::text
 FROM (SELECT epoch FROM firedrill.epoch ORDER BY epoch DESC LIMIT 1) AS current
 CROSS JOIN pg_current_snapshot() AS now
 CROSS JOIN (SELECT max(backend_xid::text::bigint) + 1 AS above FROM pg_stat_get_activity(NULL)) AS assigned
@@ -58,6 +58,7 @@ interface Row {
   readonly seq: string
   readonly eventId: string
   readonly orderId: string
+  readonly type: string
   readonly payload: string
 }
 
@@ -188,6 +189,7 @@ export class Relay {
           seq: String(row['seq']),
           eventId: String(row['event_id']),
           orderId: String(row['order_id']),
+          type: String(row['type']),
           payload: String(row['payload']),
         })),
     }
@@ -195,15 +197,19 @@ export class Relay {
 
   async #produce(rows: readonly Row[], epoch: number): Promise<ReadonlyMap<number, Place>> {
     const byPartition = new Map<number, KafkaRecord[]>()
-    for (const { orderId: key, eventId, payload } of rows) {
+    for (const { orderId: key, eventId, type, payload } of rows) {
+      const isOrder = type === 'order-placed'
       const headers = {
         [eventHeaders.id]: eventId,
         [eventHeaders.origin]: this.#options.region,
         [eventHeaders.epoch]: String(epoch),
+        ...(isOrder ? {} : { [eventHeaders.type]: type }),
       }
       const partition = partitionOf(key)
-      // Put together as text: the order is JSON already.
-      const value = Buffer.from(`{"type":"order-placed","eventId":"${eventId}","order":${payload}}`)
+      // Put together as text: the payload is JSON already.
+      const value = Buffer.from(
+        `{"type":"${type}","eventId":"${eventId}","${isOrder ? 'order' : 'attachment'}":${payload}}`,
+      )
       const record = { key, value, headers }
       byPartition.set(partition, [...(byPartition.get(partition) ?? []), record])
     }

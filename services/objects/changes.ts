@@ -14,7 +14,7 @@ export const change = z.object({
 })
 export type Change = z.infer<typeof change>
 
-/** GET /changes?from=N&run=R&region=X: waits a moment for one. `run` differs after a restart: the answer then begins at 0. */
+/** GET /<bucket>/changes?from=N&run=R&region=X: waits a moment for one. `run` differs after a restart: the answer then begins at 0. */
 export const changesReply = z.object({ run: z.string(), from: z.number().int(), changes: z.array(change) })
 
 /** Of one answer: with fewer, the log has no more. */
@@ -25,6 +25,7 @@ export class Changes {
   readonly #nowMs: () => number
   readonly #all: (Change & { readonly seenMs: number })[] = []
   readonly #byKey = new Map<string, Change[]>()
+  readonly #firstMs = new Map<string, number>()
   #bytes = 0
   #newest = ''
 
@@ -45,6 +46,7 @@ export class Changes {
 
   #remember(added: Change): void {
     this.#all.push({ ...added, seenMs: this.#nowMs() })
+    if (!this.#firstMs.has(added.key)) this.#firstMs.set(added.key, this.#nowMs())
     this.#byKey.set(added.key, [...this.versionsOf(added.key), added])
     this.#bytes += added.bytes
     if (added.stamp > this.#newest) this.#newest = added.stamp
@@ -61,6 +63,11 @@ export class Changes {
   /** The oldest first. */
   versionsOf(key: string): readonly Change[] {
     return this.#byKey.get(key) ?? []
+  }
+
+  /** When a key came into the log; now, if it has not yet. */
+  sinceMs(key: string): number {
+    return this.#firstMs.get(key) ?? this.#nowMs()
   }
 
   has(key: string, versionId: string): boolean {

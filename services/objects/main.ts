@@ -5,18 +5,23 @@ import { Agent } from 'node:https'
 import { S3Client } from '@aws-sdk/client-s3'
 import fastify from 'fastify'
 import { z } from 'zod'
-import { otherRegions } from '#protocol/layout.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import { attachmentBucket } from '#protocol/attachments.ts'
+import { backupBucket } from '#protocol/backups.ts'
+import { portsOf } from '#protocol/data-set.ts'
+import { addressOf, otherRegions } from '#protocol/layout.ts'
+import { ports, regionHosts } from '#protocol/sites.ts'
+import { monotonicNs } from '#runtime/clock.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
 import { createLog } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { repositoryOptions, storeCredentials, storeRegion } from '#runtime/pgbackrest.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { untilAnswered } from '#runtime/wait.ts'
+import { Attachments, createAppListener } from './attachments.ts'
 import { Backups } from './backups.ts'
 import { Changes } from './changes.ts'
 import { replicate } from './replicate.ts'
-import { createRoutes } from './routes.ts'
+import { type Bucket, createRoutes } from './routes.ts'
 import { Store } from './store.ts'
 
 const volume = '/var/lib/firedrill/objects'
@@ -56,18 +61,21 @@ function startVersity(): void {
   })
 }
 
+const eventObject = z.object({ key: z.string(), versionId: z.string().nullish() })
 /** As S3 sends its event notifications. Versity tries the address with a body of another shape. */
 const notification = z.object({
   Records: z
-    .array(z.object({ s3: z.object({ object: z.object({ key: z.string(), versionId: z.string().nullish() }) }) }))
+    .array(z.object({ s3: z.object({ bucket: z.object({ name: z.string() }), object: eventObject }) }))
     .default([]),
 })
 
+/** Of the backups: attachments are written by this process, which logs them itself. */
 async function listenForEvents(store: Store, notice: (prefix: string) => Promise<void>): Promise<void> {
   const server = fastify({ logger: false })
   server.post('/', (incoming) => {
     for (const { s3 } of notification.parse(incoming.body).Records)
-      if (!store.changes.has(s3.object.key, s3.object.versionId ?? '')) void notice(s3.object.key)
+      if (s3.bucket.name === backupBucket && !store.changes.has(s3.object.key, s3.object.versionId ?? ''))
+        void notice(s3.object.key)
     return {}
   })
   await server.listen({ host: '127.0.0.1', port: eventsPort })
@@ -86,15 +94,24 @@ const s3 = new S3Client({
   // Who calls tries again, with a body that can be read again.
   maxAttempts: 1,
 })
-const store = new Store(s3, new Changes(`${volume}/changes.ndjson`, () => performance.now()))
+const buckets = new Map<string, Bucket>()
+function addStore(name: string): Store {
+  const added = new Store(s3, name, new Changes(`${volume}/${name}.ndjson`, () => Number(monotonicNs()) / 1e6))
+  buckets.set(name, { store: added, caughtUpWith: new Set() })
+  return added
+}
+const store = addStore(backupBucket)
+const attached = config.attachments ? addStore(attachmentBucket) : null
 const notice = (prefix: string): Promise<void> =>
   store.notice(prefix).catch((error: unknown) => log.warn({ reason: messageOf(error) }, 'the store was not listed'))
 
 await listenForEvents(store, notice)
 startVersity()
-await untilAnswered(() => store.makeBucket(), startsWithinMs, new AbortController().signal)
-// Before anything is copied: what the log lacks would be fetched a second time.
-await store.notice('')
+for (const { store: each } of buckets.values()) {
+  await untilAnswered(() => each.makeBucket(), startsWithinMs, new AbortController().signal)
+  // Before anything is copied: what the log lacks would be fetched a second time.
+  await each.notice('')
+}
 repeat(() => notice(''), scanEveryMs)
 
 const others = otherRegions(config, region)
@@ -102,12 +119,20 @@ const backups = new Backups(
   () => store.changes.keys(),
   (dataSet, epoch) => repositoryOptions({ host, certificateFile, secrets, dataSet, epoch }),
 )
-const caughtUpWith = new Set<Region>()
-const server = createRoutes({ token: secrets.control, others, caughtUpWith, certificate, store, backups, log })
+const attachments = new Map<string, Attachments>()
+if (attached !== null)
+  for (const dataSet of config.dataSets) {
+    const own = new Attachments(attached, dataSet.name)
+    attachments.set(dataSet.name, own)
+    const listener = createAppListener(own, addressOf(config, region, region, regionHosts.app))
+    await listener.listen({ host: '0.0.0.0', port: portsOf(dataSet).app })
+  }
+const server = createRoutes({ token: secrets.control, others, certificate, buckets, store, backups, attachments, log })
 await server.listen({ host: '0.0.0.0', port: ports.control })
-for (const other of others) {
-  const source = { authority: `objects.${other}:${ports.control}`, token: secrets.control, region }
-  void replicate(source, store, log.child({ from: other }), () => caughtUpWith.add(other))
-}
+for (const other of others)
+  for (const [bucket, { store: each, caughtUpWith }] of buckets) {
+    const source = { authority: `objects.${other}:${ports.control}`, token: secrets.control, bucket, region }
+    void replicate(source, each, log.child({ from: other, bucket }), () => caughtUpWith.add(other))
+  }
 log.info(store.changes.totals, 'open')
 process.on('SIGTERM', () => process.exit(0))

@@ -25,15 +25,16 @@ export interface Source {
   /** Of its control listener. */
   readonly authority: string
   readonly token: string
+  readonly bucket: string
   /** Who copies. */
   readonly region: Region
 }
 
 const dispatcher = keptConnections(ahead.count)
 
-async function fetchVersion({ authority, token }: Source, { key, versionId }: Change): Promise<Readable> {
+async function fetchVersion({ authority, bucket, token }: Source, { key, versionId }: Change): Promise<Readable> {
   const headers = { authorization: `Bearer ${token}` }
-  const { statusCode, body } = await request(`http://${authority}/version`, {
+  const { statusCode, body } = await request(`http://${authority}/${bucket}/version`, {
     dispatcher,
     headers,
     query: { key, versionId },
@@ -77,7 +78,7 @@ export async function replicate(source: Source, store: Store, log: Log, caughtUp
   let damagedAgainMs = 0
   for (;;) {
     try {
-      const path = `/changes?region=${source.region}&run=${place.run}&from=${place.from}`
+      const path = `/${source.bucket}/changes?region=${source.region}&run=${place.run}&from=${place.from}`
       const asked = { ...source, method: 'GET', path, reply: changesReply, timeoutMs: pollWithinMs } as const
       const { run, from, changes } = await call(asked)
       const left = await copyAll(source, store, changes)

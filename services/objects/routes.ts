@@ -1,13 +1,15 @@
-// The control calls of an object store, in the shapes of protocol/backups.ts and changes.ts.
+// The control calls of an object store, in the shapes of protocol/backups.ts, protocol/attachments.ts and changes.ts.
 import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
+import { findRequest } from '#protocol/attachments.ts'
 import { backupsQuery, type StoreStatus, undeleteRequest } from '#protocol/backups.ts'
 import { tableOf } from '#protocol/layout.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
-import { expectShape, expectSite } from '#runtime/malformed.ts'
+import { expectShape, expectSite, Malformed } from '#runtime/malformed.ts'
+import type { Attachments } from './attachments.ts'
 import type { Backups } from './backups.ts'
 import { change, mostChanges } from './changes.ts'
 import { longPollMs } from './replicate.ts'
@@ -15,25 +17,33 @@ import type { Store } from './store.ts'
 
 const changesQuery = z.object({ region: regionName, run: z.string(), from: z.coerce.number().int().nonnegative() })
 
+/** A bucket, and the regions whose whole log of it has been copied. */
+export interface Bucket {
+  readonly store: Store
+  readonly caughtUpWith: Set<Region>
+}
+
 export interface RouteOptions {
   readonly token: string
   readonly others: readonly Region[]
-  readonly caughtUpWith: ReadonlySet<Region>
   readonly certificate: string
+  readonly buckets: ReadonlyMap<string, Bucket>
+  /** The bucket of the backups, and what is in it. */
   readonly store: Store
   readonly backups: Backups
+  /** By data set. */
+  readonly attachments: ReadonlyMap<string, Attachments>
   readonly log: Log
 }
 
-export function createRoutes(options: RouteOptions): FastifyInstance {
-  const { token, others, caughtUpWith, certificate, store, backups, log } = options
-  const server = createControlListener(token, { failed: (error) => log.error({ err: error }, 'a call failed') })
+function addBucket(server: FastifyInstance, name: string, bucket: Bucket, { certificate, others }: RouteOptions): void {
+  const { store, caughtUpWith } = bucket
   const { changes } = store
   const run = randomUUID()
   /** A region asks for what comes next only once it has all that is before. */
   const copied = new Map<Region, number>()
 
-  server.get('/changes', async (incoming) => {
+  server.get(`/${name}/changes`, async (incoming) => {
     const asked = expectShape(changesQuery, incoming.query)
     expectSite(others, 'region', asked.region)
     const from = asked.run === run ? asked.from : 0
@@ -41,12 +51,25 @@ export function createRoutes(options: RouteOptions): FastifyInstance {
     await store.waiting.until(() => changes.totals.versions > from, longPollMs)
     return { run, from, changes: changes.from(from, mostChanges) }
   })
-  server.get('/version', async (incoming) =>
+  server.get(`/${name}/version`, async (incoming) =>
     store.read(expectShape(change.pick({ key: true, versionId: true }), incoming.query)),
   )
-  server.get('/store', (): StoreStatus => {
+  server.get(`/${name}/store`, (): StoreStatus => {
     const behindMs = tableOf(others, (region) => changes.ageMs(copied.get(region) ?? 0))
     return { certificate, ...changes.totals, behindMs, caughtUpWith: [...caughtUpWith] }
+  })
+}
+
+export function createRoutes(options: RouteOptions): FastifyInstance {
+  const { token, buckets, store, backups, attachments, log } = options
+  const server = createControlListener(token, { failed: (error) => log.error({ err: error }, 'a call failed') })
+  for (const [name, bucket] of buckets) addBucket(server, name, bucket, options)
+
+  server.post('/attachments/find', ({ body }) => {
+    const { dataSet, wanted } = expectShape(findRequest, body)
+    const own = attachments.get(dataSet)
+    if (own === undefined) throw new Malformed(`field dataSet: expected one with attachments, saw ${dataSet}`)
+    return own.find(wanted)
   })
   server.get('/backups', async (incoming) => {
     const { dataSet, epoch } = expectShape(backupsQuery, incoming.query)

@@ -34,7 +34,7 @@ void test(
       server.close().closeAllConnections()
       rmSync(folder, { recursive: true })
     })
-    const store = new Store(s3, new Changes(join(folder, 'changes'), () => 0))
+    const store = new Store(s3, 'bucket', new Changes(join(folder, 'changes'), () => 0))
     const theirs = { key: 'bundle', versionId: 'there', stamp: '1', etag: '"in-parts"', bytes: 8 }
 
     const half = new PassThrough().on('error', () => {})

@@ -1,5 +1,6 @@
-// The region's bucket over S3, and the log of its versions kept equal to it.
+// A bucket of the region over S3, and the log of its versions kept equal to it.
 import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
 import { finished } from 'node:stream/promises'
 import {
   CopyObjectCommand,
@@ -16,7 +17,7 @@ import {
   S3ServiceException,
 } from '@aws-sdk/client-s3'
 import type { z } from 'zod'
-import { backupBucket as Bucket, type deletedReply } from '#protocol/backups.ts'
+import type { deletedReply } from '#protocol/backups.ts'
 import { Waiting } from '#runtime/waiting.ts'
 import type { Change, Changes } from './changes.ts'
 
@@ -29,22 +30,26 @@ export class Store {
   /** Woken by each change. */
   readonly waiting = new Waiting()
   readonly #s3: S3Client
+  readonly #bucket: string
   /** By key, the end of what is being done to it. */
   readonly #turns = new Map<string, Promise<unknown>>()
 
-  constructor(s3: S3Client, changes: Changes) {
+  constructor(s3: S3Client, bucket: string, changes: Changes) {
+    this.#bucket = bucket
     this.#s3 = s3
     this.changes = changes
   }
 
   /** Idempotent. @throws Error if the store does not answer */
   async makeBucket(): Promise<void> {
-    await this.#s3.send(new CreateBucketCommand({ Bucket, ObjectLockEnabledForBucket: true })).catch((error: Error) => {
-      if (error.name !== 'BucketAlreadyOwnedByYou') throw error
-    })
+    await this.#s3
+      .send(new CreateBucketCommand({ Bucket: this.#bucket, ObjectLockEnabledForBucket: true }))
+      .catch((error: Error) => {
+        if (error.name !== 'BucketAlreadyOwnedByYou') throw error
+      })
     const Rule = { DefaultRetention: { Mode: 'COMPLIANCE', Days: lockDays } } as const
     const ObjectLockConfiguration = { ObjectLockEnabled: 'Enabled', Rule } as const
-    await this.#s3.send(new PutObjectLockConfigurationCommand({ Bucket, ObjectLockConfiguration }))
+    await this.#s3.send(new PutObjectLockConfigurationCommand({ Bucket: this.#bucket, ObjectLockConfiguration }))
   }
 
   /** Puts the versions below a prefix into the log that it lacks. */
@@ -57,7 +62,8 @@ export class Store {
     const { key: Key, versionId: VersionId, etag } = listed
     if (this.changes.has(Key, VersionId)) return
     // A copy that a crash has kept out of the log has its stamp with it.
-    const head = etag === null ? null : await this.#s3.send(new HeadObjectCommand({ Bucket, Key, VersionId }))
+    const head =
+      etag === null ? null : await this.#s3.send(new HeadObjectCommand({ Bucket: this.#bucket, Key, VersionId }))
     this.#add({ ...listed, stamp: head?.Metadata?.['stamp'] ?? VersionId })
   }
 
@@ -65,7 +71,7 @@ export class Store {
   async #list(Prefix: string): Promise<readonly Listed[]> {
     const found: Listed[] = []
     for (let from = {}; ;) {
-      const page = await this.#s3.send(new ListObjectVersionsCommand({ Bucket, Prefix, ...from }))
+      const page = await this.#s3.send(new ListObjectVersionsCommand({ Bucket: this.#bucket, Prefix, ...from }))
       for (const { Key: key = '', VersionId: versionId = '', ETag: etag = '', Size: bytes = 0 } of page.Versions ?? [])
         found.push({ key, versionId, etag, bytes })
       for (const { Key: key = '', VersionId: versionId = '' } of page.DeleteMarkers ?? [])
@@ -76,7 +82,25 @@ export class Store {
   }
 
   async read({ key: Key, versionId: VersionId }: Pick<Change, 'key' | 'versionId'>): Promise<Readable> {
-    return (await this.#s3.send(new GetObjectCommand({ Bucket, Key, VersionId }))).Body as Readable
+    return (await this.#s3.send(new GetObjectCommand({ Bucket: this.#bucket, Key, VersionId }))).Body as Readable
+  }
+
+  /** Null: the key has no content now. */
+  async current(Key: string): Promise<Buffer | null> {
+    try {
+      return await buffer((await this.#s3.send(new GetObjectCommand({ Bucket: this.#bucket, Key }))).Body as Readable)
+    } catch (error) {
+      if (error instanceof S3ServiceException && error.name === 'NoSuchKey') return null
+      throw error
+    }
+  }
+
+  /** A new version, which is in the log when this returns. @throws Error if the store refuses it */
+  async write(Key: string, Body: Buffer): Promise<void> {
+    await this.#inTurn(Key, async () => {
+      const { VersionId: versionId = '', ETag: etag = '' } = await this.#put({ Bucket: this.#bucket, Key, Body })
+      this.#add({ key: Key, versionId, stamp: versionId, etag, bytes: Body.length })
+    })
   }
 
   /**
@@ -90,10 +114,10 @@ export class Store {
       // That of an object which came in parts is no checksum of its content.
       const md5 = /^"?([\da-f]{32})"?$/.exec(etag ?? '')?.[1]
       const ContentMD5 = md5 === undefined ? undefined : Buffer.from(md5, 'hex').toString('base64')
-      const written = { Bucket, Key, ContentLength, ContentMD5, Metadata: { stamp } }
+      const written = { Bucket: this.#bucket, Key, ContentLength, ContentMD5, Metadata: { stamp } }
       const { VersionId: versionId = '' } =
         etag === null
-          ? await this.#s3.send(new DeleteObjectCommand({ Bucket, Key }))
+          ? await this.#s3.send(new DeleteObjectCommand({ Bucket: this.#bucket, Key }))
           : await this.#put({ ...written, Body: await content() })
       this.#add({ ...theirs, versionId })
     })
@@ -110,12 +134,12 @@ export class Store {
   async deleteAll(): Promise<void> {
     const versions = (await this.#list('')).filter(({ etag }) => etag !== null)
     for (const { key: Key, versionId: VersionId } of versions)
-      await this.#s3.send(new DeleteObjectCommand({ Bucket, Key, VersionId })).catch((error: unknown) => {
+      await this.#s3.send(new DeleteObjectCommand({ Bucket: this.#bucket, Key, VersionId })).catch((error: unknown) => {
         // The lock refuses it.
         if (!(error instanceof S3ServiceException) || error.$fault !== 'client') throw error
       })
     const keys = new Set(versions.map(({ key }) => key))
-    for (const Key of keys) await this.#s3.send(new DeleteObjectCommand({ Bucket, Key }))
+    for (const Key of keys) await this.#s3.send(new DeleteObjectCommand({ Bucket: this.#bucket, Key }))
     await this.notice('')
   }
 
@@ -142,8 +166,10 @@ export class Store {
     await this.notice('')
     const deleted = this.#deletedSince(since)
     for (const { key: Key, versionId } of deleted) {
-      const CopySource = `${Bucket}/${Key}?versionId=${versionId}`
-      await this.#s3.send(new CopyObjectCommand({ Bucket, Key, CopySource, MetadataDirective: 'REPLACE' }))
+      const CopySource = `${this.#bucket}/${Key}?versionId=${versionId}`
+      await this.#s3.send(
+        new CopyObjectCommand({ Bucket: this.#bucket, Key, CopySource, MetadataDirective: 'REPLACE' }),
+      )
     }
     await this.notice('')
   }

@@ -92,12 +92,21 @@ CREATE TABLE orders (
 -- For the sum of what a customer has ordered.
 CREATE INDEX ON orders (customer);
 
+-- The bytes are in the object stores, under a key that is made of these three (docs/decisions/016). No reference to orders: rows that a
+-- bad delete has taken come back, and find their attachments.
+CREATE TABLE attachments (
+  order_id uuid PRIMARY KEY,
+  sha256 text NOT NULL,
+  epoch bigint NOT NULL DEFAULT firedrill.epoch_of_write()
+);
+
 -- Events on their way out. A row is deleted once every region's Kafka has its event: what is here is not done.
 CREATE TABLE outbox (
   seq bigserial PRIMARY KEY,
   event_id uuid NOT NULL DEFAULT gen_random_uuid(),
   order_id uuid NOT NULL,
-  -- The order as GET answers it.
+  type text NOT NULL DEFAULT 'order-placed' CHECK (type IN ('order-placed', 'attachment-added')),
+  -- The order as GET answers it, or the attachment's row.
   payload jsonb NOT NULL,
   epoch bigint NOT NULL DEFAULT firedrill.epoch_of_write(),
   created_at timestamptz NOT NULL DEFAULT now()
@@ -115,9 +124,10 @@ GRANT SELECT ON firedrill.epoch TO app, firedrill;
 GRANT SELECT, UPDATE ON firedrill.probe TO firedrill;
 GRANT SELECT, DELETE ON outbox TO firedrill;
 -- What drills read at their end.
-GRANT SELECT ON orders TO firedrill;
+GRANT SELECT ON orders, attachments TO firedrill;
 -- Region and epoch are the database's to give.
 GRANT SELECT ON orders TO app;
 GRANT INSERT (id, idempotency_key, customer, item, quantity), UPDATE (touched_at) ON orders TO app;
-GRANT SELECT (seq), INSERT (event_id, order_id, payload) ON outbox TO app;
+GRANT SELECT (seq), INSERT (event_id, order_id, type, payload) ON outbox TO app;
+GRANT SELECT, INSERT (order_id, sha256), UPDATE (epoch) ON attachments TO app;
 GRANT USAGE ON SEQUENCE outbox_seq_seq TO app;

@@ -1,10 +1,10 @@
 // The order service: an ordinary web service with a database. Of regions it knows nothing, and of firedrill one function in SQL,
 // begin_write(), and one table, the outbox. Any program that keeps docs/bring-your-own-app.md can take its place.
 import fastify, { type FastifyInstance } from 'fastify'
-import { DatabaseError, type PoolClient } from 'pg'
 import { z } from 'zod'
 import { type Order, type OrderReply, orderRequest, type OrderRequest, type OrderTotal } from '#protocol/order.ts'
 import type { Pools } from './pools.ts'
+import { notDone, write } from './write.ts'
 
 const body = z.toJSONSchema(orderRequest, { target: 'draft-7' })
 const params = { type: 'object', properties: { id: { type: 'string', format: 'uuid' } } }
@@ -61,31 +61,4 @@ export function createShop({ reads, writes }: Pools): FastifyInstance {
   })
 
   return shop
-}
-
-/** @throws with status 503 if nothing was done, and 504 if nobody knows */
-async function write<Row extends object>(
-  session: PoolClient,
-  statement: { name: string; text: string; values: unknown[] },
-): Promise<Row> {
-  // Postgres answers success, and warns, if somebody has ended the statement's wait for the other regions.
-  let warning: Error | null = null
-  const listen = (notice: unknown): void => void (warning = notice as Error)
-  session.on('notice', listen)
-  try {
-    const { rows } = await session.query<Row>(statement)
-    if (warning !== null) throw warning as Error
-    return rows[0]!
-  } catch (error) {
-    // An answer, even if it is an error. Without one the commit may have been made.
-    if (error instanceof DatabaseError) notDone(error)
-    throw Object.assign(error as Error, { statusCode: 504 })
-  } finally {
-    session.off('notice', listen)
-    session.release()
-  }
-}
-
-function notDone(error: Error): never {
-  throw Object.assign(error, { statusCode: 503 })
 }

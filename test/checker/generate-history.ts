@@ -178,6 +178,7 @@ function finalReadsOf(draft: Draft, everything: readonly MadeOperation[]): Final
     postgres: draft.unread === 'postgres' ? null : { ids, keys },
     kafka: draft.unread === 'kafka' ? null : new Map(kafka),
     redis: draft.unread === 'redis' ? null : new Map(redis),
+    objects: null,
   }
 }
 

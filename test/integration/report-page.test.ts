@@ -21,7 +21,7 @@ const records: Readonly<Record<string, DrillRecord>> = {
   interrupted: {
     ...good,
     interruption: 'interrupted by SIGINT',
-    finalReads: { postgres: null, kafka: null, redis: null },
+    finalReads: { postgres: null, kafka: null, redis: null, objects: null },
     steps: good.steps.slice(0, 2),
   },
   'without a fault': { ...good, faults: [] },

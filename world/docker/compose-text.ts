@@ -7,6 +7,7 @@ import {
   type AddressPlan,
   areasOf,
   electorateOf,
+  hasObjectStores,
   hostsOf,
   isArea,
   type Layout,
@@ -197,7 +198,7 @@ function appOf(topology: Topology, region: Region): string {
     command: [node, ${roomForRequests}, services/shop/main.ts]
     environment:
       <<: [*environment-${region}, *clock]
-      DATABASES: '${further.join(',')}'`
+      DATABASES: '${further.join(',')}'${topology.attachments ? `\n      OBJECTS: objects.${region}` : ''}`
       : `image: '${app}'
     environment:
       <<: *settings`
@@ -227,6 +228,7 @@ function regionServices(layout: Topology, region: Region): string {
     <<: *container
     image: firedrill-objects:${v('TAG', 'latest')}
     cpu_shares: 2048
+    sysctls: *wal-sysctls
     environment: { <<: *environment-${region} }
     labels: { <<: *labels-${region}, firedrill.service: objects }
     ${at('objects')}
@@ -263,7 +265,7 @@ function regionServices(layout: Topology, region: Region): string {
     ${at('postgres')}
     volumes: [secrets:/run/firedrill:ro, postgres-${region}:/var/lib/firedrill/postgres]
 
-${'redis' in hostsOf(layout, region) ? redis : ''}${layout.backups ? objects : ''}  kafka-${region}:
+${'redis' in hostsOf(layout, region) ? redis : ''}${hasObjectStores(layout) ? objects : ''}  kafka-${region}:
     <<: *container
     image: firedrill-kafka:${v('TAG', 'latest')}
     cpu_shares: 512
@@ -365,7 +367,7 @@ function siteNetwork(layout: Layout, site: Site): string {
 }
 
 function regionVolumes(layout: Layout, region: Region): string {
-  return [...storeNames, 'objects']
+  return storeNames
     .filter((store) => store in hostsOf(layout, region))
     .map((store) => `  ${store}-${region}: { labels: { <<: *labels-${region} } }\n`)
     .join('')

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
-import type { Layout } from '#protocol/layout.ts'
+import { hasObjectStores, type Layout } from '#protocol/layout.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { checkout, machineFolder } from '../host/checkout.ts'
 import { lastLines } from '../host/child-process.ts'
@@ -29,7 +29,7 @@ export const usualImages = [
   'glb',
   'resolver',
 ] as const
-/** Built for the first world with backups: compiling the object store takes minutes. */
+/** Built for the first world with an object store: compiling the object store takes minutes. */
 const backupImages = ['versity', 'objects'] as const
 export const imageNames = [...usualImages, ...backupImages] as const
 export type ImageName = (typeof imageNames)[number]
@@ -37,9 +37,9 @@ export type ImageName = (typeof imageNames)[number]
 const ownParents = { RUNTIME: 'runtime', CLOCK: 'clock', VERSITY: 'versity' } as const
 
 /** What decides which images a world needs. */
-type Needs = Pick<Layout, 'backups'>
+type Needs = Pick<Layout, 'attachments' | 'backups'>
 
-const neededBy = ({ backups }: Needs): readonly ImageName[] => (backups === true ? imageNames : usualImages)
+const neededBy = (needs: Needs): readonly ImageName[] => (hasObjectStores(needs) ? imageNames : usualImages)
 
 /** Those that the containers of such a world run; the others are only built upon. */
 export function worldImages(needs: Needs): readonly ImageName[] {

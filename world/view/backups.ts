@@ -6,36 +6,20 @@ import {
   backupsReply,
   type BackupsReply,
   besideReply,
-  storeStatus,
-  type StoreStatus,
   verifyReply,
   type VerifyReply,
 } from '#protocol/backups.ts'
 import { portsOf } from '#protocol/data-set.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import { reasonGiven } from '#runtime/call-refused.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import type { GatewayCall, RunningWorld } from '../running-world.ts'
 import { currentPrimary } from './conditions.ts'
+import { askStore } from './object-stores.ts'
 import { viewWorld } from './view-world.ts'
 
-const askWithinMs = 30_000
 /** Of what reads or writes all the data. */
 const copyWithinMs = 30 * 60_000
-
-/** One store serves all data sets. */
-export function askStore<Shape extends z.ZodType>(
-  { gateway }: RunningWorld,
-  region: Region,
-  call: Omit<GatewayCall<Shape>, 'timeoutMs'>,
-  timeoutMs = askWithinMs,
-): Promise<z.infer<Shape>> {
-  return gateway.control(`objects.${region}`, { ...call, port: ports.control, timeoutMs })
-}
-
-export function storeOf(world: RunningWorld, region: Region): Promise<StoreStatus> {
-  return askStore(world, region, { method: 'GET', path: '/store', reply: storeStatus }, 3000)
-}
 
 /** Of the last epochs, the newest first. @throws Error if the store does not answer */
 export function listBackups(world: RunningWorld, region: Region): Promise<BackupsReply> {

@@ -1,12 +1,14 @@
 // Looks at a running world: asks controllers, agents, apps and stores of all regions side by side.
-import { archiveStatus, storeStatus } from '#protocol/backups.ts'
+import { attachmentBucket } from '#protocol/attachments.ts'
+import { archiveStatus, backupBucket, longestArchiveLagMs } from '#protocol/backups.ts'
 import { busReply } from '#protocol/bus.ts'
 import { electorateOf, entriesOf, otherRegions, regionsWith } from '#protocol/layout.ts'
 import { atStandbySize, inForce } from '#protocol/provisioner.ts'
-import { ports, type Region, type RegionHost } from '#protocol/sites.ts'
+import type { Region, RegionHost } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, stores } from '#protocol/stores.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { askAgent, askController } from './ask.ts'
+import { objectsBehindMs, storeOf } from './object-stores.ts'
 import type { Sizes, WorldView } from './conditions.ts'
 import { getFromSite } from './site-http.ts'
 import { dormantIn, hasStandbySize, isAmong, withoutDormant } from './sizes.ts'
@@ -16,8 +18,8 @@ const timeoutMs = 1500
 
 /** To take a connection is not enough: the kernel does that for a frozen process too. @throws Error if no answer comes */
 async function isReady(world: RunningWorld, store: DerivedStore, region: Region): Promise<boolean> {
-  const { question, ready } = stores[store].probe
-  const stream = await world.gateway.connect(`${store}.${region}`, ports[store], timeoutMs)
+  const { port, question, ready } = stores[store].probe
+  const stream = await world.gateway.connect(`${store}.${region}`, port, timeoutMs)
   stream.setTimeout(timeoutMs, () => stream.destroy(new Error('no answer')))
   stream.write(question, 'latin1')
   for await (const answer of stream) return (answer as Buffer).toString('latin1').startsWith(ready)
@@ -49,21 +51,37 @@ async function sizesOf(world: RunningWorld): Promise<Sizes> {
   }
 }
 
-async function unarchivedIn({ topology, gateway }: RunningWorld, primary: Region): Promise<readonly string[]> {
-  if (!topology.backups) return []
-  const asking = { method: 'GET', timeoutMs } as const
-  const ofAgent = gateway.control(`postgres.${primary}`, { ...asking, path: '/archive', reply: archiveStatus }).then(
-    ({ missing }) => missing,
-    () => [`the agent of ${primary} does not say what is archived`],
-  )
-  // The primary's store knows only how far another one once was.
-  const ofStores = otherRegions(topology, primary).map((region) =>
-    gateway.control(`objects.${region}`, { ...asking, port: ports.control, path: '/store', reply: storeStatus }).then(
+/** The primary's store knows only how far another one once was. */
+async function unfilled(world: RunningWorld, primary: Region, bucket: string): Promise<readonly string[]> {
+  const ofStores = otherRegions(world.topology, primary).map((region) =>
+    storeOf(world, region, bucket, timeoutMs).then(
       ({ caughtUpWith }) => (caughtUpWith.includes(primary) ? [] : [`objects.${region} is being filled`]),
       () => [`objects.${region} does not answer`],
     ),
   )
-  return (await Promise.all([ofAgent, ...ofStores])).flat()
+  return (await Promise.all(ofStores)).flat()
+}
+
+async function unarchivedIn(world: RunningWorld, primary: Region): Promise<readonly string[]> {
+  const { attachments, backups } = world.topology
+  const ofAgent = (): Promise<readonly string[]> =>
+    world.gateway
+      .control(`postgres.${primary}`, { method: 'GET', timeoutMs, path: '/archive', reply: archiveStatus })
+      .then(
+        ({ missing }) => missing,
+        () => [`the agent of ${primary} does not say what is archived`],
+      )
+  const ofAttachments = (): Promise<readonly string[]> =>
+    objectsBehindMs(world, primary, timeoutMs).then(
+      (ms) =>
+        ms > longestArchiveLagMs ? [`some region lacks attachments of the last ${Math.round(ms / 1000)} s`] : [],
+      () => [`objects.${primary} does not answer`],
+    )
+  const missing = await Promise.all([
+    ...(backups ? [ofAgent(), unfilled(world, primary, backupBucket)] : []),
+    ...(attachments ? [ofAttachments(), unfilled(world, primary, attachmentBucket)] : []),
+  ])
+  return [...new Set(missing.flat())]
 }
 
 /** Never rejects: who does not answer in time is null or false. */

@@ -335,7 +335,7 @@ export function regionsView(state: DashboardState): readonly ComponentChild[] {
 }
 
 function regionDetail(state: DashboardState, region: string, each: RegionState): ComponentChild {
-  const { controller, postgres, app } = each
+  const { controller, postgres, app, objectsBehindMs } = each
   const stopped = each.containers.filter((container) => container.state !== 'running')
   const isDormant = stopped.some((container) => container.state === 'dormant')
   const rows: readonly (readonly [string, string, boolean])[] = [
@@ -374,6 +374,15 @@ function regionDetail(state: DashboardState, region: string, each: RegionState):
       each.relayBehindMs === null ? '–' : formatMs(each.relayBehindMs),
       (each.relayBehindMs ?? 0) > 3000,
     ],
+    ...(objectsBehindMs === undefined
+      ? []
+      : [
+          [
+            'objects behind',
+            objectsBehindMs === null ? '–' : formatMs(objectsBehindMs),
+            (objectsBehindMs ?? 0) > 3000,
+          ] as const,
+        ]),
     [
       'containers',
       stopped.length === 0

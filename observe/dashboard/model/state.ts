@@ -37,6 +37,8 @@ export interface RegionState {
     readonly permit: 'valid' | 'none' | 'unknown'
   }
   readonly relayBehindMs: number | null
+  /** The age of the oldest attachment that another region has not copied from here; null: not known. Absent: the world has none. */
+  readonly objectsBehindMs?: number | null
   readonly fenced: boolean
 }
 

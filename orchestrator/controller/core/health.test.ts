@@ -97,11 +97,11 @@ suite('suspicion', () => {
   })
 
   test('an app is missed only after it was alive, and only by a region whose own app is', () => {
-    const dead = controller({ local: { app: false, postgres: true, redis: true, kafka: true } })
+    const dead = controller({ local: { app: false, postgres: true, redis: true, kafka: true, objects: false } })
     const wait = (state: State): State => {
       let next = step(
         state,
-        { kind: 'local', probes: { app: true, postgres: true, redis: true, kafka: true } },
+        { kind: 'local', probes: { app: true, postgres: true, redis: true, kafka: true, objects: false } },
         1000,
       ).state
       for (let now = 1100; now <= 3300; now += 100) {

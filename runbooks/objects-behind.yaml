@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=./runbook.schema.json
+# The object stores stop copying each other, and then the region is lost. See objects-behind.md.
+title: Lose the primary region while object replication is behind
+topology: { steering: glb, commit: quorum, attachments: true }
+objectives: { rto: 10s, rpo: 0s }
+load: { rate: 20/s, reads: 0.5 }
+steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 1500ms' }
+method:
+  - hold: 8s
+  - fault: { id: cut, kind: partition, target: region a, clients: stay, class: objects, background: true }
+  - hold: 5s
+  - fault: { id: outage, kind: power-loss, target: region a }
+  - wait-for: { event: failover-complete, within: 30s }
+  - hold: 8s
+  - heal: cut
+  - heal: outage
+  - wait-for: { event: resynced, within: 120s }
+  - action: failback
+  - hold: 8s

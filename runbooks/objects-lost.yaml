@@ -1,0 +1,21 @@
+# yaml-language-server: $schema=./runbook.schema.json
+# The object stores stop copying each other, and then the region is lost with its store. See objects-lost.md.
+title: Lose the primary region and its object store while replication is behind
+topology: { steering: glb, commit: quorum, attachments: true }
+objectives: { rto: 10s, rpo: 15s }
+load: { rate: 20/s, reads: 0.5 }
+steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 1500ms' }
+method:
+  - hold: 8s
+  - fault: { id: cut, kind: partition, target: region a, clients: stay, class: objects, background: true }
+  - hold: 5s
+  - fault: { id: burnt, kind: disk-loss, target: objects.a }
+  - fault: { id: outage, kind: power-loss, target: region a }
+  - wait-for: { event: failover-complete, within: 30s }
+  - hold: 8s
+  - heal: cut
+  - heal: outage
+  - heal: burnt
+  - wait-for: { event: resynced, within: 120s }
+  - action: failback
+  - hold: 8s

@@ -1,0 +1,105 @@
+// An order's attachment: its bytes in the region's object store, its checksum in the database (docs/decisions/016).
+import { hash } from 'node:crypto'
+import type { FastifyInstance } from 'fastify'
+import { request } from 'undici'
+import { type Attachment, attachmentPath, contentDigest, largestBodyBytes, objectPath } from '#protocol/attachments.ts'
+import type { OrderReply } from '#protocol/order.ts'
+import type { Pools } from './pools.ts'
+import { notDone, write } from './write.ts'
+
+/** A transaction is open meanwhile, and a switchover waits for it. */
+const storeWithinMs = 1000
+const params = { type: 'object', properties: { id: { type: 'string', format: 'uuid' } } }
+
+const findAttachment = 'SELECT order_id AS "orderId", epoch::integer, sha256 FROM attachments WHERE order_id = $1'
+
+// The same content once more is stored under today's epoch: that mends an object which was lost.
+const addAttachment = `
+WITH begun AS MATERIALIZED (
+  SELECT epoch::integer, region FROM firedrill.begin_write()
+), known AS (
+  SELECT id FROM orders, begun WHERE id = $1
+), added AS (
+  INSERT INTO attachments (order_id, sha256) SELECT id, $2 FROM known
+  ON CONFLICT (order_id) DO UPDATE SET epoch = DEFAULT WHERE attachments.sha256 = $2
+  RETURNING order_id AS "orderId", epoch::integer, sha256, xmax = 0 AS "isNew"
+), event AS (
+  INSERT INTO outbox (order_id, type, payload)
+  SELECT "orderId", 'attachment-added', to_jsonb(added) - 'isNew'::text FROM added WHERE "isNew"
+)
+SELECT (SELECT id FROM known), region, epoch, (SELECT "isNew" FROM added) FROM begun`
+
+const refusal = (statusCode: number, message: string): Error => Object.assign(new Error(message), { statusCode })
+
+/** @param store `http://objects.a:8080` */
+export function addAttachments(shop: FastifyInstance, { reads, writes }: Pools, store: string): void {
+  /** @throws with status 503 */
+  const askStore = async (method: 'GET' | 'PUT', which: Attachment, body: Buffer | null): Promise<Buffer> => {
+    try {
+      const headers = body === null ? {} : { 'content-type': 'application/octet-stream' }
+      const signal = AbortSignal.timeout(storeWithinMs)
+      const answer = await request(`${store}${objectPath(which)}`, { method, headers, body, signal })
+      if (answer.statusCode === 200) return Buffer.from(await answer.body.bytes())
+      throw new Error(((await answer.body.json()) as Error).message)
+    } catch (error) {
+      throw refusal(503, `the object store: ${(error as Error).message}`)
+    }
+  }
+
+  const attach = async (orderId: string, content: Buffer, sha256: string): Promise<OrderReply & { isNew: boolean }> => {
+    const session = await writes.connect().catch(notDone)
+    let added
+    try {
+      await session.query('BEGIN')
+      const { rows } = await session.query<Omit<OrderReply, 'id'> & { id: string | null; isNew: boolean | null }>({
+        name: 'add-attachment',
+        text: addAttachment,
+        values: [orderId, sha256],
+      })
+      const { id, isNew, ...begun } = rows[0]!
+      if (id === null) throw refusal(404, `there is no order ${orderId}`)
+      if (isNew === null) throw refusal(409, `order ${id} has another attachment`)
+      // Before the commit: no row names an object that was not stored.
+      await askStore('PUT', { orderId: id, epoch: begun.epoch, sha256 }, content)
+      added = { id, isNew, ...begun }
+    } catch (error) {
+      await session.query('ROLLBACK').then(
+        () => session.release(),
+        () => session.release(true),
+      )
+      throw Object.assign(error as Error, { statusCode: (error as { statusCode?: number }).statusCode ?? 503 })
+    }
+    await write(session, { text: 'COMMIT' })
+    return added
+  }
+
+  const path = attachmentPath(':id')
+  void shop.register((own, _options, done) => {
+    own.removeAllContentTypeParsers()
+    own.addContentTypeParser('*', { parseAs: 'buffer', bodyLimit: largestBodyBytes }, (_request, body, next) =>
+      next(null, body),
+    )
+
+    own.put<{ Params: { id: string }; Body?: Buffer }>(path, { schema: { params } }, async (incoming, reply) => {
+      const { body: content, headers } = incoming
+      if (content === undefined || content.length === 0) throw refusal(400, 'expected a body, saw none')
+      const sha256 = hash('sha256', content)
+      const stated = String(headers['content-digest'] ?? 'none')
+      if (!stated.split(/ *, */).includes(contentDigest(sha256)))
+        throw refusal(
+          400,
+          `header content-digest: expected ${contentDigest(sha256)} for this body, saw ${stated}; send it again`,
+        )
+      const { isNew, ...order } = await attach(incoming.params.id, content, sha256)
+      return reply.code(isNew ? 201 : 200).send(order)
+    })
+
+    // Without the object the answer is 503, and the gate asks the other regions.
+    own.get<{ Params: { id: string } }>(path, { schema: { params } }, async ({ params: { id } }) => {
+      const { rows } = await reads.query<Attachment>({ name: 'find-attachment', text: findAttachment, values: [id] })
+      if (rows[0] === undefined) throw refusal(404, `order ${id} has no attachment`)
+      return askStore('GET', rows[0], null)
+    })
+    done()
+  })
+}
