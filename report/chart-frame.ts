@@ -1,6 +1,7 @@
 // The axis that all plots of a report share, and what is drawn behind each: spans of faults and of incidents, marks of epochs.
 import type { Incident, Journal } from '#protocol/journal.ts'
-import { xOf, type Axis } from './chart.ts'
+import type { Area } from '#protocol/sites.ts'
+import { hatchPath, legendItem, xOf, type Axis } from './chart.ts'
 import { clockOf, type Clock } from './clock.ts'
 import { overNs } from './harness-words.ts'
 
@@ -58,4 +59,34 @@ export function frameOf(journal: Journal, loadNs: { readonly from: string; reado
     atNs === null ? [] : [`<path class="mark" d="${at(secondsOf(atNs))}"/>`],
   )
   return { axis, clock, behind: [...shades, ...incidents, ...marks].join('') }
+}
+
+/** Where operations of the area are missing, nothing is known of the service. */
+export function hatches({ collection }: Journal, area: Area, { axis, clock }: Frame): string {
+  const missing = (collection[area]?.spans ?? []).filter((each) => each.kind === 'missing')
+  return missing
+    .slice(0, mostBars)
+    .map(({ fromNs, toNs }) => {
+      const fromX = xOf(axis, clock.secondsOf(fromNs))
+      const toX = Math.max(fromX + 3, xOf(axis, clock.secondsOf(toNs)))
+      return `<path class="hatch" d="${hatchPath(fromX, toX)}"/>`
+    })
+    .join('')
+}
+
+/** The legend of what is drawn behind the lines. @param hatched what a hatch means; null: there is none */
+export function behindLegend(journal: Journal, hatched: string | null): readonly string[] {
+  return [
+    ...(journal.faults.length > 0 ? [legendItem('<rect class="shade" width="26" height="12"/>', 'a fault lasts')] : []),
+    ...(journal.incidents.length > 0
+      ? [
+          legendItem(
+            '<rect class="shade incident" x="4" width="22" height="12"/><path class="t0" d="M4 0V12"/>',
+            `an incident: t0, until restored${journal.incidents.length > mostBars ? ` (the first ${mostBars})` : ''}`,
+          ),
+        ]
+      : []),
+    ...(hatched !== null ? [legendItem(`<path class="hatch" d="M1 12L7 0M9 12L15 0M17 12L23 0"/>`, hatched)] : []),
+    legendItem('<path class="mark" d="M13 0V12"/>', 'an epoch is taken'),
+  ]
 }

@@ -151,3 +151,12 @@ export function panelRows({ head, isTall, ticks, body, label }: Panel): string {
   return `${heading}
 <div class="row panel"><div class="name" aria-hidden="true">${axis.join('')}</div><div class="track ${isTall ? 'tall' : 'low'}"><svg viewBox="0 0 ${width} ${height}" preserveAspectRatio="none" role="img" aria-label="${escapeMarkup(label)}">${body}</svg></div></div>`
 }
+
+/** @param shape SVG in a box of 26 by 12 */
+export function legendItem(shape: string, text: string): string {
+  return `<li><svg viewBox="0 0 26 12" aria-hidden="true">${shape}</svg>${escapeMarkup(text)}</li>`
+}
+
+export function legendLine(kind: string, text: string): string {
+  return legendItem(`<path class="line ${kind}" d="M1 6H25"/>`, text)
+}

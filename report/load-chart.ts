@@ -4,10 +4,9 @@ import type { Journal } from '#protocol/journal.ts'
 import { areasOf, nearestRegion, regionsWith } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import { formatMs } from '#runbook/objectives.ts'
-import { gridPath, hatchPath, laneRows, linePath, panelRows, ticksRow, xOf } from './chart.ts'
-import { frameOf, mostBars, type Frame } from './chart-frame.ts'
+import { gridPath, laneRows, legendItem, legendLine, linePath, panelRows, ticksRow } from './chart.ts'
+import { behindLegend, frameOf, hatches, type Frame } from './chart-frame.ts'
 import { lanesOf } from './chart-lanes.ts'
-import { escapeMarkup } from './escape.ts'
 import { figureOf, restoredOf } from './figures.ts'
 import type { AreaSeen } from './load-seen.ts'
 import type { ReportInput } from './report-input.ts'
@@ -24,19 +23,6 @@ function greatest(values: readonly number[]): number {
 /** A logarithmic scale: `least` and below is the bottom. */
 function onLog(value: number, least: number, most: number): number {
   return Math.log10(Math.min(Math.max(value, least), most) / least) / Math.log10(most / least)
-}
-
-/** Where operations of the area are missing, nothing is known of the service. */
-function hatches({ collection }: Journal, area: Area, { axis, clock }: Frame): string {
-  const missing = (collection[area]?.spans ?? []).filter((each) => each.kind === 'missing')
-  return missing
-    .slice(0, mostBars)
-    .map(({ fromNs, toNs }) => {
-      const fromX = xOf(axis, clock.secondsOf(fromNs))
-      const toX = Math.max(fromX + 3, xOf(axis, clock.secondsOf(toNs)))
-      return `<path class="hatch" d="${hatchPath(fromX, toX)}"/>`
-    })
-    .join('')
 }
 
 /** What is told of an area beside its name. */
@@ -149,33 +135,21 @@ function busyPanel({ samples }: ReportInput, { axis, clock, behind }: Frame): st
 }
 
 function legend(journal: Journal, hasSamples: boolean): string {
-  const sample = (shape: string, text: string): string =>
-    `<li><svg viewBox="0 0 26 12" aria-hidden="true">${shape}</svg>${escapeMarkup(text)}</li>`
-  const stroke = (kind: string): string => `<path class="line ${kind}" d="M1 6H25"/>`
   const isMissing = Object.values(journal.collection).some((each) => each.missing > 0)
   return `<ul class="legend">${[
-    sample(stroke('rate'), 'share that succeeded'),
-    sample(stroke('p50'), 'median latency'),
-    sample(stroke('p99'), 'p99 latency (the slowest, in a slice of fewer than 100)'),
-    sample('<path class="floor" d="M1 6H25"/>', `bound of the steady state, p99 ${formatMs(journal.thresholds.p99Ms)}`),
+    legendLine('rate', 'share that succeeded'),
+    legendLine('p50', 'median latency'),
+    legendLine('p99', 'p99 latency (the slowest, in a slice of fewer than 100)'),
+    legendItem(
+      '<path class="floor" d="M1 6H25"/>',
+      `bound of the steady state, p99 ${formatMs(journal.thresholds.p99Ms)}`,
+    ),
     ...(hasSamples
       ? regionsWith(journal.topology, 'postgres').map((region, index) =>
-          sample(stroke(`lag-${index}`), `WAL lag of ${region}`),
+          legendLine(`lag-${index}`, `WAL lag of ${region}`),
         )
       : []),
-    ...(journal.faults.length > 0 ? [sample('<rect class="shade" width="26" height="12"/>', 'a fault lasts')] : []),
-    ...(journal.incidents.length > 0
-      ? [
-          sample(
-            '<rect class="shade incident" x="4" width="22" height="12"/><path class="t0" d="M4 0V12"/>',
-            `an incident: t0, until restored${journal.incidents.length > mostBars ? ` (the first ${mostBars})` : ''}`,
-          ),
-        ]
-      : []),
-    ...(isMissing
-      ? [sample(`<path class="hatch" d="M1 12L7 0M9 12L15 0M17 12L23 0"/>`, 'operations are missing: nothing is known')]
-      : []),
-    sample('<path class="mark" d="M13 0V12"/>', 'an epoch is taken'),
+    ...behindLegend(journal, isMissing ? 'operations are missing: nothing is known' : null),
   ].join('')}</ul>`
 }
 
