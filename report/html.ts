@@ -1,6 +1,7 @@
 // report.html of a drill: one file without any outside link and without scripts, for light and dark screens, narrow ones, and paper.
 import type { FaultRecord, Journal } from '#protocol/journal.ts'
 import { formatMs } from '#runbook/objectives.ts'
+import { renderCapacityChart } from './capacity-chart.ts'
 import { clockOf } from './clock.ts'
 import { renderDataSets } from './data-sets-section.ts'
 import { renderAgain, renderEnvironment } from './environment-section.ts'
@@ -47,6 +48,7 @@ function faults(journal: Journal): string {
 function sections(input: ReportInput): readonly string[] {
   const { journal, events } = input
   const chart = renderLoadChart(input)
+  const capacity = renderCapacityChart(input)
   const phases = renderPhases(journal)
   const topology = renderTopology(input)
   const incidents = renderIncidents(journal)
@@ -56,6 +58,7 @@ function sections(input: ReportInput): readonly string[] {
     ...(dataSets === '' ? [] : [section('data-sets', 'Data sets', dataSets)]),
     ...(incidents === '' ? [] : [section('incidents', 'Incidents', incidents)]),
     ...(chart === '' ? [] : [section('saw', 'What clients and replicas saw', chart, renderCollection(journal))]),
+    ...(capacity === '' ? [] : [section('capacity', 'Capacity over time', capacity)]),
     section('time', 'Where the time went', phases, renderAreas(journal), renderMoreFigures(journal)),
     ...(topology === '' ? [] : [section('topology', 'Topology', topology)]),
     section('loss', 'Lost, duplicated, divergent', renderLosses(journal)),

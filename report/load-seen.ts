@@ -1,11 +1,12 @@
 // What the report needs of the operations, gathered in one pass over them, so that they need not be kept: success and latency in
-// slices of the load's time by area, and where writes went at some moments.
+// slices of the load's time by area, how many were served in time, and where writes went at some moments.
 import type { Journal } from '#protocol/journal.ts'
 import { isRegion, type Layout } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import { sinceMs } from '#measure/history.ts'
 import { percentile } from '#measure/service.ts'
+import { spanSince, type Span } from '#measure/span.ts'
 
 export interface Slice {
   /** Middle of the slice, seconds since the load began. */
@@ -22,11 +23,21 @@ export interface AreaSeen {
   readonly slices: readonly Slice[]
 }
 
+/** Of the operations of all areas that were due in a slice. */
+interface Throughput {
+  /** Seconds since the load began. */
+  readonly fromS: number
+  readonly toS: number
+  /** `served`: succeeded within the hypothesis's p99. Null: operations of this slice are missing. */
+  readonly perSecond: { readonly offered: number; readonly served: number } | null
+}
+
 export type WritesTo = Readonly<Record<Area, Region>>
 
 export interface LoadSeen {
   /** Of those areas from which anything was collected. */
   readonly areas: ReadonlyMap<Area, AreaSeen>
+  readonly throughput: readonly Throughput[]
   /** The region that acknowledged each area's last write by a moment, for each moment that was asked for. */
   readonly writesTo: readonly WritesTo[]
 }
@@ -67,15 +78,21 @@ export class LoadTally {
   readonly #fromNs: bigint
   readonly #lengthMs: number
   readonly #sliceMs: number
+  readonly #p99Ms: number
+  readonly #missing: readonly Span[]
   readonly #areas = new Map<Area, Tally>()
   readonly #moments: readonly { readonly atNs: bigint; readonly last: Map<Area, Acked> }[]
 
   /** About 240 slices, none shorter than a second. */
-  constructor({ loadNs, topology }: Journal, momentsNs: readonly bigint[]) {
+  constructor({ loadNs, topology, thresholds, collection }: Journal, momentsNs: readonly bigint[]) {
     this.#layout = topology
     this.#fromNs = BigInt(loadNs?.from ?? '0')
     this.#lengthMs = loadNs === null ? 0 : sinceMs(this.#fromNs, loadNs.to)
     this.#sliceMs = Math.max(1000, Math.ceil(this.#lengthMs / 240 / 500) * 500)
+    this.#p99Ms = thresholds.p99Ms
+    this.#missing = Object.values(collection)
+      .flatMap(({ spans }) => spans.filter(({ kind }) => kind === 'missing'))
+      .map((span) => spanSince(this.#fromNs, span))
     this.#moments = momentsNs.map((atNs) => ({ atNs, last: new Map() }))
   }
 
@@ -109,10 +126,26 @@ export class LoadTally {
       areas: new Map(
         [...this.#areas].map(([area, { all, ok, buckets }]) => [area, { all, ok, slices: this.#slices(buckets) }]),
       ),
+      throughput: this.#throughput(),
       writesTo: this.#moments.map(({ last }) =>
         Object.fromEntries([...last].map(([area, { region }]) => [area, region])),
       ),
     }
+  }
+
+  /** A last slice of less than half the length is left out: its few operations give no rate. */
+  #throughput(): readonly Throughput[] {
+    return Array.from({ length: Math.round(this.#lengthMs / this.#sliceMs) }, (_, index) => {
+      const fromMs = index * this.#sliceMs
+      const toMs = Math.min(fromMs + this.#sliceMs, this.#lengthMs)
+      const buckets = [...this.#areas.values()].flatMap((area) => area.buckets.get(index) ?? [])
+      const offered = buckets.reduce((sum, { all }) => sum + all, 0)
+      const served = buckets.flatMap(({ latenciesMs }) => latenciesMs).filter((ms) => ms <= this.#p99Ms).length
+      const seconds = (toMs - fromMs) / 1000
+      const isMissing = this.#missing.some((span) => span.fromMs < toMs && span.toMs >= fromMs)
+      const perSecond = isMissing ? null : { offered: offered / seconds, served: served / seconds }
+      return { fromS: fromMs / 1000, toS: toMs / 1000, perSecond }
+    })
   }
 
   #slices(buckets: ReadonlyMap<number, Bucket>): readonly Slice[] {

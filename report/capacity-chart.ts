@@ -1,0 +1,106 @@
+// Capacity over time, for patterns with a standby size: what was offered and what was served in time; below, each region's size.
+import { areasOf } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import { formatMs } from '#runbook/objectives.ts'
+import { hasStandbySize } from '#world/view/sizes.ts'
+import { gridPath, hatchPath, laneRows, legendLine, linePath, panelRows, ticksRow, xOf } from './chart.ts'
+import { behindLegend, frameOf, hatches, type Frame } from './chart-frame.ts'
+import { lanesOf } from './chart-lanes.ts'
+import { escapeMarkup } from './escape.ts'
+import type { ReportInput } from './report-input.ts'
+import { fullSizeTexts, sizesOf, type Size } from './region-sizes.ts'
+import { patternOf } from './words.ts'
+
+const levels = { standby: 0.1, refused: 0.1, ordered: 0.5, full: 0.9, unknown: null } satisfies Record<
+  Size,
+  number | null
+>
+const ticked = ['standby', 'ordered', 'full'] as const
+
+/** An even multiple of a round step, so that its half is a round tick too. */
+function topAbove(most: number): number {
+  const step = 2 * 10 ** Math.max(0, Math.floor(Math.log10(most / 2)))
+  return (Math.floor(most / step) + 1) * step
+}
+
+function servedPanel({ journal, load }: ReportInput, frame: Frame): string {
+  const { axis } = frame
+  const top = topAbove(Math.max(1, ...load.throughput.map(({ perSecond }) => perSecond?.offered ?? 0)))
+  const line = (kind: 'offered' | 'served'): string => {
+    const points = load.throughput.flatMap(({ fromS, toS, perSecond }) =>
+      [fromS, toS].map((atS) => ({ atS: atS + axis.fromS, value: perSecond === null ? null : perSecond[kind] / top })),
+    )
+    return `<path class="line ${kind}" d="${linePath(axis, points)}"/>`
+  }
+  const missing = areasOf(journal.topology).map((area) => hatches(journal, area, frame))
+  return panelRows({
+    head: { text: 'Operations per second', more: 'of all areas, by the time at which they were due' },
+    isTall: true,
+    ticks: [0, 0.5, 1].map((at) => ({ at, text: `${top * at}/s` })),
+    body: `${gridPath(axis, [0.5, 1])}${frame.behind}${missing.join('')}${line('offered')}${line('served')}`,
+    label: 'Operations offered per second, and those served in time, over time',
+  })
+}
+
+function sizePanel(
+  { journal, events }: ReportInput,
+  region: Region,
+  fromNs: string,
+  { axis, clock, behind }: Frame,
+): string {
+  const changes = sizesOf(journal, events, region, fromNs)
+    .map(({ atNs, size }) => ({ fromS: clock.secondsOf(atNs), size }))
+    .filter(({ fromS }) => fromS < axis.toS)
+  const spans = changes.map((each, index) => ({ ...each, toS: changes[index + 1]?.fromS ?? axis.toS }))
+  const points = spans.flatMap(({ fromS, toS, size }) => [fromS, toS].map((atS) => ({ atS, value: levels[size] })))
+  const marks = spans.map(({ fromS, toS, size }) => {
+    if (size === 'unknown') return `<path class="hatch" d="${hatchPath(xOf(axis, fromS), xOf(axis, toS))}"/>`
+    if (size !== 'refused') return ''
+    return `<path class="line refused" d="${linePath(
+      axis,
+      [fromS, toS].map((atS) => ({ atS, value: levels.refused })),
+    )}"/>`
+  })
+  const told = spans
+    .map(({ fromS, size }, index) => (index === 0 ? size : `${size} from ${formatMs(fromS * 1000)}`))
+    .join(', ')
+  return panelRows({
+    head: { text: `Size of ${region}`, more: spans.map(({ size }) => size).join(', then ') },
+    isTall: false,
+    ticks: ticked.map((size) => ({ at: levels[size], text: size })),
+    body: `${gridPath(axis, [])}${behind}<path class="line size" d="${linePath(axis, points)}"/>${marks.join('')}`,
+    label: `Size of region ${region} over time: ${told}`,
+  })
+}
+
+/** Empty if there was no load, or the pattern has one size. */
+export function renderCapacityChart(input: ReportInput): string {
+  const { journal, events, load } = input
+  const { loadNs, topology, thresholds } = journal
+  if (loadNs === null || !hasStandbySize({ pattern: patternOf(journal) })) return ''
+  const frame = frameOf(journal, loadNs)
+  const sizes = new Set(
+    topology.regions.flatMap((region) => sizesOf(journal, events, region, loadNs.from)).map(({ size }) => size),
+  )
+  const unknown = [
+    ...(load.throughput.some(({ perSecond }) => perSecond === null) ? ['operations are missing'] : []),
+    ...(sizes.has('unknown') ? ['the size is not recorded, as when a switchover or failback scales a region'] : []),
+  ]
+  const legend = [
+    legendLine('offered', 'offered'),
+    legendLine('served', `served in time: succeeded within ${formatMs(thresholds.p99Ms)}`),
+    legendLine('size', 'size of a region'),
+    ...(sizes.has('refused') ? [legendLine('refused', 'full size is refused')] : []),
+    ...behindLegend(journal, unknown.length === 0 ? null : `unknown: ${unknown.join(', or ')}`),
+  ]
+  return `<p>${escapeMarkup(fullSizeTexts(journal, events, loadNs.from).join(' '))}</p>
+<figure class="chart"><figcaption>Seconds from ${frame.clock.zero}. A size counts from when a controller heard of it from the provisioner. A region that is lost keeps its size.</figcaption>
+<ul class="legend">${legend.join('')}</ul>
+${lanesOf(journal, frame)
+  .map((lane) => laneRows(frame.axis, lane))
+  .join('\n')}
+${servedPanel(input, frame)}
+${topology.regions.map((region) => sizePanel(input, region, loadNs.from, frame)).join('\n')}
+${ticksRow(frame.axis, 'seconds', String)}
+</figure>`
+}
