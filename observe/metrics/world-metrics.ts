@@ -8,6 +8,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
 import { byDataSet } from '#world/view/by-data-set.ts'
 import { getFromSite } from '#world/view/site-http.ts'
+import { dormantOf } from '#world/view/sizes.ts'
 import { createDrillMetrics, readPastDrills } from './drills.ts'
 import { mergeExpositions, type Source } from './exposition.ts'
 
@@ -24,21 +25,26 @@ interface Asked extends Scraped {
   readonly view: RunningWorld
 }
 
-function scrapedIn(world: RunningWorld): readonly Asked[] {
+/** What is dormant is left out. If the WAN does not say what that is, all are asked. */
+async function scrapedIn(world: RunningWorld): Promise<readonly Asked[]> {
+  const dormant = await dormantOf(world).catch(() => [])
   const wan = { service: 'wan', site: null, dataSet: '', view: world }
   const services = ['controller', 'postgres', 'gate', 'client']
   return [
     wan,
     ...byDataSet(world).flatMap((view) =>
-      servicesCalled(view.topology, services).map((each) => ({ ...each, dataSet: view.dataSet.name, view })),
+      servicesCalled(view.topology, services)
+        .filter(({ service, site }) => !dormant.some((each) => each.service === service && each.site === site))
+        .map((each) => ({ ...each, dataSet: view.dataSet.name, view })),
     ),
   ]
 }
 
 /** Never rejects: who does not answer in time is only missing, and `firedrill_scrape_up` says so. */
 export async function renderWorldMetrics(world: RunningWorld, drillsFolder: string): Promise<string> {
+  const asked = await scrapedIn(world)
   const [answers, drills, live] = await Promise.all([
-    Promise.all(scrapedIn(world).map(async (each) => ({ ...each, text: await scrape(each).catch(() => null) }))),
+    Promise.all(asked.map(async (each) => ({ ...each, text: await scrape(each).catch(() => null) }))),
     readPastDrills(drillsFolder),
     readLiveDrill(world.name),
   ])
@@ -58,7 +64,7 @@ export function createScrapeMetrics(answers: readonly (Scraped & { readonly text
   const registry = new Registry()
   gauges(registry, {
     name: 'firedrill_scrape_up',
-    help: '1 if the service answered when it was asked for its metrics.',
+    help: '1 if the service answered when it was asked for its metrics. A dormant one is not asked.',
     labels: ['service', 'site', 'data_set'],
     values: () => answers.map((each) => [labelsOf(each), Number(each.text !== null)]),
   })
