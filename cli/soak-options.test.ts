@@ -14,6 +14,8 @@ const refusals: readonly (readonly [string, RegExp])[] = [
   ['--dry-run --slo 0.999', /^--slo: expected a share/],
   ['--dry-run --for 1h --mtbf 5s', /^expected at most 150 faults on average, saw 240/],
   ['--dry-run --for 1h --rate 1000', /expected at most \d+ writes/],
+  ['--dry-run --for 1h --rate 1000/s', /expected at most \d+ writes/],
+  ['--dry-run --rate 50/m', /^--rate: expected a whole number from 1 to 1000, saw "50\/m"/],
   ['--dry-run --pattern pilot-light', /^expected a pattern whose regions all run/],
   ['--dry-run --json', /cannot be used with/],
   ['--recompute latest --for 1m', /cannot be used with/],
@@ -30,4 +32,12 @@ for (const [words, expected] of refusals)
       assert.doesNotMatch(error.message, /\n/)
       return true
     })
+  })
+
+for (const rate of ['50', '50/s'])
+  void test(`soak --rate ${rate} is 50 operations per second`, async () => {
+    const program = await createProgram('soak')
+    const soak = program.commands[0]?.action(() => {})
+    await program.parseAsync(['soak', '--rate', rate], { from: 'user' })
+    assert.equal(soak?.opts()['rate'], 50)
   })
