@@ -11,8 +11,8 @@ import { pricesOption } from '../prices-option.ts'
 import { duration, print, say } from '../shared.ts'
 
 interface Options {
-  readonly rto: number
-  readonly rpo: number
+  readonly rto?: number
+  readonly rpo?: number
   readonly budget?: number
   readonly prices: string
   readonly json?: true
@@ -22,8 +22,8 @@ export function registerAdvise(program: Command): void {
   program
     .command('advise')
     .description('name the cheapest pattern that met an RTO and an RPO in all drills of compare patterns')
-    .requiredOption('--rto <duration>', 'the longest time until service is restored, such as 15m', duration('--rto'))
-    .requiredOption('--rpo <duration>', 'the longest time that lost writes may span, such as 1m', duration('--rpo'))
+    .option('--rto <duration>', 'the longest time until service is restored, such as 15m', duration('--rto'))
+    .option('--rpo <duration>', 'the longest time that lost writes may span, such as 1m', duration('--rpo'))
     .option('--budget <amount>', "the most per month, in the price sheet's currency", budgetFrom)
     .addOption(pricesOption())
     .option('--json', 'print the advice as JSON')
@@ -36,6 +36,8 @@ function budgetFrom(text: string): number {
 }
 
 async function giveAdvice({ rto, rpo, budget, prices, json }: Options): Promise<void> {
+  if (rto === undefined || rpo === undefined)
+    throw new EnvironmentError('expected both --rto and --rpo, such as: ./firedrill advise --rto 15m --rpo 1m')
   const sheet = await loadPrices(prices)
   const drillsFolder = join(checkout, 'drills')
   const stored = await allComparisons(drillsFolder, say)
