@@ -29,3 +29,12 @@ void test('without the WAN nothing is known to be dormant, and there is a page a
   world.wan.isDead = true
   assert.deepEqual(await downOf(world, 'gate'), ['a', 'b', 'c'])
 })
+
+void test('a WAN that never says what is dormant does not hold the page up', { timeout: 30_000 }, async () => {
+  const world = withDormantB()
+  const wan: FakeWorld['gateway']['wan'] = (call) =>
+    call.path === '/provisioner' ? new Promise(() => {}) : world.gateway.wan(call)
+  // As an open socket does, it keeps the process alive.
+  using _socket = setInterval(() => {}, 1000)
+  assert.deepEqual(await downOf({ ...world, gateway: { ...world.gateway, wan } }, 'gate'), ['a', 'b', 'c'])
+})

@@ -1,4 +1,5 @@
 // The whole world as one page for Prometheus: every service that tells metrics, asked through the gateway, and the harness.
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Registry } from 'prom-client'
 import { z } from 'zod'
 import { servicesCalled } from '#protocol/layout.ts'
@@ -13,6 +14,8 @@ import { createDrillMetrics, readPastDrills } from './drills.ts'
 import { mergeExpositions, type Source } from './exposition.ts'
 
 const timeoutMs = 2500
+/** Together with `timeoutMs` below the 5 s at which docs/metrics.md has Prometheus scrape. */
+const dormantWithinMs = 2000
 
 /** A service with metrics of its own, and where it is. `site` is null for the WAN, which serves all data sets. */
 interface Scraped {
@@ -27,7 +30,7 @@ interface Asked extends Scraped {
 
 /** What is dormant is left out. If the WAN does not say what that is, all are asked. */
 async function scrapedIn(world: RunningWorld): Promise<readonly Asked[]> {
-  const dormant = await dormantOf(world).catch(() => [])
+  const dormant = await Promise.race([dormantOf(world).catch(() => []), sleep(dormantWithinMs, [], { ref: false })])
   const wan = { service: 'wan', site: null, dataSet: '', view: world }
   const services = ['controller', 'postgres', 'gate', 'client']
   return [
