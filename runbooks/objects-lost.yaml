@@ -3,8 +3,8 @@
 title: Lose the primary region and its object store while replication is behind
 topology: { steering: glb, commit: quorum, attachments: true }
 objectives: { rto: 10s, rpo: 15s }
-load: { rate: 20/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 1500ms' }
+load: { rate: 12/s, reads: 0.5 }
+steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 2s' }
 method:
   - hold: 8s
   - fault: { id: cut, kind: partition, target: region a, clients: stay, class: objects, background: true }

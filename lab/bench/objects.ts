@@ -1,20 +1,24 @@
 // How long an attachment takes from the primary's object store to those of the other regions.
-import { runDrill } from '#drill/run-drill.ts'
-import { attachmentsOf, foundIn } from '#measure/final-reads/object-reads.ts'
-import { RegionPostgres } from '#measure/final-reads/region-postgres.ts'
+import { z } from 'zod'
+import { foundIn } from '#measure/final-reads/object-reads.ts'
 import { percentile } from '#measure/service.ts'
-import { readOrders } from '#measure/workloads/orders.ts'
-import { attachmentBytes } from '#protocol/attachments.ts'
+import { attachment, attachmentBytes } from '#protocol/attachments.ts'
 import { otherRegions } from '#protocol/layout.ts'
-import { runbook } from '#protocol/runbook.ts'
+import { ports } from '#protocol/sites.ts'
 import { formatMs } from '#runbook/objectives.ts'
+import { until } from '#runtime/wait.ts'
+import { currentEpoch } from '#world/view/conditions.ts'
+import { objectsBehindMs } from '#world/view/object-stores.ts'
+import { viewWorld } from '#world/view/view-world.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
+import { runScript } from './run-script.ts'
 
 export const objectsTopology = { attachments: true }
 
 const perSecond = 20
 /** Of fewer there is no p99. */
 const fewest = 100
+const copiedWithinMs = 60_000
 
 type Arrived = ReadonlyMap<string, number>
 
@@ -32,34 +36,45 @@ export function lagOf(
   return { p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) }
 }
 
-export async function benchObjects(options: BenchOptions): Promise<BenchResult> {
-  const { world, durationMs } = options
+/** As the app writes them, each at its time, whatever became of those before. No order names them. */
+const write = `
+import { hash, randomBytes, randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+const [store, epoch, count] = process.argv.slice(1)
+const all = Array.from({ length: Number(count) }, async (_, index) => {
+  await sleep(index * ${1000 / perSecond})
+  const body = randomBytes(${attachmentBytes})
+  const written = { epoch, orderId: randomUUID(), sha256: hash('sha256', body) }
+  const headers = { 'content-type': 'application/octet-stream' }
+  const answer = await fetch([store, ...Object.values(written)].join('/'), { method: 'PUT', headers, body })
+  const text = await answer.text()
+  if (!answer.ok) throw new Error(text)
+  return written
+})
+console.log(JSON.stringify(await Promise.all(all)))`
+
+export async function benchObjects({ world, durationMs, progress, signal }: BenchOptions): Promise<BenchResult> {
   const { topology } = world
-  const parsed = runbook.parse({
-    title: 'Orders with attachments, and no fault',
-    load: { rate: `${perSecond}/s`, reads: 0 },
-    'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 2s' },
-    method: [{ hold: `${durationMs}ms` }],
-  })
-  const loaded = { name: 'bench-objects', file: 'bench-objects', runbook: { ...parsed, topology } }
-  const { journal, folder } = await runDrill({ ...options, loaded, seed: 1, approve: () => Promise.resolve(false) })
-  await using postgres = new RegionPostgres(world, topology.home)
-  const { ids } = await readOrders(postgres, journal.drill)
-  const rows = await attachmentsOf(world, topology.home, [...ids])
+  const { home } = topology
+  const epoch = currentEpoch(await viewWorld(world))?.epoch ?? 1
+  const given = [`http://objects.${home}:${ports.app}`, epoch, Math.ceil((durationMs * perSecond) / 1000)].map(String)
+  const printed = await progress.step('Write', () => runScript(world, { site: home, service: 'app' }, write, ...given))
+  const written = z.array(attachment).parse(JSON.parse(printed))
+  const look = async (): Promise<readonly string[]> =>
+    (await objectsBehindMs(world, home)) > 0 ? ['some are on their way'] : []
+  await progress.step('Every region has them', (note) => until(look, copiedWithinMs, signal, note))
   const [source = new Map<string, number>(), ...copies] = await Promise.all(
-    [topology.home, ...otherRegions(topology, topology.home)].map(
-      async (region) => new Map((await foundIn(world, region, rows)).map(({ orderId, sinceMs }) => [orderId, sinceMs])),
+    [home, ...otherRegions(topology, home)].map(
+      async (region) =>
+        new Map((await foundIn(world, region, written)).map(({ orderId, sinceMs }) => [orderId, sinceMs])),
     ),
   )
-  // A drill that has not passed may have had another primary, or a store that started again.
-  const lag = journal.verdict === 'pass' ? lagOf(source, copies) : null
+  const lag = lagOf(source, copies)
   const screen = [
-    `${formatMs(durationMs)} of ${perSecond} attachments/s, ${attachmentBytes / 1024} KiB each: ${source.size} objects`,
+    `${source.size} objects of ${attachmentBytes / 1024} KiB, ${perSecond}/s, from region ${home} to each other one`,
     lag === null
-      ? `lag    unknown: it needs a drill that passes (${journal.verdict}), and ${fewest} objects that have arrived everywhere`
-      : `lag    p50 ${formatMs(lag.p50Ms)}, p99 ${formatMs(lag.p99Ms)}, max ${formatMs(lag.maxMs)}`,
-    `files  ${folder}`,
+      ? `lag  unknown: it needs ${fewest} objects at least, and each must have arrived everywhere within ${formatMs(copiedWithinMs)}`
+      : `lag  p50 ${formatMs(lag.p50Ms)}, p99 ${formatMs(lag.p99Ms)}, max ${formatMs(lag.maxMs)}`,
   ].join('\n')
-  const verdict = lag === null && journal.verdict === 'pass' ? 'unknown' : journal.verdict
-  return { screen, json: { durationMs, objects: source.size, lag, folder }, verdict }
+  return { screen, json: { durationMs, objects: source.size, lag }, verdict: lag === null ? 'unknown' : 'pass' }
 }

@@ -12,11 +12,7 @@ import { RegionPostgres, type StoresOf } from './region-postgres.ts'
 const atATime = 500
 
 /** The rows that the primary has of these orders. @throws Error if it can't be asked */
-export async function attachmentsOf(
-  world: StoresOf,
-  primary: Region,
-  ids: readonly string[],
-): Promise<readonly Attachment[]> {
+async function attachmentsOf(world: StoresOf, primary: Region, ids: readonly string[]): Promise<readonly Attachment[]> {
   await using postgres = new RegionPostgres(world, primary)
   const text = 'SELECT order_id AS "orderId", epoch, sha256 FROM attachments WHERE order_id = ANY($1::uuid[])'
   return (await postgres.ask(text, [ids])).map((row) => attachment.parse(row))

@@ -22,6 +22,8 @@ import { Waiting } from '#runtime/waiting.ts'
 import type { Change, Changes } from './changes.ts'
 
 const lockDays = 1
+/** Every other region asks for a new version at once, and S3 takes several times longer to give it. */
+const keptInMemory = 64
 
 type Listed = Omit<Change, 'stamp'>
 
@@ -31,6 +33,8 @@ export class Store {
   readonly waiting = new Waiting()
   readonly #s3: S3Client
   readonly #bucket: string
+  /** The content of the last versions that `write` has made, by their ids. */
+  readonly #written = new Map<string, Buffer>()
   /** By key, the end of what is being done to it. */
   readonly #turns = new Map<string, Promise<unknown>>()
 
@@ -81,7 +85,9 @@ export class Store {
     }
   }
 
-  async read({ key: Key, versionId: VersionId }: Pick<Change, 'key' | 'versionId'>): Promise<Readable> {
+  async read({ key: Key, versionId: VersionId }: Pick<Change, 'key' | 'versionId'>): Promise<Readable | Buffer> {
+    const written = this.#written.get(VersionId)
+    if (written !== undefined) return written
     return (await this.#s3.send(new GetObjectCommand({ Bucket: this.#bucket, Key, VersionId }))).Body as Readable
   }
 
@@ -99,6 +105,8 @@ export class Store {
   async write(Key: string, Body: Buffer): Promise<void> {
     await this.#inTurn(Key, async () => {
       const { VersionId: versionId = '', ETag: etag = '' } = await this.#put({ Bucket: this.#bucket, Key, Body })
+      this.#written.set(versionId, Body)
+      if (this.#written.size > keptInMemory) this.#written.delete(this.#written.keys().next().value ?? '')
       this.#add({ key: Key, versionId, stamp: versionId, etag, bytes: Body.length })
     })
   }

@@ -227,6 +227,7 @@ function regionServices(layout: Topology, region: Region): string {
   const objects = `  objects-${region}:
     <<: *container
     image: firedrill-objects:${v('TAG', 'latest')}
+    command: [node, ${roomForRequests}, services/objects/main.ts]
     cpu_shares: 2048
     sysctls: *wal-sysctls
     environment: { <<: *environment-${region} }
