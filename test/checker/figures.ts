@@ -4,7 +4,18 @@ import { collectArea, collectUnplanned } from './collected.ts'
 import { isAck, nanoseconds, type Ack, type DrillFiles, type StepOfMethod } from './files.ts'
 import { breaksDown, incidentFigures, sureGap, type Drill, type IncidentFigures } from './incidents.ts'
 import { longestGap } from './gaps.ts'
-import { duplicates, incidentOf, isWholeRead, lostWrites, sharedIds, splitBrain, stores, windowOf } from './loss.ts'
+import {
+  duplicates,
+  incidentOf,
+  isNowhere,
+  isWholeRead,
+  lostWrites,
+  sharedIds,
+  splitBrain,
+  stores,
+  windowOf,
+  type Store,
+} from './loss.ts'
 
 /** By the figure's name. Counts, or times in ms; null: unknown or not measured. */
 export interface Figures {
@@ -13,6 +24,10 @@ export interface Figures {
   readonly atLeast: Readonly<Record<string, number>>
   /** Lost order ids of Postgres. */
   readonly lostIds: readonly string[]
+  /** `region id` of each lost attachment; null: their loss is not known. */
+  readonly lostObjects: readonly string[] | null
+  /** Stores that are in no region: their loss is null, and not unknown. */
+  readonly nowhere: readonly Store[]
 }
 
 const longestBlindMs = 10_000
@@ -184,6 +199,14 @@ function endedEarly({ record: { faults, runbook } }: DrillFiles): number | null 
   return early.length === 0 && isUnsure ? null : early.length
 }
 
+function lostObjects({ acks, files: { finalReads, record } }: Drill): readonly string[] | null {
+  const lost = lostWrites('objects', acks, finalReads, record.runbook.topology)
+  if (lost === null) return null
+  return Object.entries(finalReads.objects ?? {}).flatMap(([region, { orderIds }]) =>
+    [...new Set(lost.map(({ orderId }) => orderId)).difference(new Set(orderIds))].map((id) => `${region} ${id}`),
+  )
+}
+
 /** @throws Error if the record has no load */
 export function figuresOf(files: DrillFiles): Figures {
   const drill = lookAt(files)
@@ -208,5 +231,7 @@ export function figuresOf(files: DrillFiles): Figures {
     },
     atLeast: { ...loss.atLeast, ...acked.atLeast },
     lostIds: [...drill.lostIds],
+    lostObjects: lostObjects(drill),
+    nowhere: stores.filter((store) => isNowhere(store, files.record.runbook.topology)),
   }
 }

@@ -48,7 +48,11 @@ const recordFile = z.object({
   runbook: z.object({
     /** Older ones had three regions, and did not say so. */
     topology: z
-      .object({ regions: z.array(text).default(['a', 'b', 'c']), stores: z.record(text, z.array(text)).optional() })
+      .object({
+        regions: z.array(text).default(['a', 'b', 'c']),
+        stores: z.record(text, z.array(text)).optional(),
+        attachments: z.boolean().optional(),
+      })
       .prefault({}),
     method: z.array(step),
     rollback: z.array(step).optional(),
@@ -77,6 +81,8 @@ const finalReadsFile = z.object({
       z.object({ orderIds: z.array(text), applied: z.object({ count: natural, distinct: natural }).nullable() }),
     )
     .nullable(),
+  /** Older drills lack it. */
+  objects: z.record(text, z.object({ orderIds: z.array(text) })).nullish(),
 })
 export type FinalReadsFile = z.infer<typeof finalReadsFile>
 

@@ -60,6 +60,14 @@ function eventsAreFound(shown: Shown, history: History, count: number): boolean 
   return found.length === 1 || history.record.finalReads.kafka === null || history.record.finalReads.redis === null
 }
 
+/** Those of orders that Postgres has lost count too. Where a store was not read, no number is told. */
+function attachmentsAreFound(shown: Shown, history: History): boolean {
+  const name = 'rpo.objects.lostCount'
+  if (!history.record.runbook.topology.attachments || plantedCount(history, ['object store not read']) > 0)
+    return shown.values[name] === null
+  return counts(shown, history, name, plantedCount(history, [...lostKinds, 'attachment lost']))
+}
+
 /** Nothing is told of it as if it were known. */
 function isUnknown(shown: Shown, name: string): boolean {
   return [shown.values[`${name} restoredMs`], shown.values[`${name} stillOutMs`]].every((each) => each === null)
@@ -99,7 +107,9 @@ const hasCount =
   ({ count }, shown, history) =>
     counts(shown, history, name, count)
 const isSameInOrder: Question = (_, shown, __, inOrder) => JSON.stringify(inOrder()) === JSON.stringify(shown)
-const isLoss: Question = (planted, shown, history) => lossIsFound(shown, history, planted)
+const isLoss: Question = (planted, shown, history) =>
+  lossIsFound(shown, history, planted) && attachmentsAreFound(shown, history)
+const isOfAttachments: Question = (_, shown, history) => attachmentsAreFound(shown, history)
 const isIncident: Question = (planted, shown, history) => incidentIsFound(shown, history, planted)
 
 /** It is an incident of its own, and the last cause's outage did not last until it. */
@@ -144,6 +154,8 @@ const questions: Readonly<Record<PlantedKind, Question>> = {
     stores
       .map((store) => `rpo.${store}.lostCount`)
       .some((name) => shown.values[name] === null && shown.atLeast[name] === undefined),
+  'attachment lost': isOfAttachments,
+  'object store not read': isOfAttachments,
   'fault ended early': ({ count }, shown) => shown.values['faults ended before their heal'] === count,
   'unexplained outage': (_, shown) => shown.values['breaks down by itself'] === 1,
   'outage long after': isApart,

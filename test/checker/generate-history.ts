@@ -82,7 +82,7 @@ function methodOf(actions: readonly Action[]): readonly Record<string, unknown>[
     })
 }
 
-function runbookOf(plan: HistoryPlan): Runbook {
+function runbookOf(plan: HistoryPlan, attachments: boolean): Runbook {
   const { background, end } = plan
   const causes = ownCauses(plan)
   const own = background.flatMap((fault) => [{ at: fault.at, steps: [faultStep(fault)] }, ...healActions([fault], end)])
@@ -92,6 +92,7 @@ function runbookOf(plan: HistoryPlan): Runbook {
     : methodOf([...own, ...branches.flat()])
   return runbookShape.parse({
     title: `History ${plan.seed}`,
+    topology: { attachments },
     objectives: { rto: '10s', rpo: '0s', 'longest-gap': '12s' },
     load: { rate: `${plan.rate}/s`, reads: plan.reads, from: [...plan.areas] },
     'steady-state-hypothesis': { 'success-rate': `>= ${plan.successRate}%`, p99: `<= ${plan.p99Ms}ms` },
@@ -174,11 +175,14 @@ function finalReadsOf(draft: Draft, everything: readonly MadeOperation[]): Final
     const writeIds = idsIn('redis', region)
     return [region, { writeIds, applied: { count: writeIds.size + twice(region), distinct: writeIds.size } }] as const
   })
+  const objects = [...(draft.lostObjects ?? [])]
+    .filter(([region]) => !draft.unreadObjects.includes(region))
+    .map(([region, lost]) => [region, { writeIds: ids.difference(lost), applied: null }] as const)
   return {
     postgres: draft.unread === 'postgres' ? null : { ids, keys },
     kafka: draft.unread === 'kafka' ? null : new Map(kafka),
     redis: draft.unread === 'redis' ? null : new Map(redis),
-    objects: null,
+    objects: objects.length === 0 ? null : new Map(objects),
   }
 }
 
@@ -223,6 +227,8 @@ function draftOf(plan: HistoryPlan, operations: readonly MadeOperation[], draw: 
     keep: new Set(),
     lostEverywhere: new Set(),
     lostIn: { store: draw.one(['kafka', 'redis'] as const), region: draw.one(regions), ids: new Set() },
+    lostObjects: plan.seed % 2 === 0 ? new Map(regions.map((region) => [region, new Set()])) : null,
+    unreadObjects: [],
     eventsTwice: null,
     refusedKeys: new Set(),
     unread: null,
@@ -238,7 +244,7 @@ function recordOf(plan: HistoryPlan, draft: Draft, made: readonly MadeOperation[
   return {
     drill: `history-${seed}`,
     runbookName: 'history',
-    runbook: runbookOf(plan),
+    runbook: runbookOf(plan, draft.lostObjects !== null),
     seed,
     command: null,
     environment: null,

@@ -6,7 +6,13 @@ import { stores } from './loss.ts'
 const count = z.number().nullable()
 const text = z.string()
 const loss = z.object({ lostCount: count, windowMs: count })
-const losses = z.object({ postgres: loss, kafka: loss, redis: loss } satisfies Record<(typeof stores)[number], unknown>)
+const losses = z.object({
+  postgres: loss,
+  kafka: loss,
+  redis: loss,
+  /** Incidents of older drills lack it. */
+  objects: loss.default({ lostCount: null, windowMs: null }),
+} satisfies Record<(typeof stores)[number], unknown>)
 type Losses = z.infer<typeof losses>
 const restored = z.object({ restoredMs: count, resolutionMs: count, stillOutMs: count })
 type Restored = z.infer<typeof restored>
@@ -48,7 +54,7 @@ export const journalFile = z.object({
   ),
   unknown: z.record(text, text),
   atLeast: z.record(text, z.number()),
-  lost: z.object({ postgres: z.array(text) }),
+  lost: z.object({ postgres: z.array(text), objects: z.array(z.object({ region: text, orderId: text })).default([]) }),
   checks: z.array(z.object({ name: text, status: text, reason: text })),
 })
 export type JournalFile = z.infer<typeof journalFile>
@@ -146,18 +152,27 @@ function checksDiffer(journal: JournalFile, { values, atLeast }: Figures): reado
 }
 
 /** A figure without a value has its reason in the journal; that a store was not read is told by a check. */
-function reasonsDiffer(journal: JournalFile): readonly string[] {
+function reasonsDiffer(journal: JournalFile, { nowhere }: Figures): readonly string[] {
   const figures: readonly (readonly [string, number | null])[] = [
     ['splitBrain.count', journal.splitBrain.count],
     ['requests.ok', journal.requests.ok],
-    ...stores.map((store) => [`rpo.${store}.lostCount`, journal.rpo[store].lostCount] as const),
+    ...stores
+      .filter((store) => !nowhere.includes(store))
+      .map((store) => [`rpo.${store}.lostCount`, journal.rpo[store].lostCount] as const),
     ...journal.incidents.map(
       ({ restoredMs, stillOutMs }, index) => [`incidents[${index}].restoredMs`, restoredMs ?? stillOutMs] as const,
     ),
   ]
+  const needless = Object.keys(journal.unknown).filter((path) => nowhere.some((store) => path.includes(`rpo.${store}`)))
   return figures
     .filter(([path, value]) => value === null && (journal.unknown[path] ?? '') === '')
     .map(([path]) => `${path}: unknown in the journal without a reason`)
+    .concat(needless.map((path) => `${path}: unknown in the journal, though the store is in no region`))
+}
+
+function listsDiffer(name: string, theirs: readonly string[], mine: readonly string[]): readonly string[] {
+  const odd = new Set(theirs).symmetricDifference(new Set(mine))
+  return odd.size === 0 ? [] : [`${name}: ${odd.size} ids are in one list only, such as ${[...odd][0]}`]
 }
 
 function same(left: number | null, right: number | null): boolean {
@@ -181,7 +196,10 @@ export function differences(figures: Figures, journal: JournalFile, isClean = tr
     .filter(([name]) => !(name in toldByChecks))
     .filter(([name, count]) => journal.atLeast[name] !== count)
     .map(([name, count]) => `at least ${name}: journal ${shown(journal.atLeast[name])}, checker ${count}`)
-  const lost = new Set(journal.lost.postgres).symmetricDifference(new Set(figures.lostIds))
-  const ids = lost.size === 0 ? [] : [`lost orders: ${lost.size} ids are in one list only, such as ${[...lost][0]}`]
-  return [...values, ...least, ...ids, ...checksDiffer(journal, figures), ...reasonsDiffer(journal)]
+  const objects = journal.lost.objects.map(({ region, orderId }) => `${region} ${orderId}`)
+  const ids = [
+    ...listsDiffer('lost orders', journal.lost.postgres, figures.lostIds),
+    ...(figures.lostObjects === null ? [] : listsDiffer('lost attachments', objects, figures.lostObjects)),
+  ]
+  return [...values, ...least, ...ids, ...checksDiffer(journal, figures), ...reasonsDiffer(journal, figures)]
 }

@@ -2,29 +2,38 @@
 import type { Cause } from './causes.ts'
 import type { Ack, FinalReadsFile } from './files.ts'
 
-export const stores = ['postgres', 'kafka', 'redis'] as const
+export const stores = ['postgres', 'kafka', 'redis', 'objects'] as const
 export type Store = (typeof stores)[number]
 
 interface Placed {
   readonly regions: readonly string[]
   readonly stores?: Readonly<Record<string, readonly string[]>> | undefined
+  readonly attachments?: boolean | undefined
 }
 
-/** Kafka and Redis are read in every region that has them, Postgres in the primary. */
+function regionsWith(store: Store, placed: Placed): readonly string[] {
+  return store === 'objects' && placed.attachments !== true ? [] : (placed.stores?.[store] ?? placed.regions)
+}
+
+export function isNowhere(store: Store, placed: Placed): boolean {
+  return regionsWith(store, placed).length === 0
+}
+
+/** Postgres is read in the primary, the others in every region that has them. */
 export function isWholeRead(store: Store, reads: FinalReadsFile, placed: Placed): boolean {
   if (store === 'postgres') return reads.postgres !== null
-  return (placed.stores?.[store] ?? placed.regions).every((region) => reads[store]?.[region] !== undefined)
+  return regionsWith(store, placed).every((region) => reads[store]?.[region] !== undefined)
 }
 
-/** Null: the store, or that of a region, was not read. */
+/** Null: the store is in no region; or it, or that of a region, was not read. */
 export function lostWrites(
   store: Store,
   acks: readonly Ack[],
   reads: FinalReadsFile,
   placed: Placed,
 ): readonly Ack[] | null {
-  const file = reads[store]
-  if (file === null || !isWholeRead(store, reads, placed)) return null
+  const file = reads[store] ?? null
+  if (file === null || isNowhere(store, placed) || !isWholeRead(store, reads, placed)) return null
   const held = 'ids' in file ? [new Set(file.ids as readonly string[])] : regionsOf(file)
   return acks.filter(({ orderId }) => held.some((ids) => !ids.has(orderId)))
 }

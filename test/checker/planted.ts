@@ -30,6 +30,8 @@ export const plantedKinds = [
   'outage long after',
   'fault from outside',
   'contradicted',
+  'attachment lost',
+  'object store not read',
 ] as const
 export type PlantedKind = (typeof plantedKinds)[number]
 
@@ -42,6 +44,9 @@ export interface Draft {
   /** Ids that stores lack: in all of them, or in one region of one. */
   readonly lostEverywhere: Set<string>
   readonly lostIn: { readonly store: 'kafka' | 'redis'; readonly region: Region; readonly ids: Set<string> }
+  /** Null: orders have no attachments. By region, the orders whose attachment it lacks. */
+  readonly lostObjects: ReadonlyMap<Region, Set<string>> | null
+  readonly unreadObjects: readonly Region[]
   readonly eventsTwice: { readonly region: Region; readonly count: number } | null
   readonly refusedKeys: Set<string>
   readonly unread: StoreName | null
@@ -179,19 +184,41 @@ function refuse(draft: Draft, draw: Draw): Step {
   return { draft, planted: { kind: 'refused but present', count: chosen.length } }
 }
 
-function loseEvents(draft: Draft, draw: Draw): Step {
+/** Some acked writes that Postgres has, each with an id of its own. */
+function someKept(draft: Draft, draw: Draw): readonly MadeAck[] {
   const ids = draft.operations.flatMap((each) =>
     isMadeAck(each) && !draft.lostEverywhere.has(each.orderId) ? [each] : [],
   )
   const byId = Map.groupBy(ids, ({ orderId }) => orderId)
   const unshared = ids.filter(({ orderId }) => byId.get(orderId)?.length === 1)
-  const chosen = draw.some(unshared, draw.whole(1, 3))
+  return draw.some(unshared, draw.whole(1, 3))
+}
+
+function loseEvents(draft: Draft, draw: Draw): Step {
+  const chosen = someKept(draft, draw)
   if (chosen.length === 0) return nothing(draft)
   for (const each of chosen) {
     draft.lostIn.ids.add(each.orderId)
     draft.keep.add(placeOf(each))
   }
   return { draft, planted: { kind: 'event missing in one region', count: chosen.length } }
+}
+
+/** Each in one region, in two or in all: it counts once. */
+function loseAttachments(draft: Draft, kind: PlantedKind, draw: Draw): Step {
+  const { lostObjects } = draft
+  if (lostObjects === null) return nothing(draft)
+  const chosen = someKept(draft, draw)
+  for (const each of chosen) {
+    for (const ids of draw.some([...lostObjects.values()], draw.whole(1, 3))) ids.add(each.orderId)
+    draft.keep.add(placeOf(each))
+  }
+  return chosen.length === 0 ? nothing(draft) : { draft, planted: { kind, count: chosen.length } }
+}
+
+function leaveObjectsUnread(draft: Draft, kind: PlantedKind, draw: Draw): Step {
+  if (draft.lostObjects === null) return nothing(draft)
+  return { draft: { ...draft, unreadObjects: draw.some([a, b, c], draw.one([1, 3])) }, planted: { kind, count: 1 } }
 }
 
 /** After all else that marks operations: what is missing is none of those. */
@@ -283,6 +310,8 @@ const plants: Readonly<Partial<Record<PlantedKind, (draft: Draft, kind: PlantedK
     draft: { ...draft, unread: draw.one(['postgres', 'kafka', 'redis'] as const) },
     planted: { kind: 'store not read', count: 1 },
   }),
+  'attachment lost': loseAttachments,
+  'object store not read': leaveObjectsUnread,
   stalled: (draft, _, draw) => stall(draft, draw),
   'missing span': lack,
   'missing single': lack,
