@@ -1,8 +1,8 @@
 // The object stores at the end of a drill: which of the attachments that Postgres names each of them has, whole.
-import { attachment, type Attachment, findReply, type FindReply } from '#protocol/attachments.ts'
+import { attachment, attachmentBucket, type Attachment, findReply, type FindReply } from '#protocol/attachments.ts'
 import type { Region } from '#protocol/sites.ts'
 import { until, untilAnswered } from '#runtime/wait.ts'
-import { askStore, objectsBehindMs } from '#world/view/object-stores.ts'
+import { askStore, storeOf } from '#world/view/object-stores.ts'
 import type { StoreAgreement } from '../record/record.ts'
 import { absent, agreementOf, type Comparing, noPrimary } from './comparing.ts'
 import { type DerivedReader, ofRegion, type PrepareReader, type Read, type Wanted } from './derived-reader.ts'
@@ -28,6 +28,13 @@ export async function foundIn(world: StoresOf, region: Region, all: readonly Att
     )
   }
   return found
+}
+
+/** Whether a copy to or from a region may be due. Of a store that was emptied, the others know only how far it once was. */
+async function awaitsCopies(world: StoresOf, region: Region, live: readonly Region[]): Promise<boolean> {
+  const { behindMs, caughtUpWith } = await storeOf(world, region, attachmentBucket)
+  const isFilling = live.some((other) => other !== region && !caughtUpWith.includes(other))
+  return isFilling || Object.values(behindMs).some((ms) => ms > 0)
 }
 
 /** Only a drill's own attachments are read, so nothing is noted before it. */
@@ -56,8 +63,10 @@ export class ObjectReads implements DerivedReader {
     let isCopying = false
     const look = async (): Promise<readonly string[]> => {
       // Asked first: what is not there although nothing was on its way will not come.
-      const behind = await Promise.all(live.map((region) => patiently(region, () => objectsBehindMs(world, region))))
-      isCopying = behind.some((ms) => ms > 0)
+      const awaiting = await Promise.all(
+        live.map((region) => patiently(region, () => awaitsCopies(world, region, live))),
+      )
+      isCopying = awaiting.includes(true)
       const looks = [...this.#held].map(async ([region, { writeIds }]) => {
         const left = this.#rows.filter(({ orderId }) => !writeIds.has(orderId))
         for (const { orderId } of await patiently(region, () => foundIn(world, region, left))) writeIds.add(orderId)
