@@ -24,14 +24,14 @@ type Arrived = ReadonlyMap<string, number>
 
 /**
  * @param source and `copies`: when each order's attachment came into a store, by the machine's one monotonic clock
- * @returns null where one has not arrived, or there are too few: the slowest ones would be missing
+ * @returns null where nobody copies, one has not arrived, or there are too few: the slowest ones would be missing
  */
 export function lagOf(
   source: Arrived,
   copies: readonly Arrived[],
 ): { p50Ms: number; p99Ms: number; maxMs: number } | null {
   const lags = [...source].flatMap(([id, ms]) => copies.map((copy) => (copy.get(id) ?? Number.NaN) - ms))
-  if (source.size < fewest || lags.some(Number.isNaN)) return null
+  if (source.size < fewest || copies.length === 0 || lags.some(Number.isNaN)) return null
   const at = (share: number): number => percentile(lags, share) ?? 0
   return { p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) }
 }
