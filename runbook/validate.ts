@@ -109,7 +109,7 @@ export async function sitesFor(nameOrPath: string, world: Topology): Promise<Sta
   // What the world's pattern has brought comes with the pattern, or not at all.
   const implied = impliedBy(world)
   const backups = world.backups && !states('backups') && !('backups' in implied) ? { backups: true } : {}
-  const attachments = world.attachments && !states('attachments') ? { attachments: true } : {}
+  const attachments = world.attachments && !states('attachments') && !states('app') ? { attachments: true } : {}
   const links = states('links') ? {} : statedLinks(world)
   const placed = (key: 'replicas' | 'stores') => (states(key) ? {} : statedPlacement(key, world))
   const dataSets = isOther || 'more-data-sets' in implied ? {} : { 'more-data-sets': further, ...placed('replicas') }
