@@ -190,6 +190,11 @@ for (const [what, text, expected] of [
     /^world\.yaml:2:17: more-data-sets: expected no app of your own where there are several data sets: .*, found app: my-app$/,
   ],
   [
+    'attachments beside an app of the own',
+    'app: my-app\nattachments: true\n',
+    /^world\.yaml:2:14: attachments: expected false beside an app of your own: .*, found true$/,
+  ],
+  [
     'an app that is no image',
     'app: My App\n',
     /^world\.yaml:1:6: app: expected the name of an image, such as my-app:latest, found "My App"$/,

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { eventHeaders } from '#protocol/order.ts'
+import { a } from '#test/fixtures/layouts.ts'
+import { orderEntity } from '../workloads/orders.ts'
+import type { EntityStores } from './entity.ts'
+import { EventTable } from './event-table.ts'
+import { KafkaReader } from './kafka.ts'
+import { Kept } from './kept.ts'
+
+void test('the event of an attachment is an event, and does not stand for that of its order', async (context) => {
+  const records = [
+    { key: 'whole', headers: { [eventHeaders.id]: 'placed' } },
+    { key: 'half', headers: { [eventHeaders.id]: 'added', [eventHeaders.type]: 'attachment-added' } },
+  ].map(({ key, headers }, offset) => ({ key, headers, offset, value: null }))
+  const session = {
+    topic: async () => ({ id: 'topic', partitions: 1 }),
+    offsets: async () => ({ first: 0, end: 2 }),
+    fetch: async () => [{ partition: 0, records, nextOffset: 2, endOffset: 2 }],
+  }
+  context.mock.method(Kept.prototype, 'use', (work: (opened: object) => Promise<void>) => work({ session }))
+  const world = { entity: orderEntity } as EntityStores
+  const reader = new KafkaReader(world, a, { topicId: '', offsets: new Map() }, new EventTable([a]))
+  await reader.readOn()
+  assert.deepEqual([[...reader.writeIds], reader.eventIds], [['whole'], ['placed', 'added']])
+})

@@ -1,0 +1,99 @@
+// What a store takes from its app, and what it gives back. Store and log are the real ones, over an S3 in memory.
+import assert from 'node:assert/strict'
+import { hash, randomUUID } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { after, test } from 'node:test'
+import { type GetObjectCommand, NoSuchKey, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3'
+import { type Attachment, objectPath } from '#protocol/attachments.ts'
+import { Attachments, createAppListener } from './attachments.ts'
+import { Changes } from './changes.ts'
+import { Store } from './store.ts'
+
+const app = '10.0.0.5'
+const content = Buffer.from('an attachment')
+const folder = mkdtempSync(join(tmpdir(), 'attachments-'))
+after(() => rmSync(folder, { recursive: true }))
+
+const under = (epoch: number): Attachment => ({ epoch, orderId: randomUUID(), sha256: hash('sha256', content) })
+const newDisk = () => ({ log: join(folder, randomUUID()), objects: new Map<string, Buffer>() })
+
+function started({ log, objects } = newDisk(), dataSet = 'orders') {
+  const send = async (command: GetObjectCommand | PutObjectCommand): Promise<object> => {
+    const { Key = '' } = command.input
+    if (command instanceof PutObjectCommand) {
+      objects.set(Key, command.input.Body as Buffer)
+      return { VersionId: randomUUID() }
+    }
+    if (!objects.has(Key)) throw new NoSuchKey({ message: Key, $metadata: {} })
+    return { Body: Readable.from([objects.get(Key)]) }
+  }
+  const store = new Store({ send } as unknown as S3Client, 'bucket', new Changes(log, () => 0))
+  const attachments = new Attachments(store, dataSet)
+  const listener = createAppListener(attachments, app)
+  const headers = { 'content-type': 'application/octet-stream' }
+  return {
+    store,
+    attachments,
+    put: async (which: Attachment, body = content, remoteAddress = app) =>
+      (await listener.inject({ method: 'PUT', url: objectPath(which), headers, body, remoteAddress })).statusCode,
+    get: (which: Attachment, remoteAddress = app) => listener.inject({ url: objectPath(which), remoteAddress }),
+  }
+}
+
+void test('content with another checksum is refused, and not stored', async () => {
+  const disk = newDisk()
+  assert.equal(await started(disk).put(under(1), Buffer.from('other bytes')), 400)
+  assert.equal(disk.objects.size, 0)
+})
+
+void test('a lower epoch is refused, the same and a higher one are not', async () => {
+  const { put } = started()
+  const statuses = []
+  for (const epoch of [9, 9, 8, 10, 9]) statuses.push(await put(under(epoch)))
+  assert.deepEqual(statuses, [200, 200, 409, 200, 409])
+})
+
+void test('an epoch that came by a copy counts, and a copy of a lower one still arrives', async () => {
+  const [here, there] = [started(), started()]
+  const [old, later] = [under(1), under(2)]
+  assert.deepEqual([await here.put(under(1)), await there.put(old), await there.put(later)], [200, 200, 200])
+  for (const change of there.store.changes.from(0, 2).toReversed()) await here.store.copy(change, async () => content)
+  assert.equal(await here.put(under(1)), 409)
+  assert.deepEqual((await here.get(old)).rawPayload, content)
+})
+
+void test('a lower epoch is refused after a restart', async () => {
+  const disk = newDisk()
+  await started(disk).put(under(2))
+  assert.equal(await started(disk).put(under(1)), 409)
+})
+
+void test('the epoch of another data set does not count', async () => {
+  const disk = newDisk()
+  for (const dataSet of ['stocks', 'orders-2']) assert.equal(await started(disk, dataSet).put(under(5)), 200)
+  const { put } = started(disk)
+  assert.deepEqual([await put(under(2)), await put(under(1))], [200, 409])
+})
+
+void test('what is damaged or was never stored is not found', async () => {
+  const disk = newDisk()
+  const { attachments, get, put } = started(disk)
+  const [damaged, whole, never] = [under(1), under(1), under(1)]
+  await put(damaged)
+  for (const key of disk.objects.keys()) disk.objects.set(key, Buffer.from('an attachmenT'))
+  await put(whole)
+  assert.deepEqual(await attachments.find([damaged, whole, never]), [{ orderId: whole.orderId, sinceMs: 0 }])
+  assert.deepEqual([(await get(damaged)).statusCode, (await get(never)).statusCode], [404, 404])
+})
+
+void test('nobody but the app may write or read', async () => {
+  const disk = newDisk()
+  const { get, put } = started(disk)
+  const stored = under(1)
+  await put(stored)
+  assert.deepEqual([await put(under(1), content, '10.0.0.6'), (await get(stored, '10.0.0.6')).statusCode], [403, 403])
+  assert.equal(disk.objects.size, 1)
+})
