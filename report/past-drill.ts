@@ -148,7 +148,8 @@ async function recomputeFolder(folder: string): Promise<Recomputed> {
   const dataSets = Object.fromEntries([...others].map(([name, { journal }]) => [name, figuresOf(journal)]))
   const record = { ...recorded, dataSets }
   const journal = measure(record)
-  const again = journalText(saysSites(journalJson) ? journal : withoutSites(journal))
+  const asThen = journalJson.includes('"objects": [') ? journal : withoutObjects(journal)
+  const again = journalText(saysSites(journalJson) ? asThen : withoutSites(asThen))
   const different =
     again === journalJson
       ? []
@@ -174,6 +175,14 @@ function saysSites(journalJson: string): boolean {
 function withoutSites(journal: Journal): Journal {
   const { regions: _regions, areas: _areas, witness: _witness, ...topology } = journal.topology
   return { ...journal, topology } as Journal
+}
+
+/** As versions from before attachments wrote it. A drill that has some is no such one. */
+function withoutObjects(journal: Journal): Journal {
+  if (journal.topology.attachments) return journal
+  const without = <Stores extends { objects: unknown }>({ objects: _objects, ...others }: Stores): object => others
+  const incidents = journal.incidents.map((each) => Object.assign({}, each, { rpo: without(each.rpo) }))
+  return { ...journal, incidents, lost: without(journal.lost) } as Journal
 }
 
 type Version = Environment['firedrill']

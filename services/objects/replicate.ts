@@ -1,9 +1,11 @@
-// Copies every version of another region's store, in the order of its log. So whatever is here is a beginning of what was there.
+// Copies every version of another region's store. Backups go in the order of its log, so what is here is a beginning of what was there.
 import { buffer } from 'node:stream/consumers'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { request } from 'undici'
+import { attachmentBucket } from '#protocol/attachments.ts'
 import type { Region } from '#protocol/sites.ts'
+import { allDone } from '#runtime/all-done.ts'
 import { call, keptConnections } from '#runtime/http.ts'
 import type { Log } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -48,9 +50,20 @@ async function fetchVersion({ authority, bucket, token }: Source, { key, version
 /** @returns those that are not what their checksum says */
 async function copyAll(source: Source, store: Store, changes: readonly Change[]): Promise<readonly Change[]> {
   const damaged: Change[] = []
-  const wanted = changes.filter((each) => store.changes.wants(each))
-  for (let first = 0; first < wanted.length; first += ahead.count) {
-    const some = wanted.slice(first, first + ahead.count)
+  const copy = (each: Change, fetched: Promise<Buffer | null> | null): Promise<void> =>
+    store
+      .copy(each, async () => (await fetched) ?? fetchVersion(source, each))
+      .catch((error: Error) => {
+        if (error.name !== 'BadDigest') throw error
+        damaged.push(each)
+      })
+  for (let first = 0; first < changes.length; first += ahead.count) {
+    const some = changes.slice(first, first + ahead.count).filter((each) => store.changes.wants(each))
+    if (source.bucket === attachmentBucket) {
+      // None needs another one. And one that is being copied from another region is waited for, not fetched twice.
+      await allDone(some.map((each) => copy(each, null)))
+      continue
+    }
     // One that fails is fetched again in its turn, so those before it are kept.
     const small = some.map((each) =>
       each.etag === null || each.bytes > ahead.bytes
@@ -59,13 +72,7 @@ async function copyAll(source: Source, store: Store, changes: readonly Change[])
             .then(buffer)
             .catch(() => null),
     )
-    for (const [index, each] of some.entries())
-      await store
-        .copy(each, async () => (await small[index]) ?? fetchVersion(source, each))
-        .catch((error: Error) => {
-          if (error.name !== 'BadDigest') throw error
-          damaged.push(each)
-        })
+    for (const [index, each] of some.entries()) await copy(each, small[index] ?? null)
   }
   return damaged
 }

@@ -11,7 +11,7 @@ import type { Log } from '#runtime/log.ts'
 import { expectShape, expectSite, Malformed } from '#runtime/malformed.ts'
 import type { Attachments } from './attachments.ts'
 import type { Backups } from './backups.ts'
-import { change, mostChanges } from './changes.ts'
+import { change, type Change, mostChanges } from './changes.ts'
 import { longPollMs } from './replicate.ts'
 import type { Store } from './store.ts'
 
@@ -48,7 +48,10 @@ function addBucket(server: FastifyInstance, name: string, bucket: Bucket, { cert
     expectSite(others, 'region', asked.region)
     const from = asked.run === run ? asked.from : 0
     copied.set(asked.region, from)
-    await store.waiting.until(() => changes.totals.versions > from, longPollMs)
+    // What was copied to here the other has usually copied too: it is told at the end of the wait, unless there is much of it.
+    const isUrgent = (news: readonly Change[]): boolean =>
+      news.length === mostChanges || news.some(({ stamp, versionId }) => stamp === versionId)
+    await store.waiting.until(() => isUrgent(changes.from(from, mostChanges)), longPollMs)
     return { run, from, changes: changes.from(from, mostChanges) }
   })
   server.get(`/${name}/version`, async (incoming) =>
