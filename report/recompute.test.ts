@@ -66,6 +66,18 @@ describe('a drill of which everything was kept', () => {
     assert.deepEqual((await recomputeDrill(drills, drill)).different, [])
   })
 
+  test('a journal from before attachments lacks their figures, and is the same all the same', async () => {
+    await change('journal.json', (lines) => {
+      const journal = JSON.parse(lines.join('\n')) as {
+        lost: { objects?: unknown }
+        incidents: { rpo: { objects?: unknown } }[]
+      }
+      for (const each of [journal.lost, ...journal.incidents.map(({ rpo }) => rpo)]) delete each.objects
+      return [...JSON.stringify(journal, null, 2).split('\n'), '']
+    })
+    assert.deepEqual((await recomputeDrill(drills, drill)).different, [])
+  })
+
   test('an outcome that was changed is named, and the figures with it', async () => {
     await change('ops.ndjson', ([first = '', ...rest]) => [first.replace('"ok"', '"failed"'), ...rest])
     const { different, integrity } = await recomputeDrill(drills, drill)

@@ -230,6 +230,10 @@ export function withSiteProblems(root: unknown, found: readonly Problem[]): read
     }),
   )
   if (ofTopology.length > 0) return [...found, ...ofTopology]
+  // A misspelt key may be the one that brings what the steps name.
+  const isMisspelt = ({ atKey, path }: Problem): boolean =>
+    atKey === true && (path.length === 1 || path[0] === 'topology')
+  if (found.some(isMisspelt)) return found
   const told = new Set(found.map(({ path }) => pathText(path)))
   const unknown = textsIn(root, []).flatMap((text): Problem[] => {
     const problem = told.has(pathText(text.path)) ? null : unknownAt(topology, text)

@@ -85,7 +85,7 @@ const reasonsOf = ({ problems }: FinalStores): readonly string[] => problems.map
 
 void test('each store that can not be read is null and named with its region, and can not be compared', async () => {
   await using stores = storesOf({ primary: b, live: [a, b, c] })
-  assert.deepEqual(await stores.read(() => {}), { postgres: null, kafka: null, redis: null })
+  assert.deepEqual(await stores.read(() => {}), { postgres: null, kafka: null, redis: null, objects: null })
   assert.deepEqual(reasonsOf(stores), [
     'Postgres was not read: postgres.b is not there',
     'Kafka was not read: region a: kafka.a is not there',
@@ -99,7 +99,7 @@ void test('each store that can not be read is null and named with its region, an
 
 void test('without a primary, and with regions that do not run, no store counts as read', async () => {
   await using stores = storesOf({ primary: null, live: [] })
-  assert.deepEqual(await stores.read(() => {}), { postgres: null, kafka: null, redis: null })
+  assert.deepEqual(await stores.read(() => {}), { postgres: null, kafka: null, redis: null, objects: null })
   assert.deepEqual(reasonsOf(stores), [
     ...['a', 'b', 'c'].map((region) => `region ${region} is not live: none of its containers runs`),
     'Postgres was not read: no region is primary in an active epoch',
