@@ -180,7 +180,7 @@ function withoutSites(journal: Journal): Journal {
 /** As versions from before attachments wrote it. A drill that has some is no such one. */
 function withoutObjects(journal: Journal): Journal {
   if (journal.topology.attachments) return journal
-  const without = <Stores extends { objects: unknown }>({ objects: _objects, ...others }: Stores): object => others
+  const without = ({ objects: _objects, ...others }: { objects: unknown }): object => others
   const incidents = journal.incidents.map((each) => Object.assign({}, each, { rpo: without(each.rpo) }))
   return { ...journal, incidents, lost: without(journal.lost) } as Journal
 }
