@@ -423,7 +423,7 @@ services:
     cpu_shares: 4096
     stop_grace_period: 5s
     shm_size: 128m
-    mem_limit: 2g
+    mem_limit: 2048m
     cap_add: *postgres-capabilities
     sysctls: *wal-sysctls
     environment: { <<: [*environment-a, *clock] }
@@ -445,7 +445,7 @@ services:
     <<: *container
     image: firedrill-kafka:${FIREDRILL_TAG:-latest}
     cpu_shares: 512
-    mem_limit: 1g
+    mem_limit: 1024m
     environment: { <<: [*environment-a, *late-clock] }
     labels: { <<: *labels-a, firedrill.service: kafka }
     extra_hosts: *hosts-a
@@ -523,7 +523,7 @@ services:
     cpu_shares: 4096
     stop_grace_period: 5s
     shm_size: 128m
-    mem_limit: 2g
+    mem_limit: 2048m
     cap_add: *postgres-capabilities
     sysctls: *wal-sysctls
     environment: { <<: [*environment-b, *clock] }
@@ -545,7 +545,7 @@ services:
     <<: *container
     image: firedrill-kafka:${FIREDRILL_TAG:-latest}
     cpu_shares: 512
-    mem_limit: 1g
+    mem_limit: 1024m
     environment: { <<: [*environment-b, *late-clock] }
     labels: { <<: *labels-b, firedrill.service: kafka }
     extra_hosts: *hosts-b
@@ -623,7 +623,7 @@ services:
     cpu_shares: 4096
     stop_grace_period: 5s
     shm_size: 128m
-    mem_limit: 2g
+    mem_limit: 2048m
     cap_add: *postgres-capabilities
     sysctls: *wal-sysctls
     environment: { <<: [*environment-c, *clock] }
@@ -645,7 +645,7 @@ services:
     <<: *container
     image: firedrill-kafka:${FIREDRILL_TAG:-latest}
     cpu_shares: 512
-    mem_limit: 1g
+    mem_limit: 1024m
     environment: { <<: [*environment-c, *late-clock] }
     labels: { <<: *labels-c, firedrill.service: kafka }
     extra_hosts: *hosts-c

@@ -5,7 +5,7 @@ import type { Layout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import { dormantIn, smallIn } from '#world/view/sizes.ts'
+import { dormantIn, halvedIn, smallIn } from '#world/view/sizes.ts'
 import { type Held, type Hold, holdOn, type SharedVerb, type Verb } from './held.ts'
 import { handlerOf } from './library.ts'
 import { nameOf, servicesOf, unlessUnread } from './proof/targets.ts'
@@ -91,7 +91,11 @@ export function heldByOthers(layout: Layout, entries: readonly LedgerEntry[], id
 }
 
 function standbyHolds(topology: Topology, standbys: readonly Region[]): readonly Hold[] {
-  return [...dormantIn(topology, standbys).map(holdOn('dead')), ...smallIn(topology, standbys).map(holdOn('cpu'))]
+  return [
+    ...dormantIn(topology, standbys).map(holdOn('dead')),
+    ...smallIn(topology, standbys).map(holdOn('cpu')),
+    ...halvedIn(topology, standbys).map(holdOn('memory')),
+  ]
 }
 
 /** What the provisioner holds while these regions are at their standby size: no heal starts a dormant container. */
@@ -112,5 +116,5 @@ export function standbyConflict(
     .map(parse)
     .find((each) => (each.verb === 'dead' && named.includes(each.thing)) || own.some((one) => excludes(each, one)))
   if (hold === undefined) return null
-  return `${hold.thing} ${hold.verb === 'dead' ? 'is dormant' : 'has its processors from the provisioner'} in ${topology.pattern}`
+  return `${hold.thing} ${hold.verb === 'dead' ? 'is dormant' : 'has its size from the provisioner'} in ${topology.pattern}`
 }

@@ -46,7 +46,7 @@ export const regionHosts = {
   bridge: 7,
   dns: 8,
   gate: 9,
-  /** In a world with backups only. */
+  /** In a world with backups or attachments only. */
   objects: 10,
 } as const
 /** Host numbers inside a witness. */

@@ -96,7 +96,7 @@ void test('a fault on what a pattern stops or keeps small is refused at its line
     /target: expected a target at full size.*redis\.b is dormant/,
     pilot,
   )
-  refused({ method: hit('cpu-starvation', 'app.c') }, /app\.c has its processors from the provisioner/, warm)
+  refused({ method: hit('cpu-starvation', 'app.c') }, /app\.c has its size from the provisioner/, warm)
   assert.deepEqual(problemsIn({ method: hit('redis-empty', 'redis.b') }, warm), [])
   assert.deepEqual(problemsIn({ method: hit('power-loss', 'region b') }, pilot), [])
   const moved = ['action: { kind: switchover, to: b }', 'hold: 9s', ...hit('redis-empty', 'redis.b')]

@@ -35,12 +35,13 @@ void test('the gate is the first to stop, and to start', async () => {
   assert.deepEqual(takeDone(world), ['start gate.b', 'start app.b', 'start redis.b', 'start kafka.b', 'start bridge.b'])
 })
 
-void test('a warm standby gets its share of a processor, and loses the limit at full size', async () => {
+void test('a warm standby gets its share of a processor and half of its memory, and all of both at full size', async () => {
   const world = await withStandby('warm-standby')
-  const share = async (): Promise<number | null> => (await world.limitsOf({ site: b, service: 'app' })).processors
-  assert.deepEqual([await share(), await stopped(world)], [0.1, []])
+  const limits = () => world.limitsOf({ site: b, service: 'app' })
+  assert.deepEqual([await limits(), await stopped(world)], [{ processors: 0.1, memoryBytes: 256 * 2 ** 20 }, []])
+  await assert.rejects(injectFault(world, 'drill', fault('memory-limit', 'app.b')), /from the provisioner/)
   await carryOutOrder(world, { region: b, size: 'full' }, wanted)
-  assert.equal(await share(), null)
+  assert.deepEqual(await limits(), { processors: null, memoryBytes: 512 * 2 ** 20 })
 })
 
 void test('no order starts a region that has no power', async () => {

@@ -5,7 +5,7 @@ import { patterns } from '#protocol/patterns/patterns.ts'
 import { nextOrderReply, type ProvisionOrder } from '#protocol/provisioner.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
-import { dormantIn, hasStandbySize, smallIn } from '#world/view/sizes.ts'
+import { dormantIn, halvedIn, hasStandbySize, smallIn } from '#world/view/sizes.ts'
 import { readLedger } from '#world/view/wan-calls.ts'
 import { holdOn, type Verb } from '../held.ts'
 import { heldByOthers } from '../holds.ts'
@@ -39,6 +39,9 @@ export async function carryOutOrder(
   for (const { processors, ...target } of smallIn(topology, [region]))
     if (await isFree(world, target, 'cpu'))
       await world.limit(target, { processors: size === 'full' ? null : processors })
+  for (const { fullBytes, ...target } of halvedIn(topology, [region]))
+    if (await isFree(world, target, 'memory'))
+      await world.limit(target, { memoryBytes: size === 'full' ? fullBytes : fullBytes / 2 })
   const isLater = ({ service }: Target): number => Number(size === 'standby' && service !== 'gate')
   for (const target of dormantIn(topology, [region]).toSorted((left, right) => isLater(left) - isLater(right))) {
     const runs = (await factsOf(world, [target])).some(({ state }) => state === 'running')

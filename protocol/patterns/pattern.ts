@@ -9,6 +9,8 @@ export interface StandbySize {
   readonly emptied?: readonly RegionHost[]
   /** What each of these may use of one processor, from 0 to 1. */
   readonly processors: Readonly<Partial<Record<RegionHost, number>>>
+  /** Those of them that have half of their memory. Absent: none. */
+  readonly halved?: readonly RegionHost[]
 }
 
 export interface Pattern {

@@ -26,6 +26,7 @@ import {
 import type { Topology } from '#protocol/topology.ts'
 import { designedRole } from '../failover-roles.ts'
 import { settingVariables } from '../topology-environment.ts'
+import { fullMemoryMiB, usualMemoryMiB } from './full-memory.ts'
 
 /** With the young generation of 1 MiB that the others have, a busy gate spends a tenth of its time collecting garbage. */
 const roomForRequests = '--max-semi-space-size=4'
@@ -99,7 +100,7 @@ x-container: &container
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
   pids_limit: 512
-  mem_limit: 512m
+  mem_limit: ${usualMemoryMiB}m
   logging:
     driver: json-file
     options: { max-size: 50m, max-file: '2' }
@@ -258,7 +259,7 @@ function regionServices(layout: Topology, region: Region): string {
     cpu_shares: 4096
     stop_grace_period: 5s
     shm_size: 128m
-    mem_limit: 2g
+    mem_limit: ${fullMemoryMiB('postgres')}m
     cap_add: *postgres-capabilities
     sysctls: *wal-sysctls
     environment: { <<: [*environment-${region}, *clock] }
@@ -270,7 +271,7 @@ ${'redis' in hostsOf(layout, region) ? redis : ''}${hasObjectStores(layout) ? ob
     <<: *container
     image: firedrill-kafka:${v('TAG', 'latest')}
     cpu_shares: 512
-    mem_limit: 1g
+    mem_limit: ${fullMemoryMiB('kafka')}m
     environment: { <<: [*environment-${region}, *late-clock] }
     labels: { <<: *labels-${region}, firedrill.service: kafka }
     ${at('kafka')}

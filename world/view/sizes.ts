@@ -5,6 +5,7 @@ import { atStandbySize } from '#protocol/provisioner.ts'
 import type { Region, RegionHost } from '#protocol/sites.ts'
 import { ofStores, storeNames } from '#protocol/stores.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { fullMemoryMiB } from '../docker/full-memory.ts'
 import type { RunningWorld, Target } from '../running-world.ts'
 import { readProvisioner } from './wan-calls.ts'
 
@@ -35,6 +36,16 @@ export function smallIn(
 ): readonly (Target & { readonly processors: number })[] {
   return Object.entries(patterns[topology.pattern].standby?.processors ?? {}).flatMap(([host, processors]) =>
     containersIn(topology, standbys, [host]).map((target) => ({ ...target, processors })),
+  )
+}
+
+/** Those that have half of their memory, each with the whole of it. */
+export function halvedIn(
+  topology: Topology,
+  standbys: readonly Region[],
+): readonly (Target & { readonly fullBytes: number })[] {
+  return (patterns[topology.pattern].standby?.halved ?? []).flatMap((host) =>
+    containersIn(topology, standbys, [host]).map((target) => ({ ...target, fullBytes: fullMemoryMiB(host) * 2 ** 20 })),
   )
 }
 
