@@ -36,13 +36,16 @@ export function missingForSteady({
   nowNs,
   disturbedNs,
 }: SteadyQuestion): readonly string[] {
-  const { load, 'steady-state-hypothesis': hypothesis } = runbook
+  const { load, topology, 'steady-state-hypothesis': hypothesis } = runbook
   const untilMs = -underWayMs
   const fromMs = untilMs - lookedAtMs
   const atNs = (ms: number): bigint => nowNs + BigInt(ms) * 1_000_000n
   if (disturbedNs !== null && disturbedNs > atNs(fromMs))
     return [`${lookedAtMs / 1000} s of operations since the last fault or order`]
-  const ended = endedSince(atNs(fromMs))
+  // Clients go on asking for orders that a failover has lost. The final reads count those, once.
+  const isOfLoss = ({ kind, status }: Operation): boolean =>
+    topology.commit === 'async' && kind === 'read' && status === 404
+  const ended = endedSince(atNs(fromMs)).filter((each) => !isOfLoss(each))
   return load.from.flatMap((area) => {
     const since = ended.filter((each) => each.area === area && BigInt(each.intendedNs) >= atNs(fromMs))
     const recent = since.filter((each) => BigInt(each.intendedNs) < atNs(untilMs))

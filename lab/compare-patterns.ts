@@ -25,8 +25,8 @@ export interface PatternOptions extends Pick<DrillOptions, 'drillsFolder' | 'pro
 /** Where nothing may be lost. `steady` comes when service has been back for 3 s, so the hold after it ends at 8 s. */
 const lossless = { rpo: '0s', firstHold: '5s', serviceBack: 'steady', outageHold: '5s' } as const
 /**
- * Where writes may be lost. No more can be lost than was written, so the load runs for longer than the RPO before the fault. `steady` may
- * never come, since it takes reads of lost orders for failures; the hold leaves time for service to follow the first write.
+ * Where writes may be lost. No more can be lost than was written, so the load runs for longer than the RPO before the fault. The hold
+ * leaves time for service to follow the first write.
  */
 const lossy = { rpo: '5s', firstHold: '10s', serviceBack: 'write-acked', outageHold: '12s' } as const
 
