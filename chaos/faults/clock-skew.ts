@@ -18,16 +18,24 @@ const skewDetail = z.object({ target: z.string(), byMs: z.number() })
 /** The file is read once a second; a busy machine may let a process wait for its turn. */
 const seenWithinMs = 8000
 const timeoutMs = 2000
+/** libfaketime reads the file once a second. */
+const readWithinMs = 1500
 
 /** libfaketime's own form: seconds with a sign. */
 function skewText(byMs: number): string {
   return `${byMs < 0 ? '-' : '+'}${Math.abs(byMs) / 1000}\n`
 }
 
+/**
+ * One after another: Docker starts a process for each file. Kafka comes last, and reads its file before anything else is done: a broker
+ * must not be short of processors when its clock steps (docs/decisions/013).
+ */
 async function write(world: RunningWorld, target: string, byMs: number): Promise<void> {
-  await Promise.all(
-    servicesOf(world.topology, target).map(async (each) => world.writeFile(each, skewFile, skewText(byMs))),
+  const { kafka = [], others = [] } = Object.groupBy(servicesOf(world.topology, target), ({ service }) =>
+    service === 'kafka' ? 'kafka' : 'others',
   )
+  for (const each of [...others, ...kafka]) await world.writeFile(each, skewFile, skewText(byMs))
+  if (kafka.length > 0) await sleep(readWithinMs)
 }
 
 const clockCall = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs } as const
