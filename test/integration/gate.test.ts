@@ -441,7 +441,7 @@ describe('the order service behind its gate', () => {
       [await post(randomUUID(), { ...body, quantity: 0 }), 400, /quantity must be >= 1/],
       [await post(randomUUID(), { ...body, extra: 1 }), 400, /additional properties/],
       [await post(randomUUID(), '{"customer":'), 400, /JSON/],
-      [await post(randomUUID(), { ...body, item: 'x'.repeat(70_000) }), 413, /too large/],
+      [await post(randomUUID(), { ...body, item: 'x'.repeat(270_000) }), 413, /too large/],
       [await get('/orders/not-a-uuid'), 400, /id must match format "uuid"/],
       [await get(`/orders/${randomUUID()}`), 404, /there is no order/],
       [await get('/nowhere'), 404, /nowhere not found/],
