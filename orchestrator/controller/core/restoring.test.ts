@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import type { Region } from '#protocol/sites.ts'
+import { failoverFrom } from '#test/fixtures/core-states.ts'
 import { FailingOver } from '#test/fixtures/failing-over.ts'
-import { a, b, c } from '#test/fixtures/layouts.ts'
+import { a, b, c, w } from '#test/fixtures/layouts.ts'
 import { type Settings, timings } from './settings.ts'
 
 const pace = timings.restorePaceMs
@@ -50,6 +51,14 @@ suite('restoring a region', () => {
     dead.tick(pace)
     assert.deepEqual([alive.ordered('provision'), dead.ordered('provision')], [[c], [b]])
     assert.match(dead.told('restore'), /: c is not in sight/)
+  })
+
+  test('a witness is not restored, even if it is asked for', () => {
+    const goal = failoverFrom(a)
+    assert.ok(goal.kind === 'failover')
+    const run = new FailingOver({ ...cold, regions: [a, b], electorate: [a, b, w] }, { ...goal, to: w })
+    run.tick(pace, w)
+    assert.deepEqual(run.ordered('provision'), [b])
   })
 
   test('a region that fails leaves it to the next; after the last one all are tried again later', () => {

@@ -25,7 +25,7 @@ function keep(turn: Turn, move: Fencing, restoring: Partial<Restoring>): void {
 function regionToRestore({ state, now }: Turn, { goal, restoring }: Fencing): Region | null {
   const old = goal.kind === 'failover' ? goal.old : null
   const all = successors(state, goal)
-  const asked = goal.kind === 'failover' ? goal.to : null
+  const asked = all.find((each) => goal.kind === 'failover' && each === goal.to) ?? null
   const running = all.filter((each) => isInSight(state, each, now))
   // The old primary's region is not started again: whatever has stopped it may still hold it.
   const stopped = all.filter((each) => each !== old)
