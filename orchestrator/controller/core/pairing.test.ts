@@ -8,9 +8,10 @@ import { a, b, w } from '#test/fixtures/layouts.ts'
 import type { Effect } from './effects.ts'
 import { aloneFromSwap, claimFromSwap, fenceByPromises, promotionFromCommit, type WeightedPromise } from './evidence.ts'
 import type { Input } from './inputs.ts'
-import { firstPairing } from './pairing.ts'
+import { beginFencing } from './fencing.ts'
+import { firstPairing, isNamed } from './pairing.ts'
 import { timings } from './settings.ts'
-import { initialState, type State } from './state.ts'
+import { initialState, type State, type Turn } from './state.ts'
 import { step } from './step.ts'
 
 const settings = settingsOf({ regions: [a, b], electorate: [a, b, w], region: w })
@@ -133,4 +134,24 @@ void test('nobody is promoted without the node that the record names; where it n
   assert.equal(mayPromote(null, [b]), true)
   assert.equal(mayPromote(a, [b]), false)
   assert.equal(mayPromote(a, [b, a]), true)
+})
+
+void test('a node is not promoted while the record is being changed to name the other one', () => {
+  const turn: Turn = { state: { ...holding(), hold: null }, now: 0, effects: [] }
+  const goal = {
+    kind: 'failover',
+    old: b,
+    to: null,
+    why: 'a test',
+    suspectedMs: 0,
+    acceptDataLoss: false,
+    request: null,
+  } as const
+  beginFencing(turn, { goal, claim: claimFromSwap(epoch, '8', 'active', a), attached: [], promises: [], floor: null })
+  const mayBePromoted = (region: Region): boolean => {
+    const { move } = turn.state
+    assert.ok(move?.phase === 'fencing')
+    return isNamed(turn, move, region)
+  }
+  assert.deepEqual([a, b, a].map(mayBePromoted), [true, false, false])
 })

@@ -34,7 +34,9 @@ export function nameSuccessor(turn: Turn, target: Region | null, old: Region | n
 /** @returns whether `region` may be promoted: the record names it. If it does not, it is asked to. */
 export function isNamed(turn: Turn, move: Fencing, region: Region): boolean {
   const { settings } = turn.state
-  if (!isPair(settings.regions, settings.commit) || move.alone.is?.region === region) return true
+  if (!isPair(settings.regions, settings.commit)) return true
+  // While a swap is under way, the record may name the other node already.
+  if (move.alone.asked === null && move.alone.is?.region === region) return true
   nameAlone(turn, region)
   return false
 }
