@@ -9,7 +9,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
 import { byDataSet } from '#world/view/by-data-set.ts'
 import { getFromSite } from '#world/view/site-http.ts'
-import { dormantOf } from '#world/view/sizes.ts'
+import { dormantOf, isAmong } from '#world/view/sizes.ts'
 import { createDrillMetrics, readPastDrills } from './drills.ts'
 import { mergeExpositions, type Source } from './exposition.ts'
 
@@ -37,7 +37,7 @@ async function scrapedIn(world: RunningWorld): Promise<readonly Asked[]> {
     wan,
     ...byDataSet(world).flatMap((view) =>
       servicesCalled(view.topology, services)
-        .filter(({ service, site }) => !dormant.some((each) => each.service === service && each.site === site))
+        .filter((each) => !isAmong(dormant, each))
         .map((each) => ({ ...each, dataSet: view.dataSet.name, view })),
     ),
   ]

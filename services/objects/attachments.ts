@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import fastify, { type FastifyInstance } from 'fastify'
 import { attachment, type Attachment, type FindReply, largestBodyBytes } from '#protocol/attachments.ts'
-import { expectShape, Malformed } from '#runtime/malformed.ts'
+import { expectShape } from '#runtime/malformed.ts'
 import type { Store } from './store.ts'
 
 const readsAtOnce = 8
@@ -36,7 +36,7 @@ export class Attachments {
   async put(given: Attachment, content: Buffer): Promise<void> {
     const sha256 = hash('sha256', content)
     if (sha256 !== given.sha256)
-      throw Object.assign(new Malformed(`expected SHA-256 ${given.sha256}, saw ${sha256}`), { statusCode: 400 })
+      throw Object.assign(new Error(`expected SHA-256 ${given.sha256}, saw ${sha256}`), { statusCode: 400 })
     const known = this.#knownEpoch()
     if (given.epoch < known)
       throw Object.assign(new Error(`expected epoch ${known} or a later one, saw ${given.epoch}`), { statusCode: 409 })

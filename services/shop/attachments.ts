@@ -5,11 +5,11 @@ import { request } from 'undici'
 import { type Attachment, attachmentPath, contentDigest, largestBodyBytes, objectPath } from '#protocol/attachments.ts'
 import type { OrderReply } from '#protocol/order.ts'
 import type { Pools } from './pools.ts'
+import { params } from './shop.ts'
 import { notDone, write } from './write.ts'
 
 /** A transaction is open meanwhile, and a switchover waits for it. */
 const storeWithinMs = 1000
-const params = { type: 'object', properties: { id: { type: 'string', format: 'uuid' } } }
 
 const findAttachment = 'SELECT order_id AS "orderId", epoch::integer, sha256 FROM attachments WHERE order_id = $1'
 

@@ -7,7 +7,8 @@ import type { Pools } from './pools.ts'
 import { notDone, write } from './write.ts'
 
 const body = z.toJSONSchema(orderRequest, { target: 'draft-7' })
-const params = { type: 'object', properties: { id: { type: 'string', format: 'uuid' } } }
+/** Of a path that names an order. */
+export const params = { type: 'object', properties: { id: { type: 'string', format: 'uuid' } } }
 const columns = 'id, customer, item, quantity, region, epoch::integer, created_at AS "createdAt"'
 
 const findOrder = `SELECT ${columns} FROM orders WHERE id = $1`

@@ -49,7 +49,10 @@ export function halvedIn(
   )
 }
 
-export function isAmong(targets: readonly Target[], { site, service }: Target): boolean {
+export function isAmong(
+  targets: readonly Target[],
+  { site, service }: { readonly site: Target['site']; readonly service: string },
+): boolean {
   return targets.some((each) => each.site === site && each.service === service)
 }
 
