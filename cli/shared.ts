@@ -78,6 +78,11 @@ export function wholeNumber(name: string, least: number, most: number): (text: s
   }
 }
 
+/** Of `--rate`, per second: a bare number, or a rate as runbooks write it. @throws EnvironmentError unless it is from `least` to 1000 */
+export function rateFrom(least: number): (text: string) => number {
+  return (text) => wholeNumber('--rate', least, 1000)(text.replace(/(?<=^\d+)\/s$/, ''))
+}
+
 /** Milliseconds. @throws EnvironmentError unless the text is a duration */
 export function duration(name: string): (text: string) => number {
   return (text) => {

@@ -14,7 +14,7 @@ import { removeWorld, stuckWords } from '#world/down.ts'
 import { endGuard, forgetGuard } from '#world/guard-files.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { hostConfig, interruption, print, say, wholeNumber, worldOption } from '../shared.ts'
+import { hostConfig, interruption, print, rateFrom, say, wholeNumber, worldOption } from '../shared.ts'
 import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
 
 interface FuzzCommandOptions extends RecreateOptions {
@@ -51,7 +51,7 @@ export function registerFuzz(program: Command): void {
         .choices([...commitModes])
         .default('quorum'),
     )
-    .option('--rate <number>', 'operations per second', wholeNumber('--rate', 1, 1000), usualRate)
+    .option('--rate <number>', 'operations per second', rateFrom(1), usualRate)
     .option('--keep', 'keep the drill folders of runs that pass, too')
     .option('--steps', "show each drill's steps")
     .option('--dry-run', 'print the runbooks that would be run')

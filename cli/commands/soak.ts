@@ -8,7 +8,7 @@ import { keepSoak, recomputeSoak, soakText, usualSlo } from '#lab/soak/soak-fold
 import type { Soak } from '#lab/soak/soak.ts'
 import { renderSoak } from '#lab/soak/words.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import { hypothesis, load } from '#protocol/runbook.ts'
+import { hypothesis } from '#protocol/runbook.ts'
 import { mostSeed, someTimeText } from '#protocol/values.ts'
 import { findDrill } from '#report/past-drill.ts'
 import { many } from '#report/words.ts'
@@ -18,7 +18,7 @@ import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { hostConfig, interruption, print, say, wholeNumber, worldOption, worldWords } from '../shared.ts'
+import { hostConfig, interruption, print, rateFrom, say, wholeNumber, worldOption, worldWords } from '../shared.ts'
 import { addTopologyOptions, statedBy, topologyFrom, type TopologyOptions } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
 
@@ -53,7 +53,7 @@ export function registerSoak(program: Command): void {
       'what all draws follow from; drawn and told if absent',
       wholeNumber('--seed', 0, mostSeed),
     )
-    .option('--rate <number>', 'operations per second: 50 or 50/s', rateFrom, usualRate)
+    .option('--rate <number>', 'operations per second: 50 or 50/s', rateFrom(1), usualRate)
     .addOption(new Option('--dry-run', 'print the runbook that would be run; needs no Docker').conflicts('json'))
     .option('--json', 'print soak.json on standard output')
     .addHelpText(
@@ -81,12 +81,6 @@ function timeOption(name: string, description: string, usual: string): Option {
   return new Option(`${name} <duration>`, description).argParser(parse).default(parse(usual), usual)
 }
 
-/** A bare number, or a rate as runbooks write it. */
-function rateFrom(text: string): number {
-  return wholeNumber('--rate', 1, 1000)(String(load.shape.rate.safeParse(text).data ?? text))
-}
-
-/** @throws EnvironmentError also for 100%, which has no budget to spend */
 function sloFrom(text: string): number {
   const { data: share = 1 } = hypothesis.shape['success-rate'].safeParse(`>=${text}`)
   if (share < 1) return share
