@@ -97,3 +97,8 @@ void test('nobody but the app may write or read', async () => {
   assert.deepEqual([await put(under(1), content, '10.0.0.6'), (await get(stored, '10.0.0.6')).statusCode], [403, 403])
   assert.equal(disk.objects.size, 1)
 })
+
+void test('a malformed path is the fault of who asks', async () => {
+  const { get } = started(newDisk())
+  assert.equal((await get({ ...under(1), orderId: 'no-order' })).statusCode, 400)
+})

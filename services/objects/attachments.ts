@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import fastify, { type FastifyInstance } from 'fastify'
 import { attachment, type Attachment, type FindReply, largestBodyBytes } from '#protocol/attachments.ts'
-import { expectShape } from '#runtime/malformed.ts'
+import { expectShape, Malformed } from '#runtime/malformed.ts'
 import type { Store } from './store.ts'
 
 const readsAtOnce = 8
@@ -68,6 +68,9 @@ export function createAppListener(attachments: Attachments, app: string): Fastif
   server.addHook('onRequest', async ({ ip }, reply) => {
     if (ip !== app) await reply.code(403).send({ message: `expected the region's app at ${app}, saw ${ip}` })
   })
+  server.setErrorHandler((error, _incoming, reply) =>
+    (error instanceof Malformed ? reply.code(400) : reply).send(error),
+  )
   server.addContentTypeParser('*', { parseAs: 'buffer' }, (_incoming, body, done) => done(null, body))
   const path = '/:epoch/:orderId/:sha256'
   server.put<{ Body: Buffer }>(path, ({ body, params }) =>
