@@ -10,11 +10,15 @@ export function dataSetOption(): Option {
 }
 
 /** @throws EnvironmentError if the world has no data set of that name */
-export function viewsCalled(world: RunningWorld, name: string | undefined): readonly RunningWorld[] {
+export function viewsCalled(
+  world: RunningWorld,
+  name: string | undefined,
+  option = '--data-set',
+): readonly RunningWorld[] {
   const views = byDataSet(world)
   if (name === undefined) return views
   const named = views.filter(({ dataSet }) => dataSet.name === name)
   if (named.length > 0) return named
   const known = views.map(({ dataSet }) => dataSet.name).join(', ')
-  throw new EnvironmentError(`--data-set: expected one of ${known}, saw ${printable(JSON.stringify(name))}`)
+  throw new EnvironmentError(`${option}: expected one of ${known}, saw ${printable(JSON.stringify(name))}`)
 }

@@ -24,6 +24,7 @@ const commands: Readonly<Record<string, () => Promise<Register>>> = {
   heal: async () => (await import('./commands/heal.ts')).registerHeal,
   failover: async () => (await import('./commands/failover.ts')).registerFailover,
   failback: async () => (await import('./commands/failback.ts')).registerFailback,
+  'move-user': async () => (await import('./commands/move-user.ts')).registerMoveUser,
   backup: async () => (await import('./commands/backup.ts')).registerBackup,
   down: async () => (await import('./commands/down.ts')).registerDown,
   report: async () => (await import('./commands/report.ts')).registerReport,

@@ -45,15 +45,20 @@ export type OrderTotal = z.infer<typeof orderTotal>
 
 /**
  * Every error. `outcome`: `failed` is definitely not done; `unknown` may have been done (HTTP 504 for unknown writes).
- * 400 malformed, 404 no such order, 409 idempotency key reused with another body, 503 not here (`primary` names the write region).
+ * 400 malformed, 404 no such order, 409 idempotency key reused with another body, 503 not here (`primary` names the write region),
+ * 421 the user has moved (`home` names the data set to ask).
  */
 export const errorReply = z.object({
   error: z.string(),
   outcome: z.enum(['failed', 'unknown']),
   reason: z.string(),
   primary: z.string().nullable().optional(),
+  home: z.string().optional(),
 })
 export type ErrorReply = z.infer<typeof errorReply>
+
+/** 421, Misdirected Request (RFC 9110, 15.5.20). */
+export const misdirected = 421
 
 /** Kafka topic and header names. Record key: order id; value: `orderEvent` as JSON. An event of another type says that in the header `type`. */
 export const ordersTopic = 'orders'

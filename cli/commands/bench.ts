@@ -5,6 +5,7 @@ import { benchKinds, type BenchKind } from '#lab/bench/bench.ts'
 import { runBench } from '#lab/bench/run-bench.ts'
 import { allBenched } from '#lab/bench/failover.ts'
 import { guardTopology } from '#lab/bench/guard.ts'
+import { moveUserTopology } from '#lab/bench/move-user.ts'
 import { objectsTopology } from '#lab/bench/objects.ts'
 import { restoreTopology } from '#lab/bench/restore.ts'
 import { faultKinds } from '#protocol/faults.ts'
@@ -16,7 +17,7 @@ import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { duration, hostConfig, interruption, print, say, wholeNumber, worldOption } from '../shared.ts'
+import { duration, hostConfig, interruption, print, rateFrom, say, wholeNumber, worldOption } from '../shared.ts'
 import { addTopologyFile, collect, topologyFrom } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
 
@@ -38,7 +39,7 @@ export function registerBench(program: Command): void {
   const command = program
     .command('bench')
     .description(
-      'measure: failover (many drills), steady (false failovers), wan (delay and throughput), footprint (memory, CPU), growth (disk and memory use after a long write load), guard (how long the faults of a killed drill last), gate (what the gate before an app costs), restore (how the RTO of cold standby grows with the data), objects (how long attachments take to the other regions)',
+      'measure: failover (many drills), steady (false failovers), wan (delay and throughput), footprint (memory, CPU), growth (disk and memory use after a long write load), guard (how long the faults of a killed drill last), gate (what the gate before an app costs), restore (how the RTO of cold standby grows with the data), objects (how long attachments take to the other regions), move-user (what a user sees while he is moved to other data sets)',
     )
     .addArgument(new Argument('<kind>', 'what to measure').choices([...benchKinds]))
     .addOption(worldOption())
@@ -49,7 +50,7 @@ export function registerBench(program: Command): void {
         .argParser(duration('--duration'))
         .default(600_000, '10m'),
     )
-    .option('--rate <number>', 'growth: operations per second', wholeNumber('--rate', 10, 1000), 300)
+    .option('--rate <number>', 'growth: operations per second', rateFrom(10), 300)
     .addOption(
       new Option('--kind <fault>', 'guard: only this one (repeatable)').argParser(faultKindFrom).default([], 'all'),
     )
@@ -107,6 +108,7 @@ async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
 
 async function topologyFor(kind: BenchKind, file: string | undefined): Promise<Topology> {
   if (file === undefined && kind === 'restore') return topologyFrom({ ...restoreTopology, set: [] })
+  if (file === undefined && kind === 'move-user') return topologyFrom({ ...moveUserTopology, set: [] })
   if (file === undefined && kind === 'objects') return topologyShape.parse(objectsTopology)
   if (file === undefined) return topologyShape.parse(kind === 'guard' ? guardTopology : {})
   if (!ofAnyWorld.includes(kind))

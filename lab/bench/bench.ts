@@ -14,6 +14,7 @@ export const benchKinds = [
   'gate',
   'restore',
   'objects',
+  'move-user',
 ] as const
 export type BenchKind = (typeof benchKinds)[number]
 

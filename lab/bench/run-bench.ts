@@ -5,6 +5,7 @@ import { benchFootprint } from './footprint.ts'
 import { benchGate } from './gate.ts'
 import { benchGrowth } from './growth.ts'
 import { benchGuard } from './guard.ts'
+import { benchMoveUser } from './move-user.ts'
 import { benchObjects } from './objects.ts'
 import { benchRestore } from './restore.ts'
 import { benchSteady } from './steady.ts'
@@ -20,6 +21,7 @@ const benches: Readonly<Record<BenchKind, (options: BenchOptions) => Promise<Ben
   gate: benchGate,
   restore: benchRestore,
   objects: benchObjects,
+  'move-user': benchMoveUser,
 }
 
 export function runBench(options: BenchOptions): Promise<BenchResult> {

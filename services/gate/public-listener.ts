@@ -7,7 +7,7 @@ import type { Answer } from './core/gate-commands.ts'
 import type { Readiness } from './core/readiness.ts'
 import { longestHoldMs } from './core/write-path.ts'
 import { forwardedHeader, holdHeader } from './forward.ts'
-import { type Page, reasonIn, type Write } from './region-app.ts'
+import { type Page, refusalIn, type Write } from './region-app.ts'
 
 export interface FoundPage {
   readonly page: Page
@@ -44,12 +44,12 @@ const idempotencyKey = z.string().regex(/^[\x20-\x7e]{8,128}$/)
 
 export function createPublicListener(duties: PublicDuties): FastifyInstance {
   const server = fastify({ logger: false, bodyLimit: largestBodyBytes, forceCloseConnections: true })
-  const fail = (reply: FastifyReply, status: number, error: string, reason: string): FastifyReply =>
-    reply.code(status).send({ error, outcome: 'failed', reason, primary: duties.primary() })
+  const fail = (reply: FastifyReply, status: number, error: string, why: { reason: string }): FastifyReply =>
+    reply.code(status).send({ error, outcome: 'failed', ...why, primary: duties.primary() })
 
   server.setErrorHandler<FastifyError>((error, _incoming, reply) => {
     const status = error.statusCode ?? 500
-    return fail(reply, status, status < 500 ? 'malformed' : 'internal', error.message)
+    return fail(reply, status, status < 500 ? 'malformed' : 'internal', { reason: error.message })
   })
   // What a body means, the app knows.
   server.removeAllContentTypeParsers()
@@ -63,7 +63,7 @@ export function createPublicListener(duties: PublicDuties): FastifyInstance {
       if (!idempotencyKey.safeParse(key).success) {
         const seen = key === undefined ? 'none' : JSON.stringify(key).slice(0, 140)
         const reason = `header idempotency-key: expected 8 to 128 printable characters, saw ${seen}`
-        return fail(reply, 400, 'malformed', reason)
+        return fail(reply, 400, 'malformed', { reason })
       }
       const holdMs = Math.min(Number(incoming.headers[holdHeader]) || 0, longestHoldMs)
       const answer = await duties.write(writeFrom(incoming), holdMs)
@@ -75,12 +75,12 @@ export function createPublicListener(duties: PublicDuties): FastifyInstance {
     try {
       found = await duties.read(incoming.url, incoming.headers[forwardedHeader] !== undefined)
     } catch (error) {
-      return fail(reply, 503, 'unavailable', (error as Error).message)
+      return fail(reply, 503, 'unavailable', { reason: (error as Error).message })
     }
     const { page, permitted, source } = found
     void reply.header('x-firedrill-source', source)
     if (!permitted) void reply.header('x-firedrill-permit', 'none')
-    if (page.status >= 400) return fail(reply, page.status, 'refused', reasonIn(String(page.body)))
+    if (page.status >= 400) return fail(reply, page.status, 'refused', refusalIn(String(page.body)))
     return reply.code(page.status).type(page.type).send(page.body)
   })
   server.get('/livez', async (_incoming, reply) => {

@@ -110,7 +110,7 @@ export function pageOf(status: number, headers: IncomingHttpHeaders, body: Buffe
 /** What the app's answer to a write means. */
 export function servedFrom(status: number, text: string): Served {
   if (status === 503) return { kind: 'not-done', reason: reasonIn(text) }
-  if (status >= 400 && status < 500) return { kind: 'refused', status, error: 'refused', reason: reasonIn(text) }
+  if (status >= 400 && status < 500) return { kind: 'refused', status, error: 'refused', ...refusalIn(text) }
   if (status !== 200 && status !== 201) return { kind: 'unanswered', reason: reasonIn(text) }
   const reply = orderReply.safeParse(parsed(text))
   if (reply.success) return { kind: 'committed', status, reply: reply.data }
@@ -124,9 +124,16 @@ const errorBody = z.union([
 ])
 
 /** The `message` or `reason` of an error in JSON, else its text. */
-export function reasonIn(text: string): string {
+function reasonIn(text: string): string {
   const reason = errorBody.safeParse(parsed(text))
   return (reason.success ? reason.data : text).slice(0, 300)
+}
+
+const movedBody = z.object({ home: z.string().max(100) })
+
+/** With the `home` that it names, if the user has moved. */
+export function refusalIn(text: string): { readonly reason: string; readonly home?: string } {
+  return { reason: reasonIn(text), ...movedBody.safeParse(parsed(text)).data }
 }
 
 function parsed(text: string): unknown {

@@ -1,8 +1,9 @@
 // The order service: an ordinary web service with a database. Of regions it knows nothing, and of firedrill one function in SQL,
-// begin_write(), and one table, the outbox. Any program that keeps docs/bring-your-own-app.md can take its place.
+// begin_write(), and one table, the outbox; among several data sets also whether a user is at home. Any program that keeps docs/bring-your-own-app.md can take its place.
 import fastify, { type FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { type Order, type OrderReply, orderRequest, type OrderRequest, type OrderTotal } from '#protocol/order.ts'
+import { atHome } from './at-home.ts'
 import type { Pools } from './pools.ts'
 import { notDone, write } from './write.ts'
 
@@ -11,16 +12,23 @@ const body = z.toJSONSchema(orderRequest, { target: 'draft-7' })
 export const params = { type: 'object', properties: { id: { type: 'string', format: 'uuid' } } }
 const columns = 'id, customer, item, quantity, region, epoch::integer, created_at AS "createdAt"'
 
-const findOrder = `SELECT ${columns} FROM orders WHERE id = $1`
+// An order that is not here may have moved, or be on its way with any user who is arriving: then this fails.
+const findOrder = `
+SELECT ${columns} FROM orders WHERE id = $1
+UNION ALL SELECT NULL, customer, NULL, NULL, NULL, NULL, NULL FROM (
+  SELECT customer FROM firedrill.moved_orders WHERE id = $1
+  UNION ALL SELECT customer FROM firedrill.homes WHERE state = 'arriving' OFFSET 0
+) AS moving WHERE NOT firedrill.is_at_home(customer)
+LIMIT 1`
 
 const sumOrders = `
-SELECT sum(quantity) OVER ()::integer AS total, id AS latest FROM orders WHERE customer = $1
-ORDER BY created_at DESC LIMIT 1`
+SELECT coalesce(sum(quantity), 0)::integer AS total, (array_agg(id ORDER BY created_at DESC))[1] AS latest FROM orders
+WHERE customer = $1 HAVING firedrill.is_at_home($1)`
 
 // The order and its event, in one transaction. A key that is known already gives the order that it made.
 const placeOrder = `
 WITH begun AS MATERIALIZED (
-  SELECT epoch::integer, region FROM firedrill.begin_write()
+  SELECT epoch::integer, region FROM firedrill.begin_write() WHERE firedrill.stays_at_home($2)
 ), placed AS (
   INSERT INTO orders (idempotency_key, customer, item, quantity) SELECT $1, $2, $3, $4 FROM begun
   ON CONFLICT (idempotency_key) DO UPDATE SET touched_at = now()
@@ -38,28 +46,34 @@ export function createShop({ reads, writes }: Pools): FastifyInstance {
 
   shop.get('/livez', () => ({ alive: true }))
 
-  shop.get<{ Params: { id: string } }>('/orders/:id', { schema: { params } }, async ({ params: { id } }, reply) => {
-    const { rows } = await reads.query<Order>({ name: 'find-order', text: findOrder, values: [id] })
-    if (rows[0] === undefined) return reply.code(404).send({ message: `there is no order ${id}` })
-    return reply.header('cache-control', 'max-age=60').send(rows[0])
-  })
+  shop.get<{ Params: { id: string } }>('/orders/:id', { schema: { params } }, ({ params: { id } }, reply) =>
+    atHome(reply, async () => {
+      const { rows } = await reads.query<Order>({ name: 'find-order', text: findOrder, values: [id] })
+      if (rows[0] === undefined) return reply.code(404).send({ message: `there is no order ${id}` })
+      return reply.header('cache-control', 'max-age=60').send(rows[0])
+    }),
+  )
 
   // Without a word to caches: the next order changes it.
-  shop.get<{ Params: { customer: string } }>('/customers/:customer/total', async ({ params: { customer } }) => {
-    const { rows } = await reads.query<OrderTotal>({ name: 'sum-orders', text: sumOrders, values: [customer] })
-    return rows[0] ?? { total: 0, latest: null }
-  })
+  shop.get<{ Params: { customer: string } }>('/customers/:customer/total', ({ params: { customer } }, reply) =>
+    atHome(reply, async () => {
+      const { rows } = await reads.query<OrderTotal>({ name: 'sum-orders', text: sumOrders, values: [customer] })
+      return reply.send(rows[0])
+    }),
+  )
 
-  shop.post<{ Body: OrderRequest }>('/orders', { schema: { body } }, async (request, reply) => {
-    const { customer, item, quantity } = request.body
-    const values = [request.headers['idempotency-key'], customer, item, quantity]
-    const { isNew, isSame, ...order } = await write<OrderReply & { isNew: boolean; isSame: boolean }>(
-      await writes.connect().catch(notDone),
-      { name: 'place-order', text: placeOrder, values },
-    )
-    if (!isSame) return reply.code(409).send({ message: 'this idempotency key belongs to another order' })
-    return reply.code(isNew ? 201 : 200).send(order)
-  })
+  shop.post<{ Body: OrderRequest }>('/orders', { schema: { body } }, (request, reply) =>
+    atHome(reply, async () => {
+      const { customer, item, quantity } = request.body
+      const values = [request.headers['idempotency-key'], customer, item, quantity]
+      const { isNew, isSame, ...order } = await write<OrderReply & { isNew: boolean; isSame: boolean }>(
+        await writes.connect().catch(notDone),
+        { name: 'place-order', text: placeOrder, values },
+      )
+      if (!isSame) return reply.code(409).send({ message: 'this idempotency key belongs to another order' })
+      return reply.code(isNew ? 201 : 200).send(order)
+    }),
+  )
 
   return shop
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import fastify, { type FastifyInstance } from 'fastify'
-import { order } from '#protocol/order.ts'
+import { errorReply, misdirected, order } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
@@ -125,6 +125,14 @@ describe('the order service behind its gate', () => {
       validForMs: 3000,
       ...more,
     })
+
+  test('tells where a user is at home who has moved away, to a write and to a read', async () => {
+    await postgres.sql("SELECT firedrill.mark_home('Gone', 1, 'stock', 'away')")
+    for (const reply of [await post(randomUUID(), { ...body, customer: 'Gone' }), await get('/customers/Gone/total')]) {
+      const { outcome, home } = errorReply.parse(reply.json())
+      assert.deepEqual([reply.statusCode, outcome, home], [misdirected, 'failed', 'stock'])
+    }
+  })
 
   test('takes an order with its event, and gives it back', async () => {
     const taken = await post()

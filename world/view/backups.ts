@@ -79,8 +79,9 @@ export function runSql(world: RunningWorld, region: Region, sql: string): Promis
   return inPostgres(world, region, `${psql(portsOf(world.dataSet).postgres)} -c "$1"`, sql)
 }
 
-/** SQL that inserts the orders that are missing, and counts them. Those that are there stay as they are. */
-export const insertMissing = `INSERT INTO orders SELECT (jsonb_populate_record(NULL::orders, "order")).* FROM earlier ON CONFLICT DO NOTHING`
+/** SQL that inserts the orders that are missing, and counts them. Those that are there stay as they are, and those that have moved stay away. */
+export const insertMissing = `INSERT INTO orders SELECT (jsonb_populate_record(NULL::orders, "order")).* FROM earlier
+WHERE ("order" ->> 'id')::uuid NOT IN (SELECT id FROM firedrill.moved_orders) ON CONFLICT DO NOTHING`
 
 /**
  * Restores the data as it was right before a time, beside the primary, and runs SQL on the primary in one transaction. The SQL finds each

@@ -10,6 +10,7 @@ export type Verdict =
       readonly status: number
       readonly error: string
       readonly reason: string
+      readonly home?: string
     }
 
 /**
@@ -20,8 +21,8 @@ export type Verdict =
  */
 export function judge(served: Served, commit: CommitMode, permittedEpoch: number | null): Verdict {
   if (served.kind === 'refused') {
-    const { error, reason, status } = served
-    return { outcome: 'failed', status, error, reason }
+    const { kind: _kind, ...refusal } = served
+    return { outcome: 'failed', ...refusal }
   }
   if (served.kind === 'unanswered') return unknown(served.reason)
   if (served.kind !== 'committed') return { outcome: 'failed', status: 503, error: 'not-done', reason: served.reason }

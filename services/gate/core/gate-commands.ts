@@ -24,7 +24,13 @@ export type Served =
   /** It can't be reached, or says that it did nothing: another try may succeed. */
   | { readonly kind: 'not-done'; readonly reason: string }
   /** It refuses the request itself, and did nothing: another try would end the same. */
-  | { readonly kind: 'refused'; readonly status: number; readonly error: string; readonly reason: string }
+  | {
+      readonly kind: 'refused'
+      readonly status: number
+      readonly error: string
+      readonly reason: string
+      readonly home?: string
+    }
   /** No answer, or none that says what was done. */
   | { readonly kind: 'unanswered'; readonly reason: string }
   /** Its COMMIT was answered with success. `reply` says under which epoch. */

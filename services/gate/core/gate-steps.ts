@@ -263,8 +263,8 @@ export class GateSteps<Write> {
     const verdict = judge(served, commit, this.permittedEpoch)
     decided('verdict', `${served.kind} ${verdict.outcome}`)
     if (verdict.outcome !== 'ok') {
-      const { error, outcome, reason, status } = verdict
-      const body = { error, outcome, reason, primary: knownPrimary(this.#authority) }
+      const { status, ...told } = verdict
+      const body = { ...told, primary: knownPrimary(this.#authority) }
       return { answer: { status, body }, isUntouched: served.kind === 'not-done' }
     }
     relay()

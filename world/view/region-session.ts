@@ -1,0 +1,41 @@
+// A session with one region's Postgres, through the gateway.
+import { portsOf } from '#protocol/data-set.ts'
+import type { Region } from '#protocol/sites.ts'
+import { Session } from '#runtime/postgres.ts'
+import type { RunningWorld } from '../running-world.ts'
+
+export interface RegionSession extends AsyncDisposable {
+  readonly session: Session
+}
+
+const connectTimeoutMs = 5000
+
+/** As the role `firedrill`. @param duty goes into its application name @throws Error if no connection is had within 5 s */
+export async function openRegionSession(
+  { dataSet, gateway, secrets }: Pick<RunningWorld, 'dataSet' | 'gateway' | 'secrets'>,
+  region: Region,
+  duty: string,
+): Promise<RegionSession> {
+  const forward = await gateway.forward(`postgres.${region}`, portsOf(dataSet).postgres)
+  try {
+    const session = await Session.open({
+      host: '127.0.0.1',
+      port: forward.port,
+      user: 'firedrill',
+      password: secrets.postgres,
+      database: 'firedrill',
+      applicationName: `firedrill-${duty}`,
+      connectTimeoutMs,
+    })
+    return {
+      session,
+      async [Symbol.asyncDispose]() {
+        session.close()
+        await forward.close()
+      },
+    }
+  } catch (error) {
+    await forward.close()
+    throw error
+  }
+}
