@@ -19,8 +19,9 @@ export const moveUserTopology = { pattern: 'active-active' }
 const perSecond = 30
 const stayMs = 5000
 const answerWithinMs = 5000
-/** A standby that is behind may still name the old home. */
-const mostRedirects = 10
+/** A healthy standby has what was acknowledged so long ago. */
+const readableAfterMs = 1000
+const mostRedirects = 3
 
 export interface Seen {
   /** Of each operation, with its redirects. */
@@ -37,6 +38,7 @@ class User implements Seen {
   readonly failures: string[] = []
   readonly acked: string[] = []
   redirects = 0
+  readonly #ackedMs: number[] = []
   #home: string = firstDataSet
   readonly #world: RunningWorld
 
@@ -63,12 +65,19 @@ class User implements Seen {
         const body = { customer: this.name, item: 'lamp', quantity: 1 }
         const headers = { 'idempotency-key': `${this.name}-${seq}` }
         this.acked.push(orderReply.parse(await this.#ask({ method: 'POST', path: '/orders', headers, body })).id)
+        this.#ackedMs.push(performance.now())
       } else if (seq % 3 === 1) await this.#ask({ method: 'GET', path: `/orders/${latest}` })
-      else orderTotal.parse(await this.#ask({ method: 'GET', path: `/customers/${this.name}/total` }))
+      else await this.#readTotal(beganMs)
     } catch (error) {
       this.failures.push(messageOf(error))
     }
     this.tookMs.push(performance.now() - beganMs)
+  }
+
+  async #readTotal(beganMs: number): Promise<void> {
+    const least = this.#ackedMs.filter((ms) => ms < beganMs - readableAfterMs).length
+    const { total } = orderTotal.parse(await this.#ask({ method: 'GET', path: `/customers/${this.name}/total` }))
+    if (total < least) throw new Error(`expected a total of ${least} at least, saw ${total}`)
   }
 
   async #ask(request: Omit<HttpRequest, 'authority'>): Promise<unknown> {

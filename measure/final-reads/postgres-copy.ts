@@ -11,7 +11,7 @@ export interface Table {
   readonly type: 'uuid' | 'bigint'
 }
 
-/** Whatever the service keeps. Its probe's only row is left out: it changes all the time, and nothing reads it. */
+/** Whatever a drill can change. The probe's only row is left out: it changes all the time, and nothing reads it. */
 export const tablesOf = (entity: Entity): readonly Table[] => [
   { name: entity.table, key: 'id', type: 'uuid' },
   { name: 'attachments', key: 'order_id', type: 'uuid' },

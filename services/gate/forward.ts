@@ -3,7 +3,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { request } from 'undici'
 import { z } from 'zod'
-import { errorReply, orderReply } from '#protocol/order.ts'
+import { errorReply, misdirected, orderReply } from '#protocol/order.ts'
 import { keptConnections } from '#runtime/http.ts'
 import type { HandedOver } from './core/gate-commands.ts'
 import { type Page, pageOf, type Write } from './region-app.ts'
@@ -17,6 +17,11 @@ const nextAfterMs = 200
 
 const answerBody = z.union([orderReply, errorReply])
 const dispatcher = keptConnections(256)
+
+/** It is not there, or its user is not: a standby that is behind may be wrong about both. */
+export function isAbsent({ status }: Page): boolean {
+  return status === 404 || status === misdirected
+}
 
 /** Gives a write to another region's gate, which keeps it for `holdMs` until it may write. An answer after `deadlineMs` is lost. */
 export async function handOver(
@@ -45,7 +50,7 @@ export async function handOver(
 /**
  * Asks the gates in their order, each as soon as the one before has nothing or keeps silent: a standby may not have the page yet,
  * and a region behind a cut link answers nobody.
- * @returns a page of status 404 if nobody has it who answered; null if nobody answered by `deadlineMs`
+ * @returns the first one's refusal if nobody has it who answered; null if nobody answered by `deadlineMs`
  */
 export async function forwardRead(
   authorities: readonly string[],
@@ -93,7 +98,7 @@ function firstFound(answers: readonly Promise<Page | null>[]): Promise<Page | nu
   return new Promise((resolve) => {
     const all = answers.map(async (each) => {
       const page = await each
-      if (page !== null && page.status !== 404) resolve(page)
+      if (page !== null && !isAbsent(page)) resolve(page)
       return page
     })
     void Promise.all(all).then((pages) => resolve(pages.find((each) => each !== null) ?? null))

@@ -23,7 +23,7 @@ import { GateSteps } from './core/gate-steps.ts'
 import { cacheEpoch, knownPrimary } from './core/authority.ts'
 import type { DrainRequest } from './core/drain.ts'
 import type { Readiness } from './core/readiness.ts'
-import { forwardRead, handOver } from './forward.ts'
+import { forwardRead, handOver, isAbsent } from './forward.ts'
 import { createMetrics, type Metrics } from './metrics.ts'
 import { PostgresWatch } from './postgres-watch.ts'
 import { Projection } from './projection.ts'
@@ -247,7 +247,7 @@ export class Gate implements PublicDuties, ControlDuties {
     }
     // Even a read may make Postgres write (hint bits); and the Postgres of a region that is drained is about to stop.
     const early = isForwarded || this.#steps.drainingTo === null ? null : await this.#readElsewhere(path)
-    if (early !== null && early.status !== 404) return found(early, 'forwarded')
+    if (early !== null && !isAbsent(early)) return found(early, 'forwarded')
     const cached = epoch === null || this.#cache === null ? null : await this.#cache.get(path, epoch)
     if (cached !== null) return found(cached, 'cache')
     let here: Page | null = null
@@ -261,7 +261,7 @@ export class Gate implements PublicDuties, ControlDuties {
       void this.#carryOut(this.#steps.look())
     }
     // What a standby doesn't know may be on its way to it: an order that was acknowledged must be found.
-    if (here !== null && (here.status !== 404 || isForwarded || this.#isFreshPrimary())) return found(here, 'app')
+    if (here !== null && (!isAbsent(here) || isForwarded || this.#isFreshPrimary())) return found(here, 'app')
     const elsewhere = isForwarded ? null : await this.#readElsewhere(path)
     if (elsewhere === null) throw reason
     return found(elsewhere, 'forwarded')

@@ -12,14 +12,11 @@ const body = z.toJSONSchema(orderRequest, { target: 'draft-7' })
 export const params = { type: 'object', properties: { id: { type: 'string', format: 'uuid' } } }
 const columns = 'id, customer, item, quantity, region, epoch::integer, created_at AS "createdAt"'
 
-// An order that is not here may have moved, or be on its way with any user who is arriving: then this fails.
+// It fails for an order that has moved away.
 const findOrder = `
 SELECT ${columns} FROM orders WHERE id = $1
-UNION ALL SELECT NULL, customer, NULL, NULL, NULL, NULL, NULL FROM (
-  SELECT customer FROM firedrill.moved_orders WHERE id = $1
-  UNION ALL SELECT customer FROM firedrill.homes WHERE state = 'arriving' OFFSET 0
-) AS moving WHERE NOT firedrill.is_at_home(customer)
-LIMIT 1`
+UNION ALL SELECT id, customer, NULL, NULL, NULL, NULL, NULL FROM firedrill.moved_orders
+WHERE id = $1 AND NOT firedrill.is_at_home(customer)`
 
 const sumOrders = `
 SELECT coalesce(sum(quantity), 0)::integer AS total, (array_agg(id ORDER BY created_at DESC))[1] AS latest FROM orders

@@ -399,6 +399,11 @@ describe('the order service behind its gate', () => {
     assert.equal((await get(`/orders/${nowhere}`)).statusCode, 404)
     assert.equal((await get(`/orders/${id}`, { 'x-firedrill-forwarded': '1' })).statusCode, 404)
     assert.equal((await get(`/orders/${silent}`)).statusCode, 503)
+    // A standby may not know yet that a user has come back.
+    const back = randomUUID()
+    await postgres.sql(`INSERT INTO firedrill.homes VALUES ('Back', 1, 'stock', 'away');
+      INSERT INTO firedrill.moved_orders VALUES ('${back}', 'Back')`)
+    assert.equal((await get(`/orders/${back}`)).statusCode, 200)
   })
 
   test('says that reads may be stale while commits have no quorum, and answers them', async () => {

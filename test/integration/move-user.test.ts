@@ -29,6 +29,10 @@ async function place(name: string): Promise<Place> {
 
 before(async () => {
   ;[east, west] = await Promise.all([place('east'), place('west')])
+  // As after the repair of a bad deploy: the columns are in another order.
+  await west.postgres.sql(
+    'ALTER TABLE orders DROP COLUMN item; ALTER TABLE orders ADD COLUMN item text NOT NULL; GRANT INSERT (item) ON orders TO app',
+  )
 })
 after(() => open.disposeAsync())
 
@@ -52,14 +56,16 @@ async function assertOnlyIn(home: Place, customer: string, ids: readonly string[
   assert.deepEqual([await sortedIn(home, customer), await sortedIn(other, customer)], [ids.toSorted(), []])
 }
 
-/** Both data sets, with something done before each statement of a move. */
+/** Both data sets, with something done before each statement of a move. No other statement of it runs meanwhile. */
 function watched(beforeEach: (text: string, values: readonly unknown[]) => Promise<unknown>): readonly Home[] {
+  let last: Promise<unknown> = Promise.resolve()
   return [east, west].map(({ name, session }) => ({
     name,
     session: {
-      async query(text, values = [], timeoutMs) {
-        await beforeEach(text, values)
-        return session.query(text, values, timeoutMs)
+      query(text, values = [], timeoutMs) {
+        const answer = last.then(() => beforeEach(text, values)).then(() => session.query(text, values, timeoutMs))
+        last = answer
+        return answer
       },
     },
   }))
@@ -108,26 +114,35 @@ void test('a write that is under way when the user leaves is waited for, and mov
   await assertOnlyIn(west, user, [await writing])
 })
 
-void test('no read says that an acknowledged order is not there, at any step', async () => {
+void test('a client that is sent to the new home finds all its orders there, at any step', async () => {
   const user = randomUUID()
   const acked = [await placed(east, user)]
-  let isMarked = false
-  const homes = watched(async (_text, values) => {
-    const reply = await east.shop.inject(order(user))
-    if (reply.statusCode === 201) acked.push(idOf(reply))
-    isMarked ||= reply.statusCode === misdirected
-    // A client comes to the new home only when the old one has sent it there.
-    if (!isMarked || !(values.includes('here') || Array.isArray(values[0]))) return
-    const [one, total] = await Promise.all([
-      west.shop.inject(`/orders/${acked.at(-1)}`),
-      west.shop.inject(`/customers/${user}/total`),
-    ])
-    assert.notEqual(one.statusCode, 404)
-    assert.equal(total.statusCode, 503)
+  let redirects = 0
+  const homes = watched(async () => {
+    const [{ state } = { state: 'here' }] = await east.postgres.sql(
+      `SELECT state FROM firedrill.homes WHERE customer = '${user}'`,
+    )
+    if (state === 'here') acked.push(await placed(east, user))
+    if (state !== 'away') return
+    redirects += 1
+    assert.equal((await west.shop.inject(`/customers/${user}/total`)).json<{ total: number }>().total, acked.length)
   })
   await moveUser(homes, user, 'west')
   await assertOnlyIn(west, user, acked)
-  assert.equal((await west.shop.inject(`/customers/${user}/total`)).json<{ total: number }>().total, acked.length)
+  assert.ok(redirects > 0)
+})
+
+void test('a move that has stopped holds up its own user alone, and can be taken back', async () => {
+  const user = randomUUID()
+  const id = await placed(east, user)
+  const stopping = watched(async (_text, values) => assert.ok(!values.includes('here'), 'stopped'))
+  await assert.rejects(moveUser(stopping, user, 'west'), /stopped/)
+  await east.postgres.sql(`UPDATE firedrill.homes SET marked_at = '2001-01-01' WHERE customer = '${user}'`)
+  assert.equal((await east.shop.inject(order(user))).statusCode, 423)
+  assert.equal(idOf(await east.shop.inject(`/orders/${id}`)), id)
+  for (const { shop } of [east, west]) assert.equal((await shop.inject(`/orders/${randomUUID()}`)).statusCode, 404)
+  await moveUser([east, west], user, 'east')
+  await assertOnlyIn(east, user, [id, await placed(east, user)])
 })
 
 for (const to of ['west', 'east'])
@@ -147,20 +162,17 @@ for (const to of ['west', 'east'])
       })
       await moveUser(homes, user, 'west').catch((error: unknown) => assert.match(String(error), /another move/))
       // One of them has won, and all orders are at its home.
-      const totals = await Promise.all([east, west].map(({ shop }) => shop.inject(`/customers/${user}/total`)))
-      const told = totals.map((each) => each.json<{ total?: number }>().total ?? each.statusCode)
-      assert.deepEqual(new Set(told), new Set([acked.length, misdirected]), `before statement ${stop}`)
-      await moveUser([east, west], user, to)
-      await assertOnlyIn(home, user, acked)
+      const isInWest = (await west.shop.inject(`/customers/${user}/total`)).statusCode !== misdirected
+      await assertOnlyIn(isInWest ? west : east, user, acked)
     }
   })
 
-void test('an order is kept though another user has its key in the new home', async () => {
+void test('a user stays where he is if another order has one of his keys in the new home', async () => {
   const [user, key] = [randomUUID(), randomUUID()]
-  const [id, other] = [await placed(east, user, key), await placed(west, 'Eve', key)]
-  await moveUser([east, west], user, 'west')
-  await assertOnlyIn(west, user, [id])
-  assert.equal(await placed(west, 'Eve', key), other)
+  const id = await placed(east, user, key)
+  await placed(west, 'Eve', key)
+  await assert.rejects(moveUser([east, west], user, 'west'), /another order here has the idempotency key/)
+  assert.equal(await placed(east, user, key), id)
 })
 
 void test('nothing is deleted after a commit that no other region has confirmed', async () => {

@@ -1,4 +1,4 @@
-// Moves a user's orders to another data set while he uses them. The five steps, and why nothing is lost: docs/decisions/017.
+// Moves a user's orders to another data set while he uses them. The six steps, and why nothing is lost: docs/decisions/017.
 import { areasOf } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -19,7 +19,7 @@ export interface Home {
 export interface Moved {
   /** That the new home lacked. */
   readonly orders: number
-  /** From the first mark until the new home had confirmed the last: for so long at most the user's requests had to wait. */
+  /** From the first mark until the last was confirmed: for so long at most the user's requests had to wait. */
   readonly heldMs: number
 }
 
@@ -59,15 +59,15 @@ export async function moveUser(homes: readonly Home[], customer: string, to: str
     homes.map((home) => ask(home, 'SELECT move FROM firedrill.homes WHERE customer = $1', customer)),
   )
   const move = 1 + Math.max(0, ...moves.flat().map((row) => Number(row['move'])))
-  const mark = (home: Home, state: 'arriving' | 'here' | 'away'): Promise<unknown> =>
-    ask(home, 'SELECT firedrill.mark_home($1, $2, $3, $4)', customer, move, to, state)
+  const mark = (state: 'arriving' | 'here' | 'leaving' | 'away', ...where: readonly Home[]): Promise<unknown> =>
+    Promise.all(where.map((home) => ask(home, 'SELECT firedrill.mark_home($1, $2, $3, $4)', customer, move, to, state)))
 
-  const ahead = await copyMissing(others, target, customer)
+  const ahead = await copyMissing(others, target, customer, move)
   const beganMs = performance.now()
-  await mark(target, 'arriving')
-  await Promise.all(others.map((home) => mark(home, 'away')))
-  const rest = await copyMissing(others, target, customer)
-  await mark(target, 'here')
+  await Promise.all([mark('arriving', target), mark('leaving', ...others)])
+  const rest = await copyMissing(others, target, customer, move)
+  await mark('here', target)
+  await mark('away', ...others)
   const heldMs = performance.now() - beganMs
   await Promise.all(others.map((home) => ask(home, 'SELECT firedrill.give_up_orders($1, $2)', customer, move)))
   return { orders: ahead + rest, heldMs }
@@ -79,7 +79,7 @@ export async function orderIdsIn(home: Home, customer: string): Promise<readonly
 }
 
 /** @returns how many orders were copied */
-async function copyMissing(sources: readonly Home[], target: Home, customer: string): Promise<number> {
+async function copyMissing(sources: readonly Home[], target: Home, customer: string, move: number): Promise<number> {
   const there = new Set(await orderIdsIn(target, customer))
   const before = there.size
   for (const source of sources) {
@@ -88,7 +88,7 @@ async function copyMissing(sources: readonly Home[], target: Home, customer: str
       const ids = missing.slice(at, at + ordersAtATime)
       // As text: JavaScript would round what it parses.
       const [found] = await ask(source, 'SELECT jsonb_agg(orders)::text AS rows FROM orders WHERE id = ANY($1)', ids)
-      await ask(target, 'SELECT firedrill.take_orders($1)', found?.['rows'])
+      await ask(target, 'SELECT firedrill.take_orders($1, $2, $3)', customer, move, found?.['rows'])
       for (const id of ids) there.add(id)
     }
   }
@@ -102,7 +102,7 @@ async function ask({ name, session }: Home, text: string, ...values: readonly un
     return rows
   } catch (error) {
     throw new EnvironmentError(
-      `data set ${name}: ${messageOf(error)}; no order is lost: repeat the move to finish it`,
+      `data set ${name}: ${messageOf(error)}; no order is lost: repeat the move, or move him back`,
       {
         cause: error,
       },
