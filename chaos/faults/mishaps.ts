@@ -5,7 +5,7 @@ import { hasEndedBy } from '#protocol/backups.ts'
 import { until } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { bringBack, insertMissing, listBackups, primaryOf, runSql } from '#world/view/backups.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { between, readLedger } from '#world/view/wan-calls.ts'
 import { FaultUnproven, NothingToBreak, type FaultHandler } from '../fault.ts'
 import { needsBackups } from './backup-faults.ts'
 
@@ -24,6 +24,8 @@ async function commentOf(world: RunningWorld, id: string): Promise<z.infer<typeo
 const backupWithinMs = 30_000
 
 async function lacksBackup(world: RunningWorld): Promise<readonly string[]> {
+  // Its heal brings them back.
+  if ((await readLedger(world)).some(({ kind }) => kind === 'backups-deleted')) return []
   const primary = await primaryOf(world)
   const now = 'SELECT max(epoch), floor(extract(epoch FROM now()) * 1000) FROM firedrill.epoch'
   const [epoch, nowMs = 0] = (await runSql(world, primary, now)).split('|').map(Number)

@@ -4,7 +4,11 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
+import { handlerOf } from '#chaos/library.ts'
+import { faultSpec } from '#protocol/faults.ts'
 import { journal as journalShape } from '#protocol/journal.ts'
+import { manualDrill } from '#protocol/wan.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
@@ -85,13 +89,18 @@ void test('deleted backups, deleted orders and a dropped column all come back as
     runSql(opened, a, `SELECT count(*), md5(string_agg(to_jsonb(orders)::text, '' ORDER BY id)) FROM orders`)
   const before = await allOrders()
   assert.match(before, /^\d{3,}\|/)
-  const proof = await tryFault(opened, { kind: 'backups-deleted', words: { target: 'objects.a' } }, context)
+  // As ransomware does it: the backups first, and the orders while there is none.
+  const spec = faultSpec.parse({ id: 'backups', kind: 'backups-deleted', target: 'objects.a', for: '10m' })
+  const { entry } = await injectFault(opened, manualDrill, spec)
+  const proof = await proveFault(opened, entry)
   assert.match(proof, /^(\d+) objects are deleted, and no backup is listed in region a, b, c; .* versions of \1$/)
-  for (const kind of ['bad-delete', 'bad-deploy'] as const) {
-    await untilHealthy(opened)
-    await tryFault(opened, { kind, words: { target: 'table orders' } }, context)
-    assert.equal(await allOrders(), before, kind)
-  }
+  assert.equal(await handlerOf('backups-deleted').isHealed(opened, entry), null)
+  const words = { target: 'table orders' }
+  await tryFault(opened, { kind: 'bad-delete', words }, context, () => healFault(opened, entry, 120_000))
+  assert.equal(await allOrders(), before)
+  await untilHealthy(opened)
+  await tryFault(opened, { kind: 'bad-deploy', words }, context)
+  assert.equal(await allOrders(), before)
 })
 
 void test('a restore to a time outside of the archive is refused in one line, and leaves nothing', async () => {

@@ -30,6 +30,7 @@ export async function untilHealthy(world: DockerWorld): Promise<void> {
 
 /**
  * The world may need a while to be healthy again afterwards.
+ * @param meanwhile is done before the heal
  * @returns what proved it
  * @throws AssertionError if the fault was counted as healed while it was in force, or has left anything
  */
@@ -37,6 +38,7 @@ export async function tryFault(
   world: DockerWorld,
   { kind, words }: FaultExample,
   context: TestContext,
+  meanwhile?: () => Promise<unknown>,
 ): Promise<string> {
   const spec = faultSpec.parse({ ...words, kind, id: 'tried', for: '10m' })
   const [{ entry }, injectSeconds] = await timed(injectFault(world, manualDrill, spec))
@@ -51,6 +53,7 @@ export async function tryFault(
     : await handlerOf(kind)
         .isHealed(world, entry)
         .catch(() => null)
+  await meanwhile?.()
   const [healProof, healSeconds] = await timed(healFault(world, entry, healWithinMs))
   context.diagnostic(`injected ${injectSeconds.toFixed(1)} s, proven ${proofSeconds.toFixed(1)} s: ${proof}`)
   context.diagnostic(`healed ${healSeconds.toFixed(1)} s: ${healProof}`)
