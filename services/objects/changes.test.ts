@@ -38,6 +38,15 @@ void test('the log outlives a crash in the middle of a line', (context) => {
   assert.deepEqual(changes.totals, { versions: 2, bytes: 20, newest: '2' })
 })
 
+void test('the log outlives a disk that was full in the middle of a line', (context) => {
+  const file = fileOf(context)
+  const changes = new Changes(file, () => 0)
+  changes.add(version('één', '1'))
+  appendFileSync(file, '{"key":"tw')
+  changes.add(version('two', '2'))
+  assert.deepEqual(new Changes(file, () => 0).from(0, 10), [version('één', '1'), version('two', '2')])
+})
+
 void test('who is behind is so by the age of the first change that he lacks, not of the last', (context) => {
   const clock = { ms: 1000 }
   const changes = new Changes(fileOf(context), () => clock.ms)

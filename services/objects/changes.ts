@@ -1,5 +1,5 @@
 // The log of a store's versions, in the order in which it got them. Other regions copy by it.
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, readFileSync, truncateSync } from 'node:fs'
 import { z } from 'zod'
 
 export const change = z.object({
@@ -26,6 +26,8 @@ export class Changes {
   readonly #all: (Change & { readonly seenMs: number })[] = []
   readonly #byKey = new Map<string, Change[]>()
   readonly #firstMs = new Map<string, number>()
+  /** Of the file's whole lines, in bytes. */
+  #length: number
   #bytes = 0
   #newest = ''
 
@@ -35,12 +37,16 @@ export class Changes {
     this.#nowMs = nowMs
     const text = existsSync(file) ? readFileSync(file, 'utf8') : ''
     const whole = text.slice(0, text.lastIndexOf('\n') + 1)
-    if (whole !== text) writeFileSync(file, whole)
+    this.#length = Buffer.byteLength(whole)
     for (const line of whole.split('\n').slice(0, -1)) this.#remember(change.parse(JSON.parse(line)))
   }
 
+  /** @throws Error if the disk is full. What it has written of the line then, the next one removes. */
   add(added: Change): void {
-    appendFileSync(this.#file, `${JSON.stringify(added)}\n`)
+    const line = `${JSON.stringify(added)}\n`
+    if (existsSync(this.#file)) truncateSync(this.#file, this.#length)
+    appendFileSync(this.#file, line)
+    this.#length += Buffer.byteLength(line)
     this.#remember(added)
   }
 
