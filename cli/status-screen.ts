@@ -21,6 +21,7 @@ export function statusScreen(status: WorldStatus): string {
     levelWords(topology),
     ...missingLines(status),
     ...wordNeeded(status),
+    ...status.unarchived.map((each) => `AT RISK: ${each}`),
     '',
     ...topology.regions.flatMap((region) => regionLines(status, region)),
     ...(topology.witness === null ? [] : witnessLines(status, topology.witness)),

@@ -29,8 +29,13 @@ export const storeStatus = z.object({
   behindMs: z.record(regionName, z.number()),
   /** The regions whose whole log it has copied at some moment since it started: a new disk has nothing before that. */
   caughtUpWith: z.array(regionName),
+  /** Its disk has no room for a backup's first file. */
+  isFull: z.boolean(),
 })
 export type StoreStatus = z.infer<typeof storeStatus>
+
+/** @param store `objects.a` */
+export const fullWords = (store: string): string => `the disk of ${store} is full; make room on Docker's disk`
 
 /** One that pgBackRest has finished. */
 export const backup = z.object({

@@ -11,6 +11,7 @@ import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import { askController } from './view/ask.ts'
 import { standbysOf } from './view/sizes.ts'
 import { roomOf, type WorldRoom } from './view/room.ts'
+import { unarchivedIn } from './view/view-world.ts'
 import type { ContainerFacts, RunningWorld } from './running-world.ts'
 import { byDataSet } from './view/by-data-set.ts'
 import { topologyOf } from './topology-environment.ts'
@@ -35,6 +36,8 @@ export interface WorldStatus {
   }[]
   /** The regions that are declared to be at their standby size; none if the WAN could not be asked. */
   readonly standbys: readonly Region[]
+  /** What is wrong with its object stores, a sentence each; of the first data set, if that has a primary. */
+  readonly unarchived: readonly string[]
   /** What its stores have room for; null as `faults` is. */
   readonly room: WorldRoom | null
   /** Null: the WAN, which keeps the ledger, could not be asked. */
@@ -64,6 +67,7 @@ export async function statusOf(docker: Dockerode, name: string): Promise<WorldSt
       controllers: electorateOf(topology).map((region) => ({ region, status: null, reason })),
       others: [],
       standbys: [],
+      unarchived: [],
       room: null,
       faults: null,
       nowNs: null,
@@ -79,7 +83,19 @@ export async function statusOf(docker: Dockerode, name: string): Promise<WorldSt
     standbysOf(world).catch(() => []),
   ])
   const others = views.slice(1).map(({ dataSet }, index) => ({ dataSet, controllers: rest[index] ?? [] }))
-  return { world: name, topology: world.topology, containers, controllers, others, standbys, room, ...ledger }
+  const primary = controllers.find(({ status }) => status?.holdsEpoch === true)?.status?.epoch?.primary ?? null
+  const unarchived = primary === null ? [] : await unarchivedIn(world, primary)
+  return {
+    world: name,
+    topology: world.topology,
+    containers,
+    controllers,
+    others,
+    standbys,
+    unarchived,
+    room,
+    ...ledger,
+  }
 }
 
 async function askLedger(world: DockerWorld): Promise<Pick<WorldStatus, 'faults' | 'nowNs' | 'wanReason'>> {

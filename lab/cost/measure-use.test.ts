@@ -25,7 +25,15 @@ async function worldOf(pattern: PatternName, usedMs = 100) {
       ...fake.gateway,
       control: async (host, { path, method, body, port, reply }) => {
         if (path === '/backups/store')
-          return reply.parse({ certificate: '', newest: '', versions: 1, bytes: 77, behindMs: {}, caughtUpWith: [] })
+          return reply.parse({
+            certificate: '',
+            newest: '',
+            versions: 1,
+            bytes: 77,
+            behindMs: {},
+            caughtUpWith: [],
+            isFull: false,
+          })
         if (method === 'POST') assert.ok(loadPlan.parse(body).durationMs < 120_000, 'it ends by itself')
         loads.push(`${method} ${host}:${port ?? ''}`)
         return reply.parse({ running: false, planned: 0, inFlight: 0, done: 0 })

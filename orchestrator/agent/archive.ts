@@ -1,7 +1,7 @@
 // What a primary puts into its region's object store: a full backup at the beginning of its epoch, incremental ones, and all its WAL
 // (docs/decisions/015).
 import { readdir } from 'node:fs/promises'
-import { type BackupReply, longestArchiveLagMs } from '#protocol/backups.ts'
+import { type BackupReply, fullWords, longestArchiveLagMs } from '#protocol/backups.ts'
 import type { History } from '#protocol/epoch.ts'
 import { entriesOf } from '#protocol/layout.ts'
 import type { EventLog } from '#runtime/event-log.ts'
@@ -126,6 +126,7 @@ export class Archive {
       .filter(({ ms }) => ms > longestArchiveLagMs)
       .map(({ store, ms }) => `${store} lacks the WAL of the last ${Math.round(ms / 1000)} s`)
     if (status === null) return { behind, lacking: [`${host} does not answer`] }
+    if (status.isFull) return { behind, lacking: [fullWords(host)] }
     const without = firstMs === null ? [own] : others.filter(({ ms }) => ms >= nowMs - firstMs)
     return { behind, lacking: without.map(({ store }) => `${store} has no backup of epoch ${epoch} yet`) }
   }
@@ -133,7 +134,11 @@ export class Archive {
   async #backUp(archiving: Archiving, type: 'full' | 'incr'): Promise<BackupReply> {
     const { epoch, history } = archiving
     try {
-      await this.#store.status()
+      const { host } = this.#store
+      const { isFull } = await this.#store.status().catch((error: unknown) => {
+        throw new Error(`expected an answer of ${host}, saw none (${messageOf(error)})`, { cause: error })
+      })
+      if (isFull) throw new Error(fullWords(host))
       if (!archiving.hasRepository) await this.#makeRepository(archiving)
       if (this.#reign()?.epoch !== epoch) throw new Error('the epoch has ended')
       this.#store.archiveInto(epoch)
@@ -149,7 +154,7 @@ export class Archive {
       const nowMs = performance.now()
       Object.assign(archiving, { taken: archiving.taken + 1, dueMs: nowMs + backupEveryMs, trouble: null })
       archiving.firstMs ??= nowMs
-      this.#events.add('agent-backup', epoch, `backup ${label} is in ${this.#store.host}`, { label })
+      this.#events.add('agent-backup', epoch, `backup ${label} is in ${host}`, { label })
       return { epoch, label }
     } catch (error) {
       const trouble = `no backup can be taken: ${messageOf(error)}`

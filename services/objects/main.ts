@@ -1,6 +1,6 @@
 // A region's object store: runs Versity S3 Gateway, and copies what the stores of the other regions hold (docs/decisions/015).
 import { execFileSync, spawn } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, statfsSync } from 'node:fs'
 import { Agent } from 'node:https'
 import { S3Client } from '@aws-sdk/client-s3'
 import fastify from 'fastify'
@@ -31,6 +31,8 @@ const eventsPort = 9001
 /** Events are sent once, and may be lost: a scan finds what they have missed. */
 const scanEveryMs = 60_000
 const startsWithinMs = 120_000
+/** A backup of an empty world takes 4 MB. */
+const leastFreeBytes = 4e6
 
 const config = loadRegionConfig()
 const { site: region } = config
@@ -46,6 +48,12 @@ function makeCertificate(): void {
     stdio: 'pipe',
   })
   renameSync(`${certificateFile}.next`, certificateFile)
+}
+
+/** S3 only answers 500 then, and pgBackRest tries again for minutes. */
+function isFull(): boolean {
+  const { bavail, bsize } = statfsSync(volume)
+  return bavail * bsize < leastFreeBytes
 }
 
 function startVersity(): void {
@@ -127,7 +135,17 @@ if (attached !== null)
     const listener = createAppListener(own, addressOf(config, region, region, regionHosts.app))
     await listener.listen({ host: '0.0.0.0', port: portsOf(dataSet).app })
   }
-const server = createRoutes({ token: secrets.control, others, certificate, buckets, store, backups, attachments, log })
+const server = createRoutes({
+  token: secrets.control,
+  others,
+  certificate,
+  isFull,
+  buckets,
+  store,
+  backups,
+  attachments,
+  log,
+})
 await server.listen({ host: '0.0.0.0', port: ports.control })
 for (const other of others)
   for (const [bucket, { store: each, caughtUpWith }] of buckets) {

@@ -27,6 +27,7 @@ export interface RouteOptions {
   readonly token: string
   readonly others: readonly Region[]
   readonly certificate: string
+  readonly isFull: () => boolean
   readonly buckets: ReadonlyMap<string, Bucket>
   /** The bucket of the backups, and what is in it. */
   readonly store: Store
@@ -36,7 +37,12 @@ export interface RouteOptions {
   readonly log: Log
 }
 
-function addBucket(server: FastifyInstance, name: string, bucket: Bucket, { certificate, others }: RouteOptions): void {
+function addBucket(
+  server: FastifyInstance,
+  name: string,
+  bucket: Bucket,
+  { certificate, isFull, others }: RouteOptions,
+): void {
   const { store, caughtUpWith } = bucket
   const { changes } = store
   const run = randomUUID()
@@ -59,7 +65,7 @@ function addBucket(server: FastifyInstance, name: string, bucket: Bucket, { cert
   )
   server.get(`/${name}/store`, (): StoreStatus => {
     const behindMs = tableOf(others, (region) => changes.ageMs(copied.get(region) ?? 0))
-    return { certificate, ...changes.totals, behindMs, caughtUpWith: [...caughtUpWith] }
+    return { certificate, ...changes.totals, behindMs, caughtUpWith: [...caughtUpWith], isFull: isFull() }
   })
 }
 

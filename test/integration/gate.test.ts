@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
-import fastify, { type FastifyInstance } from 'fastify'
+import type { FastifyInstance } from 'fastify'
 import { errorReply, misdirected, order } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
@@ -12,14 +12,11 @@ import { openPools, type Pools } from '#services/shop/pools.ts'
 import { createShop, warmUp } from '#services/shop/shop.ts'
 import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { PostgresBox, RedisBox } from '../rigs/bus-rig.ts'
+import { createOtherGate, forwarded, nowhere, readsElsewhere, silent } from '../rigs/other-gate.ts'
 import { eventually } from '../rigs/rig.ts'
 
 const token = 'c'.repeat(32)
 const body = { customer: 'Ada', item: 'lamp', quantity: 2 }
-const forwarded: { key: unknown; hold: unknown }[] = []
-const readsElsewhere: unknown[] = []
-const nowhere = randomUUID()
-const silent = randomUUID()
 
 const portOf = (server: FastifyInstance): number => (server.addresses()[0] as { port: number }).port
 
@@ -35,19 +32,7 @@ describe('the order service behind its gate', () => {
   before(async () => {
     ;[postgres, redis] = await Promise.all([PostgresBox.run(), RedisBox.run()])
     await postgres.startVoter()
-    otherGate = fastify()
-    otherGate.post('/orders', async (incoming, reply) => {
-      forwarded.push({ key: incoming.headers['idempotency-key'], hold: incoming.headers['x-firedrill-hold-ms'] })
-      if (forwarded.length === 1)
-        return reply.code(503).send({ error: 'not-here', outcome: 'failed', reason: 'not yet' })
-      return reply.code(201).send({ id: randomUUID(), region: 'b', epoch: 99 })
-    })
-    otherGate.get<{ Params: { id: string } }>('/orders/:id', async (incoming, reply) => {
-      readsElsewhere.push(incoming.headers['x-firedrill-forwarded'])
-      if (incoming.params.id === nowhere) return reply.code(404).send({})
-      if (incoming.params.id === silent) return reply.code(503).send({})
-      return { ...body, id: incoming.params.id, region: 'b', epoch: 1, createdAt: 'then' }
-    })
+    otherGate = createOtherGate(body)
     await otherGate.listen({ host: '127.0.0.1', port: 0 })
     pools = openPools(postgres.database, warmUp)
     shop = createShop(pools)

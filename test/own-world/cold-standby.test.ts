@@ -117,6 +117,15 @@ void test('a restore to a time outside of the archive is refused in one line, an
   assert.doesNotMatch(left.stdout, /beside/)
 })
 
+void test('status tells an object store that does not answer', async () => {
+  await using opened = await openWorld(world)
+  const stores = [{ site: b, service: 'objects' }] as const
+  await opened.pause(stores)
+  const { stdout } = await firedrill('status', '--world', world)
+  await opened.unpause(stores)
+  assert.match(stdout, /AT RISK: objects\.b does not answer/)
+})
+
 void test('an object store that has lost its disk is filled again, and all its backups are whole', async () => {
   await using opened = await openWorld(world)
   const store = { site: b, service: 'objects' } as const

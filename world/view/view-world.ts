@@ -1,6 +1,6 @@
 // Looks at a running world: asks controllers, agents, apps and stores of all regions side by side.
 import { attachmentBucket } from '#protocol/attachments.ts'
-import { archiveStatus, backupBucket, longestArchiveLagMs } from '#protocol/backups.ts'
+import { archiveStatus, backupBucket, fullWords, longestArchiveLagMs } from '#protocol/backups.ts'
 import { busReply } from '#protocol/bus.ts'
 import { electorateOf, entriesOf, otherRegions, regionsWith } from '#protocol/layout.ts'
 import { atStandbySize, inForce } from '#protocol/provisioner.ts'
@@ -55,14 +55,18 @@ async function sizesOf(world: RunningWorld): Promise<Sizes> {
 async function unfilled(world: RunningWorld, primary: Region, bucket: string): Promise<readonly string[]> {
   const ofStores = otherRegions(world.topology, primary).map((region) =>
     storeOf(world, region, bucket, timeoutMs).then(
-      ({ caughtUpWith }) => (caughtUpWith.includes(primary) ? [] : [`objects.${region} is being filled`]),
+      ({ caughtUpWith, isFull }) => {
+        if (isFull) return [fullWords(`objects.${region}`)]
+        return caughtUpWith.includes(primary) ? [] : [`objects.${region} is being filled`]
+      },
       () => [`objects.${region} does not answer`],
     ),
   )
   return (await Promise.all(ofStores)).flat()
 }
 
-async function unarchivedIn(world: RunningWorld, primary: Region): Promise<readonly string[]> {
+/** What keeps backups and attachments from being safe in every region's store, a sentence each. Never rejects. */
+export async function unarchivedIn(world: RunningWorld, primary: Region): Promise<readonly string[]> {
   const { attachments, backups } = world.topology
   const ofAgent = (): Promise<readonly string[]> =>
     world.gateway
