@@ -2,6 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { Option } from 'commander'
 import { printable, worldNameOf } from '#protocol/names.ts'
+import { load } from '#protocol/runbook.ts'
 import { parseDuration } from '#protocol/values.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -80,7 +81,7 @@ export function wholeNumber(name: string, least: number, most: number): (text: s
 
 /** Of `--rate`, per second: a bare number, or a rate as runbooks write it. @throws EnvironmentError unless it is from `least` to 1000 */
 export function rateFrom(least: number): (text: string) => number {
-  return (text) => wholeNumber('--rate', least, 1000)(text.replace(/(?<=^\d+)\/s$/, ''))
+  return (text) => wholeNumber('--rate', least, 1000)(String(load.shape.rate.safeParse(text).data ?? text))
 }
 
 /** Milliseconds. @throws EnvironmentError unless the text is a duration */

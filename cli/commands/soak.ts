@@ -81,6 +81,7 @@ function timeOption(name: string, description: string, usual: string): Option {
   return new Option(`${name} <duration>`, description).argParser(parse).default(parse(usual), usual)
 }
 
+/** @throws EnvironmentError also for 100%, which has no budget to spend */
 function sloFrom(text: string): number {
   const { data: share = 1 } = hypothesis.shape['success-rate'].safeParse(`>=${text}`)
   if (share < 1) return share
