@@ -102,3 +102,26 @@ process.exitCode = passed ? 0 : 1`,
   assert.match(stdout, /✔ comes before/)
   assert.doesNotMatch(stdout, /✔ one/)
 })
+
+void test('files run beside other work, are told after it, and the next group waits for both', async () => {
+  const program = join(folder, 'beside.mjs')
+  const mark = join(folder, 'mark')
+  const runner = pathToFileURL(join(import.meta.dirname, 'test-runner.ts')).href
+  await writeFile(
+    join(folder, 'marks.test.mjs'),
+    `import { mkdirSync } from 'node:fs'\nimport { test } from 'node:test'\ntest('marks', () => mkdirSync('${mark}'))`,
+  )
+  await writeFile(
+    program,
+    `import { existsSync } from 'node:fs'
+import { setTimeout } from 'node:timers/promises'
+import { runTestGroups } from '${runner}'
+const beside = (async () => {
+  while (!existsSync('${mark}')) await setTimeout(20)
+  console.log('work has ended')
+})()
+await runTestGroups([{ files: ['marks.test.mjs'], concurrency: 1, beside }, { files: ['two.test.mjs'], concurrency: 1 }], '${folder}')`,
+  )
+  const { stdout } = await run(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])
+  assert.match(stdout, /^work has ended\n✔ marks[^]*✔ one/)
+})

@@ -11,6 +11,8 @@ export interface TestGroup {
   readonly files: readonly string[]
   /** So many files run at a time. */
   readonly concurrency: number
+  /** Other work, which never fails, and may draw on the terminal: the files run meanwhile, and are told when it has ended. */
+  readonly beside?: Promise<void>
 }
 
 const shownSlowFiles = 10
@@ -59,14 +61,19 @@ async function* eventsOf(
     FIREDRILL_TESTS_RUN: run,
   }
   const execArgv = ['--import', new URL('../test/file-limit.ts', import.meta.url).href]
-  for (const { files, concurrency } of groups) {
-    if (files.length === 0) continue
+  for (const { files, concurrency, beside } of groups) {
+    if (files.length === 0) {
+      await beside
+      continue
+    }
     if (signal?.aborted === true) {
       outcome.passed = false
       break
     }
     const options = { files, concurrency, cwd, env, execArgv, ...(signal === undefined ? {} : { signal }) }
-    for await (const event of runFiles(options) as AsyncIterable<TestEvent>) {
+    const events = runFiles(options) as AsyncIterable<TestEvent>
+    await beside
+    for await (const event of events) {
       if (event.type === 'test:summary') {
         const { success, file, duration_ms: tookMs } = event.data
         outcome.passed &&= success

@@ -24,6 +24,8 @@ const patterns: Readonly<Record<Exclude<Part, 'all'>, string>> = {
 }
 /** `property` is within `unit`. With `more-worlds` a slow machine would not end within CI's 45 minutes. */
 const byNameOnly: readonly Part[] = ['property', 'more-worlds']
+/** Of the integration tests: each takes minutes, and the first about ten. */
+const longest = ['world', 'agent', 'two-drivers']
 /** Looks at what the tests left. */
 const afterwards = 'test/afterwards/**/*.test.ts'
 
@@ -37,32 +39,48 @@ export function registerTest(program: Command): void {
         wanted
           .filter((each) => part === each || (part === 'all' && !byNameOnly.includes(each)))
           .flatMap((each) => globSync(patterns[each], { cwd: checkout }))
-      const needsDocker = part !== 'unit' && part !== 'property'
-      const groups = [
-        // Half of what an integration test does is waiting. The unit tests, which are short, come last: so all lanes end together.
-        { files: [...files('integration'), ...files('unit', 'property')], concurrency: 3 },
+      const unit = { files: files('unit', 'property'), concurrency: 2 }
+      const inDocker = [
+        // Half of what an integration test does is waiting.
+        { files: longestFirst(files('integration')), concurrency: 3 },
         // Two worlds at once are more than two processors can carry, and drills judge how fast a world is: one at a time.
         { files: files('shared-world'), concurrency: 1 },
         { files: files('own-world', 'more-worlds'), concurrency: 1 },
-        { files: needsDocker ? globSync(afterwards, { cwd: checkout }) : [], concurrency: 1 },
+        { files: globSync(afterwards, { cwd: checkout }), concurrency: 1 },
       ]
-      const passed = needsDocker ? await withImages(groups) : await runTestGroups(groups, checkout)
+      const needsDocker = part !== 'unit' && part !== 'property'
+      const passed = needsDocker ? await withImages(unit, inDocker) : await runTestGroups([unit], checkout)
       process.exitCode = passed ? 0 : 1
     })
 }
 
-async function withImages(groups: readonly TestGroup[]): Promise<boolean> {
+/** So all lanes end together. */
+function longestFirst(files: readonly string[]): readonly string[] {
+  const rank = (file: string): number => (longest.some((name) => file.endsWith(`/${name}.test.ts`)) ? 0 : 1)
+  return files.toSorted((left, right) => rank(left) - rank(right))
+}
+
+/** The unit tests run while the images are built: a build mostly waits for downloads. */
+async function withImages(unit: TestGroup, inDocker: readonly TestGroup[]): Promise<boolean> {
   const config = hostConfig()
   const engine = await connectEngine(config, say)
-  await buildImages(engine, config, { backups: true })
   const run = randomBytes(2).toString('hex')
-  const signal = interruption('the tests end, and their worlds are removed')
+  const interrupted = interruption('the tests end, and their worlds are removed')
+  const unbuilt = new AbortController()
+  const signal = AbortSignal.any([interrupted, unbuilt.signal])
+  const beside = buildImages(engine, config, { backups: true }, interrupted).then(
+    () => {},
+    (error: unknown) => unbuilt.abort(error),
+  )
   const removeWorlds = async (): Promise<void> => {
     for (const world of await listWorlds(engine.docker))
       if (new RegExp(`^test-.*-${run}[0-9a-z]{3}(-|$)`).test(world)) await removeWorld(engine.docker, world)
   }
   try {
-    return await runTestGroups(groups, checkout, { signal, run, afterGroup: removeWorlds })
+    const groups = [{ ...unit, beside }, ...inDocker]
+    const passed = await runTestGroups(groups, checkout, { signal, run, afterGroup: removeWorlds })
+    unbuilt.signal.throwIfAborted()
+    return passed
   } finally {
     await removeWorlds()
   }
