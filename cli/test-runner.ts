@@ -12,7 +12,7 @@ export interface TestGroup {
   /** So many files run at a time. */
   readonly concurrency: number
   /** Other work, which never fails, and may draw on the terminal: the files run meanwhile, and are told when it has ended. */
-  readonly beside?: Promise<void>
+  readonly beside?: Promise<unknown>
 }
 
 const shownSlowFiles = 10

@@ -68,9 +68,8 @@ async function withImages(unit: TestGroup, inDocker: readonly TestGroup[]): Prom
   const interrupted = interruption('the tests end, and their worlds are removed')
   const unbuilt = new AbortController()
   const signal = AbortSignal.any([interrupted, unbuilt.signal])
-  const beside = buildImages(engine, config, { backups: true }, interrupted).then(
-    () => {},
-    (error: unknown) => unbuilt.abort(error),
+  const beside = buildImages(engine, config, { backups: true }, interrupted).catch((error: unknown) =>
+    unbuilt.abort(error),
   )
   const removeWorlds = async (): Promise<void> => {
     for (const world of await listWorlds(engine.docker))
