@@ -13,7 +13,7 @@ import { measurePatterns, patternRunOf, regionLossIn } from './compare-patterns.
 import type { PatternMeasured } from './patterns/comparison.ts'
 
 async function stepsOf(pattern: PatternName): Promise<string> {
-  const { method } = (await regionLossIn(pattern)).runbook
+  const { method } = (await regionLossIn(pattern, 20)).runbook
   return method
     .flatMap((step) => step.hold ?? step['wait-for']?.within ?? [])
     .map((ms) => ms / 1000)
@@ -21,14 +21,21 @@ async function stepsOf(pattern: PatternName): Promise<string> {
 }
 
 void test('only a pattern that commits alone may lose writes, and it is loaded for longer than it may lose', async () => {
-  const rpos = await Promise.all(patternNames.map(async (each) => (await regionLossIn(each)).runbook.objectives.rpo))
+  const rpos = await Promise.all(
+    patternNames.map(async (each) => (await regionLossIn(each, 20)).runbook.objectives.rpo),
+  )
   assert.deepEqual(rpos, [5000, 0, 0, 0, 0])
   assert.equal(await stepsOf('cold-standby'), '10 120 60 12 120 10')
   assert.equal(await stepsOf('pilot-light'), '5 30 60 5 120 10')
 })
 
+void test('the load has the rate that is asked for', async () => {
+  assert.equal((await regionLossIn('active-active', 35)).runbook.load.rate, 35)
+})
+
 void test('a pattern that loses writes does not wait for steady, which reads of lost orders would keep away', async () => {
-  const awaited = async (pattern: PatternName) => (await regionLossIn(pattern)).runbook.method[3]?.['wait-for']?.event
+  const awaited = async (pattern: PatternName) =>
+    (await regionLossIn(pattern, 20)).runbook.method[3]?.['wait-for']?.event
   assert.deepEqual([await awaited('cold-standby'), await awaited('pilot-light')], ['write-acked', 'steady'])
 })
 
@@ -54,6 +61,7 @@ void test('what was measured before a world failed to come up is given, with the
   let asked = 0
   const measuring = measurePatterns({
     runs: 2,
+    rate: 20,
     ready: () => (++asked < 3 ? Promise.resolve(createFakeWorld()) : Promise.reject(new Error('no world'))),
     drillsFolder: 'unused',
     progress: { step: () => Promise.reject(new Error('broken')) },

@@ -18,6 +18,8 @@ import type { PatternMeasured, PatternRun } from './patterns/comparison.ts'
 export interface PatternOptions extends Pick<DrillOptions, 'drillsFolder' | 'progress' | 'signal'> {
   /** Drills of each pattern. */
   readonly runs: number
+  /** Operations per second. */
+  readonly rate: number
   /** A world for this runbook, as each drill begins; one of another pattern goes for it. */
   readonly ready: (runbook: Runbook) => Promise<RunningWorld>
 }
@@ -31,13 +33,14 @@ const lossless = { rpo: '0s', firstHold: '5s', serviceBack: 'steady', outageHold
 const lossy = { rpo: '5s', firstHold: '10s', serviceBack: 'write-acked', outageHold: '12s' } as const
 
 /** Only loss is judged: how long a pattern takes is what is to be found out. Holds are as short as the figures allow. */
-export async function regionLossIn(pattern: PatternName): Promise<LoadedRunbook> {
+export async function regionLossIn(pattern: PatternName, rate: number): Promise<LoadedRunbook> {
   const load = (...set: string[]): Promise<LoadedRunbook> =>
     loadRunbook('region-loss', { set: [`topology.pattern=${pattern}`, ...set], canApprove: false })
   const { commit } = (await load()).runbook.topology
   const { rpo, firstHold, serviceBack, outageHold } = commit === 'async' ? lossy : lossless
   const loaded = await load(
     `objectives={ rpo: ${rpo} }`,
+    `load.rate=${rate}/s`,
     `method[0].hold=${firstHold}`,
     ...(isCold(pattern) ? ['method[2].wait-for.within=120s'] : []),
     `method[3].hold=${outageHold}`,
@@ -92,10 +95,10 @@ export function patternRunOf(run: FinishedRun, journal: Journal | null): Pattern
  * @throws EnvironmentError if a world does not come up; the drills before that were given
  */
 export async function* measurePatterns(options: PatternOptions): AsyncGenerator<PatternMeasured> {
-  const { progress, signal, ready } = options
+  const { progress, signal, ready, rate } = options
   try {
     for (const pattern of patternNames) {
-      const loaded = await regionLossIn(pattern)
+      const loaded = await regionLossIn(pattern, rate)
       const fresh = await ready(loaded.runbook)
       const use = await progress
         .step(`What the regions use under load in ${pattern}`, () => measureUse(fresh, loaded.runbook, signal))
@@ -111,7 +114,7 @@ export async function* measurePatterns(options: PatternOptions): AsyncGenerator<
         }
       } finally {
         // Also the drills before one that was cut short are kept.
-        yield { pattern, use, runs }
+        yield { pattern, rate, use, runs }
       }
     }
   } catch (error) {

@@ -17,16 +17,20 @@ import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { pricesOption } from '../prices-option.ts'
-import { hostConfig, interruption, print, say, wholeNumber, worldOption, writePage } from '../shared.ts'
+import { hostConfig, interruption, print, rateFrom, say, wholeNumber, worldOption, writePage } from '../shared.ts'
 import { WorldKeeper } from '../world-keeper.ts'
 
 interface Options {
   readonly world: string
   readonly runs: number
+  readonly rate: number
   readonly prices: string
   readonly json?: true
   readonly html?: string
 }
+
+/** With more, `active-active` takes a minute to work off its queues on two slow processors, and that would be told as its RTO. */
+const usualRate = 20
 
 export function registerComparePatterns(compare: Command): void {
   compare
@@ -34,6 +38,7 @@ export function registerComparePatterns(compare: Command): void {
     .description('lose the home region under every pattern, and put RTO, RPO and cost side by side')
     .addOption(worldOption().default('patterns'))
     .option('--runs <number>', 'drills of each pattern', wholeNumber('--runs', 1, 1000), 3)
+    .option('--rate <number>', 'operations per second: 50 or 50/s', rateFrom(10), usualRate)
     .addOption(pricesOption())
     .option('--html <file>', 'write the page there as well')
     .option('--json', 'print the figures as JSON')
@@ -59,7 +64,7 @@ function exitCodeOf(patterns: readonly PatternMeasured[]): number {
   return exitCodes[verdict === 'pass' && patterns.some(({ use }) => 'unknown' in use) ? 'unknown' : verdict]
 }
 
-async function comparePatterns({ world: name, runs, prices, json, html }: Options): Promise<void> {
+async function comparePatterns({ world: name, runs, rate, prices, json, html }: Options): Promise<void> {
   const sheet = await loadPrices(prices)
   const startedAt = new Date().toISOString()
   const beganMs = performance.now()
@@ -76,6 +81,7 @@ async function comparePatterns({ world: name, runs, prices, json, html }: Option
     await using keeper = new WorldKeeper({ engine, config, name, signal: interrupted, lock })
     const measuring = measurePatterns({
       runs,
+      rate,
       ready: (runbook) => keeper.ready(runbook.topology, signal, runbook),
       drillsFolder,
       progress: drillProgress,

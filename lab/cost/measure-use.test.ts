@@ -13,7 +13,7 @@ const going = new AbortController().signal
 
 /** Between two readings a second passes, in which each container uses `usedMs` of a processor. */
 async function worldOf(pattern: PatternName, usedMs = 100) {
-  const { runbook } = await regionLossIn(pattern)
+  const { runbook } = await regionLossIn(pattern, 50)
   const fake = createFakeWorld()
   fake.onExec = () => '2\t/var/lib/firedrill\n'
   const loads: string[] = []

@@ -25,6 +25,8 @@ export type PatternRun = z.infer<typeof patternRun>
 
 const patternMeasured = z.object({
   pattern: z.enum(patternNames),
+  /** Operations per second. Older files don't state it. */
+  rate: z.number().default(50),
   use: z.union([z.object({ regions: z.array(regionUse) }), z.object({ unknown: z.string() })]),
   runs: z.array(patternRun),
 })
