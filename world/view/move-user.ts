@@ -1,5 +1,6 @@
 // Moves a user's orders to another data set while he uses them. The six steps, and why nothing is lost: docs/decisions/017.
 import { areasOf } from '#protocol/layout.ts'
+import { isOwnCustomer } from '#protocol/own-customers.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Answer, Session } from '#runtime/postgres.ts'
@@ -7,7 +8,6 @@ import { EnvironmentError } from '../host/environment-error.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { primaryOf } from './backups.ts'
 import { byDataSet } from './by-data-set.ts'
-import { readinessCustomer } from './readiness-customer.ts'
 import { openRegionSession } from './region-session.ts'
 
 /** A data set, by a session with its primary. */
@@ -41,8 +41,7 @@ export function whyUnmovable(topology: Topology, customer: string): string | nul
   if (Object.keys(topology['more-data-sets']).length === 0)
     return 'expected a world of several data sets, saw one; make one: ./firedrill up --pattern active-active'
   if (topology.attachments) return 'expected a world without attachments: they would stay behind'
-  const ofLoad = areasOf(topology).some((area) => new RegExp(`^${area}-\\d{1,2}$`).test(customer))
-  if (ofLoad || customer === readinessCustomer)
+  if (isOwnCustomer(areasOf(topology), customer))
     return `expected a user of your own, saw ${customer}: firedrill's own clients order under that name, and follow no move`
   return null
 }

@@ -1,6 +1,7 @@
 // The workload `set`: each write adds an order with a key of its own, and each read asks for one that was acknowledged. In the end every
 // acknowledged order must be there.
 import type { LoadPlan } from '#protocol/operation.ts'
+import { loadCustomer } from '#protocol/own-customers.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { Arrival } from '#runtime/arrivals.ts'
 import { classifyRead, classifyWrite } from './classify.ts'
@@ -56,7 +57,7 @@ function describeWrite(drill: string, area: Area, { pick, seq }: Arrival): Descr
   const key = `${drill}-${area}-${String(seq).padStart(6, '0')}`
   const item = items[Math.floor(pick * items.length)]!
   const quantity = 1 + Math.floor(pick * 9)
-  return placeOrder(key, { customer: `${area}-${seq % 100}`, item, quantity })
+  return placeOrder(key, { customer: loadCustomer(area, seq), item, quantity })
 }
 
 function describeRead(orderId: string): Described {
