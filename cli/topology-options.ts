@@ -1,7 +1,8 @@
 // The topology's options of `up`, as a runbook's `topology` block states them.
 import { type Command, Option } from 'commander'
 import { patternNames } from '#protocol/patterns/patterns.ts'
-import { commitModes, steerings, type Topology } from '#protocol/topology.ts'
+import { steeringNames } from '#protocol/steering.ts'
+import { commitModes, type Topology } from '#protocol/topology.ts'
 import { problemWords } from '#runbook/problems.ts'
 import { valueOf } from '#runbook/read-yaml.ts'
 import { checkTopology, loadTopology, type StatedTopology } from '#runbook/topology-file.ts'
@@ -21,7 +22,7 @@ export function addTopologyOptions(command: Command): Command {
     .addOption(new Option('--pattern <name>', 'what standby regions run').choices(patternNames))
     .addOption(new Option('--commit <mode>', 'what confirms an acknowledged write').choices([...commitModes]))
     .option('--home <region>', 'the region that is primary when all is well')
-    .addOption(new Option('--steering <way>', 'how clients find the write region').choices([...steerings]))
+    .addOption(new Option('--steering <way>', 'how clients find the write region').choices([...steeringNames]))
     .option('--set <key=value>', 'any value of the topology, such as max-loss=2s (repeatable)', collect, [])
 }
 

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { drillName } from './names.ts'
 import { nanoseconds, signedNanoseconds } from './nanoseconds.ts'
 import { areaName } from './sites.ts'
-import { steerings } from './topology.ts'
+import { steeringNames } from './steering.ts'
 import { workloadNames } from './workload.ts'
 import { areaRate, clientTimeoutMs, longestDrillMs, seed, share } from './values.ts'
 
@@ -21,7 +21,7 @@ export const loadPlan = z.strictObject({
   rate: areaRate,
   /** Share of reads, 0..1. */
   reads: share,
-  steering: z.enum(steerings),
+  steering: z.enum(steeringNames),
   /** Monotonic clock; at most 2 s ago (400). */
   startNs: nanoseconds,
   /** Load ends by itself after this time. */

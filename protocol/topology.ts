@@ -7,13 +7,12 @@ import { linksInText } from './links.ts'
 import { patternNames, usualPattern } from './patterns/patterns.ts'
 import { replicasShape } from './placement.ts'
 import { type Region, regionName } from './sites.ts'
+import { steeringNames } from './steering.ts'
 import { ofStores, storeNames } from './stores.ts'
 import { diskBytes, dnsTtlS, durationText, durationWithin, maxLossMs, memorySize } from './values.ts'
 
 export const commitModes = ['quorum', 'async'] as const
 export type CommitMode = (typeof commitModes)[number]
-export const steerings = ['glb', 'dns'] as const
-export type Steering = (typeof steerings)[number]
 export const fencePaths = ['in-band', 'out-of-band'] as const
 
 /** Two nodes, each of which can be lost: a commit is confirmed by both, or by the primary alone (docs/decisions/008). */
@@ -40,7 +39,7 @@ export const topology = z.strictObject({
     .meta({ description: 'What standby regions run, and what a failover has to start.' }),
   /** How clients find the write region: by their point of presence, or by DNS. */
   steering: z
-    .enum(steerings)
+    .enum(steeringNames)
     .default('glb')
     .meta({ description: 'How clients find the write region: by their point of presence, or by DNS.' }),
   commit: z

@@ -7,6 +7,7 @@ import type { FaultSpec } from '#protocol/faults.ts'
 import { electorateOf, type Layout, majorityOf, sitesOf } from '#protocol/layout.ts'
 import type { AwaitedEvent, Runbook } from '#protocol/runbook.ts'
 import { type Area, type LinkClass, linkClasses, type Region } from '#protocol/sites.ts'
+import { steerings } from '#protocol/steering.ts'
 import { isPair, nodesToWrite } from '#protocol/topology.ts'
 import { inWords } from '#runtime/in-words.ts'
 import { exactMs } from '#runtime/exact-ms.ts'
@@ -193,9 +194,10 @@ function isServiceStopped(layout: Layout, region: Region, faults: readonly Fault
 /** Areas of the load from which no app is reached. */
 function unservedAreas({ load, topology }: Runbook, faults: readonly FaultSpec[]): readonly Area[] {
   const serving = topology.regions.filter((region) => !isServiceStopped(topology, region, faults))
+  const { carriedBy } = steerings[topology.steering]
   return load.from.filter(
     (area) =>
-      (topology.steering === 'glb' && isStopped(topology, `glb.${area}`, faults)) ||
+      (carriedBy !== null && isStopped(topology, `${carriedBy}.${area}`, faults)) ||
       serving.every((region) => isCut(topology, { from: area, to: region }, faults, 'app')),
   )
 }

@@ -2,13 +2,14 @@
 import type { Placement } from '#protocol/placement.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Links } from '#protocol/links.ts'
+import { type SteeringName, steerings } from '#protocol/steering.ts'
 import { valueWord } from '#world/topology-difference.ts'
 import { formatMs } from './objectives.ts'
 
 /** What the other settings leave without a meaning is not told, nor are the usual sites. */
 function isTold(name: string, value: unknown, topology: Readonly<Record<string, unknown>>): boolean {
   if (name === 'max-loss' || name === 'accept-data-loss') return topology['commit'] === 'async'
-  if (name === 'dns-ttl') return topology['steering'] === 'dns'
+  if (name === 'dns-ttl') return steerings[topology['steering'] as SteeringName].asksDns
   if (name === 'backups' || name === 'attachments') return value === true
   if (name === 'failover-region') return value !== 'most-wal'
   if (name === 'stream-ahead') return value === false

@@ -9,7 +9,8 @@ import { worldName } from '#protocol/names.ts'
 import { type Placement, placementInWord, replicasShape, storesShape } from '#protocol/placement.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
 import { patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
-import { commitModes, fencePaths, furtherDataSets, type Steering, steerings } from '#protocol/topology.ts'
+import { type SteeringName, steeringNames } from '#protocol/steering.ts'
+import { commitModes, fencePaths, furtherDataSets } from '#protocol/topology.ts'
 import { diskBytes, dnsTtlS, maxLossMs } from '#protocol/values.ts'
 
 const digits = z.string().regex(/^\d+$/, 'expected a whole number').transform(Number)
@@ -59,7 +60,7 @@ const environment = z.object({
     .default('most-wal')
     .transform((word): unknown => (word.startsWith('[') ? word.slice(1, -1).split(',') : word))
     .pipe(failoverPolicy),
-  FIREDRILL_STEERING: z.enum(steerings).default('glb'),
+  FIREDRILL_STEERING: z.enum(steeringNames).default('glb'),
   FIREDRILL_MAX_LOSS_MS: digits.pipe(maxLossMs).default(5000),
   FIREDRILL_ACCEPT_DATA_LOSS: z.stringbool().default(false),
   FIREDRILL_FENCE_PATH: z.enum(fencePaths).default('in-band'),
@@ -102,7 +103,7 @@ export type WorldConfig = AddressPlan &
     backups: boolean
     attachments: boolean
     failoverRegion: FailoverPolicy
-    steering: Steering
+    steering: SteeringName
     maxLossMs: number
     acceptDataLoss: boolean
     fencePath: (typeof fencePaths)[number]

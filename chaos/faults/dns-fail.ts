@@ -6,6 +6,7 @@ import { firstDataSet } from '#protocol/data-set.ts'
 import { dnsFailureModes, dnsNamesOf, dnsStatus, dnsZone } from '#protocol/dns.ts'
 import { areasOf, isRegion } from '#protocol/layout.ts'
 import { type Area, type Region, regionHosts, regionName } from '#protocol/sites.ts'
+import { steerings } from '#protocol/steering.ts'
 import type { RunningWorld, ServiceName, Target } from '#world/running-world.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { holdOn } from '../held.ts'
@@ -79,10 +80,10 @@ export const dnsFail: FaultHandler<'dns-fail'> = {
   strikes: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
   holds: (layout, target) => servicesOf(layout, target).map(holdOn('dns')),
   lacks: ({ steering }) =>
-    steering === 'dns'
+    steerings[steering].asksDns
       ? null
       : {
-          expected: 'expected topology.steering: dns for dns-fail: with glb no client asks the DNS',
+          expected: `expected topology.steering: dns for dns-fail: with ${steering} no client asks the DNS`,
           found: `steering: ${steering}`,
         },
 

@@ -3,7 +3,7 @@ import { decode, encode, type Answer } from 'dns-packet'
 import { dnsNamesOf } from '#protocol/dns.ts'
 import { isRegion, type Layout, siteOfOctet } from '#protocol/layout.ts'
 import { ports, type Area, type Region } from '#protocol/sites.ts'
-import type { Steering as SteeringName } from '#protocol/topology.ts'
+import type { SteeringName } from '#protocol/steering.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Steering } from './observed.ts'
 

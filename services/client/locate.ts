@@ -3,13 +3,13 @@ import { lookup } from 'node:dns/promises'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import { dnsNamesOf } from '#protocol/dns.ts'
 import { type Area, ports } from '#protocol/sites.ts'
-import type { Steering } from '#protocol/topology.ts'
+import type { SteeringName } from '#protocol/steering.ts'
 import { createNameCache } from './resolve.ts'
 
 /** `http://host:port` for one operation. Rejects if the name cannot be resolved: then nothing was sent. */
 export type Locate = (kind: 'write' | 'read') => Promise<string>
 
-const ways: Readonly<Record<Steering, (area: Area, dataSet: DataSet) => Locate | Promise<Locate>>> = {
+const ways: Readonly<Record<SteeringName, (area: Area, dataSet: DataSet) => Locate | Promise<Locate>>> = {
   glb: (area, dataSet) => () => Promise.resolve(`http://glb.${area}:${portsOf(dataSet).glb}`),
 
   async dns(area, dataSet) {
@@ -23,6 +23,6 @@ const ways: Readonly<Record<Steering, (area: Area, dataSet: DataSet) => Locate |
   },
 }
 
-export async function locateBy(steering: Steering, area: Area, dataSet: DataSet): Promise<Locate> {
+export async function locateBy(steering: SteeringName, area: Area, dataSet: DataSet): Promise<Locate> {
   return await ways[steering](area, dataSet)
 }

@@ -3,6 +3,7 @@ import { otherRegions, valueOf } from '#protocol/layout.ts'
 import { isCold } from '#protocol/patterns/patterns.ts'
 import { inForce, provisionOrder, type ProvisionRequest } from '#protocol/provisioner.ts'
 import type { Region } from '#protocol/sites.ts'
+import { steerings } from '#protocol/steering.ts'
 import { reasonGiven } from '#runtime/call-refused.ts'
 import { until } from '#runtime/wait.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
@@ -86,7 +87,7 @@ export async function scaleDown(
   const { topology } = world
   if (!hasStandbySize(topology)) return
   if (isCold(topology.pattern)) await untilArchived(world, primary, signal)
-  const drainMs = hasClients ? noticedWithinMs + (topology.steering === 'dns' ? topology['dns-ttl'] : 0) : 0
+  const drainMs = hasClients ? noticedWithinMs + (steerings[topology.steering].asksDns ? topology['dns-ttl'] : 0) : 0
   for (const region of otherRegions(topology, primary))
     await orderSize(world, { region, size: 'standby', epoch, drainMs })
 }
