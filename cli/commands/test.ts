@@ -24,8 +24,8 @@ const patterns: Readonly<Record<Exclude<Part, 'all'>, string>> = {
 }
 /** `property` is within `unit`. With `more-worlds` a slow machine would not end within CI's 45 minutes. */
 const byNameOnly: readonly Part[] = ['property', 'more-worlds']
-/** Of the integration tests: each takes minutes, and the first about ten. */
-const longest = ['world', 'agent', 'two-drivers']
+/** Of the integration tests: each takes minutes. */
+const longest = ['agent', 'two-drivers', 'guard']
 /** Looks at what the tests left. */
 const afterwards = 'test/afterwards/**/*.test.ts'
 
@@ -41,7 +41,7 @@ export function registerTest(program: Command): void {
           .flatMap((each) => globSync(patterns[each], { cwd: checkout }))
       const unit = { files: files('unit', 'property'), concurrency: 2 }
       const inDocker = [
-        // Half of what an integration test does is waiting.
+        // Half of what an integration test does is waiting. None has a whole world: its containers would starve the other lanes.
         { files: longestFirst(files('integration')), concurrency: 3 },
         // Two worlds at once are more than two processors can carry, and drills judge how fast a world is: one at a time.
         { files: files('shared-world'), concurrency: 1 },

@@ -123,7 +123,8 @@ export class AgentNode {
     reply: Shape,
   ): Promise<z.infer<Shape>> {
     const order = method === 'POST' ? orderFor('orders', body as object) : undefined
-    const timeoutMs = 20_000
+    // A promotion is answered with its first quorum, which may wait for the rewind of another node.
+    const timeoutMs = 60_000
     return call({ method, authority: this.#authority, path, token: secrets.control, body: order, reply, timeoutMs })
   }
 

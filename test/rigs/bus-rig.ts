@@ -8,6 +8,7 @@ import type { Region } from '#protocol/sites.ts'
 import { KafkaError, type FetchedRecord, type KafkaSession } from '#runtime/kafka.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
 import { Session } from '#runtime/postgres.ts'
+import { untilAnswered } from '#runtime/wait.ts'
 import { eventually, Rig, type ImageName, type RigContainer, type StartedRigContainer } from './rig.ts'
 
 const pickPort = new RandomPortGenerator()
@@ -139,7 +140,10 @@ export class KafkaBox extends Box {
   ): Promise<void> {
     const trace = isCopy ? { [bridgeHeaders.topicId]: 'elsewhere', [bridgeHeaders.offset]: '0' } : {}
     await this.use(async (session) => {
-      await session.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
+      // A busy broker leads a new topic later than one call waits.
+      const make = (): Promise<void> =>
+        session.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
+      await untilAnswered(make, 60_000, new AbortController().signal)
       for (let at = 0; at < ids.length; at += atATime) {
         const records = ids.slice(at, at + atATime).map((id) => {
           const own = { [eventHeaders.id]: id, [eventHeaders.origin]: origin, [eventHeaders.epoch]: String(epoch) }

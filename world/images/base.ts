@@ -9,6 +9,12 @@ import { EnvironmentError } from '../host/environment-error.ts'
 
 const pulledBase = 'debian:trixie-slim'
 const madeBase = 'firedrill-base:trixie'
+/** No sync for each file, no translations, and no downloads or caches kept in a layer: every build that follows is faster. */
+const asDebiansImage = [
+  '--dpkgopt=force-unsafe-io',
+  '--aptopt=Acquire::Languages "none"',
+  `--customize-hook=echo 'APT::Keep-Downloaded-Packages "false"; Dir::Cache::srcpkgcache "";' > "$1/etc/apt/apt.conf.d/keep-nothing"`,
+]
 const firstWordTimeoutMs = 15_000
 /** Without root mmdebstrap takes a range of the user's ids (user_namespaces(7)), which newuidmap hands out. */
 const withoutRoot =
@@ -90,7 +96,7 @@ async function make({ docker, note, signal }: BaseRequest): Promise<void> {
     await installPackages(['mmdebstrap'], note)
   }
   note('making Debian trixie with mmdebstrap')
-  const argv = ['--variant=minbase', '--aptopt=Acquire::Retries "3"', 'trixie', '-']
+  const argv = ['--variant=minbase', '--aptopt=Acquire::Retries "3"', ...asDebiansImage, 'trixie', '-']
   const child = spawn('mmdebstrap', argv, { stdio: ['ignore', 'pipe', 'pipe'], signal })
   let words = ''
   child.stderr.on('data', (chunk: Buffer) => {

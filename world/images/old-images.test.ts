@@ -3,10 +3,15 @@ import assert from 'node:assert/strict'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { after, test } from 'node:test'
 import type Dockerode from 'dockerode'
 import { imageNames } from './build-images.ts'
 import { type OwnImage, removeOldImages, tooOld } from './old-images.ts'
+
+// Not the machine's own lock of builds: the tests' images are being built meanwhile.
+const locks = await mkdtemp(join(tmpdir(), 'firedrill-locks-'))
+process.env['XDG_RUNTIME_DIR'] = locks
+after(() => rm(locks, { recursive: true }))
 
 const hourMs = 3_600_000
 const nowMs = Date.parse('2026-11-23T12:00:00Z')
