@@ -1,4 +1,4 @@
-// Two drivers of one world, in all orders: another temporary folder, another checkout, another user. The second one is refused by the
+// Two drivers of one world, each kind once on each side: another temporary folder, another checkout, another user. The second one is refused by the
 // name of the first, and nothing is healed by a stranger.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -85,10 +85,8 @@ describe('two drivers', () => {
   for (const [first, second] of [
     ['here', 'another temporary folder'],
     ['another temporary folder', 'another checkout'],
-    ['another checkout', 'here'],
-    ['here', 'another user'],
+    ['another checkout', 'another user'],
     ['another user', 'here'],
-    ['another user', 'another checkout'],
   ] as const)
     test(`${second} is refused while ${first} drives`, async (context) => {
       const [holding, coming] = [origins.get(first), origins.get(second)]

@@ -17,6 +17,7 @@ import { removeWorld } from '#world/down.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { runSql } from '#world/view/backups.ts'
 import { firedrill } from '../rigs/firedrill.ts'
+import { presentOf } from '../rigs/present-of.ts'
 import { tryFault, untilHealthy } from '../rigs/try-fault.ts'
 import { testWorldName } from '../rigs/world-name.ts'
 
@@ -61,11 +62,13 @@ void test('a region is restored from the backup before the damaged one, once the
     ...settings,
   )
   assert.notEqual(stdout, '', stderr)
-  const { rto, rpo, splitBrain, faults, checks, epochs, interruption, drill } = journalShape.parse(JSON.parse(stdout))
+  const { rto, rpo, lost, splitBrain, faults, checks, epochs, interruption, drill } = journalShape.parse(JSON.parse(stdout))
   assert.equal(interruption, null)
   assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
   assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
   assert.ok((rpo.postgres.windowMs ?? Number.NaN) < 60_000, drill)
+  assert.equal(rpo.postgres.lostCount, lost.postgres.length)
+  assert.deepEqual(await presentOf(world, lost.postgres, a), [], 'named as lost, and there')
   assert.deepEqual([splitBrain.count, faults.filter(({ outside }) => outside)], [0, []], drill)
   for (const name of ['the world equals a fresh one', 'stores of all regions agree'])
     assert.equal(checks.find((each) => each.name === name)?.status, 'pass', `${drill}: ${name}`)

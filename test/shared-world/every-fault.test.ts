@@ -9,7 +9,7 @@ import { tryFault, untilHealthy } from '../rigs/try-fault.ts'
 
 const elsewhere: ReadonlySet<FaultKind> = new Set([
   ...[...networkForms.map(([form]) => form), ...storeForms].map(({ kind }) => kind),
-  // It needs a Postgres with a disk of its own: ../own-world/region-loss-lagging.test.ts has one.
+  // It needs a Postgres with a disk of its own: ../more-worlds/region-loss-lagging.test.ts has one.
   'disk-full',
   // They need backups: ../own-world/cold-standby.test.ts has them.
   'bad-delete',

@@ -1,5 +1,5 @@
 // A region is lost for real and comes back: with `commit: quorum` nothing is lost. Holds are short, and no figure of speed is judged:
-// machines differ. What `commit: async` loses: ../own-world/region-loss-lagging.test.ts.
+// machines differ. What `commit: async` loses: ../more-worlds/region-loss-lagging.test.ts.
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

@@ -2,14 +2,13 @@
 // short, and no figure of speed is judged: machines differ. Each Postgres has a disk of its own, which is filled afterwards.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { Client } from 'pg'
 import { journal as journalShape } from '#protocol/journal.ts'
-import { ports } from '#protocol/sites.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorld } from '#world/docker/docker-world.ts'
 import { removeWorld } from '#world/down.ts'
 import { firedrill } from '../rigs/firedrill.ts'
+import { presentOf } from '../rigs/present-of.ts'
 import { tryFault } from '../rigs/try-fault.ts'
 import { testWorldName } from '../rigs/world-name.ts'
 
@@ -26,27 +25,6 @@ const settings = [
   'method[10].hold=3s',
 ].flatMap((each) => ['--set', each])
 
-/** Which of the orders the primary's Postgres holds, asked without any of the drill's own code. */
-async function presentOf(ids: readonly string[], region: string): Promise<readonly string[]> {
-  await using opened = await openWorld(world)
-  const forward = await opened.gateway.forward(`postgres.${region}`, ports.postgres)
-  const client = new Client({
-    host: '127.0.0.1',
-    port: forward.port,
-    user: 'firedrill',
-    password: opened.secrets.postgres,
-    database: 'firedrill',
-  })
-  try {
-    await client.connect()
-    const { rows } = await client.query<{ id: string }>('SELECT id FROM orders WHERE id = ANY ($1)', [ids])
-    return rows.map(({ id }) => id)
-  } finally {
-    await client.end()
-    await forward.close()
-  }
-}
-
 after(async () => {
   await removeWorld(dockerOf(loadHostConfig()), world)
 })
@@ -62,7 +40,7 @@ void test('each order that region-loss-lagging names as lost was acked and is tr
   assert.equal(journal.rpo.postgres.lostCount, lost.length)
   assert.equal(journal.splitBrain.count, 0)
   const primary = journal.epochs.at(-1)?.region ?? 'a'
-  assert.deepEqual(await presentOf(lost, primary), [])
+  assert.deepEqual(await presentOf(world, lost, primary), [])
   assert.equal(journal.objectives.find((each) => each.name === 'lost-writes')?.status, 'met')
 })
 
