@@ -47,7 +47,7 @@ export function patternRows(
     'RTO, as guides say': ({ pattern }) => [patterns[pattern].quoted.rto],
     'RPO, as guides say': ({ pattern }) => [patterns[pattern].quoted.rpo],
     drills: ({ runs }) => [String(runs.length)],
-    'operations per second': ({ rate }) => [String(rate)],
+    load: ({ rate }) => [`${rate} operations/s`],
     'RTO, first write': ({ runs }) => spread(runs, 'firstWriteMs', formatMs),
     'RTO, restored': ({ runs }) => spread(runs, 'restoredMs', formatMs),
     RPO: ({ runs }) => spread(runs, 'rpoMs', formatMs),

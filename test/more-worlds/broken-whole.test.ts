@@ -78,27 +78,26 @@ describe('a world', () => {
     assert.deepEqual(await leftInWorld(world), [])
   })
 
-
-    test('all of whose containers ended, and most of which Docker has no more, is brought back whole by heal', async () => {
-      // One after another: Docker may keep networks of which many end at once.
-      for (const each of targetsOf(world.topology)) await world.kill([each])
-      world.gateway.close()
-      assert.match((await firedrill('status', '--world', name)).stdout, /0 of 37 containers run[^]*start it: .*heal/)
-      for (const { site, id } of await world.containers())
-        if (site !== a) await docker.getContainer(id).remove({ force: true })
-      const refused = await firedrill('up', '--world', name)
-      assert.match(refused.stderr, /bring it back: \.\/firedrill heal/)
-      const { exitCode, stdout, stderr } = await firedrill('heal', '--world', name)
-      assert.equal(exitCode, 0, stdout + stderr)
-      world = await openWorldOn(docker, name)
-      const started = (await world.containers()).map(async ({ id, service }) => {
-        const { State: state } = await docker.getContainer(id).inspect()
-        return { service, atMs: Date.parse(state.StartedAt) }
-      })
-      const [first] = (await Promise.all(started)).toSorted((left, right) => left.atMs - right.atMs)
-      assert.equal(first?.service, 'wan', 'among all others it took more than 20 s to start on a busy machine')
-      assert.match((await firedrill('up', '--world', name, '--recreate', '--dry-run')).stdout, /deletes \d+ orders/)
+  test('all of whose containers ended, and most of which Docker has no more, is brought back whole by heal', async () => {
+    // One after another: Docker may keep networks of which many end at once.
+    for (const each of targetsOf(world.topology)) await world.kill([each])
+    world.gateway.close()
+    assert.match((await firedrill('status', '--world', name)).stdout, /0 of 37 containers run[^]*start it: .*heal/)
+    for (const { site, id } of await world.containers())
+      if (site !== a) await docker.getContainer(id).remove({ force: true })
+    const refused = await firedrill('up', '--world', name)
+    assert.match(refused.stderr, /bring it back: \.\/firedrill heal/)
+    const { exitCode, stdout, stderr } = await firedrill('heal', '--world', name)
+    assert.equal(exitCode, 0, stdout + stderr)
+    world = await openWorldOn(docker, name)
+    const started = (await world.containers()).map(async ({ id, service }) => {
+      const { State: state } = await docker.getContainer(id).inspect()
+      return { service, atMs: Date.parse(state.StartedAt) }
     })
+    const [first] = (await Promise.all(started)).toSorted((left, right) => left.atMs - right.atMs)
+    assert.equal(first?.service, 'wan', 'among all others it took more than 20 s to start on a busy machine')
+    assert.match((await firedrill('up', '--world', name, '--recreate', '--dry-run')).stdout, /deletes \d+ orders/)
+  })
 })
 
 test('a busy world is refused with who is busy; after a kill the lock is taken over, and heal finishes the world', async () => {
@@ -120,4 +119,3 @@ test('a busy world is refused with who is busy; after a kill the lock is taken o
   assert.equal(removed.exitCode, 0, removed.stderr)
   assert.equal(await leftOnMachine(docker, world), keptByDocker(removed.stderr), removed.stderr)
 })
-

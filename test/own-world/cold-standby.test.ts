@@ -62,7 +62,9 @@ void test('a region is restored from the backup before the damaged one, once the
     ...settings,
   )
   assert.notEqual(stdout, '', stderr)
-  const { rto, rpo, lost, splitBrain, faults, checks, epochs, interruption, drill } = journalShape.parse(JSON.parse(stdout))
+  const { rto, rpo, lost, splitBrain, faults, checks, epochs, interruption, drill } = journalShape.parse(
+    JSON.parse(stdout),
+  )
   assert.equal(interruption, null)
   assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
   assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
