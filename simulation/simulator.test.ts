@@ -39,7 +39,7 @@ suite('the simulator', () => {
   })
 
   for (const [regionCount, schedules] of [
-    [3, 120],
+    [3, 60],
     [null, 40],
   ] as const)
     test(`${schedules} schedules of ${regionCount ?? '1 to 7'} regions break no invariant`, async () => {

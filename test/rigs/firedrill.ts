@@ -1,5 +1,4 @@
 // The tool as people run it, in a process of its own.
-import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
 import { type Ended, run } from '#world/host/child-process.ts'
@@ -39,12 +38,4 @@ export async function firedrillWith(
   } finally {
     clearTimeout(timer)
   }
-}
-
-/** The command, for a test that reads what it says meanwhile, or ends it. */
-export function startFiredrill(...argv: readonly string[]): ReturnType<typeof spawn> {
-  return spawn(process.execPath, [commandLine, ...argv], {
-    cwd: checkout,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
 }

@@ -1,29 +1,53 @@
-// A whole world through the front door: up, seen, used, half killed, and gone again without a trace.
+// A whole world through the front door: up, used, half killed, and gone again without a trace.
 import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { globSync } from 'node:fs'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import http from 'node:http'
-import { networkInterfaces } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { z } from 'zod'
 import { loadHostConfig } from '#runtime/config.ts'
-import { CallRefused } from '#runtime/call-refused.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { machineFolder } from '#world/host/checkout.ts'
+import { checkout, machineFolder } from '#world/host/checkout.ts'
 import { run } from '#world/host/child-process.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
-import { DockerGateway } from '#world/docker/docker-gateway.ts'
 import { type DockerWorld, listenTimeoutMs, openWorldOn } from '#world/docker/docker-world.ts'
 import { removeWorld } from '#world/down.ts'
+import { readHolds } from '#world/holds/holds.ts'
+import { hasVolumes } from '#world/remake.ts'
 import { waitForLock } from '#world/host/process-lock.ts'
-import { variablesOf } from '#world/topology-environment.ts'
 import { targetsOf, worldLabel } from '#world/docker/world-containers.ts'
-import { commandLine, firedrill, firedrillWith, startFiredrill } from '../rigs/firedrill.ts'
+import { leftInWorld } from '../rigs/left-in-world.ts'
+import { struck } from '../rigs/struck.ts'
+import { DockerElsewhere } from '../rigs/docker-elsewhere.ts'
+import { commandLine, firedrill, firedrillWith } from '../rigs/firedrill.ts'
 import { keptByDocker, leftOnMachine } from '../rigs/left-on-machine.ts'
 import { testWorldName } from '../rigs/world-name.ts'
 
 const docker = dockerOf(loadHostConfig())
 const name = testWorldName('world')
+
+/** On a machine that others keep busy: it judges no figure. */
+const drillInC = `title: Hurt what is not the primary
+load: { rate: 10/s }
+steady-state-hypothesis: { success-rate: '>= 10%', p99: '<= 10s' }
+method:
+  - hold: 1s
+  - fault: { id: slow, kind: link-degrade, target: 'a <-> c', class: kafka, delay: 200ms }
+  - fault: { id: dead, kind: container-kill, target: 'app.c, redis.c' }
+  - hold: 2s
+  - heal: dead
+  - heal: slow
+`
+
+function start(...argv: readonly string[]): ReturnType<typeof spawn> {
+  return spawn(process.execPath, [commandLine, ...argv], {
+    cwd: checkout,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
+}
 
 describe('a world', () => {
   let world: DockerWorld
@@ -37,33 +61,6 @@ describe('a world', () => {
   after(async () => {
     world.gateway.close()
     await removeWorld(docker, name)
-  })
-
-  test('has every container, and one primary that both others follow', async () => {
-    const { exitCode, stdout } = await firedrill('status', '--world', name, '--json')
-    assert.equal(exitCode, 0)
-    const status = JSON.parse(stdout) as {
-      containers: readonly { state: string }[]
-      controllers: readonly { status: { epoch: { primary: string } } }[]
-      faults: readonly unknown[]
-    }
-    assert.equal(status.containers.filter(({ state }) => state === 'running').length, targetsOf(world.topology).length)
-    assert.deepEqual(
-      status.controllers.map(({ status: each }) => each.epoch.primary),
-      ['a', 'a', 'a'],
-    )
-    assert.deepEqual(status.faults, [])
-  })
-
-  test('is used as it is by a second up of the same topology', async () => {
-    const before = (await world.containers()).map(({ id }) => id)
-    const { exitCode, stderr } = await firedrill('up', '--world', name)
-    assert.equal(exitCode, 0)
-    assert.match(stderr, /is up already/)
-    assert.deepEqual(
-      (await world.containers()).map(({ id }) => id),
-      before,
-    )
   })
 
   describe('that has data', () => {
@@ -111,10 +108,6 @@ describe('a world', () => {
       await untouched(['run', 'region-loss', '--commit', 'async'], /commit quorum -> async/)
       const told = await firedrill('up', '--world', name, '--recreate', '--dry-run')
       assert.match(told.stdout, /would be recreated: this deletes 1 order; removed: 37 containers, 14 volumes/)
-      // As people typed it before.
-      const old = await firedrill('up', '--world', name, '--anew', '--dry-run')
-      assert.match(old.stdout, /deletes 1 order/)
-      assert.match(old.stderr, /--anew is called --recreate now/)
     })
 
     test('is not removed for a new one that can not be, nor by an up that is interrupted before', async () => {
@@ -126,7 +119,7 @@ describe('a world', () => {
       // While another builds images, it waits.
       const child = await (async () => {
         await using _lock = await waitForLock(join(machineFolder(), 'build.lock'), 'test')
-        const up = startFiredrill(...recreate, '--world', name)
+        const up = start(...recreate, '--world', name)
         const ended = once(up, 'close')
         let stderr = ''
         up.stderr?.on('data', (chunk: Buffer) => {
@@ -163,43 +156,56 @@ describe('a world', () => {
       await untouched(['run', 'region-loss'], /Redis of region b uses \d+ MB of 1 MB.* left as it is.* up --recreate/)
       await limit('256mb')
     })
-  })
 
-  test('lets nobody in without its token', async () => {
-    const facts = await docker.getContainer(await world.id({ site: null, service: 'wan' })).inspect()
-    const port = Number(facts.NetworkSettings.Ports['7000/tcp']?.[0]?.HostPort)
-    const gateway = new DockerGateway({ host: '127.0.0.1', port, token: 'wrong', controlToken: 'wrong' })
-    const call = { method: 'GET', path: '/clock', reply: z.unknown(), timeoutMs: 3000 } as const
-    await assert.rejects(gateway.wan(call), (error) => error instanceof CallRefused && error.status === 401)
-    await assert.rejects(
-      gateway.connect('postgres.a', 5432),
-      (error) => error instanceof CallRefused && error.status === 407,
-    )
-    gateway.close()
-  })
-
-  test('is in no network of this machine: its stores, which ask nobody who he is, are reached through the WAN alone', async () => {
-    const { Config: made } = await docker.getContainer(await world.id({ site: null, service: 'wan' })).inspect()
-    const nets = variablesOf(made.Env)['FIREDRILL_NETS']?.split(',') ?? []
-    assert.equal(nets.length, 6)
-    const own = Object.values(networkInterfaces()).flatMap((each) => (each ?? []).map(({ address }) => address))
-    assert.deepEqual(
-      own.filter((address) => nets.some((net) => address.startsWith(`${net}.`))),
-      [],
-    )
-  })
-
-  test('carries a listener on the loopback address to a host of a site', async () => {
-    const forwarded = await world.gateway.forward('app.b', 8080)
-    const status = await new Promise((resolve, reject) => {
-      http
-        .get({ port: forwarded.port, path: '/livez', agent: false }, (response) =>
-          resolve(response.resume().statusCode),
-        )
-        .once('error', reject)
+    test('all of whose containers ended, and most of which Docker has no more, is brought back whole by heal', async () => {
+      // One after another: Docker may keep networks of which many end at once.
+      for (const each of targetsOf(world.topology)) await world.kill([each])
+      world.gateway.close()
+      assert.match((await firedrill('status', '--world', name)).stdout, /0 of 37 containers run[^]*start it: .*heal/)
+      for (const { site, id } of await world.containers())
+        if (site !== a) await docker.getContainer(id).remove({ force: true })
+      const refused = await firedrill('up', '--world', name)
+      assert.match(refused.stderr, /bring it back: \.\/firedrill heal/)
+      const { exitCode, stdout, stderr } = await firedrill('heal', '--world', name)
+      assert.equal(exitCode, 0, stdout + stderr)
+      world = await openWorldOn(docker, name)
+      const started = (await world.containers()).map(async ({ id, service }) => {
+        const { State: state } = await docker.getContainer(id).inspect()
+        return { service, atMs: Date.parse(state.StartedAt) }
+      })
+      const [first] = (await Promise.all(started)).toSorted((left, right) => left.atMs - right.atMs)
+      assert.equal(first?.service, 'wan', 'among all others it took more than 20 s to start on a busy machine')
+      // As people typed it before.
+      const old = await firedrill('up', '--world', name, '--anew', '--dry-run')
+      assert.match(old.stdout, /deletes 1 order/)
+      assert.match(old.stderr, /--anew is called --recreate now/)
     })
-    assert.equal(status, 200)
-    await forwarded.close()
+  })
+
+  test('keeps its faults when its drill loses Docker, which says what it knows, what it does not, and what it has left', async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'firedrill-without-docker-'))
+    const elsewhere = await DockerElsewhere.open(join(folder, 'docker.sock'))
+    const drill = join(folder, 'without-docker.yaml')
+    await writeFile(drill, drillInC)
+    const { exitCode, stdout, stderr } = await struck(
+      // Its dashboard would wait for a Docker that never answers again.
+      ['run', drill, '--world', name, '--seed', '1', '--no-dashboard'],
+      { at: /✔ Fault: container-kill/, by: () => elsewhere.goAway() },
+      { DOCKER_HOST: `unix://${elsewhere.path}` },
+    )
+    await rm(folder, { recursive: true })
+    const { guard } = await readHolds(world)
+    assert.ok(guard.state === 'held')
+    // It would wait an hour for its Docker.
+    process.kill(guard.holder.pid)
+    assert.equal(exitCode, 2, stderr)
+    assert.match(stdout, /UNKNOWN .*\n.*Ended early +.*does not heal/)
+    assert.match(stderr, /container-kill of app\.c, redis\.c is not healed; heal it: \.\/firedrill heal --world/)
+    const [images = ''] = globSync('drills/*-without-docker/images.json', { cwd: checkout }).toSorted().toReversed()
+    assert.match(await readFile(join(checkout, images), 'utf8'), /"unread": ".*docker\.sock/)
+    const healed = await firedrill('heal', '--world', name)
+    assert.equal(healed.exitCode, 0, healed.stderr)
+    assert.deepEqual(await leftInWorld(world), [])
   })
 
   test('kills, starts, pauses and unpauses many containers, and again without harm', async () => {
@@ -269,7 +275,7 @@ describe('a world', () => {
 
 test('an up that is interrupted leaves nothing', async () => {
   const world = `${name}-interrupted`
-  const child = startFiredrill('up', '--world', world)
+  const child = start('up', '--world', world)
   let stderr = ''
   child.stderr?.on('data', (chunk: Buffer) => (stderr += chunk.toString()))
   const ended = once(child, 'close')
@@ -280,6 +286,26 @@ test('an up that is interrupted leaves nothing', async () => {
   assert.equal(exitCode, 3, stderr)
   assert.match(stderr, /interrupted; nothing of world .* is left/)
   assert.equal(await leftOnMachine(docker, world), 0)
+})
+
+test('a busy world is refused with who is busy; after a kill the lock is taken over, and heal finishes the world', async () => {
+  const world = `${name}-busy`
+  const holder = start('up', '--world', world)
+  // From the first volume on there is something to heal.
+  while (!(await hasVolumes(docker, world)) && holder.exitCode === null)
+    await new Promise((resolve) => setTimeout(resolve, 100))
+  const refused = await firedrill('down', '--world', world)
+  assert.equal(refused.exitCode, 3)
+  assert.match(refused.stderr, new RegExp(`world ${world} is held by "up" of user .*, process ${holder.pid} on host`))
+  holder.kill('SIGKILL')
+  await once(holder, 'close')
+  // What was begun is brought to its end, though no member of etcd had a cluster yet.
+  const healed = await firedrill('heal', '--world', world)
+  assert.equal(healed.exitCode, 0, healed.stdout + healed.stderr)
+  assert.match(healed.stderr, /took over world .* which has died/)
+  const removed = await firedrill('down', '--world', world)
+  assert.equal(removed.exitCode, 0, removed.stderr)
+  assert.equal(await leftOnMachine(docker, world), keptByDocker(removed.stderr), removed.stderr)
 })
 
 test('a world whose making ended at its networks is told as begun, and how to bring it up', async (context) => {

@@ -10,6 +10,7 @@ import { liveDrill } from '#protocol/live-drill.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { liveFolder } from '#world/host/world-files.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
+import { removeWorld } from '#world/down.ts'
 import { firedrill } from '../rigs/firedrill.ts'
 import { leftInWorld } from '../rigs/left-in-world.ts'
 import { struck } from '../rigs/struck.ts'
@@ -99,6 +100,8 @@ describe('a drill that ends early', () => {
 
   after(async () => {
     await leaveWorld()
+    // The next file brings up a world of its own.
+    await removeWorld(docker, name)
     await rm(folder, { recursive: true })
   })
 
