@@ -60,7 +60,7 @@ function longestFirst(files: readonly string[]): readonly string[] {
   return files.toSorted((left, right) => rank(left) - rank(right))
 }
 
-/** The unit tests run while the images are built: a build mostly waits for downloads. */
+/** The unit tests run while the images are built: they use the processors when a build waits for a download. */
 async function withImages(unit: TestGroup, inDocker: readonly TestGroup[]): Promise<boolean> {
   const config = hostConfig()
   const engine = await connectEngine(config, say)

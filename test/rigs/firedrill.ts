@@ -6,8 +6,8 @@ import { type Ended, run } from '#world/host/child-process.ts'
 /** What `node` runs. */
 export const commandLine = join(checkout, 'cli', 'main.ts')
 
-/** The longest command of the tests, a drill, takes a third of it on a machine with two processors. */
-const endsWithinMs = 300_000
+/** The longest command of the tests, a drill of cold standby with its `up`, took up to 370 s on two slow processors. */
+const endsWithinMs = 600_000
 
 /**
  * Resolves only when nobody has its pipes open any more, so that a process left behind that held one would be noticed.

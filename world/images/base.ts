@@ -9,7 +9,7 @@ import { EnvironmentError } from '../host/environment-error.ts'
 
 const pulledBase = 'debian:trixie-slim'
 const madeBase = 'firedrill-base:trixie'
-/** No sync for each file, no translations, and no downloads or caches kept in a layer: every build that follows is faster. */
+/** What no build on it needs: a sync for each file, translations, and downloads that stay in a layer. */
 const asDebiansImage = [
   '--dpkgopt=force-unsafe-io',
   '--aptopt=Acquire::Languages "none"',
