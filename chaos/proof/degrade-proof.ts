@@ -143,15 +143,18 @@ export async function proveBandwidth(world: RunningWorld, sample: Sample, bandwi
   return bandwidthBps > widestMeasuredBps ? proveOverflow(world, sample) : proveRate(world, sample, bandwidthBps / 8000)
 }
 
+/** The queue holds 256 KiB. This overflows it at `widestOverflownBps` if it is sent within 380 ms; a busy machine needs 50 ms. */
+const overflowingBurst = { rounds: 1, pauseMs: 0, each: 1000, bytes: 1200 }
+
 async function proveOverflow(world: RunningWorld, { link, ends, class: linkClass }: Sample): Promise<string> {
   const before = countOn(await linkCounters(world), link, linkClass, 'dropped')
   const beganMs = performance.now()
   while (performance.now() - beganMs < proofMs) {
-    await sendDatagrams(world, [ends], { rounds: 1, pauseMs: 0, each: 400, bytes: 1200 })
+    await sendDatagrams(world, [ends], overflowingBurst)
     const dropped = countOn(await linkCounters(world), link, linkClass, 'dropped') - before
-    if (dropped > 0) return `a burst of 480 kB over ${linkName(link)} overflowed its queue: ${dropped} packets dropped`
+    if (dropped > 0) return `a burst of 1.2 MB over ${linkName(link)} overflowed its queue: ${dropped} packets dropped`
   }
-  throw new FaultUnproven(`expected a burst of 480 kB to overflow the queue before ${linkName(link)}, saw no drop`)
+  throw new FaultUnproven(`expected a burst of 1.2 MB to overflow the queue before ${linkName(link)}, saw no drop`)
 }
 
 const spanMs = 250

@@ -85,14 +85,15 @@ export async function runInside(
   return (await world.exec(target, command)).stdout
 }
 
-// Nobody listens there: the answer, if any, is an ICMP error. A socket that has got one refuses one datagram.
+// Nobody listens there: the answer, if any, is an ICMP error. A socket that has got one refuses one datagram, which is sent again.
+// A burst has one socket: one for each datagram takes four times as long, and on a busy machine that fills no link of 10 Mbit/s.
 const discardPort = 9
 const datagrams = `
 rounds=$1 pause=$2 each=$3 bytes=$4; shift 4
 payload=$(printf '%*s' "$bytes" '')
 for ((round = 0; round < rounds; round++)); do
   for host; do
-    for ((i = 0; i < each; i++)); do printf %s "$payload" >/dev/udp/"$host"/${discardPort}; done 2>/dev/null
+    for ((i = 0; i < each; i++)); do printf %s "$payload" || printf %s "$payload"; done 2>/dev/null >/dev/udp/"$host"/${discardPort}
   done
   sleep "$pause"
 done
