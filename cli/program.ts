@@ -64,7 +64,8 @@ export async function createProgram(asked = ''): Promise<Command> {
             text
               .replace(/^error: /, '')
               .replaceAll('\n', ' ')
-              .trim(),
+              .trim()
+              .replace(/\.$/, ''),
           )}; see: ./firedrill --help\n`,
         ),
     })

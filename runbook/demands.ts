@@ -26,7 +26,8 @@ const ofWrites: readonly Name[] = ['rto-first-write', 'rpo', 'lost-writes', 'lon
 const ofOutages: readonly Name[] = ['rto', 'rto-first-write']
 const ofFailbacks: readonly Name[] = ['failback-gap', 'failback-failed']
 
-export function demandProblems(runbook: Runbook): readonly Problem[] {
+/** @param stated the load that the user wrote, of which that of `runbook` may be one home's share: advice is about this one */
+export function demandProblems(runbook: Runbook, stated: Runbook['load']): readonly Problem[] {
   return [
     ...existenceProblems(runbook),
     ...contradictions(runbook),
@@ -36,7 +37,7 @@ export function demandProblems(runbook: Runbook): readonly Problem[] {
     ...endlessProblems(runbook),
     ...stopsOfPurpose(runbook),
     ...leastLatencyProblems(runbook),
-    ...gapProblems(runbook),
+    ...gapProblems(runbook, stated),
     ...returnProblems(runbook),
     ...blindnessProblems(runbook),
     ...expectationProblems(runbook),
@@ -92,13 +93,13 @@ function contradictions(runbook: Runbook): readonly Problem[] {
   const path = at('lost-writes')
   const found = `>= ${least}`
   if (objectives.rpo === 0)
-    return [{ path, expected: 'expected it without rpo: 0s, which demands that nothing is lost', found }]
+    return [{ path, expected: 'expected no lost-writes beside rpo: 0s, which demands that nothing is lost', found }]
   if (topology.commit === 'quorum' && !takesQuorum(runbook))
     return [
       {
         path,
         expected:
-          'expected it with commit: async, or with disk-loss of most Postgres: else a quorum loses no acked write',
+          'expected a world that can lose acked writes: commit: async, pattern: cold-standby, or disk-loss of most Postgres',
         found,
       },
     ]
@@ -250,8 +251,9 @@ function leastDemandMs(name: Name, gapMs: number, lengthMs: number): number {
   return gapMs * Math.max(gapsInDemand, byChance)
 }
 
-function gapProblems(runbook: Runbook): readonly Problem[] {
+function gapProblems(runbook: Runbook, stated: Runbook['load']): readonly Problem[] {
   const { load, objectives } = runbook
+  const share = load.from.length / stated.from.length
   const lengthMs = spanOfSteps(runbook).leastMs
   const demands = (['rto', 'rto-first-write', 'longest-gap', 'failback-gap'] as const).map((name) => ({
     name,
@@ -264,21 +266,22 @@ function gapProblems(runbook: Runbook): readonly Problem[] {
   return all.flatMap(({ name, path, demandedMs }) => {
     const isOfArea = name === 'rto'
     if (demandedMs === undefined || (!isOfArea && load.reads === 1)) return []
-    const gapAt = (rate: number): number => meanGaps({ load: { ...load, rate } })[isOfArea ? 'ofAreaMs' : 'ofWritesMs']
+    const gapAt = (rate: number): number =>
+      meanGaps({ load: { ...load, rate: rate * share } })[isOfArea ? 'ofAreaMs' : 'ofWritesMs']
     const leastAt = (rate: number): number => leastDemandMs(name, gapAt(rate), lengthMs)
     const carries = (rate: number): boolean => demandedMs >= leastAt(rate) - roundingMs
-    if (carries(load.rate)) return []
-    const mostRate = Math.min(mostPerSecond, mostPerSecondOfArea * load.from.length)
+    if (carries(stated.rate)) return []
+    const mostRate = Math.min(mostPerSecond, mostPerSecondOfArea * stated.from.length)
     const rate = leastRate(carries, mostRate)
     const what = isOfArea ? 'two operations of an area' : 'two writes'
-    const leastMs = wholeMs(leastAt(load.rate))
+    const leastMs = wholeMs(leastAt(stated.rate))
     // No load carries a time that is too short for the greatest rate.
     const help = rate === null ? exactMs(leastMs) : `load.rate >= ${rate}/s`
     return [
       {
         path,
-        expected: `expected a time that the load can show (say ${help}): ${what} are ${formatMs(gapAt(load.rate))} apart, which carries ${exactMs(leastMs)} or more`,
-        found: `${exactMs(demandedMs)} with load.rate ${load.rate}/s`,
+        expected: `expected a time that the load can show (say ${help}): ${what} are ${formatMs(gapAt(stated.rate))} apart, which carries ${exactMs(leastMs)} or more`,
+        found: `${exactMs(demandedMs)} with load.rate ${stated.rate}/s`,
       },
     ]
   })

@@ -26,6 +26,14 @@ void test('in active-active each home gets the load of the areas near it, and th
   await shares('objectives.rto-first-write=200ms')
 })
 
+void test('the rate that a refusal advises is that of the whole load, and is accepted', async () => {
+  const demanding = ['topology.pattern=active-active', 'objectives.rto-first-write=200ms']
+  const refusal = await shares(...demanding).then(String, String)
+  const advised = Number(/say load\.rate >= (\d+)\/s.* with load\.rate 60\/s/.exec(refusal)?.[1])
+  await shares(...demanding, `load.rate=${advised}/s`)
+  await assert.rejects(shares(...demanding, `load.rate=${advised - 1}/s`), /say load\.rate/)
+})
+
 void test('in other patterns each data set gets all of it', async () => {
   assert.deepEqual(await shares('topology.more-data-sets={ stock: b }'), ['a: 60 from na,eu,ap', 'b: 60 from na,eu,ap'])
 })

@@ -95,7 +95,12 @@ export function meaningProblems(runbook: Runbook, canApprove: boolean): readonly
   }
   // A rollback may find a fault healed already, or not injected yet.
   for (const leaf of rollbackLeaves(runbook)) look(leaf, { ...past, healed: new Set(), primary: null })
-  return [...problems, ...faultTimeProblems(runbook), ...ofEachHome(runbook, demandProblems), ...loadProblems(runbook)]
+  return [
+    ...problems,
+    ...faultTimeProblems(runbook),
+    ...ofEachHome(runbook, (share) => demandProblems(share, runbook.load)),
+    ...loadProblems(runbook),
+  ]
 }
 
 function stepProblems(
@@ -168,7 +173,7 @@ function faultProblems(
   if ('class' in fault && fault.class === 'objects' && !hasObjectStores(layout))
     problems.push({
       path: [...path, 'class'],
-      expected: 'expected it with topology.backups or topology.attachments',
+      expected: 'expected topology.backups or topology.attachments for links of this class',
       found: 'no object stores',
     })
   const handler = handlerOf(fault.kind)

@@ -34,7 +34,7 @@ function misfit(topology: Patterned): string | null {
   if (usersHaveHomes !== true) return null
   if (impliesTooMany(topology))
     return `in a world of more than ${mostFurtherDataSets + 1} regions: it can't have a data set for each`
-  if (topology.commit === 'async') return `with commit: async: ${topology.pattern} needs commit: quorum`
+  if (topology.commit === 'async') return `where commit is async, since ${topology.pattern} needs commit: quorum`
   const homes = homesOf(topology)
   const lonely = homes.find((home) => regions.includes(home) && areasUsing(topology, home, homes).length === 0)
   return lonely === undefined ? null : `where no client area is near region ${lonely}: it would be home to nobody`

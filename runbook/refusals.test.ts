@@ -144,13 +144,13 @@ for (const [objectives, load, method, expected] of [
     '{ rpo: 0s, lost-writes: ">= 1" }',
     '{ rate: 100/s }',
     [cut(), 'hold: 9s'],
-    /lost-writes: expected it without rpo: 0s/,
+    /lost-writes: expected no lost-writes beside rpo: 0s/,
   ],
   [
     '{ lost-writes: ">= 1" }',
     '{ rate: 100/s }',
     [cut(), 'hold: 9s'],
-    /lost-writes: expected it with commit: async, or with disk-loss of most Postgres: else a quorum loses no acked write, found >= 1/,
+    /lost-writes: expected a world that can lose acked writes: commit: async, pattern: cold-standby, or disk-loss of most Postgres, found >= 1/,
   ],
   [
     '{ rpo: 0s }',
