@@ -17,6 +17,11 @@ const refusals: readonly (readonly [string, RegExp])[] = [
   ['--dry-run --for 1h --rate 1000/s', /expected at most \d+ writes/],
   ['--dry-run --rate 50/m', /^--rate: expected a whole number from 1 to 1000, saw "50\/m"/],
   ['--dry-run --pattern pilot-light', /^expected a pattern whose regions all run/],
+  [
+    '--dry-run --pattern active-active --set pattern=pilot-light',
+    /^expected one pattern, saw --pattern active-active and --set/,
+  ],
+  ['--dry-run --for 1m --mtbf 10s --mttr 24h --seed 7', /^expected a soak of at most .*shorten --for or --mttr$/],
   ['--dry-run --json', /cannot be used with/],
   ['--recompute latest --for 1m', /cannot be used with/],
   ['--recompute no-such-soak', /^expected a drill with a journal\.json/],

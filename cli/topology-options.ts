@@ -17,6 +17,8 @@ export interface TopologyOptions {
   readonly set: readonly string[]
 }
 
+const topologySetting = /^(?:topology\.)?([a-z-]+)=(.*)$/
+
 export function addTopologyOptions(command: Command): Command {
   return addTopologyFile(command)
     .addOption(new Option('--pattern <name>', 'what standby regions run').choices(patternNames))
@@ -43,16 +45,33 @@ export async function statedBy(options: TopologyOptions): Promise<StatedTopology
   const values: Record<string, unknown> =
     options.topology === undefined ? {} : { ...(await loadTopology(options.topology)) }
   for (const each of options.set) {
-    const match = /^(?:topology\.)?([a-z-]+)=(.*)$/.exec(each)
+    const match = topologySetting.exec(each)
     if (match?.[1] === undefined)
       throw new EnvironmentError(
         `--set: expected key=value with a key of the topology, such as max-loss=2s, saw ${JSON.stringify(each)}`,
       )
     values[match[1]] = valueOf(match[2] ?? '')
   }
-  for (const key of ['pattern', 'commit', 'home', 'steering'] as const)
-    if (options[key] !== undefined) values[key] = options[key]
-  return values
+  const { pattern, commit, home, steering } = options
+  return { ...values, ...Object.fromEntries(shortOptions({ pattern, commit, home, steering }, options.set)) }
+}
+
+/**
+ * Those that are given of the options that are short for `--set topology.KEY=VALUE`.
+ * @throws EnvironmentError where a `--set` gives the same key another value
+ */
+export function shortOptions(
+  short: Readonly<Record<string, string | undefined>>,
+  set: readonly string[],
+): readonly (readonly [string, string])[] {
+  return Object.entries(short).flatMap(([key, value]) => {
+    if (value === undefined) return []
+    const other = set
+      .map((each) => topologySetting.exec(each))
+      .find((match) => match?.[1] === key && valueOf(match[2] ?? '') !== value)
+    if (other === undefined) return [[key, value] as const]
+    throw new EnvironmentError(`expected one ${key}, saw --${key} ${value} and --set ${other?.[0]}: leave one out`)
+  })
 }
 
 /** @throws EnvironmentError that names the value, and what `statedBy` throws */

@@ -8,7 +8,7 @@ import { exitCodes } from '#protocol/journal.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { pricesOption } from '../prices-option.ts'
-import { duration, print, say } from '../shared.ts'
+import { duration, print } from '../shared.ts'
 
 interface Options {
   readonly rto?: number
@@ -40,7 +40,7 @@ async function giveAdvice({ rto, rpo, budget, prices, json }: Options): Promise<
     throw new EnvironmentError('expected both --rto and --rpo, such as: ./firedrill advise --rto 15m --rpo 1m')
   const sheet = await loadPrices(prices)
   const drillsFolder = join(checkout, 'drills')
-  const stored = await allComparisons(drillsFolder, say)
+  const stored = await allComparisons(drillsFolder)
   const advice = advise(stored, { rtoMs: rto, rpoMs: rpo, budget: budget ?? null }, sheet)
   if (advice.candidates.every(({ drills }) => drills === 0))
     throw new EnvironmentError(

@@ -36,7 +36,7 @@ import {
   worldOption,
   worldWords,
 } from '../shared.ts'
-import { addTopologyFile, collect } from '../topology-options.ts'
+import { addTopologyFile, collect, shortOptions } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
 import { sayDashboard } from '../say-dashboard.ts'
 
@@ -182,7 +182,11 @@ async function everyRunbook(how: Parameters<typeof loadRunbooks>[1]): Promise<re
 }
 
 function settingsOf({ pattern, commit, set }: RunOptions): readonly string[] {
-  const short = Object.entries({ pattern, commit }).filter(([, value]) => value !== undefined)
+  // Without `topology.` a setting names a parameter.
+  const short = shortOptions(
+    { pattern, commit },
+    set.filter((each) => each.startsWith('topology.')),
+  )
   return [...set, ...short.map(([key, value]) => `topology.${key}=${value}`)]
 }
 

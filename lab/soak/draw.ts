@@ -5,6 +5,7 @@ import { faultSpec } from '#protocol/faults.ts'
 import { usualPattern } from '#protocol/patterns/patterns.ts'
 import type { runbook as runbookShape } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { longestDrillMs } from '#protocol/values.ts'
 import { meaningProblemsOfFault } from '#runbook/meaning.ts'
 import type { StatedTopology } from '#runbook/topology-file.ts'
 import { type LoadedRunbook, parseRunbook } from '#runbook/validate.ts'
@@ -41,6 +42,7 @@ type StepWords = Words['method'][number]
 const mostFaults = 150
 /** Generous: a region that was away for long is copied anew. */
 const wholeWithin = '5m'
+const lastHoldMs = 5000
 
 /**
  * @throws EnvironmentError for a soak that can't be
@@ -85,12 +87,16 @@ function drawMethod({ seed, forMs, mtbfMs, mttrMs, topology }: SoakPlan): readon
     if (upMs === leftMs) break
     // The last repair is not cut short at the end: that would flatter the MTTR.
     const repairMs = times.around(mttrMs)
+    if (forMs - leftMs + upMs + repairMs + lastHoldMs > longestDrillMs)
+      throw new EnvironmentError(
+        `expected a soak of at most ${exactMs(longestDrillMs)}, saw a repair of ${exactMs(repairMs)} that ends later with seed ${seed}: shorten --for or --mttr`,
+      )
     const id = `f${number}`
     steps.push({ fault: { id, ...drawSensible(faults, topology) } }, { hold: `${repairMs}ms` }, { heal: id })
     leftMs = Math.max(1, leftMs - upMs - repairMs)
   }
   // The last outage has a length only if service is seen to be back.
-  return [...steps, { hold: '5s' }, { 'wait-for': { event: 'steady', within: '60s' } }]
+  return [...steps, { hold: `${lastHoldMs}ms` }, { 'wait-for': { event: 'steady', within: '60s' } }]
 }
 
 /** Some faults would do nothing in some worlds, such as a cut from other regions where there are none: these are drawn again. */
