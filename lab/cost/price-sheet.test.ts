@@ -19,6 +19,7 @@ void test('each mistake is one line with its place', () => {
     ['  to-clients-gib: 7\n', '', /^own\.yaml:5:3: prices\.to-clients-gib: expected a price .*, found nothing$/],
     ['gib: 7', 'gib: -7', /^own\.yaml:8:19: prices\.to-clients-gib: expected a price of 0 or more.*, found -7$/],
     ['gib: 7', 'gib: $7', /^own\.yaml:8:19: .*found "\$7"$/],
+    ['gib: 7', 'gib: 1e308', /^own\.yaml:8:19: .*expected a price of at most/],
     ['gib: 7', 'gib: .inf', /^own\.yaml:8:19: .*found Infinity$/],
     ['gib: 7', 'gib: 7\n  tax: 1', /^own\.yaml:9:3: .*found the key "tax"$/],
     ['2026-01-01', 'today', /^own\.yaml:2:7: date: expected a date.*$/],

@@ -13,7 +13,7 @@ const kind: OptionFile = {
 
 const priceWords = 'expected a price of 0 or more, such as 0.04'
 /** None has a default: what is left out would be free. */
-const price = z.number({ error: priceWords }).min(0, priceWords)
+const price = z.number({ error: priceWords }).min(0, priceWords).max(1e9, 'expected a price of at most 1000000000')
 const sourceWords = 'expected text that says where the prices are from'
 const currencyWords = 'expected a currency of three capital letters, such as USD'
 

@@ -59,16 +59,17 @@ void test('the budget is held against the latest known cost; an unknown one is n
   assert.equal(advise([stored, unpriced], demands, sheet).advised, 'warm-standby')
 })
 
-void test('a comparison is read as it was written, and is no drill; a damaged one is told', async (context) => {
+void test('a comparison is read as it was written, and is no drill; a damaged one is refused', async (context) => {
   const drills = await mkdtemp(join(tmpdir(), 'comparisons-'))
   context.after(() => rm(drills, { recursive: true }))
-  const said: string[] = []
-  const say = (line: string): unknown => said.push(line)
-  assert.deepEqual(await allComparisons(drills, say), [])
+  assert.deepEqual(await allComparisons(drills), [])
   assert.equal(await writeComparison(drills, stored), join(drills, 'patterns', '2026-01-02T03-04-05Z'))
+  assert.deepEqual(await allComparisons(drills), [stored])
   const damaged = await writeComparison(drills, { ...stored, startedAt: '2026-02-02T00:00:00.000Z' })
   await writeFile(join(damaged, 'patterns.json'), '{}')
-  assert.equal((await allDrills(drills, say)).size, 0)
-  assert.deepEqual(await allComparisons(drills, say), [stored])
-  assert.match(said.join('\n'), /^left out: .*patterns\.json: schemaVersion: .*$/)
+  assert.equal((await allDrills(drills, (line) => assert.fail(line))).size, 0)
+  await assert.rejects(
+    allComparisons(drills),
+    /patterns\.json: expected a comparison .* schemaVersion: .*remove its folder/,
+  )
 })

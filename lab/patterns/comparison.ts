@@ -8,6 +8,7 @@ import { patternNames } from '#protocol/patterns/patterns.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
 import { finishedRun } from '../bench/state.ts'
 import { costPerMonth, regionUse } from '../cost/cost.ts'
 import type { PriceSheet } from '../cost/price-sheet.ts'
@@ -67,11 +68,11 @@ export async function writeComparison(drillsFolder: string, measured: Comparison
   return folder
 }
 
-/** The oldest first. One that can't be read is left out and told. */
-export async function allComparisons(
-  drillsFolder: string,
-  say: (line: string) => unknown,
-): Promise<readonly Comparison[]> {
+/**
+ * The oldest first.
+ * @throws EnvironmentError for one that can't be read: it may hold the drill that missed an objective
+ */
+export async function allComparisons(drillsFolder: string): Promise<readonly Comparison[]> {
   const folder = comparisonsFolder(drillsFolder)
   const names = existsSync(folder) ? (await readdir(folder)).toSorted() : []
   const found: Comparison[] = []
@@ -79,7 +80,11 @@ export async function allComparisons(
     try {
       found.push(comparison.parse(JSON.parse(await readFile(file, 'utf8'))))
     } catch (error) {
-      say(`left out: ${file}: ${error instanceof z.ZodError ? firstIssue(error) : messageOf(error)}`)
+      const seen = error instanceof z.ZodError ? firstIssue(error) : messageOf(error)
+      throw new EnvironmentError(
+        `${file}: expected a comparison of patterns, saw: ${seen}; remove its folder to forget it`,
+        { cause: error },
+      )
     }
   return found
 }

@@ -14,7 +14,9 @@ export interface Size {
   readonly height: number
 }
 
-const margin = { left: 38, right: 136, top: 28, bottom: 44 }
+/** On the right without the longest label's letters. */
+const margin = { left: 38, right: 31, top: 28, bottom: 44 }
+const letterWidth = 7
 const labelHeight = 18
 /** A logarithmic axis has no 0: what is shorter is drawn here. */
 export const shortestMs = 100
@@ -53,7 +55,8 @@ const rounded = (value: number): number => Math.round(value * 10) / 10
 
 /** @param points one at least */
 export function scatter(points: readonly Point[], currency: string, { width, height }: Size): string {
-  const [right, bottom] = [width - margin.right, height - margin.bottom]
+  const labelWidth = letterWidth * Math.max(...points.map(({ label }) => label.length))
+  const [right, bottom] = [width - margin.right - labelWidth, height - margin.bottom]
   const times = timeTicks(points)
   const costs = costTicks(Math.max(...points.map(({ cost }) => cost)))
   const xOf = (ms: number): number => {

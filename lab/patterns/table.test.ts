@@ -22,9 +22,9 @@ void test('a drill that never came back, or whose figure is unknown, is named be
   assert.match(screen, /^Wall time: 12 min 5 s$/m)
 })
 
-void test('five patterns with long figures fit 130 columns', () => {
+void test('patterns with long figures fit 130 columns, also more than there are', () => {
   const all = patternNames.map((each) => measuredOf(each, 1234, runOf(100_000), runOf(119_000), stillOut, unknown))
-  const lines = patternScreen(comparisonOf(...all), sheet).split('\n')
+  const lines = patternScreen(comparisonOf(...all, ...all), sheet).split('\n')
   assert.deepEqual(
     lines.filter((line) => line.length > 130),
     [],

@@ -99,17 +99,23 @@ export function wallTimeText({ wallMs }: Comparison): string {
   return `${Math.floor(seconds / 60)} min ${seconds % 60} s`
 }
 
-export function patternScreen(comparison: Comparison, sheet: PriceSheet): string {
-  const measured = comparison.patterns
+function patternTable(measured: readonly PatternMeasured[], sheet: PriceSheet): string {
   const lines = patternRows(measured, sheet).flatMap(([title, cells]) =>
     Array.from({ length: Math.max(...cells.map((cell) => cell.length)) }, (_, line) => [
       line === 0 ? title : '',
       ...cells.map((cell) => cell[line] ?? ''),
     ]),
   )
+  return renderTable([['', ...measured.map(({ pattern }) => pattern)], ...lines])
+}
+
+const columnsInTerminal = 5
+
+export function patternScreen(comparison: Comparison, sheet: PriceSheet): string {
+  const measured = comparison.patterns
+  const parts = Map.groupBy(measured, (_, index) => Math.floor(index / columnsInTerminal))
   return [
-    renderTable([['', ...measured.map(({ pattern }) => pattern)], ...lines]),
-    '',
+    ...[...parts.values()].flatMap((part) => [patternTable(part, sheet), '']),
     ...patternNotes(measured, sheet),
     ...patternTroubles(measured),
     `Wall time: ${wallTimeText(comparison)}`,
