@@ -57,6 +57,21 @@ void test('loss is that of all data sets, and failures elsewhere those of the ot
   assert.equal(patternRunOf(runOf(1), journal).rpoMs, journal.rpo.postgres.windowMs)
 })
 
+void test('the RTO is that of the loss, and an outage while the region returns is told beside it', () => {
+  const journal = measure(goodRecord())
+  const loss = journal.incidents[0]!
+  const timesWith = (restoredMs: number | null) => {
+    const heal = { ...loss, id: 'heal-of-outage', cause: 'heal' as const, restoredMs }
+    const failback = { ...loss, id: 'failback', cause: 'failback' as const, restoredMs: 99_000 }
+    const worst = runOf(restoredMs, restoredMs === null ? { unknown: { restoredMs: 'of the heal' } } : {})
+    const run = patternRunOf(worst, { ...journal, incidents: [loss, heal, failback] })
+    return [run.restoredMs, run.laterOutageMs, Object.keys(run.unknown)]
+  }
+  assert.deepEqual(timesWith(82_000), [loss.restoredMs, 82_000, []])
+  assert.deepEqual(timesWith(null), [loss.restoredMs, null, ['laterOutageMs']])
+  assert.equal(patternRunOf(runOf(1), journal).laterOutageMs, 0)
+})
+
 void test('what was measured before a world failed to come up is given, with the reasons of what is unknown', async () => {
   let asked = 0
   const measuring = measurePatterns({

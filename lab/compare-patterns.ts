@@ -53,15 +53,40 @@ export async function regionLossIn(pattern: PatternName, rate: number): Promise<
   return { ...loaded, name: `region-loss-${pattern}`, runbook: { ...loaded.runbook, method } }
 }
 
+/**
+ * A drill's RTO is that of its worst incident. Patterns are compared by the loss of the region, so an outage after it, such as one
+ * while the region returns, is a figure of its own. A failback is neither.
+ */
+function outagesOf(run: FinishedRun, journal: Journal): FinishedRun & Pick<PatternRun, 'laterOutageMs'> {
+  const outages = journal.incidents
+    .map((each, index) => ({ ...each, path: `incidents[${index}]` }))
+    .filter(({ cause }) => cause !== 'failback')
+  const loss = outages.find(({ cause }) => cause === 'fault')
+  const others = outages.filter((each) => each !== loss)
+  if (loss === undefined || others.length === 0) return { ...run, laterOutageMs: 0 }
+  const { firstWriteMs: _, restoredMs: __, ...unknown } = run.unknown
+  const tell = (key: keyof PatternRun, path: string): void => {
+    unknown[key] = reasonOf(journal, path) ?? 'service was not back when the load ended'
+  }
+  if (loss.firstWriteMs === null) tell('firstWriteMs', `${loss.path}.firstWriteMs`)
+  if (loss.restoredMs === null && loss.stillOutMs === null) tell('restoredMs', `${loss.path}.restoredMs`)
+  const unended = others.find(({ restoredMs }) => restoredMs === null)
+  if (unended !== undefined) tell('laterOutageMs', `${unended.path}.restoredMs`)
+  const laterOutageMs = unended === undefined ? Math.max(...others.map(({ restoredMs }) => restoredMs ?? 0)) : null
+  const { firstWriteMs, firstWriteResolutionMs, restoredMs, resolutionMs, stillOutMs } = loss
+  return { ...run, firstWriteMs, firstWriteResolutionMs, restoredMs, resolutionMs, stillOutMs, laterOutageMs, unknown }
+}
+
 /** A figure over several data sets is unknown as soon as that of one is. @param journal null: the drill left none */
 export function patternRunOf(run: FinishedRun, journal: Journal | null): PatternRun {
   if (journal === null) {
     const unknown = { ...run.unknown, rpoMs: run.unknown['lost'] ?? run.why }
-    return { ...run, rpoMs: null, failedElsewhere: null, saturated: null, unknown }
+    return { ...run, rpoMs: null, laterOutageMs: null, failedElsewhere: null, saturated: null, unknown }
   }
   const dataSets = Object.values(journal.dataSets ?? [figuresOf(journal)])
   const elsewhere = dataSets.filter(({ home }) => home !== journal.topology.home)
-  const unknown = { ...run.unknown }
+  const timed = outagesOf(run, journal)
+  const unknown = { ...timed.unknown }
   const over = (
     key: keyof PatternRun,
     path: string,
@@ -75,7 +100,7 @@ export function patternRunOf(run: FinishedRun, journal: Journal | null): Pattern
     return null
   }
   return {
-    ...run,
+    ...timed,
     lost: over('lost', 'rpo.postgres.lostCount', dataSets, ({ rpo }) => rpo.postgres.lostCount),
     rpoMs: over(
       'rpoMs',

@@ -50,12 +50,18 @@ function missedIn(runs: readonly PatternRun[], { rtoMs, rpoMs }: Demands): reado
     return count === 0 ? [] : [`${what} in ${count} of ${many(runs.length, 'drill')}`]
   }
   const [rto, rpo] = [worst(runs.map(rtoOf)), worst(runs.map((run) => run.rpoMs))]
+  const later = worst(runs.map(({ laterOutageMs }) => laterOutageMs))
   // Lost writes may span no time, and an RPO of 0 allows none.
   const losesMore = (run: PatternRun): boolean => (rpoMs === 0 ? (run.lost ?? 0) > 0 : (run.rpoMs ?? 0) > rpoMs)
   return [
     ...where(`RTO missed (worst ${formatMs(rto)})`, (run) => (rtoOf(run) ?? 0) > rtoMs),
     ...where('service did not come back', (run) => run.stillOutMs !== null),
     ...where('RTO unknown', (run) => run.restoredMs === null && run.stillOutMs === null),
+    ...where(
+      `a later outage was longer than the RTO (worst ${formatMs(later)})`,
+      (run) => (run.laterOutageMs ?? 0) > rtoMs,
+    ),
+    ...where('a later outage has no known end', (run) => run.laterOutageMs === null && run.restoredMs !== null),
     ...where(`RPO missed (worst ${formatMs(rpo)})`, losesMore),
     ...where('RPO unknown', (run) => run.rpoMs === null),
   ]
