@@ -93,8 +93,12 @@ async function takePattern(browser: Browser, pattern: PatternName): Promise<void
   const page = await openDashboard(browser, '--pattern', pattern)
   await takeAll(page, `${pattern}-dashboard`, 900, light)
   await page.goto('about:blank')
-  const short = ['load.rate=30/s', 'objectives={}', 'method[0].hold=5s', 'method[3].hold=8s']
-  await firedrill('run', 'region-loss', '--world', world, ...short.flatMap((each) => ['--set', each]))
+  // More than a warm standby can serve, and else what two processors carry in every pattern.
+  const rate = pattern === 'warm-standby' ? 40 : 20
+  const short = [`load.rate=${rate}/s`, 'objectives={}', 'method[0].hold=5s', 'method[3].hold=8s']
+  const drill = await firedrill('run', 'region-loss', '--world', world, ...short.flatMap((each) => ['--set', each]))
+  // Else the latest report is that of another drill.
+  assert.notEqual(drill.exitCode, 3, drill.stderr)
   await page.goto(pathToFileURL(join(checkout, 'drills', 'latest', 'report.html')).href)
   await takeAll(page, `${pattern}-report`, 1100, light)
 }
