@@ -121,9 +121,11 @@ export interface RunningWorld extends AsyncDisposable {
   start(targets: readonly Target[]): Promise<void>
   pause(targets: readonly Target[]): Promise<void>
   unpause(targets: readonly Target[]): Promise<void>
+  /** @param limitMs for a program that may need more than three minutes */
   exec(
     target: Target,
     argv: readonly string[],
+    limitMs?: number,
   ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }>
   /** Writes a small file into a container, in whatever state it is; its folder must be there. */
   writeFile(target: Target, path: string, text: string): Promise<void>

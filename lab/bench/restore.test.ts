@@ -22,10 +22,10 @@ void test('10 s and 100 MB/s are found again, and a time that is unknown is not 
   assert.equal(verdict, 'pass')
 })
 
-void test('one size, a larger one that was faster, or times far from any line give none', () => {
+void test('two sizes, a larger one that was faster, or times far from any line give none', () => {
   assert.equal(fitLine([]), null)
-  assert.equal(fitLine([{ bytes: 1, ms: 5 }]), null)
-  assert.match(restoreSummary([size(100, 9000), size(200, 8000)]).screen, /No line/)
+  assert.match(restoreSummary([size(100, 14_130), size(1000, 23_790)]).screen, /No line/)
+  assert.match(restoreSummary([size(100, 9000), size(200, 8000), size(300, 7000)]).screen, /No line/)
   // As measured once.
   assert.match(restoreSummary([size(100, 9660), size(400, 26_050), size(1000, 15_500)]).screen, /No line/)
 })

@@ -93,10 +93,11 @@ async function measureSize(options: BenchOptions, bytes: number, loaded: LoadedR
   return { bytes: backup?.bytes ?? bytes, storedBytes: backup?.storedBytes ?? 0, source, restored, run }
 }
 
-/** By least squares. Null: fewer than two sizes have a time, it does not grow with them, or chance weighs as much as the size. */
+/** By least squares. Null: fewer than three sizes have a time (any two lie on a line), it does not grow with them, or chance weighs as much as the size. */
 export function fitLine(
   points: readonly { readonly bytes: number; readonly ms: number }[],
 ): { readonly fixedMs: number; readonly msPerByte: number; readonly worstMissMs: number } | null {
+  if (points.length < 3) return null
   const mean = (of: (point: (typeof points)[number]) => number): number =>
     points.reduce((sum, each) => sum + of(each), 0) / points.length
   const [bytes, ms] = [mean((each) => each.bytes), mean((each) => each.ms)]
@@ -127,7 +128,7 @@ export function restoreSummary(measured: readonly SizeMeasured[]): BenchResult {
   const told =
     fit === null
       ? [
-          'No line, so the time for 1 TB is unknown: the times do not grow steadily with the sizes. Try more sizes, and larger ones.',
+          'No line, so the time for 1 TB is unknown: it needs three times that grow steadily with the sizes. Try more sizes, and larger ones.',
         ]
       : [
           `First write = ${formatMs(fit.fixedMs)} + data at ${Math.round(1 / fit.msPerByte / 1000)} MB/s; no drill is more than ${formatMs(fit.worstMissMs)} from that line.`,

@@ -167,9 +167,10 @@ export class DockerWorld implements RunningWorld {
   async exec(
     target: Target,
     argv: readonly string[],
+    limitMs = programEndsWithinMs,
   ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }> {
     const what = `${argv[0] ?? ''} in ${targetName(target)} did not end`
-    return this.on(target, (container) => runIn(this.docker, container, argv, { what, limitMs: programEndsWithinMs }))
+    return this.on(target, (container) => runIn(this.docker, container, argv, { what, limitMs }))
   }
 
   async writeFile(target: Target, path: string, text: string): Promise<void> {

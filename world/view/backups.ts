@@ -69,7 +69,7 @@ const psql = (port: number): string =>
 /** @returns what it printed @throws EnvironmentError with Postgres's words */
 async function inPostgres(world: RunningWorld, site: Region, script: string, ...words: string[]): Promise<string> {
   const argv = ['bash', '-o', 'pipefail', '-c', script, 'bash', ...words]
-  const { exitCode, stdout, stderr } = await world.exec({ site, service: 'postgres' }, argv)
+  const { exitCode, stdout, stderr } = await world.exec({ site, service: 'postgres' }, argv, copyWithinMs)
   if (exitCode !== 0) throw new EnvironmentError(`postgres.${site}: ${stderr.trim().split('\n')[0]}`)
   return stdout.trim()
 }
