@@ -3,12 +3,17 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { worldFolder } from './host/checkout.ts'
+import { liveDrillFile } from './host/world-files.ts'
 
 const fileOf = (world: string): string => join(worldFolder(world), 'unfinished')
 
-/** @param made drawn for this world alone, as of `worldVariables` */
+/**
+ * The last drill of an earlier world of this name is forgotten: the dashboard would show it as this one's.
+ * @param made drawn for this world alone, as of `worldVariables`
+ */
 export async function noteMaking(world: string, made: string): Promise<void> {
   await writeFile(fileOf(world), made)
+  await rm(liveDrillFile(world), { force: true })
 }
 
 /** Everything of it was ready once. */
