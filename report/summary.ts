@@ -10,7 +10,7 @@ import type { ReportInput } from './report-input.ts'
 import { backupTexts } from './backup-words.ts'
 import { scalingTexts } from './scaling-words.ts'
 import { storyOf } from './story.ts'
-import { busyMachine } from './words.ts'
+import { busyMachine, patternOf } from './words.ts'
 
 const signs = { pass: '✓', fail: '✕', unknown: '?' } as const
 
@@ -77,6 +77,7 @@ export function renderSummary(input: ReportInput): string {
   const meta = [
     `${new Date(journal.startedAt).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
     `runbook ${journal.runbook}`,
+    `pattern ${patternOf(journal)}`,
     `seed ${journal.seed}`,
     `world ${journal.world}`,
     `took ${formatMs(journal.durationMs)}`,

@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url'
 import type { Browser, Page } from 'playwright-core'
 import { dashboardAddress, urlOf } from '#observe/dashboard/address.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
-import { type PatternName, patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
+import { isCold, type PatternName, patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { dashboardFile } from '#world/host/world-files.ts'
 import { openChromium } from './rigs/chromium.ts'
@@ -93,14 +93,23 @@ async function takePattern(browser: Browser, pattern: PatternName): Promise<void
   const page = await openDashboard(browser, '--pattern', pattern)
   await takeAll(page, `${pattern}-dashboard`, 900, light)
   await page.goto('about:blank')
-  // More than a warm standby can serve, and else what two processors carry in every pattern.
-  const rate = pattern === 'warm-standby' ? 40 : 20
-  const short = [`load.rate=${rate}/s`, 'objectives={}', 'method[0].hold=5s', 'method[3].hold=8s']
+  // Little enough for two processors, and for a warm standby enough that its size matters.
+  const rate = pattern === 'warm-standby' ? 30 : 15
+  const short = [
+    `load.rate=${rate}/s`,
+    `objectives={ rpo: ${isCold(pattern) ? 5 : 0}s }`,
+    'method[0].hold=10s',
+    'method[3].hold=8s',
+  ]
   const drill = await firedrill('run', 'region-loss', '--world', world, ...short.flatMap((each) => ['--set', each]))
-  // Else the latest report is that of another drill.
-  assert.notEqual(drill.exitCode, 3, drill.stderr)
+  assert.equal(drill.exitCode, 0, drill.stdout + drill.stderr)
   await page.goto(pathToFileURL(join(checkout, 'drills', 'latest', 'report.html')).href)
   await takeAll(page, `${pattern}-report`, 1100, light)
+  if (pattern !== 'warm-standby') return
+  await page.setViewportSize({ width: 1280, height: 1100 })
+  await page
+    .locator('section[aria-labelledby="capacity"]')
+    .screenshot({ path: join(folder, `${pattern}-capacity.png`) })
 }
 
 const takers: Record<string, (browser: Browser) => Promise<void>> = { usual: takeBoth, 'data-sets': takeDataSets }

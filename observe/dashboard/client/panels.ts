@@ -32,7 +32,7 @@ export function headerView(
         { class: 'world' },
         'firedrill · ',
         h('strong', {}, state.world),
-        ` · commit ${state.topology.commit} · home ${state.topology.home.toUpperCase()}`,
+        ` · ${state.topology.pattern} · commit ${state.topology.commit} · home ${state.topology.home.toUpperCase()}`,
       ),
       h('h1', { 'aria-live': 'polite' }, text),
       h('p', { class: 'detail' }, detail),
