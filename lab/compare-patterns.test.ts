@@ -65,11 +65,20 @@ void test('the RTO is that of the loss, and an outage while the region returns i
     const failback = { ...loss, id: 'failback', cause: 'failback' as const, restoredMs: 99_000 }
     const worst = runOf(restoredMs, restoredMs === null ? { unknown: { restoredMs: 'of the heal' } } : {})
     const run = patternRunOf(worst, { ...journal, incidents: [loss, heal, failback] })
-    return [run.restoredMs, run.laterOutageMs, Object.keys(run.unknown)]
+    return [run.restoredMs, run.otherOutageMs, Object.keys(run.unknown)]
   }
   assert.deepEqual(timesWith(82_000), [loss.restoredMs, 82_000, []])
-  assert.deepEqual(timesWith(null), [loss.restoredMs, null, ['laterOutageMs']])
-  assert.equal(patternRunOf(runOf(1), journal).laterOutageMs, 0)
+  assert.deepEqual(timesWith(null), [loss.restoredMs, null, ['otherOutageMs']])
+  assert.equal(patternRunOf(runOf(1), journal).otherOutageMs, 0)
+})
+
+void test('of several other outages, one before the loss too, the longest is told, with the most that any may have lasted', () => {
+  const journal = measure(goodRecord())
+  const loss = journal.incidents[0]!
+  const before = { ...loss, id: 'unexplained-1', cause: 'unexplained' as const, restoredMs: 900, resolutionMs: 400 }
+  const heal = { ...loss, id: 'heal-of-outage', cause: 'heal' as const, restoredMs: 1000, resolutionMs: 50 }
+  const run = patternRunOf(runOf(1), { ...journal, incidents: [before, loss, heal] })
+  assert.deepEqual([run.restoredMs, run.otherOutageMs, run.otherOutageResolutionMs], [loss.restoredMs, 1000, 300])
 })
 
 void test('what was measured before a world failed to come up is given, with the reasons of what is unknown', async () => {

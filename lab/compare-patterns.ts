@@ -54,16 +54,19 @@ export async function regionLossIn(pattern: PatternName, rate: number): Promise<
 }
 
 /**
- * A drill's RTO is that of its worst incident. Patterns are compared by the loss of the region, so an outage after it, such as one
+ * A drill's RTO is that of its worst incident. Patterns are compared by the loss of the region, so any other outage, such as one
  * while the region returns, is a figure of its own. A failback is neither.
  */
-function outagesOf(run: FinishedRun, journal: Journal): FinishedRun & Pick<PatternRun, 'laterOutageMs'> {
+function outagesOf(
+  run: FinishedRun,
+  journal: Journal,
+): FinishedRun & Pick<PatternRun, 'otherOutageMs' | 'otherOutageResolutionMs'> {
   const outages = journal.incidents
     .map((each, index) => ({ ...each, path: `incidents[${index}]` }))
     .filter(({ cause }) => cause !== 'failback')
   const loss = outages.find(({ cause }) => cause === 'fault')
   const others = outages.filter((each) => each !== loss)
-  if (loss === undefined || others.length === 0) return { ...run, laterOutageMs: 0 }
+  if (loss === undefined || others.length === 0) return { ...run, otherOutageMs: 0, otherOutageResolutionMs: 0 }
   const { firstWriteMs: _, restoredMs: __, ...unknown } = run.unknown
   const tell = (key: keyof PatternRun, path: string): void => {
     unknown[key] = reasonOf(journal, path) ?? 'service was not back when the load ended'
@@ -71,17 +74,27 @@ function outagesOf(run: FinishedRun, journal: Journal): FinishedRun & Pick<Patte
   if (loss.firstWriteMs === null) tell('firstWriteMs', `${loss.path}.firstWriteMs`)
   if (loss.restoredMs === null && loss.stillOutMs === null) tell('restoredMs', `${loss.path}.restoredMs`)
   const unended = others.find(({ restoredMs }) => restoredMs === null)
-  if (unended !== undefined) tell('laterOutageMs', `${unended.path}.restoredMs`)
-  const laterOutageMs = unended === undefined ? Math.max(...others.map(({ restoredMs }) => restoredMs ?? 0)) : null
+  if (unended !== undefined) tell('otherOutageMs', `${unended.path}.restoredMs`)
+  const longestMs = Math.max(...others.map((each) => each.restoredMs ?? 0))
+  const mostMs = Math.max(...others.map((each) => (each.restoredMs ?? 0) + (each.resolutionMs ?? 0)))
+  const other = { otherOutageMs: unended === undefined ? longestMs : null, otherOutageResolutionMs: mostMs - longestMs }
   const { firstWriteMs, firstWriteResolutionMs, restoredMs, resolutionMs, stillOutMs } = loss
-  return { ...run, firstWriteMs, firstWriteResolutionMs, restoredMs, resolutionMs, stillOutMs, laterOutageMs, unknown }
+  return { ...run, firstWriteMs, firstWriteResolutionMs, restoredMs, resolutionMs, stillOutMs, ...other, unknown }
 }
 
 /** A figure over several data sets is unknown as soon as that of one is. @param journal null: the drill left none */
 export function patternRunOf(run: FinishedRun, journal: Journal | null): PatternRun {
   if (journal === null) {
     const unknown = { ...run.unknown, rpoMs: run.unknown['lost'] ?? run.why }
-    return { ...run, rpoMs: null, laterOutageMs: null, failedElsewhere: null, saturated: null, unknown }
+    return {
+      ...run,
+      rpoMs: null,
+      otherOutageMs: null,
+      otherOutageResolutionMs: 0,
+      failedElsewhere: null,
+      saturated: null,
+      unknown,
+    }
   }
   const dataSets = Object.values(journal.dataSets ?? [figuresOf(journal)])
   const elsewhere = dataSets.filter(({ home }) => home !== journal.topology.home)

@@ -59,11 +59,16 @@ void test('the budget is held against the latest known cost; an unknown one is n
   assert.equal(advise([stored, unpriced], demands, sheet).advised, 'warm-standby')
 })
 
-void test('a later outage must meet the RTO too', () => {
+void test('another outage must meet the RTO too', () => {
   const demands = { rtoMs: 5000, rpoMs: 0, budget: null }
-  const advised = (laterOutageMs: number | null) =>
-    advise([comparisonOf(measuredOf('active-active', 20, runOf(1, { laterOutageMs })))], demands, sheet).advised
-  assert.deepEqual([5000, 5001, null].map(advised), ['active-active', null, null])
+  const advised = (otherOutageMs: number | null, otherOutageResolutionMs = 0) =>
+    advise(
+      [comparisonOf(measuredOf('active-active', 20, runOf(1, { otherOutageMs, otherOutageResolutionMs })))],
+      demands,
+      sheet,
+    ).advised
+  assert.deepEqual([advised(5000), advised(5001), advised(null)], ['active-active', null, null])
+  assert.equal(advised(5000, 1), null, 'it may have been longer by its resolution')
 })
 
 void test('a comparison is read as it was written, and is no drill; a damaged one is refused', async (context) => {

@@ -43,6 +43,10 @@ function rtoOf({ restoredMs, resolutionMs }: PatternRun): number | null {
   return restoredMs === null ? null : restoredMs + (resolutionMs ?? 0)
 }
 
+function otherOutageOf({ otherOutageMs, otherOutageResolutionMs }: PatternRun): number | null {
+  return otherOutageMs === null ? null : otherOutageMs + otherOutageResolutionMs
+}
+
 function missedIn(runs: readonly PatternRun[], { rtoMs, rpoMs }: Demands): readonly string[] {
   if (runs.length === 0) return ['no drill is stored']
   const where = (what: string, isSo: (run: PatternRun) => boolean): readonly string[] => {
@@ -50,7 +54,7 @@ function missedIn(runs: readonly PatternRun[], { rtoMs, rpoMs }: Demands): reado
     return count === 0 ? [] : [`${what} in ${count} of ${many(runs.length, 'drill')}`]
   }
   const [rto, rpo] = [worst(runs.map(rtoOf)), worst(runs.map((run) => run.rpoMs))]
-  const later = worst(runs.map(({ laterOutageMs }) => laterOutageMs))
+  const other = worst(runs.map(otherOutageOf))
   // Lost writes may span no time, and an RPO of 0 allows none.
   const losesMore = (run: PatternRun): boolean => (rpoMs === 0 ? (run.lost ?? 0) > 0 : (run.rpoMs ?? 0) > rpoMs)
   return [
@@ -58,10 +62,10 @@ function missedIn(runs: readonly PatternRun[], { rtoMs, rpoMs }: Demands): reado
     ...where('service did not come back', (run) => run.stillOutMs !== null),
     ...where('RTO unknown', (run) => run.restoredMs === null && run.stillOutMs === null),
     ...where(
-      `a later outage was longer than the RTO (worst ${formatMs(later)})`,
-      (run) => (run.laterOutageMs ?? 0) > rtoMs,
+      `another outage was longer than the RTO (worst ${formatMs(other)})`,
+      (run) => (otherOutageOf(run) ?? 0) > rtoMs,
     ),
-    ...where('a later outage has no known end', (run) => run.laterOutageMs === null && run.restoredMs !== null),
+    ...where('another outage has no known end', (run) => run.otherOutageMs === null && run.restoredMs !== null),
     ...where(`RPO missed (worst ${formatMs(rpo)})`, losesMore),
     ...where('RPO unknown', (run) => run.rpoMs === null),
   ]

@@ -17,8 +17,10 @@ import type { PriceSheet } from '../cost/price-sheet.ts'
 const patternRun = finishedRun.extend({
   /** The time that the lost acked writes span, in the worst data set. */
   rpoMs: z.number().nullable(),
-  /** The longest outage after that of the loss, such as while the region returns; 0: none. Older files have it in their RTO. */
-  laterOutageMs: z.number().nullable().default(0),
+  /** The longest outage beside that of the loss, such as while the region returns; 0: none. Older files have it in their RTO. */
+  otherOutageMs: z.number().nullable().default(0),
+  /** How much longer than that one of them may have been. */
+  otherOutageResolutionMs: z.number().default(0),
   /** Requests without success in the whole drill, of data sets that are at home in other regions. */
   failedElsewhere: z.number().nullable(),
   /** The share of the drill in which the machine had no processor free, 0 to 1. */

@@ -17,7 +17,7 @@ export const smallWorldWords =
 /** The median, the range, and the runs that are not in them. */
 function spread(
   runs: readonly PatternRun[],
-  key: 'firstWriteMs' | 'restoredMs' | 'laterOutageMs' | 'rpoMs' | 'lost' | 'failedElsewhere',
+  key: 'firstWriteMs' | 'restoredMs' | 'otherOutageMs' | 'rpoMs' | 'lost' | 'failedElsewhere',
   shown: (value: number) => string,
 ): Lines {
   const of = distribution(runs.map((each) => each[key]))
@@ -50,7 +50,7 @@ export function patternRows(
     load: ({ rate }) => [`${rate} operations/s`],
     'RTO, first write': ({ runs }) => spread(runs, 'firstWriteMs', formatMs),
     'RTO, restored': ({ runs }) => spread(runs, 'restoredMs', formatMs),
-    'later outage': ({ runs }) => spread(runs, 'laterOutageMs', (ms) => (ms === 0 ? 'none' : formatMs(ms))),
+    'other outage': ({ runs }) => spread(runs, 'otherOutageMs', (ms) => (ms === 0 ? 'none' : formatMs(ms))),
     RPO: ({ runs }) => spread(runs, 'rpoMs', formatMs),
     'acked writes lost': ({ runs }) => spread(runs, 'lost', String),
     'failed elsewhere': ({ pattern, runs }) =>
@@ -78,7 +78,7 @@ export function patternNotes(measured: readonly PatternMeasured[], sheet: PriceS
   return [
     'Figures of drills are medians, with the least and the most below them.',
     smallWorldWords,
-    'Later outage: service broke down or was too slow again, such as while the lost region came back. It is not in the RTO.',
+    'Other outage: service broke down or was too slow at another time, such as while the lost region came back. It is not in the RTO.',
     'Machine saturated: the share of a drill without a free processor. Where it is high, the times are those of this machine.',
     'Failed elsewhere: requests that failed in the whole drill, of users whose home is not the lost region.',
     'Standbys: all regions but the lost one, also where they have users. etcd and a controller run in every region, in every pattern.',
