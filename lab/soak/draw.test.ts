@@ -66,3 +66,12 @@ void test('the object store is struck only in a world that has one', () => {
   assert.doesNotMatch(textOf({}), /objects/)
   assert.match(textOf({ backups: true }), /objects/)
 })
+
+void test('a soak that would end after the longest drill is refused by its option, whichever time is the last', () => {
+  for (let seed = 0; seed < 5; seed += 1)
+    for (const mttrMs of [1000, 86_400_000])
+      assert.throws(
+        () => drawSoak(planOf({}, { seed, forMs: 86_400_000, mtbfMs: 3_600_000, mttrMs, rate: 10 })),
+        /^EnvironmentError: expected a soak of at most .*: shorten --for or --mttr$/,
+      )
+})

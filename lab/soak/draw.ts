@@ -78,23 +78,26 @@ function drawMethod({ seed, forMs, mtbfMs, mttrMs, topology }: SoakPlan): readon
   // Two streams: another topology changes the faults, and not their times.
   const [times, faults] = [new Chance(seed, 0), new Chance(seed, 1)]
   const steps: StepWords[] = []
-  let leftMs = forMs
+  let drawnMs = 0
   for (let number = 1; ; number += 1) {
+    const leftMs = Math.max(1, forMs - drawnMs)
     const upMs = Math.min(times.around(mtbfMs), leftMs)
     const hold = { hold: `${upMs}ms` }
     // Side by side, so that only an up time shorter than the resync is stretched.
     steps.push(number === 1 ? hold : { parallel: [hold, { 'wait-for': { event: 'resynced', within: wholeWithin } }] })
+    drawnMs += upMs
     if (upMs === leftMs) break
     // The last repair is not cut short at the end: that would flatter the MTTR.
     const repairMs = times.around(mttrMs)
-    if (forMs - leftMs + upMs + repairMs + lastHoldMs > longestDrillMs)
-      throw new EnvironmentError(
-        `expected a soak of at most ${exactMs(longestDrillMs)}, saw a repair of ${exactMs(repairMs)} that ends later with seed ${seed}: shorten --for or --mttr`,
-      )
     const id = `f${number}`
     steps.push({ fault: { id, ...drawSensible(faults, topology) } }, { hold: `${repairMs}ms` }, { heal: id })
-    leftMs = Math.max(1, leftMs - upMs - repairMs)
+    drawnMs += repairMs
   }
+  // The runbook's own check would name a line of a file that nobody wrote.
+  if (drawnMs + lastHoldMs > longestDrillMs)
+    throw new EnvironmentError(
+      `expected a soak of at most ${exactMs(longestDrillMs)}, saw ${exactMs(drawnMs + lastHoldMs)} with seed ${seed}: shorten --for or --mttr`,
+    )
   // The last outage has a length only if service is seen to be back.
   return [...steps, { hold: `${lastHoldMs}ms` }, { 'wait-for': { event: 'steady', within: '60s' } }]
 }
