@@ -1,6 +1,7 @@
 // `up`: a world, ready for use.
 import type { Command } from 'commander'
 import { topologyNotes } from '#runbook/topology-file.ts'
+import { topologyWords } from '#runbook/topology-words.ts'
 import { lockWorld } from '#world/holds/busy-lock.ts'
 import { connectEngine, reachEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -35,6 +36,7 @@ async function up(options: UpOptions): Promise<void> {
   if (options.dryRun === true) {
     const engine = await reachEngine(config)
     print(await planUp(engine.docker, options.world, topology, options.recreate === true))
+    print(`asked for: ${topologyWords(topology)}`)
     return
   }
   const signal = interruption('a world that is being made is taken down, one that was there stays')

@@ -119,6 +119,11 @@ for (const [argv, expected] of badInputs) {
   })
 }
 
+test('up --dry-run tells which world was asked for', async () => {
+  const { stdout } = await firedrill('up', '--world', 'nobody-has-this-one', '--dry-run', '--pattern', 'cold-standby')
+  assert.match(stdout, /it would be made\nasked for: .*pattern cold-standby.*commit async/)
+})
+
 test('run --all takes every topology that ships, and names the runbooks that it leaves out', async () => {
   for (const name of await shippedTopologies()) {
     const { exitCode, stderr } = await firedrill('run', '--all', '--dry-run', '--topology', name)
