@@ -1,13 +1,14 @@
 // Takes the pictures of docs/pictures: the dashboard in the midst of region-loss, and the report of that same drill, at 1280 and 390 px,
-// light and dark. `npm run pictures`, or of them
-// `npm run pictures data-sets` or those of one pattern, `npm run pictures cold-standby`, alone; it makes and removes worlds of its own.
+// light and dark; then those of data sets, of each pattern, and the plot of their comparison. `npm run pictures` takes all, and
+// `npm run pictures cold-standby` one set. It makes and removes worlds of its own.
 import assert from 'node:assert/strict'
-import { mkdirSync, readFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Browser, Page } from 'playwright-core'
 import { dashboardAddress, urlOf } from '#observe/dashboard/address.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
+import { comparisonsFolder } from '#lab/patterns/comparison.ts'
 import { isCold, type PatternName, patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { dashboardFile } from '#world/host/world-files.ts'
@@ -93,32 +94,45 @@ async function takePattern(browser: Browser, pattern: PatternName): Promise<void
   const page = await openDashboard(browser, '--pattern', pattern)
   await takeAll(page, `${pattern}-dashboard`, 900, light)
   await page.goto('about:blank')
-  // Little enough for two processors, and for a warm standby enough that its size matters.
-  const rate = pattern === 'warm-standby' ? 30 : 15
   const short = [
-    `load.rate=${rate}/s`,
+    'load.rate=15/s',
     `objectives={ rpo: ${isCold(pattern) ? 5 : 0}s }`,
     'method[0].hold=10s',
     'method[3].hold=8s',
   ]
-  const drill = await firedrill('run', 'region-loss', '--world', world, ...short.flatMap((each) => ['--set', each]))
+  // A warm standby is shown with its climb to full size.
+  const isWarm = pattern === 'warm-standby'
+  const argv = isWarm ? ['slow-scale-up'] : ['region-loss', ...short.flatMap((each) => ['--set', each])]
+  const drill = await firedrill('run', ...argv, '--world', world)
   assert.equal(drill.exitCode, 0, drill.stdout + drill.stderr)
   await page.goto(pathToFileURL(join(checkout, 'drills', 'latest', 'report.html')).href)
   await takeAll(page, `${pattern}-report`, 1100, light)
-  if (pattern !== 'warm-standby') return
+  if (!isWarm) return
   await page.setViewportSize({ width: 1280, height: 1100 })
   await page
     .locator('section[aria-labelledby="capacity"]')
     .screenshot({ path: join(folder, `${pattern}-capacity.png`) })
 }
 
+/** Of the latest `compare patterns`. */
+async function takePlot(browser: Browser): Promise<void> {
+  const all = comparisonsFolder(join(checkout, 'drills'))
+  const latest = globSync('*/patterns.html', { cwd: all }).toSorted().at(-1)
+  assert.ok(latest !== undefined, 'expected a comparison, saw none: run ./firedrill compare patterns')
+  const page = await browser.newPage({ viewport: { width: 1280, height: 900 } })
+  await page.goto(pathToFileURL(join(all, latest)).href)
+  await page.locator('svg.scatter:visible').screenshot({ path: join(folder, 'patterns-plot.png') })
+}
+
 const takers: Record<string, (browser: Browser) => Promise<void>> = { usual: takeBoth, 'data-sets': takeDataSets }
 for (const pattern of patternNames) if (pattern !== usualPattern) takers[pattern] = (each) => takePattern(each, pattern)
+takers['patterns-plot'] = takePlot
 
+const [only] = process.argv.slice(2)
+assert.ok(only === undefined || only in takers, `expected one of ${Object.keys(takers).join(', ')}, saw ${only}`)
 const browser = await openChromium()
 if ('missing' in browser) throw new Error(browser.missing)
 mkdirSync(folder, { recursive: true })
-const [only] = process.argv.slice(2)
 try {
   for (const [name, take] of Object.entries(takers)) {
     if (only !== undefined && only !== name) continue
