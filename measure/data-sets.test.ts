@@ -35,7 +35,7 @@ void test('a write that another data set lost fails the drill, and is named', ()
   const { verdict, exitCode, dataSets = {}, rpo, checks } = journal
   assert.match(
     storyOf(journal),
-    /Data set orders: .* No acknowledged write was lost\. Data set stock: .* 1 from postgres/,
+    /Data set orders: .* No acknowledged write was lost\.\nData set stock: .* 1 from postgres/,
   )
   assert.deepEqual([verdict, exitCode], ['fail', 1])
   assert.deepEqual([dataSets['orders']?.verdict, dataSets['stock']?.verdict], ['pass', 'fail'])

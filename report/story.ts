@@ -65,6 +65,7 @@ function firstWrite(journal: Journal, { path, firstWriteMs, firstWriteResolution
 function restored(journal: Journal, told: Told): string {
   const { text, why } = restoredOf(journal, told.path, told)
   if (told.stillOutMs !== null) return `Service was ${text}.`
+  if (told.restoredMs === 0) return 'No client area was seen out of its bounds.'
   if (told.restoredMs !== null) return `Service was back within its bounds in every client area after ${text}.`
   return why === null || text !== 'unknown'
     ? 'Service was not seen to come back within its bounds.'
@@ -102,14 +103,13 @@ function losses(journal: Journal): string {
   return sentences.filter((each) => each !== '').join(' ')
 }
 
+/** One paragraph; with several data sets, one more for each, on a line of its own. */
 export function storyOf(journal: Journal): string {
-  const outcome = (own: Journal): readonly string[] => [recovery(own), losses(own)]
-  const outcomes =
-    journal.dataSets === undefined
-      ? outcome(journal)
-      : Object.entries(journal.dataSets).flatMap(([name, figures]) => [
-          `Data set ${name}:`,
-          ...outcome({ ...journal, ...figures }),
-        ])
-  return [opening(journal), ...outcomes].filter((each) => each !== '').join(' ')
+  const paragraph = (start: string, own: Journal): string =>
+    [start, recovery(own), losses(own)].filter((each) => each !== '').join(' ')
+  if (journal.dataSets === undefined) return paragraph(opening(journal), journal)
+  const own = Object.entries(journal.dataSets).map(([name, figures]) =>
+    paragraph(`Data set ${name}:`, { ...journal, ...figures }),
+  )
+  return [opening(journal), ...own].join('\n')
 }

@@ -86,7 +86,10 @@ export function renderSummary(input: ReportInput): string {
 <h1>${escapeMarkup(journal.title)}</h1>
 <p class="meta">${meta.map((each) => `<span>${escapeMarkup(each)}</span>`).join('')}</p></div>
 <p class="badge ${journal.verdict}"><span aria-hidden="true">${signs[journal.verdict]}</span> ${journal.verdict.toUpperCase()}</p></div>
-<p class="story">${escapeMarkup(storyOf(journal))}</p>
+${storyOf(journal)
+  .split('\n')
+  .map((each) => `<p class="story">${escapeMarkup(each)}</p>`)
+  .join('\n')}
 ${alerts(input).join('\n')}
 ${tiles(journal)}</header>`
 }
