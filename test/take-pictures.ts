@@ -9,7 +9,7 @@ import type { Browser, Page } from 'playwright-core'
 import { dashboardAddress, urlOf } from '#observe/dashboard/address.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
 import { comparisonsFolder } from '#lab/patterns/comparison.ts'
-import { isCold, type PatternName, patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
+import { isCold, type PatternName, patternNames, patterns, usualPattern } from '#protocol/patterns/patterns.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { dashboardFile } from '#world/host/world-files.ts'
 import { openChromium } from './rigs/chromium.ts'
@@ -92,7 +92,11 @@ async function takeDataSets(browser: Browser): Promise<void> {
 /** The dashboard at rest, and the report of a short region loss. */
 async function takePattern(browser: Browser, pattern: PatternName): Promise<void> {
   const page = await openDashboard(browser, '--pattern', pattern)
-  await takeAll(page, `${pattern}-dashboard`, 900, light)
+  // Until every look has had an answer.
+  if (patterns[pattern].usersHaveHomes === true) await page.locator('[data-set]').first().waitFor({ timeout: slowMs })
+  const seen = { hasText: /bit\/s/, hasNotText: /→ \?|does not answer/ }
+  await page.locator('body:has(.headline.calm) .column').filter(seen).waitFor({ timeout: slowMs })
+  await takeAll(page, `${pattern}-dashboard`, 1000, light)
   await page.goto('about:blank')
   const short = [
     'load.rate=15/s',

@@ -1,5 +1,6 @@
 // From what was seen to what is shown: pure.
 import type { AgentStatus } from '#protocol/agent.ts'
+import { dataSetsOf } from '#protocol/data-set.ts'
 import { lsnToBigInt } from '#protocol/epoch.ts'
 import { namesOf, tableOf } from '#protocol/layout.ts'
 import type { LinksReply } from '#protocol/wan.ts'
@@ -10,7 +11,7 @@ import { currentEpoch } from '#world/view/conditions.ts'
 import { headlineOf } from './headline.ts'
 import { linkKey } from './model/state.ts'
 import type { AreaState, DashboardState, LinkState, RegionState, TimelineEntry } from './model/state.ts'
-import { answerIn, type Observed } from './observed.ts'
+import { answerIn, dataSetShownFor, type Observed } from './observed.ts'
 
 const shownEvents = 150
 
@@ -160,11 +161,13 @@ function areaOf(seen: Observed, area: Area, nowMs: number): AreaState {
   const steering = answerIn(seen.steering[area])
   const series = seen.loads[area]
   const offsetMs = seen.clockOffsetMs
+  const dataSet = dataSetsOf(seen.topology).length === 1 ? null : dataSetShownFor(seen.topology, area).name
   if (offsetMs === null || series === undefined)
-    return { containers: containersOf(seen, area), writesTo: null, readsTo: null, load: null }
+    return { dataSet, containers: containersOf(seen, area), writesTo: null, readsTo: null, load: null }
   const view = series.view(BigInt(Math.round((nowMs - offsetMs) * 1e6)))
   const { endSecond, ackedNs, ...figures } = view
   return {
+    dataSet,
     containers: containersOf(seen, area),
     writesTo: steering?.writes ?? null,
     readsTo: steering?.reads ?? null,
@@ -195,7 +198,7 @@ function linksOf(seen: Observed): DashboardState['links'] {
       const isFenced = reply.fenced.some((site) => site === from || site === to)
       links[linkKey(from, to)] = {
         ...conditionOf(classes, isDelayed, isFenced),
-        bitsPerSecond: roughly(seen.traffic.get(linkKey(from, to)) ?? 0),
+        bitsPerSecond: seen.traffic.size === 0 ? null : roughly(seen.traffic.get(linkKey(from, to)) ?? 0),
       }
     }
   return links

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Region } from '#protocol/sites.ts'
-import { a, b } from '#test/fixtures/layouts.ts'
+import { checkTopology } from '#runbook/topology-file.ts'
+import { a, b, c } from '#test/fixtures/layouts.ts'
 import { composeState } from './compose-state.ts'
 import type { DashboardState } from './model/state.ts'
 import { nothingSeen, type Observed } from './observed.ts'
@@ -46,6 +47,25 @@ void test('the headline says who is primary, where that is not home, and that a 
   assert.deepEqual([headline(seen).tone, headline(seen).text], ['moving', 'A failover is under way'])
   seen.unreachable = 'the WAN is exited'
   assert.deepEqual(headline(seen), { tone: 'trouble', text: 'The WAN does not answer', detail: 'the WAN is exited' })
+})
+
+void test('in active-active the headline names every primary, and an area is shown with its own data set', () => {
+  const seen = nothingSeen('w', checkTopology({ pattern: 'active-active' }).topology)
+  seen.controllers[b] = holder(null)
+  const primaries = (...regions: readonly (Region | null)[]): string => {
+    const states = [a, b, c].map((home, place) => {
+      const state = { home, primary: regions[place] ?? null, epoch: 1, state: 'active', takesWrites: true } as const
+      return [['orders', 'orders2', 'orders3'][place], state]
+    })
+    seen.dataSets = Object.fromEntries(states)
+    return headline(seen).text
+  }
+  assert.equal(primaries(a, b, c), 'Regions A, B and C are primary')
+  assert.equal(primaries(b, b, c), 'Regions B and C are primary, orders away from home')
+  assert.equal(primaries(b, b, null), 'Region B is primary, orders away from home')
+  const shownFor = (each: Observed) => Object.values(composeState(each, 0).areas).map(({ dataSet }) => dataSet)
+  assert.deepEqual(shownFor(seen), ['orders', 'orders2', 'orders3'])
+  assert.deepEqual(shownFor(observed()), [null, null, null])
 })
 
 void test('a fault is trouble as long as it is in the ledger, and is shown a while longer as healed', () => {
@@ -114,4 +134,5 @@ void test('the delay of the base is no degradation; a cut of one class is, and o
     look(() => false),
     ['down', 'cut'],
   )
+  assert.equal(composeState(seen, 0).links['a>b']?.bitsPerSecond, null, 'traffic needs two looks')
 })

@@ -27,10 +27,21 @@ export function headlineOf(state: Seen): Headline {
   }
   const primary = epoch.primary
   const troubles = troublesOf(state, primary)
-  const where = primary === null ? 'Nobody is primary' : `Region ${primary.toUpperCase()} is primary`
-  const text = primary === state.topology.home || primary === null ? where : `${where}, away from home`
+  const text = primariesWords(state, primary)
   if (troubles.length > 0) return { tone: 'trouble', text, detail: troubles.join(' · ') }
   return { tone: 'calm', text, detail: `${servingWords(state)}, nothing is broken` }
+}
+
+const list = new Intl.ListFormat('en-GB')
+
+function primariesWords({ dataSets, topology }: Seen, primary: Region | null): string {
+  const named = Object.entries(dataSets)
+  const all = named.length > 0 ? named : [['', { primary, home: topology.home }] as const]
+  const regions = [...new Set(all.flatMap(([, each]) => each.primary?.toUpperCase() ?? []))].toSorted()
+  if (regions.length === 0) return 'Nobody is primary'
+  const where = regions.length === 1 ? `Region ${regions[0]} is primary` : `Regions ${list.format(regions)} are primary`
+  const away = all.filter(([, each]) => each.primary !== null && each.primary !== each.home).map(([name]) => name)
+  return away.length === 0 ? where : `${where}, ${`${list.format(away)} away from home`.trimStart()}`
 }
 
 function servingWords(state: Seen): string {

@@ -1,11 +1,13 @@
 // What the dashboard's looks have seen last, before anything is made of it.
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { ControllerStatus } from '#protocol/controller.ts'
+import { type DataSet, dataSetsOf, firstOf, homesOf } from '#protocol/data-set.ts'
 import { areasOf, electorateOf, tableOf } from '#protocol/layout.ts'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
+import { areasUsing } from '#protocol/users.ts'
 import type { FenceState, LedgerEntry, LinksReply } from '#protocol/wan.ts'
 import type { ContainerFacts, Target } from '#world/running-world.ts'
 import { LoadSeries } from './load-series.ts'
@@ -29,6 +31,12 @@ export interface AppSeen {
 export interface Steering {
   readonly writes: Region | null
   readonly reads: Region | null
+}
+
+/** Load and steering of an area are shown for the first data set that it uses. */
+export function dataSetShownFor(topology: Topology, area: Area): DataSet {
+  const used = dataSetsOf(topology).find(({ home }) => areasUsing(topology, home, homesOf(topology)).includes(area))
+  return used ?? firstOf(topology)
 }
 
 /** A fault of the ledger, kept for a while after it has gone. */
@@ -58,7 +66,7 @@ export interface Observed {
   fence: Seen<FenceState>
   /** Containers that are stopped on purpose. */
   dormant: readonly Target[]
-  /** Bits per second by directed link. */
+  /** Bits per second by directed link; empty before the second look. */
   traffic: ReadonlyMap<string, number>
   readonly faults: Map<string, FaultSeen>
   readonly events: Map<string, TimelineEvent>

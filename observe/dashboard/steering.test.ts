@@ -24,6 +24,12 @@ void test('reads go to the first that is ready, else to the first that may be st
   assert.equal(steeringOfHaproxy(standardLayout, variables).reads, 'b')
 })
 
+void test('another data set has backends and variables of its own', () => {
+  const text = `${variables}proc.read_region_stock: type=str value=<c>\n${line('write-ready', 'a-1', 'UP')}${line('write-ready-stock', 'b-1', 'UP')}`
+  assert.deepEqual(steeringOfHaproxy(standardLayout, text), { writes: 'a', reads: 'b' })
+  assert.deepEqual(steeringOfHaproxy(standardLayout, text, 'stock'), { writes: 'b', reads: 'c' })
+})
+
 void test('regions whose names begin alike are told apart', () => {
   const layout = layoutShape.parse({ regions: ['eu', 'eu2', 'us'], areas: { na: 'us' } })
   const rows =

@@ -1,5 +1,6 @@
 // Where a client area's writes and reads go: what its point of presence has chosen, or what its resolver answers.
 import { decode, encode, type Answer } from 'dns-packet'
+import { firstDataSet } from '#protocol/data-set.ts'
 import { dnsNamesOf } from '#protocol/dns.ts'
 import { isRegion, type Layout, siteOfOctet } from '#protocol/layout.ts'
 import { ports, type Area, type Region } from '#protocol/sites.ts'
@@ -9,17 +10,27 @@ import type { Steering } from './observed.ts'
 
 const timeoutMs = 2000
 
+/** As services/glb/entrypoint.sh names what belongs to a data set. */
+function suffixOf(dataSet: string): { readonly backend: string; readonly variable: string } {
+  return dataSet === firstDataSet ? { backend: '', variable: '' } : { backend: `-${dataSet}`, variable: `_${dataSet}` }
+}
+
 /**
  * From HAProxy's statistics and variables. The variables are those of the last request; what is up decides about the next.
  * Servers stand in the area's order of preference.
  */
-export function steeringOfHaproxy({ regions }: Layout, text: string): Steering {
+export function steeringOfHaproxy({ regions }: Layout, text: string, dataSet = firstDataSet): Steering {
+  const own = suffixOf(dataSet)
   const ups = (backend: string): readonly Region[] =>
-    [...text.matchAll(new RegExp(`^${backend},(${regions.join('|')})(?:-\\d+)?,.*?,(UP|DOWN)[^,]*,`, 'gm'))]
+    [
+      ...text.matchAll(
+        new RegExp(`^${backend}${own.backend},(${regions.join('|')})(?:-\\d+)?,.*?,(UP|DOWN)[^,]*,`, 'gm'),
+      ),
+    ]
       .filter((match) => match[2] === 'UP')
       .flatMap((match) => regions.filter((region) => region === match[1]))
   const variable = (name: string): Region | null => {
-    const value = new RegExp(`proc\\.${name}: type=\\w+ value=<(\\w+)>`).exec(text)?.[1]
+    const value = new RegExp(`proc\\.${name}${own.variable}: type=\\w+ value=<(\\w+)>`).exec(text)?.[1]
     return regions.find((region) => region === value) ?? null
   }
   const last = variable('write_region')
@@ -38,10 +49,10 @@ export function regionOfAddress(layout: Layout, address: string): Region | null 
 
 const looks: Readonly<Record<SteeringName, (world: RunningWorld, area: Area) => Promise<Steering>>> = {
   async glb(world, area) {
-    const script =
-      'exec 3<>/dev/tcp/127.0.0.1/9999; echo "get var proc.write_region; get var proc.read_region; show stat" >&3; cat <&3'
+    const { variable } = suffixOf(world.dataSet.name)
+    const script = `exec 3<>/dev/tcp/127.0.0.1/9999; echo "get var proc.write_region${variable}; get var proc.read_region${variable}; show stat" >&3; cat <&3`
     const { stdout } = await world.exec({ site: area, service: 'glb' }, ['bash', '-c', script])
-    return steeringOfHaproxy(world.topology, stdout)
+    return steeringOfHaproxy(world.topology, stdout, world.dataSet.name)
   },
 
   async dns(world, area) {

@@ -14,9 +14,10 @@ import { hasSameSites } from '#world/topology-difference.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { DrillFiles } from './drill-files.ts'
 import { askAgent, askController } from '#world/view/ask.ts'
+import { byDataSet } from '#world/view/by-data-set.ts'
 import { objectsBehindMs } from '#world/view/object-stores.ts'
 import { Followed, lookAtApp, lookAtDataSets, lookAtLoad, lookAtWan, timeoutMs, type WanSeen } from './look.ts'
-import type { Observed, Seen } from './observed.ts'
+import { dataSetShownFor, type Observed, type Seen } from './observed.ts'
 import { lookAtSteering } from './steering.ts'
 
 const presenceMs = 2000
@@ -230,17 +231,19 @@ export class Watch {
     const { observed } = this
     const series = valueOf(observed.loads, area)
     const operations = valueOf(this.#operations, area)
+    const own = (world: RunningWorld): RunningWorld =>
+      byDataSet(world)[dataSetShownFor(world.topology, area).place] ?? world
     return [
       this.#repeat(lookMs, async (world) => {
-        const status = await lookAtLoad(world, area)
+        const status = await lookAtLoad(own(world), area)
         series.running = status.running
         series.inFlight = status.inFlight
         if (observed.clockOffsetMs !== null)
           series.watchFrom(BigInt(Math.round((Date.now() - observed.clockOffsetMs) * 1e6)))
-        series.add(await operations.operations(world, area, status.done))
+        series.add(await operations.operations(own(world), area, status.done))
       }),
       this.#repeat(slowLookMs, async (world) => {
-        observed.steering[area] = await seen(lookAtSteering(world, area))
+        observed.steering[area] = await seen(lookAtSteering(own(world), area))
       }),
     ]
   }

@@ -14,7 +14,7 @@ export function loadView(state: DashboardState): readonly ComponentChild[] {
 
 function areaChart(state: DashboardState, area: string, each: AreaState): ComponentChild {
   const load = each.load
-  const where = `writes → ${each.writesTo?.toUpperCase() ?? '?'}, reads → ${each.readsTo?.toUpperCase() ?? '?'}`
+  const where = `${each.dataSet === null ? '' : `${each.dataSet}: `}writes → ${each.writesTo?.toUpperCase() ?? '?'}, reads → ${each.readsTo?.toUpperCase() ?? '?'}`
   const figures =
     load === null || !load.running
       ? [h('p', { class: 'soft' }, 'no load')]

@@ -46,7 +46,7 @@ function refresh(): void {
   draw('header', [now.headline, now.areas, now.epoch, now.topology, connection, second], () =>
     headerView(now, connection, connectionReason, nowMs),
   )
-  draw('map', [now.links, now.regions, now.areas, now.epoch, narrow.matches], () =>
+  draw('map', [now.links, now.regions, now.areas, now.epoch, now.dataSets, narrow.matches], () =>
     mapView(now, narrow.matches ? 'narrow' : 'wide'),
   )
   draw('data-sets', [now.dataSets], () => dataSetsView(now))

@@ -48,7 +48,9 @@ function ends(key: string): readonly [string, string] {
 
 /** What the picture shows, in one sentence. */
 function describe(state: DashboardState): string {
-  const roles = Object.entries(state.regions).map(([region, each]) => `region ${region} is ${roleOf(each)}`)
+  const roles = Object.entries(state.regions).map(
+    ([region, each]) => `region ${region} is ${roleOf(state, region, each)}`,
+  )
   const steering = Object.entries(state.areas).map(
     ([area, each]) => `${area} writes to ${each.writesTo ?? 'nobody'} and reads from ${each.readsTo ?? 'nobody'}`,
   )
@@ -61,8 +63,14 @@ function isDark(region: RegionState): boolean {
   return region.containers.length > 0 && region.containers.every((each) => each.state !== 'running')
 }
 
-function roleOf(region: RegionState): string {
-  return isDark(region) ? 'dark' : region.role
+/** The data sets whose primary the region is; none in a world that has but one. */
+function primaryFor({ dataSets }: DashboardState, region: string): readonly string[] {
+  return Object.entries(dataSets).flatMap(([name, { primary }]) => (primary === region ? [name] : []))
+}
+
+function roleOf(state: DashboardState, region: string, each: RegionState): string {
+  if (isDark(each)) return 'dark'
+  return primaryFor(state, region).length > 0 ? 'primary' : each.role
 }
 
 function isBetweenRegions({ ends }: LinkLine): boolean {
@@ -86,15 +94,14 @@ function linkView(geometry: MapGeometry, state: DashboardState, key: string, lin
   const classes = ['link', link.condition, isBetweenRegions(line) ? 'between' : 'reach']
   if (writes) classes.push('writes')
   else if (reads) classes.push('reads')
-  const isBusy = link.bitsPerSecond > busyBitsPerSecond && (link.condition === 'up' || link.condition === 'degraded')
+  const bits = link.bitsPerSecond ?? 0
+  const isBusy = bits > busyBitsPerSecond && (link.condition === 'up' || link.condition === 'degraded')
   return h(
     'g',
     { key, 'data-link': key, 'data-condition': link.condition },
     h('title', {}, `${from} to ${to}: ${link.note ?? 'up'}, ${link.delayMs} ms, ${formatBits(link.bitsPerSecond)}`),
     h('path', { d: line.path, class: classes.join(' ') }),
-    isBusy
-      ? h('path', { d: line.path, class: `flow ${link.bitsPerSecond > busyBitsPerSecond * 10 ? 'much' : ''}` })
-      : null,
+    isBusy ? h('path', { d: line.path, class: `flow ${bits > busyBitsPerSecond * 10 ? 'much' : ''}` }) : null,
   )
 }
 
@@ -125,7 +132,11 @@ function labels(geometry: MapGeometry, state: DashboardState): readonly Componen
       'g',
       { key: `l ${key}` },
       h('text', { x, y, class: 'label' }, `${Math.round(Math.max(link.delayMs, back?.delayMs ?? 0))} ms`),
-      h('text', { x, y: y + 15, class: 'label' }, formatBits(link.bitsPerSecond + (back?.bitsPerSecond ?? 0))),
+      h(
+        'text',
+        { x, y: y + 15, class: 'label' },
+        formatBits(link.bitsPerSecond === null ? null : link.bitsPerSecond + (back?.bitsPerSecond ?? 0)),
+      ),
     )
   })
 }
@@ -152,9 +163,12 @@ function areaView(box: Box | undefined, area: string, state: AreaState): Compone
 function regionView(box: Box | undefined, state: DashboardState, region: string, each: RegionState): ComponentChild {
   if (box === undefined) return null
   const { x, y, width, height } = box
-  const dark = isDark(each)
-  const role = dark ? 'dark' : each.role
+  const role = roleOf(state, region, each)
   const narrow = width < 190
+  // Postgres and app are looked at for the first data set only, and another one's primary may be its standby.
+  const hasSeveral = Object.keys(state.dataSets).length > 0
+  const [first, second] = hasSeveral ? dataSetLines(state, region) : [postgresWords(each), appWords(each, narrow)]
+  const dotsApart = Math.min(16, (width - 36) / Math.max(1, each.containers.length - 1))
   const isHolder = state.epoch?.holder === region
   return h(
     'g',
@@ -170,17 +184,32 @@ function regionView(box: Box | undefined, state: DashboardState, region: string,
     h(
       'text',
       { x: 50, y: narrow ? 27 : 28, class: 'role' },
-      dark ? 'DARK' : each.fenced ? 'FENCED OFF' : each.role.toUpperCase(),
+      each.fenced && role !== 'dark' ? 'FENCED OFF' : role.toUpperCase(),
     ),
-    h('text', { x: 50, y: 44, class: 'small left' }, epochWords(state, region, each, isHolder, narrow)),
-    h('text', { x: 16, y: 68, class: 'small left' }, postgresWords(each)),
-    h('text', { x: 16, y: 86, class: 'small left' }, appWords(each, narrow)),
+    h(
+      'text',
+      { x: 50, y: 44, class: 'small left' },
+      hasSeveral ? '' : epochWords(state, region, each, isHolder, narrow),
+    ),
+    h('text', { x: 16, y: 68, class: 'small left' }, first),
+    h('text', { x: 16, y: 86, class: 'small left' }, second),
     h(
       'g',
       { transform: 'translate(16 98)' },
-      ...each.containers.map((container, index) => containerDot(container, index)),
+      ...each.containers.map((container, index) => containerDot(container, index * dotsApart)),
     ),
   )
+}
+
+/** Two short lines: what the region is primary of, and whether that takes writes. */
+function dataSetLines(state: DashboardState, region: string): readonly [string, string] {
+  const own = primaryFor(state, region)
+  if (own.length === 0) return ['primary of nothing', '']
+  const writing = own.filter((name) => state.dataSets[name]?.takesWrites).length
+  return [
+    own.length === 1 ? `of ${own[0]}` : `of ${own.length} data sets`,
+    writing === own.length ? 'takes writes' : writing === 0 ? 'takes no writes' : 'takes some writes',
+  ]
 }
 
 function epochWords(
@@ -221,10 +250,10 @@ function appWords(each: RegionState, narrow: boolean): string {
   return `${does} · ${permit === 'valid' ? 'permit' : 'no permit'}`
 }
 
-function containerDot(container: RegionState['containers'][number], index: number): ComponentChild {
+function containerDot(container: RegionState['containers'][number], x: number): ComponentChild {
   return h(
     'rect',
-    { x: index * 16, y: 0, width: 10, height: 10, rx: 2, class: `container ${container.state}` },
+    { x, y: 0, width: 10, height: 10, rx: 2, class: `container ${container.state}` },
     h('title', {}, `${container.service}: ${container.state}`),
   )
 }

@@ -314,7 +314,11 @@ export function dataSetsView({ dataSets }: DashboardState): readonly ComponentCh
         ),
       ),
     ),
-    h('p', { class: 'soft' }, `Map, load and regions below are those of ${all[0]?.[0]}.`),
+    h(
+      'p',
+      { class: 'soft' },
+      `The epoch at the top, the timeline and the regions in detail are those of ${all[0]?.[0]}.`,
+    ),
   ]
 }
 

@@ -21,7 +21,8 @@ export function formatBytes(bytes: number | null): string {
   return `${(bytes / 1_048_576).toFixed(1)} MiB`
 }
 
-export function formatBits(bitsPerSecond: number): string {
+export function formatBits(bitsPerSecond: number | null): string {
+  if (bitsPerSecond === null) return '–'
   if (bitsPerSecond >= 1e6) return `${(bitsPerSecond / 1e6).toFixed(1)} Mbit/s`
   if (bitsPerSecond >= 1e3) return `${Math.round(bitsPerSecond / 1e3)} kbit/s`
   return `${Math.round(bitsPerSecond)} bit/s`

@@ -55,6 +55,8 @@ export interface DataSetState {
 }
 
 export interface AreaState {
+  /** Whose steering and load these are; null where there is one data set. */
+  readonly dataSet: string | null
   readonly containers: readonly ContainerState[]
   readonly writesTo: Region | null
   readonly readsTo: Region | null
@@ -84,7 +86,7 @@ export interface LinkState {
   readonly delayMs: number
   /** What differs from the base, in words. */
   readonly note: string | null
-  readonly bitsPerSecond: number
+  readonly bitsPerSecond: number | null
 }
 
 export interface FaultState {
