@@ -14,7 +14,7 @@ export function loadView(state: DashboardState): readonly ComponentChild[] {
 
 function areaChart(state: DashboardState, area: string, each: AreaState): ComponentChild {
   const load = each.load
-  const where = `${each.dataSet === null ? '' : `${each.dataSet}: `}writes → ${each.writesTo?.toUpperCase() ?? '?'}, reads → ${each.readsTo?.toUpperCase() ?? '?'}`
+  const where = `writes → ${each.writesTo?.toUpperCase() ?? '?'}, reads → ${each.readsTo?.toUpperCase() ?? '?'}`
   const figures =
     load === null || !load.running
       ? [h('p', { class: 'soft' }, 'no load')]
@@ -30,7 +30,8 @@ function areaChart(state: DashboardState, area: string, each: AreaState): Compon
   return h(
     'article',
     { key: area, class: 'chart', 'data-area': area },
-    h('h3', {}, area.toUpperCase(), h('span', { class: 'soft' }, ` ${where}`)),
+    h('h3', {}, area.toUpperCase(), h('span', { class: 'soft' }, ` ${each.dataSet ?? where}`)),
+    each.dataSet === null ? null : h('p', { class: 'soft' }, where),
     ...figures,
     load === null ? null : plot(state, load, area),
   )
