@@ -76,12 +76,14 @@ async function takeBoth(browser: Browser): Promise<void> {
 /** What differs where there are several data sets. Each has the whole load, which two processors don't carry beside a browser. */
 async function takeDataSets(browser: Browser): Promise<void> {
   const page = await openDashboard(browser, '--topology', 'two-data-sets')
-  const drill = firedrill('run', 'region-loss', '--world', world, '--set', 'load.rate=20/s')
+  const little = ['--set', 'load.rate=10/s', '--set', 'objectives={ rpo: 0s }']
+  const drill = firedrill('run', 'region-loss', '--world', world, ...little)
   await untilMoved(page)
   await page.locator('[data-set="orders"][data-primary]:not([data-primary="a"])').waitFor({ timeout: slowMs })
   await page.locator('#data-sets').screenshot({ path: join(folder, 'data-sets-dashboard.png') })
   await page.goto('about:blank')
-  await drill
+  const { exitCode, stdout } = await drill
+  assert.equal(exitCode, 0, stdout)
   await page.goto(dashboardUrl())
   await page.locator('[data-result="stock"]').waitFor({ timeout: slowMs })
   await page.locator('#drill').screenshot({ path: join(folder, 'data-sets-result.png') })
