@@ -42,3 +42,11 @@ void test('a write that another data set lost fails the drill, and is named', ()
   assert.deepEqual([rpo.postgres.lostCount, dataSets['stock']?.rpo.postgres.lostCount], [0, 1])
   assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /acked writes survive/)
 })
+
+void test('a data set that nobody saw out of its bounds is not told as back after 0 ms', () => {
+  const journal = journalWith(stock)
+  const { dataSets: _, ...alone } = journal
+  const told = (restoredMs: number): string => storyOf({ ...alone, rto: { ...alone.rto, restoredMs } })
+  assert.match(told(0), /No client area was seen out of its bounds/)
+  assert.match(told(1000), /back within its bounds in every client area after 1\.00 s/)
+})
