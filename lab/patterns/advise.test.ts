@@ -85,3 +85,13 @@ void test('a comparison is read as it was written, and is no drill; a damaged on
     /patterns\.json: expected a comparison .* schemaVersion: .*remove its folder/,
   )
 })
+
+void test('a comparison that lacks a figure is refused: no outage is not the same as none told', async (context) => {
+  const drills = await mkdtemp(join(tmpdir(), 'comparisons-'))
+  context.after(() => rm(drills, { recursive: true }))
+  const file = join(await writeComparison(drills, stored), 'patterns.json')
+  for (const key of ['otherOutageMs', 'otherOutageResolutionMs', 'saturated', 'rate']) {
+    await writeFile(file, JSON.stringify(stored).replaceAll(`"${key}"`, '"older"'))
+    await assert.rejects(allComparisons(drills), new RegExp(`${key}: .*remove its folder`))
+  }
+})

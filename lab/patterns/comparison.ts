@@ -17,21 +17,21 @@ import type { PriceSheet } from '../cost/price-sheet.ts'
 const patternRun = finishedRun.extend({
   /** The time that the lost acked writes span, in the worst data set. */
   rpoMs: z.number().nullable(),
-  /** The longest outage beside that of the loss, such as while the region returns; 0: none. Older files have it in their RTO. */
-  otherOutageMs: z.number().nullable().default(0),
+  /** The longest outage beside that of the loss, such as while the region returns; 0: none. */
+  otherOutageMs: z.number().nullable(),
   /** How much longer than that one of them may have been. */
-  otherOutageResolutionMs: z.number().default(0),
+  otherOutageResolutionMs: z.number(),
   /** Requests without success in the whole drill, of data sets that are at home in other regions. */
   failedElsewhere: z.number().nullable(),
   /** The share of the drill in which the machine had no processor free, 0 to 1. */
-  saturated: z.number().nullable().default(null),
+  saturated: z.number().nullable(),
 })
 export type PatternRun = z.infer<typeof patternRun>
 
 const patternMeasured = z.object({
   pattern: z.enum(patternNames),
-  /** Operations per second. Older files don't state it. */
-  rate: z.number().default(50),
+  /** Operations per second. */
+  rate: z.number(),
   use: z.union([z.object({ regions: z.array(regionUse) }), z.object({ unknown: z.string() })]),
   runs: z.array(patternRun),
 })
