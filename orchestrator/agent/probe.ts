@@ -20,7 +20,9 @@ const query = `SELECT pg_is_in_recovery() AS standby,
   CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END::text AS lsn,
   coalesce((SELECT status = 'streaming' FROM pg_stat_wal_receiver), false) AS streaming,
   coalesce((SELECT json_agg(json_build_object('name', application_name, 'flushLsn', flush_lsn))
-    FROM pg_stat_replication WHERE state IN ('catchup', 'streaming')), '[]') AS followers`
+    FROM pg_stat_replication WHERE state = ANY($1)), '[]') AS followers`
+/** As a value, so that the statement is prepared: planning it ten times a second costs more than running it. */
+const followerStates = ['catchup', 'streaming']
 
 export class Probe {
   readonly #cluster: Cluster
@@ -58,7 +60,7 @@ export class Probe {
           ...localTarget(this.#cluster, 'agent-probe'),
           connectTimeoutMs: deadlineMs,
         })
-      const row = (await this.#session.query(query, [], deadlineMs)).rows[0]
+      const row = (await this.#session.query(query, [followerStates], deadlineMs)).rows[0]
       this.#seen((row as unknown as Sample | undefined) ?? null, beganMs)
     } catch {
       this.#session?.close()
