@@ -2,17 +2,16 @@
 // light and dark; then those of data sets, of each pattern, and the plot of their comparison. `npm run pictures` takes all, and
 // `npm run pictures cold-standby` one set. It makes and removes worlds of its own.
 import assert from 'node:assert/strict'
-import { globSync, mkdirSync, readFileSync } from 'node:fs'
+import { globSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Browser, Page } from 'playwright-core'
-import { dashboardAddress, urlOf } from '#observe/dashboard/address.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
 import { comparisonsFolder } from '#lab/patterns/comparison.ts'
 import { isCold, type PatternName, patternNames, patterns, usualPattern } from '#protocol/patterns/patterns.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { dashboardFile } from '#world/host/world-files.ts'
 import { openChromium } from './rigs/chromium.ts'
+import { dashboardUrl } from './rigs/dashboard-url.ts'
 import { firedrill } from './rigs/firedrill.ts'
 
 const world = 'pictures'
@@ -36,14 +35,12 @@ async function takeAll(page: Page, what: string, height: number, wanted: readonl
   }
 }
 
-const dashboardUrl = (): string => urlOf(dashboardAddress.parse(JSON.parse(readFileSync(dashboardFile(world), 'utf8'))))
-
 /** The dashboard of a new world. */
 async function openDashboard(browser: Browser, ...options: readonly string[]): Promise<Page> {
   const up = await firedrill('up', '--world', world, ...options)
   assert.equal(up.exitCode, 0, up.stderr)
   const page = await browser.newPage({ viewport: { width: 1280, height: 1250 } })
-  await page.goto(dashboardUrl())
+  await page.goto(dashboardUrl(world))
   await page.locator('[data-region="a"][data-role="primary"]').waitFor({ timeout: slowMs })
   return page
 }
@@ -84,7 +81,7 @@ async function takeDataSets(browser: Browser): Promise<void> {
   await page.goto('about:blank')
   const { exitCode, stdout } = await drill
   assert.equal(exitCode, 0, stdout)
-  await page.goto(dashboardUrl())
+  await page.goto(dashboardUrl(world))
   await page.locator('[data-result="stock"]').waitFor({ timeout: slowMs })
   await page.locator('#drill').screenshot({ path: join(folder, 'data-sets-result.png') })
   await page.goto(pathToFileURL(join(checkout, 'drills', 'latest', 'report.html')).href)
@@ -124,7 +121,12 @@ async function takePattern(browser: Browser, pattern: PatternName): Promise<void
 async function takePlot(browser: Browser): Promise<void> {
   const all = comparisonsFolder(join(checkout, 'drills'))
   const latest = globSync('*/patterns.html', { cwd: all }).toSorted().at(-1)
-  assert.ok(latest !== undefined, 'expected a comparison, saw none: run ./firedrill compare patterns')
+  if (latest === undefined) {
+    process.stderr.write(
+      'patterns-plot is not taken: expected a comparison, saw none; run ./firedrill compare patterns\n',
+    )
+    return
+  }
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } })
   await page.goto(pathToFileURL(join(all, latest)).href)
   await page.locator('svg.scatter:visible').screenshot({ path: join(folder, 'patterns-plot.png') })

@@ -276,6 +276,7 @@ function timelineOf(seen: Observed): DashboardState['timeline'] {
   const latest = [...seen.events]
     .toSorted(([, left], [, right]) => (BigInt(left.atNs) < BigInt(right.atNs) ? -1 : 1))
     .slice(-shownEvents)
+  const hasSeveral = dataSetsOf(seen.topology).length > 1
   return Object.fromEntries(
     latest.map(([key, event]): [string, TimelineEntry] => [
       key,
@@ -284,6 +285,7 @@ function timelineOf(seen: Observed): DashboardState['timeline'] {
         source: event.source,
         site: event.site,
         kind: event.kind,
+        dataSet: hasSeveral ? (event.dataSet ?? null) : null,
         epoch: event.epoch ?? null,
         reason: event.reason,
       },

@@ -111,18 +111,34 @@ export function lookAtLoad(world: RunningWorld, area: Area): Promise<LoadStatus>
   return world.gateway.control(`client.${area}`, { method: 'GET', path: '/load', timeoutMs, reply: loadStatus })
 }
 
-/** Follows what is counted from 0 again when its process, or its plan, begins again. */
-export class Followed {
-  #next: number | null = null
+/** Follows the events of a controller or an agent. Each data set counts its own, from 0 again after a restart. */
+export class FollowedEvents {
+  readonly #host: string
+  /** By data set. */
+  readonly #next = new Map<string, number>()
 
-  /** Events of a controller or an agent that were not fetched before. */
-  async events(world: RunningWorld, host: string): Promise<readonly TimelineEvent[]> {
-    const from = this.#next ?? 0
+  constructor(host: string) {
+    this.#host = host
+  }
+
+  /** Those that were not fetched before. A data set that does not answer hides nothing of the others. */
+  async fetch(views: readonly RunningWorld[]): Promise<readonly TimelineEvent[]> {
+    const fetched = await Promise.all(views.map((view) => this.#fetchOf(view).catch(() => [])))
+    return fetched.flat()
+  }
+
+  async #fetchOf({ dataSet, gateway }: RunningWorld): Promise<readonly TimelineEvent[]> {
+    const from = this.#next.get(dataSet.name) ?? 0
     const call = { method: 'GET', path: `/events?from=${from}`, reply: eventsReply, timeoutMs } as const
-    const { next, events } = await world.gateway.control(host, call)
-    this.#next = next < from ? 0 : next
+    const { next, events } = await gateway.control(this.#host, call)
+    this.#next.set(dataSet.name, next < from ? 0 : next)
     return events
   }
+}
+
+/** Follows the operations of a client, which are counted from 0 again when its process, or its plan, begins again. */
+export class FollowedOperations {
+  #next: number | null = null
 
   /** Operations that ended since the last call; the first call only finds out where the end is. */
   async operations(world: RunningWorld, area: Area, done: number): Promise<readonly Operation[]> {

@@ -14,9 +14,18 @@ import { hasSameSites } from '#world/topology-difference.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { DrillFiles } from './drill-files.ts'
 import { askAgent, askController } from '#world/view/ask.ts'
-import { byDataSet } from '#world/view/by-data-set.ts'
+import { byDataSet, heldBy } from '#world/view/by-data-set.ts'
 import { objectsBehindMs } from '#world/view/object-stores.ts'
-import { Followed, lookAtApp, lookAtDataSets, lookAtLoad, lookAtWan, timeoutMs, type WanSeen } from './look.ts'
+import {
+  FollowedEvents,
+  FollowedOperations,
+  lookAtApp,
+  lookAtDataSets,
+  lookAtLoad,
+  lookAtWan,
+  timeoutMs,
+  type WanSeen,
+} from './look.ts'
 import { dataSetShownFor, type Observed, type Seen } from './observed.ts'
 import { lookAtSteering } from './steering.ts'
 
@@ -35,7 +44,7 @@ export class Watch {
   readonly #onSeen: () => void
   readonly #drillFiles: DrillFiles
   readonly #stopping = new AbortController()
-  readonly #operations: Readonly<Record<Area, Followed>>
+  readonly #operations: Readonly<Record<Area, FollowedOperations>>
   #world: DockerWorld | null = null
   #wanId = ''
   #mustReopen = false
@@ -47,7 +56,7 @@ export class Watch {
     this.#docker = docker
     this.#onSeen = onSeen
     this.observed = observed
-    this.#operations = tableOf(namesOf(observed.loads), () => new Followed())
+    this.#operations = tableOf(namesOf(observed.loads), () => new FollowedOperations())
     this.#drillFiles = new DrillFiles(this.observed)
   }
 
@@ -196,23 +205,23 @@ export class Watch {
     return this.#awake
   }
 
-  async #keepEvents(followed: Followed, host: string, world: RunningWorld): Promise<void> {
-    for (const event of await followed.events(world, host)) this.#keep(event)
+  async #keepEvents(followed: FollowedEvents, views: readonly RunningWorld[]): Promise<void> {
+    for (const event of await followed.fetch(views)) this.#keep(event)
   }
 
   #controllerLooks(region: Region): readonly Promise<void>[] {
-    const followed = new Followed()
+    const followed = new FollowedEvents(`controller.${region}`)
     return [
       this.#repeat(lookMs, async (world) => {
         this.observed.controllers[region] = await seen(askController(world, region, timeoutMs))
       }),
-      this.#repeat(lookMs, (world) => this.#keepEvents(followed, `controller.${region}`, world)),
+      this.#repeat(lookMs, (world) => this.#keepEvents(followed, byDataSet(world))),
     ]
   }
 
   #regionLooks(region: Region): readonly Promise<void>[] {
     const { observed } = this
-    const followed = new Followed()
+    const followed = new FollowedEvents(`postgres.${region}`)
     return [
       this.#repeat(lookMs, async (world) => {
         observed.agents[region] = await seen(askAgent(world, region, timeoutMs))
@@ -223,7 +232,7 @@ export class Watch {
       this.#repeat(lookMs, async (world) => {
         if (world.topology.attachments) observed.objects[region] = await seen(objectsBehindMs(world, region, timeoutMs))
       }),
-      this.#repeat(lookMs, (world) => this.#keepEvents(followed, `postgres.${region}`, world)),
+      this.#repeat(lookMs, (world) => this.#keepEvents(followed, heldBy(world, region))),
     ]
   }
 

@@ -5,6 +5,8 @@ import { journal as journalShape } from '#protocol/journal.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { removeWorld } from '#world/down.ts'
+import { openChromium } from '../rigs/chromium.ts'
+import { dashboardUrl } from '../rigs/dashboard-url.ts'
 import { firedrill } from '../rigs/firedrill.ts'
 import { shortDrill } from '../rigs/short-drill.ts'
 import { testWorldName } from '../rigs/world-name.ts'
@@ -44,4 +46,28 @@ void test('losing region a moves orders and brings it home again; the other home
     ],
     drill,
   )
+})
+
+void test('the dashboard shows three primaries, each area with its own, and the events of all data sets', async (context) => {
+  const browser = await openChromium()
+  if ('missing' in browser) return context.skip(browser.missing)
+  context.after(() => browser.close())
+  const page = await browser.newPage()
+  page.setDefaultTimeout(120_000)
+  await page.goto(dashboardUrl(world))
+  for (const [area, region, dataSet] of [
+    ['na', 'a', 'orders'],
+    ['eu', 'b', 'orders2'],
+    ['ap', 'c', 'orders3'],
+  ]) {
+    await page
+      .locator(`[data-region="${region}"][data-role="primary"]`)
+      .getByText(`of ${dataSet}`, { exact: true })
+      .waitFor()
+    await page.locator(`svg[aria-label*="${area} writes to ${region} "]`).waitFor()
+    await page
+      .locator('.timeline .kind', { hasText: `${dataSet}: ` })
+      .first()
+      .waitFor()
+  }
 })

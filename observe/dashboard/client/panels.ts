@@ -274,7 +274,7 @@ export function timelineView(state: DashboardState): readonly ComponentChild[] {
               { key, class: event.source },
               h('time', {}, formatClock(event.atMs)),
               h('span', { class: 'who' }, `${event.source === 'harness' ? '' : `${event.source} `}${event.site}`),
-              h('span', { class: 'kind' }, event.kind),
+              h('span', { class: 'kind' }, event.dataSet === null ? event.kind : `${event.dataSet}: ${event.kind}`),
               h('span', { class: 'reason' }, event.reason),
             ),
           ),
@@ -314,11 +314,7 @@ export function dataSetsView({ dataSets }: DashboardState): readonly ComponentCh
         ),
       ),
     ),
-    h(
-      'p',
-      { class: 'soft' },
-      `The epoch at the top, the timeline and the regions in detail are those of ${all[0]?.[0]}.`,
-    ),
+    h('p', { class: 'soft' }, `The epoch at the top and the regions in detail are those of ${all[0]?.[0]}.`),
   ]
 }
 

@@ -104,6 +104,8 @@ export interface TimelineEntry {
   readonly source: string
   readonly site: string
   readonly kind: string
+  /** Null in a world that has but one, and for an event of no data set. */
+  readonly dataSet: string | null
   readonly epoch: number | null
   readonly reason: string
 }
