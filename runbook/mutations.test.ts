@@ -52,7 +52,10 @@ function judged({ book, what, text, line }: Malformed): string {
     const lines = told.split('\n')
     const odd = lines.find((each) => !new RegExp(`^${file}:\\d+:\\d+: .*expected .*found`).test(each))
     if (odd !== undefined) return `${where}: told oddly: ${odd}`
-    const wrong = lines.filter((each) => !each.startsWith(`${file}:${line}:`) && !each.endsWith('found nothing'))
+    // What was spoilt may have been the only place of a key, or the only use of a parameter.
+    const wrong = lines.filter(
+      (each) => !each.startsWith(`${file}:${line}:`) && !/found (nothing|it nowhere)$/.test(each),
+    )
     const named = lines.some((each) => each.startsWith(`${file}:${line}:`))
     return named && wrong.length === 0 ? '' : `${where}: told otherwise:\n  ${told}\n  of ${text.split('\n')[line - 1]}`
   }

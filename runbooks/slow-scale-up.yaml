@@ -1,16 +1,26 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # A warm standby takes over at its small size, and gets its full size 10 s later. See slow-scale-up.md.
 title: Lose the primary region, and wait for the warm standby to grow
+parameters:
+  delay:
+    default: 10s
+    description: How long the cloud needs to scale a region up
+  rto:
+    default: 40s
+    description: The objective; more than the delay
+  patience:
+    default: 60s
+    description: How long the drill waits for service; more than the objective
 topology: { steering: glb, pattern: warm-standby }
-objectives: { rto: 40s, rpo: 0s }
+objectives: { rto: '${rto}', rpo: 0s }
 load: { rate: 60/s, reads: 0.2 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 10s
-  - fault: { id: slow, kind: no-capacity, target: provisioner, delay: 10s, background: true }
+  - fault: { id: slow, kind: no-capacity, target: provisioner, delay: '${delay}', background: true }
   - fault: { id: outage, kind: power-loss, target: region a }
   - wait-for: { event: failover-complete, within: 30s }
-  - wait-for: { event: steady, within: 60s }
+  - wait-for: { event: steady, within: '${patience}' }
   - hold: 15s
   - heal: slow
   - heal: outage
