@@ -44,6 +44,7 @@ const commands: Readonly<Record<string, () => Promise<Register>>> = {
  * it is none.
  */
 export async function createProgram(asked = ''): Promise<Command> {
+  const isKnown = Object.hasOwn(commands, asked)
   const program = new Command('firedrill')
     .description(
       'Rehearse losing a region, with real Postgres, Redis and Kafka, and learn the RTO and RPO your users would have seen.',
@@ -66,10 +67,9 @@ export async function createProgram(asked = ''): Promise<Command> {
               .replaceAll('\n', ' ')
               .trim()
               .replace(/\.$/, ''),
-          )}; see: ./firedrill --help\n`,
+          )}; see: ./firedrill ${isKnown ? `${asked} ` : ''}--help\n`,
         ),
     })
-  for (const [name, load] of Object.entries(commands))
-    if (name === asked || !Object.hasOwn(commands, asked)) (await load())(program)
+  for (const [name, load] of Object.entries(commands)) if (name === asked || !isKnown) (await load())(program)
   return program
 }

@@ -268,7 +268,7 @@ function idleProblems({ path, step }: Leaf, lasting: readonly FaultSpec[], runbo
       {
         path: [...path, 'action'],
         expected: `expected a heal before an order, which needs ${lacking.needed}`,
-        found: `${lacking.missing.join(', ')} dead, paused or cut off by then (${by})`,
+        found: goneWords(lacking.missing, by),
       },
     ]
   const unserved = unservedAreas(runbook, lasting)
@@ -331,9 +331,14 @@ function idleProblems({ path, step }: Leaf, lasting: readonly FaultSpec[], runbo
     {
       path: [...path, 'wait-for', 'event'],
       expected: `expected a heal before ${event}, which needs ${needed}`,
-      found: `${missing.join(', ')} dead, paused or cut off by then (${by})`,
+      found: goneWords(missing, by),
     },
   ]
+}
+
+/** The names come last: "a dead" would be read as an article. */
+function goneWords(missing: readonly string[], by: string): string {
+  return `these dead, paused or cut off by then (${by}): ${missing.join(', ')}`
 }
 
 /** Whether links are cut, and home still reaches more than half of the others, itself included: nobody else is promoted. */

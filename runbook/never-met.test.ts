@@ -66,7 +66,10 @@ void test('what no client reaches, nobody orders and no region is left for is re
   assert.deepEqual(problems({ method: lostInTurn }), [])
   for (const fault of [kill('app.*'), kill('glb.*'), cutOff('na,eu,ap|a,b,c')])
     refused({ method: [fault, wait('write-acked')] }, /expected a heal before write-acked, which needs an app that is/)
-  refused({ method: [cutOff('na|a,b,c'), wait('steady')] }, /expected a heal before steady, which needs .* found na /)
+  refused(
+    { method: [cutOff('na|a,b,c'), wait('steady')] },
+    /expected a heal before steady, which needs .* found these .*: na$/,
+  )
   assert.deepEqual(problems({ method: [cutOff('na|a,b,c'), wait('write-acked')] }), [])
   const vanish = "fault: { id: f, kind: link-degrade, target: 'na,eu,ap <-> a,b,c', loss: 1 }"
   refused({ method: [vanish, wait('steady')] }, /expected a heal before steady/)

@@ -29,8 +29,12 @@ void test('a disk of etcd is lost only where the other members are a majority', 
 
 void test('a split that leaves no side a majority ends what needs one', () => {
   for (const event of ['failover-complete', 'write-acked'])
-    refused({ method: [split('a,b|c,d'), wait(event)] }, /needs three .*, found a, b, c, d /, worldOf(4))
-  refused({ method: [split('a,b|c,d,e'), wait('resynced')] }, /which needs every Postgres, found a, b /, worldOf(5))
+    refused({ method: [split('a,b|c,d'), wait(event)] }, /needs three .*, found these .*: a, b, c, d$/, worldOf(4))
+  refused(
+    { method: [split('a,b|c,d,e'), wait('resynced')] },
+    /which needs every Postgres, found these .*: a, b$/,
+    worldOf(5),
+  )
   assert.deepEqual(problemsIn({ method: [split('a,b|c,d,e'), wait('failover-complete')] }, worldOf(5)), [])
   // One that two others don't reach leads nobody, and follows a third.
   assert.deepEqual(problemsIn({ method: [split('a|b'), 'hold: 9s', 'heal: f', wait('resynced')] }, worldOf(3)), [])
@@ -38,8 +42,12 @@ void test('a split that leaves no side a majority ends what needs one', () => {
 
 void test('with commit: async too, somebody must be left who may write', () => {
   const kill = 'fault: { id: f, kind: container-kill, target: postgres.a }'
-  refused({ method: [kill, wait('write-acked')] }, /which needs a Postgres, found a dead/, one)
-  refused({ method: [lose('b'), wait('steady')] }, /two members of etcd, without which nobody may write, found b /, two)
+  refused({ method: [kill, wait('write-acked')] }, /which needs a Postgres, found these dead.*: a$/, one)
+  refused(
+    { method: [lose('b'), wait('steady')] },
+    /two members of etcd, without which nobody may write, found these .*: b$/,
+    two,
+  )
   assert.deepEqual(problemsIn({ method: [lose('b'), 'hold: 9s', 'heal: b', wait('steady')] }, two), [])
 })
 

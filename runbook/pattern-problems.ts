@@ -37,7 +37,8 @@ function misfit(topology: Patterned): string | null {
   if (topology.commit === 'async') return `where commit is async, since ${topology.pattern} needs commit: quorum`
   const homes = homesOf(topology)
   const lonely = homes.find((home) => regions.includes(home) && areasUsing(topology, home, homes).length === 0)
-  return lonely === undefined ? null : `where no client area is near region ${lonely}: it would be home to nobody`
+  if (lonely === undefined) return null
+  return `where no client area is near region ${lonely}: it would be home to nobody; give it one in "areas"`
 }
 
 /** Paths are from the topology on. */

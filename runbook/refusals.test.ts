@@ -186,7 +186,7 @@ for (const [objectives, load, method, expected] of [
     '{}',
     '{ rate: 100/s }',
     [lose('a'), 'wait-for: { event: resynced, within: 60s }'],
-    /event: expected a heal before resynced, which needs every Postgres, found a dead, paused or cut off by then \(a\)/,
+    /event: expected a heal before resynced, which needs every Postgres, found these dead, paused or cut off by then \(a\): a/,
   ],
   [
     '{}',
@@ -198,7 +198,7 @@ for (const [objectives, load, method, expected] of [
     '{}',
     '{ rate: 100/s }',
     [lose('a'), lose('b'), 'wait-for: { event: failover-complete, within: 60s }'],
-    /event: expected a heal before failover-complete, which needs two members of etcd, found a, b dead/,
+    /event: expected a heal before failover-complete, which needs two members of etcd, found these dead.*: a, b$/,
   ],
   [
     '{}',

@@ -65,7 +65,7 @@ function unknownService(layout: Layout, target: string): Told | null {
     const [expected = '', found = ''] = (error as Error).message.split(', saw ')
     const lacksStores = !hasObjectStores(layout) && servicesNamed(target).some(({ service }) => service === 'objects')
     return {
-      expected: lacksStores ? 'expected topology.backups or topology.attachments for an object store' : expected,
+      expected: lacksStores ? 'expected a world with object stores: set topology.backups to true' : expected,
       found,
     }
   }

@@ -25,7 +25,7 @@ export function registerUp(program: Command): void {
     )
     .addOption(worldOption())
     .option('--no-dashboard', 'start no dashboard')
-    .option('--dry-run', 'print what would be done')
+    .option('--dry-run', 'print what would be done; asks Docker what is there')
   addRecreateOption(addTopologyOptions(command)).action(up)
 }
 

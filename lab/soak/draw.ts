@@ -70,7 +70,7 @@ function refuseImpossible({ forMs, mtbfMs, mttrMs, topology }: SoakPlan): void {
     )
   if (hasStandbySize(topology))
     throw new EnvironmentError(
-      `expected a pattern whose regions all run, such as ${usualPattern}, saw ${topology.pattern}: a soak does not fail back, so its standbys would not stay small`,
+      `expected a pattern whose regions all run at full size, such as ${usualPattern}, saw ${topology.pattern}: a soak does not fail back, so its standbys would not stay small`,
     )
 }
 

@@ -47,6 +47,7 @@ test('every command has a help of its own', async () => {
 })
 
 const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
+  [['validate', '--pattern'], /unknown option '--pattern'.*see: \.\/firedrill validate --help/],
   [['bild'], /unknown command 'bild'.*see: \.\/firedrill --help/],
   [['up', '--wrld', 'x'], /unknown option '--wrld'/],
   [['up', '--commit', 'maybe'], /--commit <mode>.*quorum, async/],
