@@ -21,11 +21,15 @@ const topologySetting = /^(?:topology\.)?([a-z-]+)=(.*)$/
 
 export function addTopologyOptions(command: Command): Command {
   return addTopologyFile(command)
-    .addOption(new Option('--pattern <name>', 'what standby regions run').choices(patternNames))
+    .addOption(patternOption())
     .addOption(new Option('--commit <mode>', 'what confirms an acknowledged write').choices([...commitModes]))
     .option('--home <region>', 'the region that is primary when all is well')
     .addOption(new Option('--steering <way>', 'how clients find the write region').choices([...steeringNames]))
     .option('--set <key=value>', 'any value of the topology, such as max-loss=2s (repeatable)', collect, [])
+}
+
+export function patternOption(): Option {
+  return new Option('--pattern <name>', 'what standby regions run').choices(patternNames)
 }
 
 export function addTopologyFile(command: Command): Command {

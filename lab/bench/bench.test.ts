@@ -11,7 +11,6 @@ import { stillOut, withMissing } from '#test/fixtures/planted-journals.ts'
 import { loadRunbook } from '#runbook/validate.ts'
 import { distribution } from '#report/distribution.ts'
 import { benched, figuresOf, shorten, summary } from './failover.ts'
-import { parseUsage } from './footprint.ts'
 import { lookDuring, perOrder } from './growth.ts'
 import { resumeState, writeState } from './state.ts'
 
@@ -128,12 +127,4 @@ void test('what is unknown of a run is not in n, and its reason is told once', (
     screen.match(/unknown in 1 run: lost, split brain, failed requests: 160 operations of na are missing/g)?.length,
     1,
   )
-})
-
-void test('memory and CPU are read from cgroups of both versions', () => {
-  const second = 'anon 1048576\nfile 5\nanon_thp 0\nusage_usec 2500\n'
-  assert.deepEqual(parseUsage(second), { anonymousBytes: 1_048_576, cpuMs: 2.5 })
-  const first = 'cache 1\nrss 7\ntotal_cache 1\ntotal_rss 2097152\nusage_nsec 3000000\n'
-  assert.deepEqual(parseUsage(first), { anonymousBytes: 2_097_152, cpuMs: 3 })
-  assert.throws(() => parseUsage('nothing'), /expected the figures of a cgroup/)
 })

@@ -27,7 +27,7 @@ export interface BenchOptions {
   readonly runbooks: readonly LoadedRunbook[]
   /** steady, growth, objects: how long, ms. */
   readonly durationMs: number
-  /** growth: operations per second. */
+  /** growth, footprint: operations per second. */
   readonly rate: number
   /** guard: which kinds of faults; empty for all. */
   readonly kinds: readonly string[]

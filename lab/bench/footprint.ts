@@ -1,87 +1,89 @@
-// What an idle world costs: anonymous memory of all its cgroups after 60 s of rest, and CPU over the next 30 s.
-import type { ContainerFacts, RunningWorld } from '#world/running-world.ts'
-import { nameOf } from '#chaos/proof/targets.ts'
+// CPU and memory of a world and of its host processes: first idle, then during a drill without faults.
+import type { Progress } from '#drill/progress.ts'
+import { runDrill } from '#drill/run-drill.ts'
+import type { Verdict } from '#protocol/journal.ts'
+import { runbook } from '#protocol/runbook.ts'
+import { renderTable, sum } from '#report/distribution.ts'
+import { titleOf } from '#runbook/titles.ts'
 import { pause } from '#runtime/wait.ts'
-import { renderTable } from '#report/distribution.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
+import { containerUsage, type Footprint, footprintBetween, hostComponents, hostUsage } from './usage.ts'
 
-const restMs = 60_000
-const cpuSpanMs = 30_000
+/** Not measured: new processes are still compiling code and opening connections. */
+const warmUpMs = 20_000
+const measuredMs = 30_000
 
-// Each container sees its own cgroup at the same place; version 2 first, then version 1.
-const script = `cat /sys/fs/cgroup/memory.stat 2>/dev/null || cat /sys/fs/cgroup/memory/memory.stat
-cat /sys/fs/cgroup/cpu.stat 2>/dev/null | grep usage_usec || echo usage_nsec $(cat /sys/fs/cgroup/cpuacct/cpuacct.usage)`
+/** By component, plus the sums `containers` and `total`. */
+type Footprints = Readonly<Record<string, Footprint>>
 
-export interface Usage {
-  readonly anonymousBytes: number
-  readonly cpuMs: number
+function totalOf(parts: Footprints): Footprint {
+  const all = Object.values(parts)
+  return { cores: sum(all.map(({ cores }) => cores)), memoryMb: sum(all.map(({ memoryMb }) => memoryMb)) }
 }
 
-/** @throws Error if the text has no memory or no CPU figure of either cgroup version */
-export function parseUsage(text: string): Usage {
-  const value = (name: string): number | null => {
-    const match = new RegExp(`^${name} (\\d+)$`, 'm').exec(text)
-    return match === null ? null : Number(match[1])
-  }
-  const anonymousBytes = value('anon') ?? value('total_rss')
-  const microseconds = value('usage_usec')
-  const nanoseconds = value('usage_nsec')
-  const cpuMs = microseconds !== null ? microseconds / 1e3 : nanoseconds !== null ? nanoseconds / 1e6 : null
-  if (anonymousBytes === null || cpuMs === null)
-    throw new Error(`expected the figures of a cgroup of version 1 or 2, saw ${JSON.stringify(text.slice(0, 100))}`)
-  return { anonymousBytes, cpuMs }
-}
-
-async function usageOf(world: RunningWorld, container: ContainerFacts): Promise<Usage> {
-  return parseUsage((await world.exec(container, ['sh', '-c', script])).stdout)
-}
-
-/** Bytes by container; those that do not run are left out. */
-export async function anonymousMemory(world: RunningWorld): Promise<ReadonlyMap<string, number>> {
-  const running = (await world.containers()).filter((each) => each.state === 'running')
-  const memory = new Map<string, number>()
-  for (const each of running) memory.set(nameOf(each), (await usageOf(world, each)).anonymousBytes)
-  return memory
-}
-
-/** What each of these running containers uses: its memory now, and processors over the next `spanMs`. @throws Interrupted */
-async function useOf(
+/** The host is read inside the container readings, so that their cost is not charged to dockerd or the harness. */
+async function footprintDuring<Result>(
   world: RunningWorld,
-  containers: readonly ContainerFacts[],
-  spanMs: number,
-  signal: AbortSignal,
-): Promise<readonly { readonly name: string; readonly memoryMb: number; readonly cores: number }[]> {
-  const before = []
-  for (const container of containers)
-    before.push({ container, usage: await usageOf(world, container), atMs: performance.now() })
-  await pause(spanMs, signal)
-  const rows = []
-  for (const { container, usage, atMs } of before) {
-    const usedMs = (await usageOf(world, container)).cpuMs - usage.cpuMs
-    const cores = usedMs / (performance.now() - atMs)
-    rows.push({ name: nameOf(container), memoryMb: usage.anonymousBytes / 1e6, cores })
+  work: () => Promise<Result>,
+): Promise<{ readonly footprints: Footprints; readonly result: Result }> {
+  const containersBefore = await containerUsage(world)
+  const hostBefore = hostUsage(world.name)
+  const result = await work()
+  const host = footprintBetween(hostBefore, hostUsage(world.name))
+  const services = footprintBetween(containersBefore, await containerUsage(world))
+  const containers = totalOf(services)
+  return { footprints: { ...services, containers, ...host, total: totalOf({ containers, ...host }) }, result }
+}
+
+/** Runs a real drill, so that the harness does its normal work. The footprints are empty if the drill ends early. */
+async function underLoad(options: BenchOptions): Promise<{ loaded: Footprints; verdict: Verdict; folder: string }> {
+  const { world, rate } = options
+  const parsed = runbook.parse({
+    title: `Steady load of ${rate} operations/s`,
+    load: { rate: `${rate}/s`, reads: 0.5 },
+    'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },
+    method: [{ hold: `${warmUpMs}ms` }, { hold: `${measuredMs}ms` }],
+  })
+  let loaded: Footprints = {}
+  const progress: Progress = {
+    step: (title, work) =>
+      options.progress.step(title, async (note) => {
+        if (title !== titleOf({ hold: measuredMs })) return work(note)
+        const { footprints, result } = await footprintDuring(world, () => work(note))
+        loaded = footprints
+        return result
+      }),
   }
-  return rows
+  const { journal, folder } = await runDrill({
+    ...options,
+    progress,
+    loaded: { name: 'bench-footprint', file: 'bench-footprint', runbook: { ...parsed, topology: world.topology } },
+    seed: 1,
+    approve: () => Promise.resolve(false),
+  })
+  return { loaded, verdict: journal.verdict, folder }
+}
+
+function cells(footprint: Footprint | undefined): readonly string[] {
+  return footprint === undefined ? ['unknown', 'unknown'] : [footprint.cores.toFixed(3), footprint.memoryMb.toFixed(0)]
 }
 
 export async function benchFootprint(options: BenchOptions): Promise<BenchResult> {
-  const { world, progress, signal } = options
-  const containers = (await world.containers()).filter((each) => each.state === 'running')
-  await progress.step('Rest for 60 s', () => pause(restMs, signal))
-  const rows = await progress.step('Memory of every container, and CPU over 30 s', () =>
-    useOf(world, containers, cpuSpanMs, signal),
+  const { world, progress, signal, rate } = options
+  await progress.step('Warm up', () => pause(warmUpMs, signal))
+  const { footprints: idle } = await progress.step('Measure the idle world', () =>
+    footprintDuring(world, () => pause(measuredMs, signal)),
   )
-  const memoryMb = rows.reduce((sum, row) => sum + row.memoryMb, 0)
-  const cores = rows.reduce((sum, row) => sum + row.cores, 0)
-  const shown = (row: { name: string; memoryMb: number; cores: number }): string[] => [
-    row.name,
-    row.memoryMb.toFixed(0),
-    row.cores.toFixed(3),
-  ]
-  const screen = renderTable([
-    ['container', 'anonymous MB', 'cores'],
-    ...rows.toSorted((left, right) => right.memoryMb - left.memoryMb).map(shown),
-    shown({ name: `all ${rows.length}`, memoryMb, cores }),
-  ])
-  return { screen, json: { memoryMb, cores, containers: rows }, verdict: 'pass' }
+  const { loaded, verdict, folder } = await underLoad(options)
+  const unmeasured = hostComponents.filter((component) => !(component in idle))
+  const screen = [
+    renderTable([
+      [world.topology.pattern, 'idle cores', 'idle MB', `cores at ${rate}/s`, `MB at ${rate}/s`],
+      ...Object.keys(idle).map((name) => [name, ...cells(idle[name]), ...cells(loaded[name])]),
+    ]),
+    ...(unmeasured.length === 0 ? [] : [`The total omits processes not found in /proc: ${unmeasured.join(', ')}.`]),
+    ...(verdict === 'pass' ? [] : [`The verdict of the drill under load is ${verdict}; see ${folder}`]),
+  ].join('\n')
+  return { screen, json: { pattern: world.topology.pattern, rate, idle, loaded, unmeasured, folder }, verdict }
 }

@@ -10,8 +10,8 @@ import { RegionPostgres } from '#measure/final-reads/region-postgres.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { runDrill } from '#drill/run-drill.ts'
 import { pause } from '#runtime/wait.ts'
-import { renderTable } from '#report/distribution.ts'
-import { anonymousMemory } from './footprint.ts'
+import { renderTable, sum } from '#report/distribution.ts'
+import { containerUsage, type Usage } from './usage.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 
 const looks = 10
@@ -54,15 +54,13 @@ async function sizeOf(world: RunningWorld, atMs: number): Promise<Size> {
     atMs,
     orderCount: Number(row?.['count']),
     redis: valueOf(await roomOf(world), site).redis?.usedBytes ?? Number.NaN,
-    memory: byService(await anonymousMemory(world)),
+    memory: byService(await containerUsage(world)),
   }
 }
 
-/** @param memory by container */
-function byService(memory: ReadonlyMap<string, number>): Memory {
-  const services = Map.groupBy(memory, ([name]) => name.split('.')[0] ?? name)
-  const sum = (all: readonly (readonly [string, number])[]): number => all.reduce((bytes, [, each]) => bytes + each, 0)
-  return Object.fromEntries([...services].map(([service, all]) => [service, sum(all)]))
+function byService(containers: readonly Usage[]): Memory {
+  const services = [...Map.groupBy(containers, ({ component }) => component)]
+  return Object.fromEntries(services.map(([service, all]) => [service, sum(all.map((each) => each.anonymousBytes))]))
 }
 
 /** What an order takes for good, bytes: between two looks, so that what a new world has anyway is not in it. */
