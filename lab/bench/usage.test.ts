@@ -25,8 +25,8 @@ void test('a container that starts, stops or restarts invalidates the measuremen
 void test('host processes are counted with their children, and those of other worlds are ignored', () => {
   using procfs = mkdtempDisposableSync(join(tmpdir(), 'firedrill-procfs-'))
   const commands = [
-    'node /x/cli/guard-process.ts mine',
-    'node /x/cli/guard-process.ts other',
+    'firedrill guard mine',
+    'firedrill guard other',
     'node /x/cli/main.ts dashboard-server --world mine',
     '/usr/bin/containerd-shim-runc-v2 -id 1',
     'less dockerd mine',
@@ -34,7 +34,7 @@ void test('host processes are counted with their children, and those of other wo
   for (const [index, command] of commands.entries()) {
     const folder = join(procfs.path, String(9_000_000 + index))
     mkdirSync(folder)
-    writeFileSync(join(folder, 'cmdline'), command.replaceAll(' ', '\0'))
+    writeFileSync(join(folder, 'cmdline'), command.startsWith('firedrill') ? command : command.replaceAll(' ', '\0'))
     writeFileSync(join(folder, 'stat'), '7 (a) b) S 9 9 9 9 9 9 9 9 9 9 1 20 300 4000 9 9')
     writeFileSync(join(folder, 'status'), 'VmRSS:\t 9 kB\nRssAnon:\t 2 kB\n')
   }

@@ -61,9 +61,9 @@ export function hostUsage(world: string, procfs = '/proc'): readonly Usage[] {
 
 function componentOf(argv: readonly string[], world: string): (typeof hostComponents)[number] | null {
   if (/^(dockerd|docker-proxy|containerd(-shim.*)?)$/.test(basename(argv[0] ?? ''))) return 'dockerd'
-  if (!argv.includes(world)) return null
-  if (argv.some((each) => each.endsWith('/guard-process.ts'))) return 'watchdog'
-  return argv.includes('dashboard-server') ? 'dashboard' : null
+  // The watchdog replaces its command line with a title.
+  if (argv[0] === `firedrill guard ${world}`) return 'watchdog'
+  return argv.includes('dashboard-server') && argv.includes(world) ? 'dashboard' : null
 }
 
 export interface Footprint {
