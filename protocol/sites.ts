@@ -65,6 +65,8 @@ export type AreaHost = keyof typeof areaHosts
 export const ports = {
   app: 8080,
   glb: 8080,
+  /** The gates' readiness feed (readiness.ts), for all data sets. */
+  readiness: 8079,
   postgres: 5432,
   redis: 6379,
   kafka: 9092,

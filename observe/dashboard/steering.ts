@@ -10,35 +10,11 @@ import type { Steering } from './observed.ts'
 
 const timeoutMs = 2000
 
-/** As services/glb/entrypoint.sh names what belongs to a data set. */
-function suffixOf(dataSet: string): { readonly backend: string; readonly variable: string } {
-  return dataSet === firstDataSet ? { backend: '', variable: '' } : { backend: `-${dataSet}`, variable: `_${dataSet}` }
-}
-
-/**
- * From HAProxy's statistics and variables. The variables are those of the last request; what is up decides about the next.
- * Servers stand in the area's order of preference.
- */
+/** @param text output of HAProxy's `show map` for the routes that services/glb/steering.lua maintains */
 export function steeringOfHaproxy({ regions }: Layout, text: string, dataSet = firstDataSet): Steering {
-  const own = suffixOf(dataSet)
-  const ups = (backend: string): readonly Region[] =>
-    [
-      ...text.matchAll(
-        new RegExp(`^${backend}${own.backend},(${regions.join('|')})(?:-\\d+)?,.*?,(UP|DOWN)[^,]*,`, 'gm'),
-      ),
-    ]
-      .filter((match) => match[2] === 'UP')
-      .flatMap((match) => regions.filter((region) => region === match[1]))
-  const variable = (name: string): Region | null => {
-    const value = new RegExp(`proc\\.${name}${own.variable}: type=\\w+ value=<(\\w+)>`).exec(text)?.[1]
-    return regions.find((region) => region === value) ?? null
-  }
-  const last = variable('write_region')
-  const writable = ups('write-ready')
-  return {
-    writes: last !== null && writable.includes(last) ? last : (writable[0] ?? last),
-    reads: ups('read-ready')[0] ?? ups('read-stale')[0] ?? variable('read_region'),
-  }
+  const route = (use: keyof Steering): Region | null =>
+    regions.find((region) => text.includes(` ${dataSet}.${use} ${region}\n`)) ?? null
+  return { writes: route('writes'), reads: route('reads') }
 }
 
 /** The last octet of an address names its site. */
@@ -49,8 +25,7 @@ export function regionOfAddress(layout: Layout, address: string): Region | null 
 
 const looks: Readonly<Record<SteeringName, (world: RunningWorld, area: Area) => Promise<Steering>>> = {
   async glb(world, area) {
-    const { variable } = suffixOf(world.dataSet.name)
-    const script = `exec 3<>/dev/tcp/127.0.0.1/9999; echo "get var proc.write_region${variable}; get var proc.read_region${variable}; show stat" >&3; cat <&3`
+    const script = 'exec 3<>/dev/tcp/127.0.0.1/9999; echo "show map /tmp/routes.map" >&3; cat <&3'
     const { stdout } = await world.exec({ site: area, service: 'glb' }, ['bash', '-c', script])
     return steeringOfHaproxy(world.topology, stdout, world.dataSet.name)
   },

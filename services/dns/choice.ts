@@ -1,11 +1,9 @@
 // Which region a name stands for, decided from health alone. Pure: the DNS server and its tests run the same code.
 import { baseDelayMs, entriesOf, type Layout, nearestRegion, otherRegions, valueOf } from '#protocol/layout.ts'
+import type { ReadHealth } from '#protocol/readiness.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 
-/** `stale`: the region answers, and says itself that it may be cut off. */
-export type ReadHealth = 'fresh' | 'stale' | 'none'
-
-/** What the checks of one region last said. `writesSince` is when it became ready for writes (monotonic ms), null if it is not. */
+/** The latest readiness of one region. `writesSince` is when it became ready for writes (monotonic ms), null if it is not. */
 export interface RegionHealth {
   readonly writesSince: number | null
   readonly reads: ReadHealth

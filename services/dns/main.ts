@@ -11,6 +11,7 @@ import { expectShape, expectSite, Malformed } from '#runtime/malformed.ts'
 import { answerMessage, siteOfAddress } from './answer.ts'
 import { chooseReadRegion } from './choice.ts'
 import { Failure } from './failure.ts'
+import { watchReadiness } from './health.ts'
 import { listenDns } from './listener.ts'
 import { Steered, type Steering } from './steered.ts'
 
@@ -20,6 +21,10 @@ const secrets = await loadSecrets(config)
 const log = createLog('dns', config.logLevel, { site })
 
 const steered = config.dataSets.map((dataSet) => new Steered(dataSet, log.child({ dataSet: dataSet.name })))
+for (const region of config.regions)
+  watchReadiness(region, (readiness) => {
+    for (const each of steered) each.observe(region, readiness)
+  })
 const failure = new Failure<ReadonlyMap<string, Steering>>()
 const now = (): ReadonlyMap<string, Steering> => new Map(steered.map((each) => [each.dataSet.name, each.now]))
 

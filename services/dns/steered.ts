@@ -1,11 +1,13 @@
-// Where the names of one data set lead: decided by checks of its own gates. What controllers publish only makes it look again at once.
+// Chooses the regions for one data set's names from the readiness of its gates. The published write region only breaks ties.
 import { isDeepStrictEqual } from 'node:util'
-import { type DataSet, portsOf } from '#protocol/data-set.ts'
+import type { DataSet } from '#protocol/data-set.ts'
+import { tableOf } from '#protocol/layout.ts'
 import type { WriteRegion } from '#protocol/permit.ts'
+import type { RegionReadiness } from '#protocol/readiness.ts'
 import type { Region } from '#protocol/sites.ts'
+import { monotonicMs } from '#runtime/clock.ts'
 import type { Log } from '#runtime/log.ts'
 import { chooseWriteRegion, type Health, readableRegions } from './choice.ts'
-import { type HealthChecks, startHealthChecks } from './health.ts'
 
 /** What answers are made from. */
 export interface Steering {
@@ -16,7 +18,7 @@ export interface Steering {
 export class Steered {
   readonly dataSet: DataSet
   readonly #log: Log
-  readonly #checks: HealthChecks
+  #health: Health
   #published: WriteRegion | null = null
   #now: Steering
 
@@ -25,13 +27,19 @@ export class Steered {
     this.dataSet = dataSet
     this.#log = log
     this.#now = { writeRegion: dataSet.home, readable: new Set(regions) }
-    const { app } = portsOf(dataSet)
-    this.#checks = startHealthChecks({
-      regions,
-      authority: (region) => `gate.${region}:${app}`,
-      onChange: (health) => this.#decide(health),
-      log,
-    })
+    this.#health = tableOf(regions, () => ({ writesSince: null, reads: 'none' }))
+  }
+
+  /** Ignores a region that has no replica of this data set. */
+  observe(region: Region, readiness: RegionReadiness): void {
+    const previous = this.#health[region]
+    if (previous === undefined) return
+    const { writable = false, reads = 'none' } = readiness.get(this.dataSet.name) ?? {}
+    const health = { writesSince: writable ? (previous.writesSince ?? monotonicMs()) : null, reads }
+    if (isDeepStrictEqual(health, previous)) return
+    this.#health = { ...this.#health, [region]: health }
+    this.#log.info({ region, writes: writable, reads }, 'health changed')
+    this.#decide(this.#health)
   }
 
   get now(): Steering {
@@ -41,16 +49,13 @@ export class Steered {
   /** @returns the higher epoch that is known already; null: it is taken */
   publish(told: WriteRegion): number | null {
     if (this.#published !== null && told.epoch < this.#published.epoch) return this.#published.epoch
-    // Controllers tell it over and over; only news is a reason to look often.
-    const isNews = !isDeepStrictEqual(this.#published, told)
     this.#published = told
-    this.#decide(this.#checks.current())
-    if (isNews) this.#checks.hurry()
+    this.#decide(this.#health)
     return null
   }
 
   status(): Record<string, unknown> {
-    return { published: this.#published, health: this.#checks.current(), checksEveryMs: this.#checks.intervalMs() }
+    return { published: this.#published, health: this.#health }
   }
 
   #decide(health: Health): void {

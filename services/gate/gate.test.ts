@@ -22,13 +22,14 @@ void test('a gate that is told to leave is not ready for reads, unless its regio
     bridge: () => 'bridge.invalid:1',
     gate: () => 'gate.invalid:1',
     app: 'app.invalid:1',
+    onStateChange: () => {},
   })
   context.after(() => gate.stop())
   const isLeaving = (): boolean => gate.readyForReads().reason.includes('scaled down')
   assert.equal(isLeaving(), false)
   const headers = { authorization: 'Bearer token' }
   await gate.controlListener.inject({ method: 'POST', url: '/leave', headers, payload: { forMs: 3_600_000 } })
-  assert.deepEqual([gate.readyForReads().state, isLeaving()], ['not-ready', true])
+  assert.deepEqual([gate.readyForReads().state, isLeaving()], ['none', true])
   gate.takeWriteRegion({ dataSet: 'orders', epoch: 2, region: b })
   assert.equal(isLeaving(), false)
 })

@@ -49,13 +49,13 @@ export interface GateOptions {
   readonly gate: (region: Region) => string
   /** The region's own. */
   readonly app: string
+  /** Called when the gate's readiness may have changed. */
+  readonly onStateChange: () => void
 }
 
 /** Between two looks whether the app answers. */
 const lookAtAppMs = 500
 const forwardReadMs = 1000
-/** A region that was ready until so lately answers its checks at once. */
-const tellAtOnceMs = 1500
 
 export class Gate implements PublicDuties, ControlDuties {
   readonly publicListener: FastifyInstance
@@ -76,7 +76,6 @@ export class Gate implements PublicDuties, ControlDuties {
   /** Until the first look it is taken to answer. */
   #isServing = true
   #looking: Promise<boolean> | null = null
-  #notReadySinceMs = performance.now()
   #leavingUntilMs = 0
   #isStopped = false
 
@@ -121,13 +120,13 @@ export class Gate implements PublicDuties, ControlDuties {
       isStopped: () => this.#isStopped,
       isServing: () => this.#isServing,
       start: (steps) => void this.#carryOut(steps),
-      wake: () => this.#waiting.wake(),
+      wake: () => {
+        this.#waiting.wake()
+        this.#options.onStateChange()
+      },
       relay: () => this.#relay.wake(),
       turnAway: (reason) => this.#app.turnAway(reason),
-      note: (kind, epoch, reason) => {
-        if (kind === 'not-ready') this.#notReadySinceMs = performance.now()
-        this.events.add(kind, epoch, reason)
-      },
+      note: (kind, epoch, reason) => this.events.add(kind, epoch, reason),
       warn: (reason) => log.warn({ reason }, 'postgres does not answer'),
       decided: () => undefined,
     })
@@ -283,22 +282,16 @@ export class Gate implements PublicDuties, ControlDuties {
     return this.#steps.readiness()
   }
 
-  async untilReadyForWrites(timeoutMs: number): Promise<void> {
-    // Whoever asks must learn of a change for the worse at once.
-    if (performance.now() - this.#notReadySinceMs < tellAtOnceMs) return
-    await this.#waiting.until(() => this.readyForWrites().ready, timeoutMs)
-  }
-
   readyForReads(): ReadReadiness {
     const to = this.#steps.drainingTo
-    if (to !== null) return { state: 'not-ready', reason: `the region hands its role over to ${to}` }
+    if (to !== null) return { state: 'none', reason: `the region hands its role over to ${to}` }
     if (performance.now() < this.#leavingUntilMs && this.primary() !== this.#options.region)
-      return { state: 'not-ready', reason: 'the region is about to be scaled down' }
-    if (!this.#isServing) return { state: 'not-ready', reason: 'the app of this region does not answer' }
-    if (!this.#steps.isAnswering) return { state: 'not-ready', reason: 'Postgres of this region does not answer' }
+      return { state: 'none', reason: 'the region is about to be scaled down' }
+    if (!this.#isServing) return { state: 'none', reason: 'the app of this region does not answer' }
+    if (!this.#steps.isAnswering) return { state: 'none', reason: 'Postgres of this region does not answer' }
     if (this.#steps.isStale)
       return { state: 'stale', reason: 'Postgres answers, and may be cut off: nothing new has come for a while' }
-    return { state: 'ready', reason: 'Postgres answers' }
+    return { state: 'fresh', reason: 'Postgres answers' }
   }
 
   async metrics(): ReturnType<PublicDuties['metrics']> {

@@ -8,10 +8,18 @@ import { openKafka } from '#runtime/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { Session } from '#runtime/postgres.ts'
 import { Gate } from './gate.ts'
+import { ReadinessFeed } from './readiness-feed.ts'
 
 const config = loadRegionConfig()
 const { site } = config
 const secrets = await loadSecrets(config)
+const gates: (readonly [dataSet: string, gate: Gate])[] = []
+const feed = new ReadinessFeed(
+  () =>
+    new Map(
+      gates.map(([name, gate]) => [name, { writable: gate.readyForWrites().ready, reads: gate.readyForReads().state }]),
+    ),
+)
 
 async function startGate(dataSet: DataSet): Promise<void> {
   const log = createLog('gate', config.logLevel, { site, dataSet: dataSet.name })
@@ -39,12 +47,15 @@ async function startGate(dataSet: DataSet): Promise<void> {
     bridge: (region) => `bridge.${region}:${own.control}`,
     gate: (region) => `gate.${region}:${own.app}`,
     app: `app.${site}:${own.app}`,
+    onStateChange: () => void feed.publish(),
   })
   await gate.controlListener.listen({ host: '0.0.0.0', port: own.control })
   await gate.publicListener.listen({ host: '0.0.0.0', port: own.app })
+  gates.push([dataSet.name, gate])
   gate.start()
   log.info({ commit: config.commit }, 'open')
 }
 
 for (const dataSet of heldIn(config.dataSets, site)) await startGate(dataSet)
+await feed.listen(ports.readiness)
 process.on('SIGTERM', () => process.exit(0))

@@ -2,6 +2,7 @@
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { largestBodyBytes } from '#protocol/attachments.ts'
+import type { ReadHealth } from '#protocol/readiness.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Answer } from './core/gate-commands.ts'
 import type { Readiness } from './core/readiness.ts'
@@ -17,11 +18,11 @@ export interface FoundPage {
 
 /** `stale`: it answers, with what may be old; to be preferred only to nothing. */
 export interface ReadReadiness {
-  readonly state: 'ready' | 'stale' | 'not-ready'
+  readonly state: ReadHealth
   readonly reason: string
 }
 /** 203, "non-authoritative": a load balancer that knows no better takes it for ready. */
-const statusOf = { ready: 200, stale: 203, 'not-ready': 503 } as const
+const statusOf = { fresh: 200, stale: 203, none: 503 } as const
 
 /** What the listener needs of the gate. */
 export interface PublicDuties {
@@ -31,15 +32,11 @@ export interface PublicDuties {
   /** Whether the region's app answers. */
   isAppAlive(): boolean
   readyForWrites(): Readiness
-  /** Resolves when the region is ready for writes, or after `timeoutMs`; at once if it was until a moment ago. */
-  untilReadyForWrites(timeoutMs: number): Promise<void>
   readyForReads(): ReadReadiness
   primary(): Region | null
   metrics(): Promise<{ readonly type: string; readonly text: string }>
 }
 
-/** The longest that a check of readiness is kept open. */
-const longestWaitMs = 2000
 const idempotencyKey = z.string().regex(/^[\x20-\x7e]{8,128}$/)
 
 export function createPublicListener(duties: PublicDuties): FastifyInstance {
@@ -87,12 +84,10 @@ export function createPublicListener(duties: PublicDuties): FastifyInstance {
     const alive = duties.isAppAlive()
     return reply.code(alive ? 200 : 503).send({ alive })
   })
-  server.get<{ Querystring: { for?: string; 'wait-ms'?: string } }>('/readyz', async (incoming, reply) => {
-    const waitMs = Math.min(Number(incoming.query['wait-ms']) || 0, longestWaitMs)
-    if (incoming.query.for === 'writes' && waitMs > 0) await duties.untilReadyForWrites(waitMs)
+  server.get<{ Querystring: { for?: string } }>('/readyz', async (incoming, reply) => {
     const { state, reason } =
       incoming.query.for === 'writes' ? forWrites(duties.readyForWrites()) : duties.readyForReads()
-    return reply.code(statusOf[state]).send({ ready: state === 'ready', reason, primary: duties.primary() })
+    return reply.code(statusOf[state]).send({ ready: state === 'fresh', reason, primary: duties.primary() })
   })
   server.get('/metrics', async (_incoming, reply) => {
     const { type, text } = await duties.metrics()
@@ -127,5 +122,5 @@ function writeFrom({ body, headers, method, url }: FastifyRequest): Write {
 }
 
 function forWrites({ ready, reason }: Readiness): ReadReadiness {
-  return { state: ready ? 'ready' : 'not-ready', reason }
+  return { state: ready ? 'fresh' : 'none', reason }
 }

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Writes HAProxy's configuration for one client area and becomes HAProxy. Environment: FIREDRILL_REGIONS (`a,b,c`), FIREDRILL_AREAS
-# (`na:a,eu:b`: each area with the region nearest to it), FIREDRILL_SITE (this area), FIREDRILL_HOME (the write region until a check has
-# spoken), FIREDRILL_DATA_SETS (`stock:b`: further data sets with their homes; each has ports of its own, protocol/data-set.ts).
+# (`na:a,eu:b`: each area with the region nearest to it), FIREDRILL_SITE (this area), FIREDRILL_HOME (the initial write
+# region), FIREDRILL_DATA_SETS (`stock:b`: further data sets with their homes; each has ports of its own, protocol/data-set.ts).
 # FIREDRILL_REPLICAS (`stock:b+c+d`) has the regions of those that are not in all.
 # FIREDRILL_LINKS (`a-na:10,b-na:45`) has the delays that a topology states. The names gate.<region> stand in /etc/hosts.
 set -eu
@@ -50,13 +50,12 @@ replicas_of() { # name
   done
 }
 
-# Each data set in turn: what belongs to one has its name at the end, and that of the first (orders) has none.
 for_each_data_set() { # command
-  name='' set='' port=8080 home=$FIREDRILL_HOME order=$everywhere
-  "$1"
-  for pair in $(echo "${FIREDRILL_DATA_SETS:-}" | tr , ' '); do
-    name="_${pair%%:*}" set="-${pair%%:*}" port=$((port + 100)) home=${pair#*:} order=$(replicas_of "${pair%%:*}")
+  port=8080
+  for pair in "orders:$FIREDRILL_HOME" $(echo "${FIREDRILL_DATA_SETS:-}" | tr , ' '); do
+    name=${pair%%:*} home=${pair#*:} order=$(replicas_of "${pair%%:*}")
     "$1"
+    port=$((port + 100))
   done
 }
 
@@ -67,128 +66,26 @@ own_error() { # status outcome reason
     "$1" "point-of-presence" "$2" "$3" | sed 's/string \(.*\)$/string '"'"'\1'"'"'/'
 }
 
-# HAProxy asks a server again some time after its last answer: `inter` if it is ready, `downinter` if it is not. What counts is
-# how soon a new write region is seen: the gate of a region that is not ready for writes keeps a check open for up to `wait-ms`
-# and answers it the moment it becomes ready, so the news takes half a round trip. Between two such checks lie `downinter` and
-# the time to make a connection: far regions have two checkers, so that one is open nearly always. `inter` is also HAProxy's
-# limit for making a check's connection and must stay well above a round trip; `timeout check` is that for its answer.
-write_checkers() {
-  for region in $order; do
-    if [ "$region" = "$near" ]; then
-      echo "  server $region-1 gate.$region:$port check inter 500ms downinter 80ms fastinter 50ms rise 1 fall 2"
-    else
-      echo "  server $region-1 gate.$region:$port check inter 500ms downinter 70ms fastinter 50ms rise 1 fall 2"
-      echo "  server $region-2 gate.$region:$port check inter 1s downinter 100ms fastinter 50ms rise 1 fall 2"
-    fi
-  done
+# steering.lua updates this map in memory. The file holds the routes that apply until a region reports its readiness.
+routes=/tmp/routes.map
+initial_routes() {
+  echo "$name.writes $home"
+  echo "$name.reads ${order%% *}"
 }
+for_each_data_set initial_routes >$routes
 
-# The nearest region is the one that is read from: its loss must be seen soon.
-read_checkers() {
-  for region in $order; do
-    if [ "$region" = "$near" ]; then inter=300ms; else inter=1s; fi
-    echo "  server $region gate.$region:$port check inter $inter fastinter 50ms rise 2 fall 2"
-  done
-}
-
-# Asked for only when no region is ready.
-stale_read_checkers() {
-  for region in $order; do
-    echo "  server $region gate.$region:$port check inter 1s fastinter 100ms rise 1 fall 2"
-  done
-}
-
-region_acls() {
-  for region in $order; do
-    echo "  acl write_ready_$region srv_is_up(write-ready$set/$region-1)"
-    if [ "$region" != "$near" ]; then
-      echo "  acl write_ready_$region srv_is_up(write-ready$set/$region-2)"
-    fi
-    echo "  acl read_ready_$region srv_is_up(read-ready$set/$region)"
-    echo "  acl read_stale_$region srv_is_up(read-stale$set/$region)"
-  done
-}
-
-# The write region. The one that became ready last wins, since an old primary that was cut off may call itself ready a
-# little longer. If the current one is not ready, any that is. If none is, the last known one (panic rule).
-choose_write_region() {
-  for region in $order; do
-    echo "  http-request set-var(proc.write_region$name) str($region) if write_ready_$region { var(proc.was_down_$region$name) -m str yes }"
-    echo "  http-request set-var(proc.was_down_$region$name) str(yes) if !write_ready_$region"
-    echo "  http-request set-var(proc.was_down_$region$name) str(no) if write_ready_$region"
-  done
-  echo "  http-request set-var(txn.settled) str(no)"
-  for region in $order; do
-    echo "  http-request set-var(txn.settled) str(yes) if write_ready_$region { var(proc.write_region$name) -m str $region }"
-  done
-  for region in $order; do
-    echo "  http-request set-var(proc.write_region$name) str($region) if write_ready_$region { var(txn.settled) -m str no }"
-    echo "  http-request set-var(txn.settled) str(yes) if write_ready_$region"
-  done
-}
-
-# The read region: the nearest ready one, else the nearest one that answers and may be stale, else the last known one.
-choose_read_region() {
-  better=''
-  for state in ready stale; do
-    for region in $order; do
-      echo "  http-request set-var(proc.read_region$name) str($region) if$better read_${state}_$region"
-      better="$better !read_${state}_$region"
-    done
-  done
-}
-
-forward_backends() {
-  for region in $order; do
-    echo "backend to-$region$set"
-    echo "  server app gate.$region:$port"
-  done
-}
-
-# What is known before a check has spoken.
-first_choice() {
-  echo "  set-var proc.write_region$name str($home)"
-  echo "  set-var proc.read_region$name str(${order%% *})"
-  for region in $order; do echo "  set-var proc.was_down_$region$name str(no)"; done
-}
-
-frontends() {
+# A route change closes no connection: a write that is held during a switchover must still be answered.
+proxies() {
   cat <<END
-frontend orders$set
+frontend $name
   bind :$port
-  acl is_read method GET HEAD OPTIONS
-$(region_acls)
-$(choose_write_region)
-$(choose_read_region)
-  use_backend to-%[var(proc.read_region$name)]$set if is_read
-  use_backend to-%[var(proc.write_region$name)]$set
-
-# These two only know who is ready; no request goes through them. A server that goes down keeps its connections: a write that
-# is held during a planned switchover must be answered, and one that hangs in a lost region ends by \`timeout server\`.
-backend write-ready$set
-  option httpchk
-  http-check send meth GET uri /readyz?for=writes&wait-ms=1000 ver HTTP/1.1 hdr host app
-  http-check expect status 200
-  timeout check 2s
-$(write_checkers)
-
-backend read-ready$set
-  option httpchk
-  http-check send meth GET uri /readyz ver HTTP/1.1 hdr host app
-  http-check expect status 200
-  timeout check 500ms
-$(read_checkers)
-
-backend read-stale$set
-  option httpchk
-  http-check send meth GET uri /readyz ver HTTP/1.1 hdr host app
-  http-check expect status 200,203
-  timeout check 500ms
-$(stale_read_checkers)
-
-# Requests go through these. They have no checks, so that a request can always be sent somewhere.
-$(forward_backends)
+  use_backend $name-%[str($name.reads),map($routes)] if { method GET HEAD OPTIONS }
+  use_backend $name-%[str($name.writes),map($routes)]
 END
+  for region in $order; do
+    echo "backend $name-$region"
+    echo "  server gate gate.$region:$port"
+  done
 }
 
 # A connection takes two files, and HAProxy does not start if they may not be opened: some Dockers allow 1,024.
@@ -201,10 +98,8 @@ global
   log stdout format raw local0
   nbthread 1
   maxconn $connections
-  # The checks must not fall into step with each other.
-  spread-checks 5
   stats socket ipv4@127.0.0.1:9999 level operator
-$(for_each_data_set first_choice)
+  lua-load $(dirname "$0")/steering.lua $routes $everywhere
 
 defaults
   mode http
@@ -230,6 +125,6 @@ $(own_error 502 unknown 'the region broke the connection before it answered')
 $(own_error 503 failed 'no connection to the region')
 $(own_error 504 unknown 'the region did not answer in time')
 
-$(for_each_data_set frontends)
+$(for_each_data_set proxies)
 END
 exec haproxy -db -f /tmp/haproxy.cfg

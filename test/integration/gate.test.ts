@@ -24,6 +24,7 @@ describe('the order service behind its gate', () => {
   let postgres: PostgresBox
   let redis: RedisBox
   let gate: Gate
+  let notifiedReady = false
   let shop: FastifyInstance
   let pools: Pools
   let otherGate: FastifyInstance
@@ -51,6 +52,7 @@ describe('the order service behind its gate', () => {
       bridge: () => '127.0.0.1:1',
       gate: () => `127.0.0.1:${portOf(otherGate)}`,
       app: `127.0.0.1:${portOf(shop)}`,
+      onStateChange: () => (notifiedReady = gate.readyForWrites().ready),
     })
     await gate.publicListener.ready()
     await gate.controlListener.ready()
@@ -405,19 +407,15 @@ describe('the order service behind its gate', () => {
     assert.equal(late.statusCode, 409)
   })
 
-  test('a check of readiness is answered when the region becomes ready', async () => {
+  test('notifies the readiness feed when the region stops or starts being ready', async () => {
     epoch += 1
     await publish(b)
-    const ask = async () => await get('/readyz?for=writes&wait-ms=2000')
-    assert.equal((await ask()).statusCode, 503)
-    await eventually('a check that was kept open', async () => {
-      const before = performance.now()
-      return (await ask()).statusCode === 503 && performance.now() - before > 1900
-    })
-    const kept = ask()
+    assert.equal(notifiedReady, false)
+    assert.equal((await get('/readyz?for=writes')).statusCode, 503)
     await begin()
     await publish(a)
-    assert.equal((await kept).statusCode, 200)
+    await eventually('the notification', async () => notifiedReady)
+    assert.equal((await get('/readyz?for=writes')).statusCode, 200)
   })
 
   test('keeps a forwarded write until it may write', async () => {

@@ -76,11 +76,11 @@ void describe('names through an area’s resolver', () => {
     `${nets[siteIndex(standardLayout, area)]}.${lastOctet(standardLayout, region, regionHosts.gate)}`
   const orders = 'orders.firedrill.test'
 
-  const statusOf = async (region: Region): Promise<{ writeRegion: Region; checksEveryMs: number }> => {
+  const statusOf = async (region: Region): Promise<{ writeRegion: Region }> => {
     const response = await request(`http://${await server(region).at(9000)}/status`, {
       headers: { authorization: `Bearer ${controlToken}` },
     })
-    return (await response.body.json()) as { writeRegion: Region; checksEveryMs: number }
+    return (await response.body.json()) as { writeRegion: Region }
   }
   /** The write region as the DNS server of `region` sees it. */
   const writeRegionOf = async (region: Region): Promise<Region> => (await statusOf(region)).writeRegion
@@ -153,7 +153,7 @@ void describe('names through an area’s resolver', () => {
     assert.ok(movedMs - askedMs > (ttlS - 1) * 1000, `moved after ${movedMs - askedMs} ms`)
   })
 
-  void it('look again at once when the write region is published, and never trust a lower epoch', async () => {
+  void it('follow a published write region once it is ready, and never trust a lower epoch', async () => {
     assert.equal(await publish(5, c), 200)
     assert.equal(await publish(4, a), 409)
     assert.equal(await publish(5, c), 200)
@@ -165,13 +165,18 @@ void describe('names through an area’s resolver', () => {
     await fake(c).set({ writes: false })
   })
 
-  void it('look often for a short while only, though the same write region is published over and over', async () => {
+  void it('cause no polling, however often the write region is published', async () => {
     await publish(6, c)
-    assert.equal((await statusOf(c)).checksEveryMs, 50)
-    await eventually('checks that are rare again', async () => {
-      await publish(6, c)
-      return (await statusOf(c)).checksEveryMs === 1000
-    })
+    await publish(6, c)
+    assert.equal((await fake(c).counts()).connections, 0)
+  })
+
+  void it('stop leading to a silent region, and return when it answers again', async () => {
+    const reads = async (): Promise<string | undefined> => lastHealth(await server(c).log(), a)?.reads
+    await fake(a).pause()
+    await eventually('a is down', async () => (await reads()) === 'none')
+    await fake(a).unpause()
+    await eventually('a is ready', async () => (await reads()) === 'fresh')
   })
 
   void it('keep the last known address when no region is ready', async () => {

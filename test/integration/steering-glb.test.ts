@@ -39,18 +39,13 @@ void describe('the point of presence of eu', () => {
     const counted = await Promise.all(regions.map((region) => fake(region).counts()))
     return counted.flatMap(({ posts }) => posts).filter((each) => each === key).length
   }
-  /** Names of the servers whose checks say that they are ready, such as `write-ready/a-1`. */
-  const readyServers = async (): Promise<readonly string[]> => {
-    const script = 'exec 3<>/dev/tcp/127.0.0.1/9999; echo "show stat" >&3; cat <&3'
-    const rows = (await glb.exec(['bash', '-c', script])).stdout.split('\n').map((line) => line.split(','))
-    const servers = rows.filter(([backend, server]) => backend?.endsWith('-ready') && server !== 'BACKEND')
-    return servers.filter((row) => row[17]?.startsWith('UP')).map(([backend, server]) => `${backend}/${server}`)
-  }
-  const untilReady = (region: Region, use: 'write' | 'read', ready: boolean): Promise<unknown> =>
-    eventually(`checks for ${use} of ${region} say ${ready}`, async () => {
-      const servers = await readyServers()
-      return servers.some((name) => name.startsWith(`${use}-ready/${region}`)) === ready
-    })
+  /** Every readiness change of a region that HAProxy has logged, in order. */
+  const changesOf = async (region: Region): Promise<readonly string[]> =>
+    (await glb.log()).match(new RegExp(`(?<=^readiness of ${region}: ).*`, 'gm')) ?? []
+  const untilReadiness = (region: Region, expected: RegExp): Promise<unknown> =>
+    eventually(`the readiness of ${region} is ${expected}`, async () =>
+      expected.test((await changesOf(region)).at(-1) ?? ''),
+    )
   const setAll = (settings: Parameters<FakeApp['set']>[0]): Promise<unknown> =>
     Promise.all(regions.map((region) => fake(region).set(settings)))
 
@@ -84,32 +79,32 @@ void describe('the point of presence of eu', () => {
   })
 
   void it('prefers the region that became ready last while an old one still calls itself ready', async () => {
-    await untilReady(a, 'write', false)
+    await untilReadiness(a, /readonly/)
     assert.equal((await post()).region, 'c')
     await fake(a).set({ writes: true })
     await eventually('writes reach a though c is ready too', async () => (await post()).region === 'a')
     for (let count = 0; count < 50; count += 1) assert.equal((await post()).region, 'a')
     await fake(c).set({ writes: false })
-    await untilReady(c, 'write', false)
+    await untilReadiness(c, /readonly/)
     for (let count = 0; count < 50; count += 1) assert.equal((await post()).region, 'a')
   })
 
-  void it('keeps a check of a region open until it is ready, which is no failure of it', async () => {
+  void it('learns of a new write region over the open connection, without polling', async () => {
     await fake(c).reset()
-    await eventually('checks of c were kept open to their end', async () => (await fake(c).counts()).checks >= 4)
-    assert.equal((await post()).region, 'a', 'an open check says nothing')
-    await fake(c).reset()
+    const earlier = (await changesOf(c)).length
+    assert.equal((await post()).region, 'a')
     await fake(c).set({ writes: true })
-    await eventually('writes reach c', async () => (await post()).region === 'c')
-    const { checks, heldUntilReady } = await fake(c).counts()
-    assert.ok(heldUntilReady > 0, `a check that was open told it, saw ${checks} new ones`)
+    await untilReadiness(c, /writable/)
+    assert.equal((await post()).region, 'c')
+    assert.deepEqual((await changesOf(c)).slice(earlier), ['orders=writable,fresh'])
+    assert.deepEqual((await fake(c).counts()).gets, [])
     await fake(a).set({ writes: false })
-    await untilReady(a, 'write', false)
+    await untilReadiness(a, /readonly/)
     assert.equal((await post()).region, 'c')
     await fake(a).set({ writes: true })
     await eventually('writes reach a again', async () => (await post()).region === 'a')
     await fake(c).set({ writes: false })
-    await untilReady(c, 'write', false)
+    await untilReadiness(c, /readonly/)
   })
 
   void it('sends reads to the nearest ready region', async () => {
@@ -119,6 +114,14 @@ void describe('the point of presence of eu', () => {
     await fake(a).set({ reads: false })
     await eventually('reads reach c', async () => (await readRegion()) === 'c')
     await setAll({ reads: true })
+    await eventually('reads come back to b', async () => (await readRegion()) === 'b')
+  })
+
+  void it('stops reading from a silent region, and returns when it answers again', async () => {
+    await fake(b).pause()
+    await untilReadiness(b, /unreachable/)
+    assert.equal(await readRegion(), 'a')
+    await fake(b).unpause()
     await eventually('reads come back to b', async () => (await readRegion()) === 'b')
   })
 
@@ -155,8 +158,10 @@ void describe('the point of presence of eu', () => {
   void it('sends on to the last known regions when none is ready', async () => {
     await eventually('reads reach b', async () => (await readRegion()) === 'b')
     await eventually('writes reach a', async () => (await post()).region === 'a')
-    await setAll({ writes: false, reads: false })
-    await eventually('all checks have failed', async () => (await readyServers()).length === 0)
+    for (const region of [c, a, b]) {
+      await fake(region).set({ writes: false, reads: false })
+      await untilReadiness(region, /readonly,none/)
+    }
     const answered = await post()
     assert.deepEqual([answered.status, answered.region], [201, 'a'])
     assert.equal(await readRegion(), 'b')

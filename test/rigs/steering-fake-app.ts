@@ -1,7 +1,9 @@
 // Stands in for a region's app in steering tests: readiness and behaviour are switched by the test on port 8081, and every
-// request is counted. Runs inside a container of the Node services' image, so it imports Node's own modules only.
+// request is counted. Runs inside a container of the Node services' image, and uses its readiness feed.
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
+import { ports } from '#protocol/sites.ts'
+import { ReadinessFeed } from '#services/gate/readiness-feed.ts'
 
 /** `hang`: never answers. `break`: closes the connection after the request has come. `refuse`: 503, definitely not done. */
 export type FakeBehaviour = 'accept' | 'hang' | 'break' | 'refuse'
@@ -15,16 +17,17 @@ export interface FakeSettings {
 export interface FakeCounts {
   readonly posts: readonly string[]
   readonly gets: readonly string[]
-  readonly checks: number
-  /** Checks that were kept open until the region became ready. */
-  readonly heldUntilReady: number
   readonly connections: number
 }
 
 const region = process.argv[2] ?? '?'
 let settings: FakeSettings = { writes: false, reads: false, stale: false, behaviour: 'accept' }
-let counts = { posts: [] as string[], gets: [] as string[], checks: 0, heldUntilReady: 0, connections: 0 }
-const held = new Set<() => void>()
+let counts = { posts: [] as string[], gets: [] as string[], connections: 0 }
+const feed = new ReadinessFeed(() => {
+  const reads = settings.stale ? 'stale' : 'fresh'
+  return new Map([['orders', { writable: settings.writes, reads: settings.reads ? reads : 'none' }]])
+})
+await feed.listen(ports.readiness)
 const orders = new Map<string, string>()
 
 const app = createServer((incoming, reply) => {
@@ -32,29 +35,6 @@ const app = createServer((incoming, reply) => {
     reply.writeHead(status, { 'content-type': 'application/json', 'x-region': region }).end(JSON.stringify(body))
   }
   const url = incoming.url ?? ''
-  if (url.startsWith('/readyz')) {
-    counts.checks += 1
-    const isReady = (): boolean => (url.startsWith('/readyz?for=writes') ? settings.writes : settings.reads)
-    const waitMs = Number(/wait-ms=(\d+)/.exec(url)?.[1] ?? 0)
-    if (isReady() || waitMs === 0) {
-      const ready = settings.stale && !url.includes('for=writes') ? 203 : 200
-      send(isReady() ? ready : 503, {})
-      return
-    }
-    const look = (): void => {
-      if (!isReady()) return
-      counts.heldUntilReady += 1
-      end()
-    }
-    const end = (): void => {
-      clearTimeout(timer)
-      held.delete(look)
-      send(isReady() ? 200 : 503, {})
-    }
-    const timer = setTimeout(end, waitMs)
-    held.add(look)
-    return
-  }
   if (incoming.method === 'POST') counts.posts.push(String(incoming.headers['idempotency-key']))
   else counts.gets.push(url)
   incoming.resume().on('end', () => {
@@ -91,8 +71,8 @@ createServer((incoming, reply) => {
   incoming.on('data', (chunk: Buffer) => chunks.push(chunk))
   incoming.on('end', () => {
     if (incoming.method === 'PUT') settings = { ...settings, ...JSON.parse(Buffer.concat(chunks).toString()) }
-    for (const look of held) look()
-    if (incoming.method === 'DELETE') counts = { posts: [], gets: [], checks: 0, heldUntilReady: 0, connections: 0 }
+    feed.publish()
+    if (incoming.method === 'DELETE') counts = { posts: [], gets: [], connections: 0 }
     reply.end(JSON.stringify(counts))
   })
 }).listen(8081)

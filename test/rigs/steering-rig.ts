@@ -34,6 +34,8 @@ export interface FakeApp {
   /** Forgets what was counted. */
   reset(): Promise<void>
   kill(): Promise<void>
+  pause(): Promise<void>
+  unpause(): Promise<void>
 }
 
 /** Addresses are static, since they are what the DNS servers answer with. */
@@ -108,6 +110,8 @@ export class SteeringRig implements AsyncDisposable {
         await ask('DELETE')
       },
       kill: () => container.kill(),
+      pause: () => container.pause(),
+      unpause: () => container.unpause(),
     }
   }
 
