@@ -21,6 +21,10 @@ const slotCount = 8192
 const batchSize = 32
 // So that the thread notices soon when the process is told to end.
 const longestWaitMs = 200
+// A wake-up costs far more than a packet. Waking this much late lets one wake-up deliver a burst, such as a heartbeat to all peers.
+const coalesceMs = 0.25
+// After this many packets without a pause, the device is drained without polling before each read.
+const bulkAfterPackets = 4
 
 function run(start: DataPlaneStart): void {
   const { fd } = start
@@ -33,6 +37,14 @@ function run(start: DataPlaneStart): void {
   const wait = createWait(fd)
   sharpenTimers()
   shortenSlice()
+  const receive = (): boolean => {
+    const slot = queue.claim()
+    const length = readPacket(fd, buffers[slot]!)
+    if (length < 1) queue.release(slot)
+    else forwarder.admit(slot, length, performance.now())
+    return length > 0
+  }
+  let backToBack = 0
   for (;;) {
     for (;;) {
       const slot = forwarder.nextDelivery(performance.now())
@@ -40,19 +52,11 @@ function run(start: DataPlaneStart): void {
       if (writePacket(fd, buffers[slot]!, queue.lengths[slot]!)) forwarder.delivered(slot)
       else forwarder.drop(slot, queue.tags[slot]!)
     }
-    let batch = 0
-    for (; batch < batchSize; batch += 1) {
-      const slot = queue.claim()
-      const length = readPacket(fd, buffers[slot]!)
-      if (length < 1) {
-        queue.release(slot)
-        break
-      }
-      forwarder.admit(slot, length, performance.now())
-    }
-    if (batch === batchSize) continue
-    const timeoutMs = Math.min(queue.nextDueMs() - performance.now(), longestWaitMs)
-    if (timeoutMs > 0) wait(timeoutMs)
+    const beforeMs = performance.now()
+    if (!wait(Math.max(0, Math.min(queue.nextDueMs() + coalesceMs - beforeMs, longestWaitMs)))) continue
+    backToBack = performance.now() - beforeMs < coalesceMs ? backToBack + 1 : 0
+    let reads = backToBack < bulkAfterPackets ? 1 : batchSize
+    while (reads > 0 && receive()) reads -= 1
   }
 }
 

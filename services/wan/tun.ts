@@ -67,8 +67,8 @@ export function writePacket(fd: number, buffer: Uint8Array, length: number): boo
   return Number(writeCall(fd, buffer, length)) === length
 }
 
-/** A wait for readability of `fd`, at most so many milliseconds (fractions count). */
-export function createWait(fd: number): (timeoutMs: number) => void {
+/** Returns a function that waits up to `timeoutMs` (fractions count) and reports whether `fd` is readable. */
+export function createWait(fd: number): (timeoutMs: number) => boolean {
   const polled = Buffer.alloc(8)
   polled.writeInt32LE(fd, 0)
   polled.writeInt16LE(pollIn, 4)
@@ -78,6 +78,6 @@ export function createWait(fd: number): (timeoutMs: number) => void {
     // Little-endian and below 2^31 in both fields, so the upper halves stay zero.
     parts[0] = Math.floor(timeoutMs / 1000)
     parts[2] = Math.floor((timeoutMs % 1000) * 1e6)
-    ppollCall(polled, 1, timeout, null)
+    return Number(ppollCall(polled, 1, timeout, null)) > 0
   }
 }
