@@ -81,15 +81,13 @@ x-environment-ap: &environment-ap
   FIREDRILL_SITE: 'ap'
 
 # Every container: its own reaper as PID 1, no restart behind the control plane's back, bounded logs; no capability that is not added
-# back below with its reason, no way to more, and bounds that only a runaway meets. Where processors are short,
-# `cpu_shares` (1024 unless stated) lets the starting Kafkas of a region that comes back wait, not the WAN, the clients, the apps,
-# their gates and the control plane, whose lateness would be taken for the service's.
+# back below with its reason, no way to more, and bounds that only a runaway meets.
 x-container: &container
   init: true
   restart: 'no'
   stop_grace_period: 2s
   cap_drop: [ALL]
-  security_opt: ['no-new-privileges:true']
+  security_opt: ['no-new-privileges']
   pids_limit: 512
   mem_limit: 512m
   logging:
@@ -403,24 +401,25 @@ services:
       PGPORT: '5432'
       PGUSER: app
       PGDATABASE: firedrill
-    cpu_shares: 4096
     labels: { <<: *labels-a, firedrill.service: app }
+    cpu_shares: 4096
     extra_hosts: *hosts-a
+    mac_address: '02:fd:00:00:00:01'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.1' } }
 
   gate-a:
     <<: *node
     command: [node, --max-semi-space-size=4, services/gate/main.ts]
-    cpu_shares: 4096
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: gate }
+    cpu_shares: 4096
     extra_hosts: *hosts-a
+    mac_address: '02:fd:00:00:00:09'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.9' } }
 
   postgres-a:
     <<: *container
     image: firedrill-postgres:${FIREDRILL_TAG:-latest}
-    cpu_shares: 4096
     stop_grace_period: 5s
     shm_size: 128m
     mem_limit: 2048m
@@ -428,7 +427,9 @@ services:
     sysctls: *wal-sysctls
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: postgres }
+    cpu_shares: 8192
     extra_hosts: *hosts-a
+    mac_address: '02:fd:00:00:00:02'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.2' } }
     volumes: [secrets:/run/firedrill:ro, postgres-a:/var/lib/firedrill/postgres]
 
@@ -437,57 +438,64 @@ services:
     image: firedrill-redis:${FIREDRILL_TAG:-latest}
     environment: { <<: [*environment-a, *late-clock] }
     labels: { <<: *labels-a, firedrill.service: redis }
+    cpu_shares: 4096
     extra_hosts: *hosts-a
+    mac_address: '02:fd:00:00:00:03'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.3' } }
     volumes: [redis-a:/var/lib/firedrill/redis]
 
   kafka-a:
     <<: *container
     image: firedrill-kafka:${FIREDRILL_TAG:-latest}
-    cpu_shares: 512
     mem_limit: 1024m
     environment: { <<: [*environment-a, *late-clock] }
     labels: { <<: *labels-a, firedrill.service: kafka }
+    cpu_shares: 512
     extra_hosts: *hosts-a
+    mac_address: '02:fd:00:00:00:04'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.4' } }
     volumes: [kafka-a:/var/lib/firedrill/kafka]
 
   etcd-a:
     <<: *container
     image: firedrill-etcd:${FIREDRILL_TAG:-latest}
-    cpu_shares: 4096
     environment: { <<: [*environment-a, *late-clock], FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
     labels: { <<: *labels-a, firedrill.service: etcd, failover_role: quorum-member }
+    cpu_shares: 16384
     extra_hosts: *hosts-a
+    mac_address: '02:fd:00:00:00:05'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.5' } }
     volumes: [etcd-a:/var/lib/firedrill/etcd]
 
   controller-a:
     <<: *node
     command: [node, orchestrator/controller/main.ts]
-    cpu_shares: 4096
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: controller, failover_role: arbiter }
+    cpu_shares: 16384
     extra_hosts: *hosts-a
+    mac_address: '02:fd:00:00:00:06'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.6' } }
 
   bridge-a:
     <<: *node
     command: [node, services/bridge/main.ts]
-    cpu_shares: 512
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: bridge }
+    cpu_shares: 512
     extra_hosts: *hosts-a
+    mac_address: '02:fd:00:00:00:07'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.7' } }
 
   dns-a:
     <<: *node
     command: [node, services/dns/main.ts]
-    cpu_shares: 512
     sysctls: *low-ports
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: dns, failover_role: steering }
+    cpu_shares: 4096
     extra_hosts: *hosts-a
+    mac_address: '02:fd:00:00:00:08'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.8' } }
 
   # ---- region b
@@ -503,24 +511,25 @@ services:
       PGPORT: '5432'
       PGUSER: app
       PGDATABASE: firedrill
-    cpu_shares: 4096
     labels: { <<: *labels-b, firedrill.service: app }
+    cpu_shares: 4096
     extra_hosts: *hosts-b
+    mac_address: '02:fd:00:00:00:11'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.17' } }
 
   gate-b:
     <<: *node
     command: [node, --max-semi-space-size=4, services/gate/main.ts]
-    cpu_shares: 4096
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: gate }
+    cpu_shares: 4096
     extra_hosts: *hosts-b
+    mac_address: '02:fd:00:00:00:19'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.25' } }
 
   postgres-b:
     <<: *container
     image: firedrill-postgres:${FIREDRILL_TAG:-latest}
-    cpu_shares: 4096
     stop_grace_period: 5s
     shm_size: 128m
     mem_limit: 2048m
@@ -528,7 +537,9 @@ services:
     sysctls: *wal-sysctls
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: postgres }
+    cpu_shares: 8192
     extra_hosts: *hosts-b
+    mac_address: '02:fd:00:00:00:12'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.18' } }
     volumes: [secrets:/run/firedrill:ro, postgres-b:/var/lib/firedrill/postgres]
 
@@ -537,57 +548,64 @@ services:
     image: firedrill-redis:${FIREDRILL_TAG:-latest}
     environment: { <<: [*environment-b, *late-clock] }
     labels: { <<: *labels-b, firedrill.service: redis }
+    cpu_shares: 4096
     extra_hosts: *hosts-b
+    mac_address: '02:fd:00:00:00:13'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.19' } }
     volumes: [redis-b:/var/lib/firedrill/redis]
 
   kafka-b:
     <<: *container
     image: firedrill-kafka:${FIREDRILL_TAG:-latest}
-    cpu_shares: 512
     mem_limit: 1024m
     environment: { <<: [*environment-b, *late-clock] }
     labels: { <<: *labels-b, firedrill.service: kafka }
+    cpu_shares: 512
     extra_hosts: *hosts-b
+    mac_address: '02:fd:00:00:00:14'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.20' } }
     volumes: [kafka-b:/var/lib/firedrill/kafka]
 
   etcd-b:
     <<: *container
     image: firedrill-etcd:${FIREDRILL_TAG:-latest}
-    cpu_shares: 4096
     environment: { <<: [*environment-b, *late-clock], FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
     labels: { <<: *labels-b, firedrill.service: etcd, failover_role: quorum-member }
+    cpu_shares: 16384
     extra_hosts: *hosts-b
+    mac_address: '02:fd:00:00:00:15'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.21' } }
     volumes: [etcd-b:/var/lib/firedrill/etcd]
 
   controller-b:
     <<: *node
     command: [node, orchestrator/controller/main.ts]
-    cpu_shares: 4096
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: controller, failover_role: arbiter }
+    cpu_shares: 16384
     extra_hosts: *hosts-b
+    mac_address: '02:fd:00:00:00:16'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.22' } }
 
   bridge-b:
     <<: *node
     command: [node, services/bridge/main.ts]
-    cpu_shares: 512
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: bridge }
+    cpu_shares: 512
     extra_hosts: *hosts-b
+    mac_address: '02:fd:00:00:00:17'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.23' } }
 
   dns-b:
     <<: *node
     command: [node, services/dns/main.ts]
-    cpu_shares: 512
     sysctls: *low-ports
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: dns, failover_role: steering }
+    cpu_shares: 4096
     extra_hosts: *hosts-b
+    mac_address: '02:fd:00:00:00:18'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.24' } }
 
   # ---- region c
@@ -603,24 +621,25 @@ services:
       PGPORT: '5432'
       PGUSER: app
       PGDATABASE: firedrill
-    cpu_shares: 4096
     labels: { <<: *labels-c, firedrill.service: app }
+    cpu_shares: 4096
     extra_hosts: *hosts-c
+    mac_address: '02:fd:00:00:00:21'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.33' } }
 
   gate-c:
     <<: *node
     command: [node, --max-semi-space-size=4, services/gate/main.ts]
-    cpu_shares: 4096
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: gate }
+    cpu_shares: 4096
     extra_hosts: *hosts-c
+    mac_address: '02:fd:00:00:00:29'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.41' } }
 
   postgres-c:
     <<: *container
     image: firedrill-postgres:${FIREDRILL_TAG:-latest}
-    cpu_shares: 4096
     stop_grace_period: 5s
     shm_size: 128m
     mem_limit: 2048m
@@ -628,7 +647,9 @@ services:
     sysctls: *wal-sysctls
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: postgres }
+    cpu_shares: 8192
     extra_hosts: *hosts-c
+    mac_address: '02:fd:00:00:00:22'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.34' } }
     volumes: [secrets:/run/firedrill:ro, postgres-c:/var/lib/firedrill/postgres]
 
@@ -637,68 +658,76 @@ services:
     image: firedrill-redis:${FIREDRILL_TAG:-latest}
     environment: { <<: [*environment-c, *late-clock] }
     labels: { <<: *labels-c, firedrill.service: redis }
+    cpu_shares: 4096
     extra_hosts: *hosts-c
+    mac_address: '02:fd:00:00:00:23'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.35' } }
     volumes: [redis-c:/var/lib/firedrill/redis]
 
   kafka-c:
     <<: *container
     image: firedrill-kafka:${FIREDRILL_TAG:-latest}
-    cpu_shares: 512
     mem_limit: 1024m
     environment: { <<: [*environment-c, *late-clock] }
     labels: { <<: *labels-c, firedrill.service: kafka }
+    cpu_shares: 512
     extra_hosts: *hosts-c
+    mac_address: '02:fd:00:00:00:24'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.36' } }
     volumes: [kafka-c:/var/lib/firedrill/kafka]
 
   etcd-c:
     <<: *container
     image: firedrill-etcd:${FIREDRILL_TAG:-latest}
-    cpu_shares: 4096
     environment: { <<: [*environment-c, *late-clock], FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
     labels: { <<: *labels-c, firedrill.service: etcd, failover_role: quorum-member }
+    cpu_shares: 16384
     extra_hosts: *hosts-c
+    mac_address: '02:fd:00:00:00:25'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.37' } }
     volumes: [etcd-c:/var/lib/firedrill/etcd]
 
   controller-c:
     <<: *node
     command: [node, orchestrator/controller/main.ts]
-    cpu_shares: 4096
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: controller, failover_role: arbiter }
+    cpu_shares: 16384
     extra_hosts: *hosts-c
+    mac_address: '02:fd:00:00:00:26'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.38' } }
 
   bridge-c:
     <<: *node
     command: [node, services/bridge/main.ts]
-    cpu_shares: 512
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: bridge }
+    cpu_shares: 512
     extra_hosts: *hosts-c
+    mac_address: '02:fd:00:00:00:27'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.39' } }
 
   dns-c:
     <<: *node
     command: [node, services/dns/main.ts]
-    cpu_shares: 512
     sysctls: *low-ports
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: dns, failover_role: steering }
+    cpu_shares: 4096
     extra_hosts: *hosts-c
+    mac_address: '02:fd:00:00:00:28'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.40' } }
 
   # ---- client area na
   client-na:
     <<: *node
     command: [node, services/client/main.ts]
-    cpu_shares: 4096
     mem_limit: 1g
     environment: { <<: *environment-na }
     labels: { <<: *labels-na, firedrill.service: client, failover_role: client }
+    cpu_shares: 16384
     extra_hosts: *hosts-na
+    mac_address: '02:fd:00:00:00:31'
     networks: { site-na: { ipv4_address: '${FIREDRILL_NET_NA:-198.18.3}.49' } }
 
   resolver-na:
@@ -707,27 +736,31 @@ services:
     sysctls: *low-ports
     environment: { <<: *environment-na }
     labels: { <<: *labels-na, firedrill.service: resolver }
+    cpu_shares: 16384
     extra_hosts: *hosts-na
+    mac_address: '02:fd:00:00:00:32'
     networks: { site-na: { ipv4_address: '${FIREDRILL_NET_NA:-198.18.3}.50' } }
 
   glb-na:
     <<: *container
     image: firedrill-glb:${FIREDRILL_TAG:-latest}
-    cpu_shares: 4096
     environment: { <<: *environment-na }
     labels: { <<: *labels-na, firedrill.service: glb }
+    cpu_shares: 16384
     extra_hosts: *hosts-na
+    mac_address: '02:fd:00:00:00:33'
     networks: { site-na: { ipv4_address: '${FIREDRILL_NET_NA:-198.18.3}.51' } }
 
   # ---- client area eu
   client-eu:
     <<: *node
     command: [node, services/client/main.ts]
-    cpu_shares: 4096
     mem_limit: 1g
     environment: { <<: *environment-eu }
     labels: { <<: *labels-eu, firedrill.service: client, failover_role: client }
+    cpu_shares: 16384
     extra_hosts: *hosts-eu
+    mac_address: '02:fd:00:00:00:41'
     networks: { site-eu: { ipv4_address: '${FIREDRILL_NET_EU:-198.18.4}.65' } }
 
   resolver-eu:
@@ -736,27 +769,31 @@ services:
     sysctls: *low-ports
     environment: { <<: *environment-eu }
     labels: { <<: *labels-eu, firedrill.service: resolver }
+    cpu_shares: 16384
     extra_hosts: *hosts-eu
+    mac_address: '02:fd:00:00:00:42'
     networks: { site-eu: { ipv4_address: '${FIREDRILL_NET_EU:-198.18.4}.66' } }
 
   glb-eu:
     <<: *container
     image: firedrill-glb:${FIREDRILL_TAG:-latest}
-    cpu_shares: 4096
     environment: { <<: *environment-eu }
     labels: { <<: *labels-eu, firedrill.service: glb }
+    cpu_shares: 16384
     extra_hosts: *hosts-eu
+    mac_address: '02:fd:00:00:00:43'
     networks: { site-eu: { ipv4_address: '${FIREDRILL_NET_EU:-198.18.4}.67' } }
 
   # ---- client area ap
   client-ap:
     <<: *node
     command: [node, services/client/main.ts]
-    cpu_shares: 4096
     mem_limit: 1g
     environment: { <<: *environment-ap }
     labels: { <<: *labels-ap, firedrill.service: client, failover_role: client }
+    cpu_shares: 16384
     extra_hosts: *hosts-ap
+    mac_address: '02:fd:00:00:00:51'
     networks: { site-ap: { ipv4_address: '${FIREDRILL_NET_AP:-198.18.5}.81' } }
 
   resolver-ap:
@@ -765,23 +802,27 @@ services:
     sysctls: *low-ports
     environment: { <<: *environment-ap }
     labels: { <<: *labels-ap, firedrill.service: resolver }
+    cpu_shares: 16384
     extra_hosts: *hosts-ap
+    mac_address: '02:fd:00:00:00:52'
     networks: { site-ap: { ipv4_address: '${FIREDRILL_NET_AP:-198.18.5}.82' } }
 
   glb-ap:
     <<: *container
     image: firedrill-glb:${FIREDRILL_TAG:-latest}
-    cpu_shares: 4096
     environment: { <<: *environment-ap }
     labels: { <<: *labels-ap, firedrill.service: glb }
+    cpu_shares: 16384
     extra_hosts: *hosts-ap
+    mac_address: '02:fd:00:00:00:53'
     networks: { site-ap: { ipv4_address: '${FIREDRILL_NET_AP:-198.18.5}.83' } }
 
   # ---- the WAN: router, fence device, clock, ledger of faults, and (on the published port) the gateway
   wan:
     <<: *node
     command: [node, services/wan/main.ts]
-    cpu_shares: 8192
+    cpu_shares: 32768
+    mem_limit: 512m
     # Root for its tunnel, routes and addresses; DAC_OVERRIDE to fill the small disk of a Postgres (fault disk-full).
     user: root
     cap_add: [DAC_OVERRIDE, NET_ADMIN]

@@ -225,3 +225,17 @@ void test('a power loss has Docker end one container at a time', async () => {
   await injectFault({ ...world, kill }, 'drill', faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region c' }))
   assert.equal(most, 1)
 })
+
+void test('power loss freezes the region at once and kills it only after the failover', async () => {
+  const world = createFakeWorld()
+  await injectFault(world, 'drill', faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region c' }))
+  const steps = world.done.flatMap((each) => /^(POST \/links|pause|sleep|kill)/.exec(each)?.[0] ?? [])
+  assert.deepEqual([...new Set(steps)], ['POST /links', 'pause', 'sleep', 'kill'])
+})
+
+void test('a power loss that is healed while the region is frozen leaves every container running', async () => {
+  const world = createFakeWorld()
+  const sleep = async (): Promise<void> => void (await healFault(world, world.ledger[0]!))
+  await injectFault({ ...world, sleep }, 'drill', faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region c' }))
+  assert.ok((await world.containers()).every((each) => each.state === 'running'))
+})

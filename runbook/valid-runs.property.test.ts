@@ -15,7 +15,7 @@ import { fenceBreak, ledgerEntry, linkRequest } from '#protocol/wan.ts'
 import { Chance } from '#runtime/chance.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
 import { loadSiteConfig } from '#test/fixtures/layouts.ts'
-import { disksOverride } from '#world/docker/disks.ts'
+import { composeText } from '#world/docker/compose-text.ts'
 import type { RunningWorld, GatewayCall } from '#world/running-world.ts'
 import { topologyOf, worldVariables } from '#world/topology-environment.ts'
 import { drillName } from '#measure/record/drill-folder.ts'
@@ -189,8 +189,7 @@ function topologyRuns({ topology }: Runbook): void {
   for (const site of sites) loadSiteConfig({ ...given, FIREDRILL_SITE: site })
   loadWorldConfig(given)
   assert.deepEqual(topologyOf(Object.entries(given).map(([name, value]) => `${name}=${value}`)), topology)
-  const disks = disksOverride('test-drawn', topology)
-  if (disks !== null) assert.match(disks, /o: size=\d+,mode=0755/)
+  if (topology.disk !== null) assert.match(composeText(topology), /o: 'size=\d+,mode=0755'/)
 }
 
 function loadRuns(runbook: Runbook, chance: Chance): void {

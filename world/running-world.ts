@@ -103,6 +103,9 @@ export interface EventStream {
   close(): void
 }
 
+/** `spare`: until it listens, a container gets only the CPU time that running ones leave. `normal` is for a failover's containers. */
+export type StartPriority = 'spare' | 'normal'
+
 export interface RunningWorld extends AsyncDisposable {
   readonly name: string
   readonly topology: Topology
@@ -114,13 +117,15 @@ export interface RunningWorld extends AsyncDisposable {
   engine(): Promise<EngineFacts>
   /** The faults that this Docker can't do. */
   unsupportedFaults(): Promise<readonly UnsupportedFault[]>
-  /** All of these act on many containers side by side and resolve when Docker has answered for each. */
+  /** All of these act on many containers side by side and resolve when `containers` reports the new state. */
   kill(targets: readonly Target[]): Promise<void>
   stop(targets: readonly Target[]): Promise<void>
-  /** A site's containers one after another, each when the one before it listens. */
-  start(targets: readonly Target[]): Promise<void>
+  /** Resolves when each container listens, has exited again, or has had 15 s. The default priority is `spare`. */
+  start(targets: readonly Target[], priority?: StartPriority): Promise<void>
   pause(targets: readonly Target[]): Promise<void>
   unpause(targets: readonly Target[]): Promise<void>
+  /** Lets the world run for this long. A fake world returns at once. */
+  sleep(ms: number): Promise<void>
   /** @param limitMs for a program that may need more than three minutes */
   exec(
     target: Target,

@@ -3,7 +3,7 @@
 import { z } from 'zod'
 import { isRegion, type Layout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { diskFolder } from '#world/docker/disks.ts'
+import { diskFolder } from '#world/docker/compose-text.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import { notRunning, postgresIsBack, startDead } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'

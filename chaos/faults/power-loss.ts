@@ -1,15 +1,19 @@
-// A region loses power: its links go dark at one instant, then every container is killed. Disks (volumes) survive.
+// A region loses power: its links are cut at one instant, its containers are frozen, and then they are killed. Volumes survive.
 import type { ContainerFacts } from '#world/running-world.ts'
-import { notRunning } from '../proof/containers.ts'
+import { factsOf, notRunning } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { heldWords, holdOn, nothingHeld, released } from '../held.ts'
 import { lastsMs } from '../lease.ts'
+import { thaw } from '../proof/pausing.ts'
 import { containersStay, linksStay, together } from '../proof/sight.ts'
 import { cutChanges, describeCut, proveCut, seeDelivery } from '../proof/cut.ts'
 import { containersOf, cutOf, eachLink, type Link, linkName, nameOf, regionOf } from '../proof/targets.ts'
-import { changeLinks, clockNs, linkChanges, removeLinkChange } from '#world/view/wan-calls.ts'
+import { changeLinks, clockNs, linkChanges, readLedger, removeLinkChange } from '#world/view/wan-calls.ts'
 import { isElector, type Layout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
+
+/** Tearing containers down costs about a second of CPU time, which must not compete with the failover being measured. */
+const killDelayMs = 2000
 
 function notIn(facts: readonly ContainerFacts[], region: Region, states: readonly string[]): readonly string[] {
   return facts.filter((each) => each.site === region && !states.includes(each.state)).map(nameOf)
@@ -46,11 +50,19 @@ export const powerLoss: FaultHandler<'power-loss'> = {
 
   async inject(world, entry) {
     const region = regionOf(world.topology, entry.target)
+    const targets = containersOf(world.topology, region)
+    const running = (await factsOf(world, targets)).filter(({ state }) => state === 'running')
     const firstNs = await changeLinks(world, cutChanges(entry))
-    // Docker 20.10 can deadlock when containers of one network end at once (moby/moby issue 46661). The region is dark already, so
-    // nobody outside of it sees that they end in turn.
-    for (const target of containersOf(world.topology, region)) await world.kill([target])
-    return { firstNs, lastNs: await clockNs(world) }
+    // A container that cannot be frozen is already cut off, and is killed with the others.
+    const [freezing] = await Promise.allSettled([world.pause(running)])
+    const frozenNs = await clockNs(world)
+    // A short fault must be complete before it expires, and a single region has no failover to protect.
+    const remainingMs = Number(BigInt(entry.expiresNs) - frozenNs) / 1e6
+    if (remainingMs > 3 * killDelayMs && world.topology.regions.length > 1) await world.sleep(killDelayMs)
+    const isInForce = (await readLedger(world)).some(({ id, healing }) => id === entry.id && healing !== true)
+    // One at a time: Docker 20.10 can deadlock when containers of one network end at once (moby/moby issue 46661).
+    if (isInForce) for (const target of targets) await world.kill([target])
+    return { firstNs, lastNs: freezing.status === 'fulfilled' ? frozenNs : await clockNs(world) }
   },
 
   async prove(world, entry) {
@@ -72,8 +84,11 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     ]),
 
   async heal(world, entry, held = nothingHeld) {
+    const targets = released(containersOf(world.topology, regionOf(world.topology, entry.target)), 'dead', held)
+    // An interrupted injection leaves frozen containers.
+    await thaw(world, targets, held)
     await removeLinkChange(world, entry.id)
-    await world.start(released(containersOf(world.topology, regionOf(world.topology, entry.target)), 'dead', held))
+    await world.start(targets)
   },
 
   async isHealed(world, entry, held = nothingHeld) {

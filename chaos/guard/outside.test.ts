@@ -424,3 +424,14 @@ void test("what the provisioner stops is nobody else's doing; another service, r
     'docker-kill of gate.b 12 on',
   ])
 })
+
+void test('a power loss may freeze its containers, and only its heal may change their priority', () => {
+  const entry = entryOf('power-loss', 'region a', 2, { healing: true, healingNs: `${at(10)}` })
+  const events = [
+    ['app.a', 'pause', 3],
+    ['gate.a', 'update', 5],
+    ['app.a', 'update', 11],
+    ['app.b', 'update', 15],
+  ] as const
+  assert.deepEqual(after(events, [entry]).told(), ['docker-update of gate.a 5 on', 'docker-update of app.b 15 on'])
+})

@@ -26,7 +26,8 @@ const harmlessSignals: ReadonlySet<string> = new Set(['17', '18', '19', '20', '2
 /** The verbs by which a fault may hold a container while Docker does this to it: a limit of memory kills what it starves. */
 const verbsOf: Readonly<Record<'kill' | 'pause' | 'update', readonly string[]>> = {
   kill: ['dead', 'memory'],
-  pause: ['paused'],
+  // `power-loss` freezes its containers before it kills them.
+  pause: ['paused', 'dead'],
   update: ['cpu', 'memory'],
 }
 
@@ -189,6 +190,13 @@ export class Outside {
     })
   }
 
+  /** A heal lowers the CPU priority of a container that it starts, and then restores it. */
+  #isRestarting(event: ContainerEvent): boolean {
+    return this.#inForce(event).some(
+      ({ entry }) => isInHeal(entry, event) && coversContainer(this.#layout, entry, event.name),
+    )
+  }
+
   /** Whoever undoes what a fault has done, but for its own heal, has the container from then on. */
   #free(event: ContainerEvent, verb: SharedVerb): void {
     for (const { entry, freed } of this.#inForce(event))
@@ -232,7 +240,7 @@ export class Outside {
     else if (action === 'unpause') {
       this.#free(event, 'paused')
       this.#undo('pause', name, atNs, 'was unpaused')
-    } else if (action === 'update' && !this.#isHeld(event, verbsOf.update)) {
+    } else if (action === 'update' && !this.#isHeld(event, verbsOf.update) && !this.#isRestarting(event)) {
       this.#undo('update', name, atNs, 'was updated again')
       this.#do('update', name, atNs, atNs)
     }

@@ -32,7 +32,7 @@ void test('the gate is the first to stop, and to start', async () => {
   const world = await withStandby('pilot-light')
   assert.deepEqual(takeDone(world), ['stop gate.b', 'stop app.b', 'stop redis.b', 'stop kafka.b', 'stop bridge.b'])
   await carryOutOrder(world, { region: b, size: 'full' }, wanted)
-  assert.deepEqual(takeDone(world), ['start gate.b', 'start app.b', 'start redis.b', 'start kafka.b', 'start bridge.b'])
+  assert.deepEqual(takeDone(world), ['start gate.b,app.b', 'start redis.b,kafka.b,bridge.b'])
 })
 
 void test('a warm standby gets its share of a processor and half of its memory, and all of both at full size', async () => {
@@ -75,4 +75,13 @@ void test('nothing stops while the gate drains, nor once that scale-down is over
   const isWanted = async (): Promise<boolean> => (looks += 1) < 3
   assert.equal(await carryOutOrder(world, { region: b, size: 'standby', drainMs: 3_600_000 }, isWanted), false)
   assert.deepEqual(await stopped(world), [])
+})
+
+void test('only the write path starts at normal priority', async () => {
+  const world = await withStandby('pilot-light')
+  const started: string[] = []
+  const start: FakeWorld['start'] = async (targets, priority) =>
+    void started.push(`${priority} ${targets.map(nameOf).join()}`)
+  await carryOutOrder({ ...world, start }, { region: b, size: 'full' }, wanted)
+  assert.deepEqual(started, ['normal gate.b,app.b', 'spare redis.b,kafka.b,bridge.b'])
 })

@@ -13,6 +13,7 @@ import { factsOf } from '../proof/containers.ts'
 import { nameOf } from '../proof/targets.ts'
 import type { GuardPorts } from './guard.ts'
 
+const writePath: ReadonlySet<Target['service']> = new Set(['postgres', 'gate', 'app'])
 const timeoutMs = 3000
 const againAfterMs = 1000
 const lookWhileDrainingMs = 100
@@ -42,16 +43,32 @@ export async function carryOutOrder(
   for (const { fullBytes, ...target } of halvedIn(topology, [region]))
     if (await isFree(world, target, 'memory'))
       await world.limit(target, { memoryBytes: size === 'full' ? fullBytes : fullBytes / 2 })
-  const isLater = ({ service }: Target): number => Number(size === 'standby' && service !== 'gate')
-  for (const target of dormantIn(topology, [region]).toSorted((left, right) => isLater(left) - isLater(right))) {
-    const runs = (await factsOf(world, [target])).some(({ state }) => state === 'running')
-    if (runs === (size === 'full')) continue
-    const waitsMs = runs && target.service === 'gate' ? drainMs : 0
+  const dormant = dormantIn(topology, [region])
+  if (size === 'full') {
+    await startDormant(world, dormant)
+    return true
+  }
+  const isLater = ({ service }: Target): number => Number(service !== 'gate')
+  for (const target of dormant.toSorted((left, right) => isLater(left) - isLater(right))) {
+    if (!(await factsOf(world, [target])).some(({ state }) => state === 'running')) continue
+    const waitsMs = target.service === 'gate' ? drainMs : 0
     if (waitsMs > 0) await tellToLeave(world, target, waitsMs + timeoutMs)
-    if (runs && !(await staysSo(isWanted, waitsMs))) return false
-    if (await isFree(world, target, 'dead', 'paused')) await (runs ? putToRest(world, target) : world.start([target]))
+    if (!(await staysSo(isWanted, waitsMs))) return false
+    if (await isFree(world, target, 'dead', 'paused')) await putToRest(world, target)
   }
   return true
+}
+
+/** A failover waits for the write path only. The other containers start afterwards, on spare CPU time. */
+async function startDormant(world: RunningWorld, dormant: readonly Target[]): Promise<void> {
+  for (const priority of ['normal', 'spare'] as const) {
+    const group = dormant.filter(({ service }) => writePath.has(service) === (priority === 'normal'))
+    const free = await Promise.all(group.map((target) => isFree(world, target, 'dead', 'paused')))
+    await world.start(
+      group.filter((_, index) => free[index]),
+      priority,
+    )
+  }
 }
 
 /** Nothing can be done in a container that is stopped: its processes are frozen, its disk is emptied, and then they are killed. */

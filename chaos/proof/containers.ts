@@ -8,7 +8,6 @@ import { released, type Held } from '../held.ts'
 import { nameOf } from './targets.ts'
 
 const askTimeoutMs = 1500
-const dead: readonly ContainerFacts['state'][] = ['exited', 'created', 'dead']
 
 export async function factsOf(
   world: RunningWorld,
@@ -21,8 +20,7 @@ export async function factsOf(
 
 /** But for those that another fault keeps dead. */
 export async function startDead(world: RunningWorld, targets: readonly Target[], held: Held): Promise<void> {
-  const facts = await factsOf(world, released(targets, 'dead', held))
-  await world.start(facts.filter((each) => dead.includes(each.state)))
+  await world.start(await factsOf(world, released(targets, 'dead', held)))
 }
 
 /** Null if all of them run, else the names of the others. */

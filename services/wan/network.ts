@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import { addressOf, type AddressPlan, sitesOf, tableOf } from '#protocol/layout.ts'
+import { addressOf, type AddressPlan, entriesOf, macAddressOf, sitesOf, tableOf } from '#protocol/layout.ts'
 import { hostBits, siteHosts, type Site } from '#protocol/sites.ts'
 
 const deviceName = 'fd0'
@@ -104,6 +104,10 @@ export function foreignBlocks(plan: AddressPlan): readonly { readonly site: Site
  */
 export function configureNetwork(plan: AddressPlan, { sites, outOfBand }: WanInterfaces): void {
   ip([
+    // Compose 1.29 cannot set a MAC address per network.
+    ...entriesOf(sites).map(
+      ([site, { name }]) => `link set ${name} address ${macAddressOf(plan, site, siteHosts.wan)}`,
+    ),
     `link set ${deviceName} addrgenmode none`,
     `link set ${deviceName} mtu 1500 txqueuelen 5000 up`,
     ...foreignBlocks(plan).flatMap(({ block }) => [

@@ -8,10 +8,9 @@ import { parse } from 'yaml'
 import { sitesOf, standardLayout } from '#protocol/layout.ts'
 import { topology } from '#protocol/topology.ts'
 import { loadHostConfig, loadWorldConfig } from '#runtime/config.ts'
-import { checkout } from '#world/host/checkout.ts'
 import { run } from '#world/host/child-process.ts'
 import { bringCompose } from '#world/docker/compose.ts'
-import { disksOverride } from '#world/docker/disks.ts'
+import { composeText } from '#world/docker/compose-text.ts'
 import { designedRole, roleLabel } from '#world/failover-roles.ts'
 import { topologyOf, worldVariables } from '#world/topology-environment.ts'
 import { loadSiteConfig } from '../fixtures/layouts.ts'
@@ -47,12 +46,11 @@ for (const words of [
       })
       const lines = Object.entries(variables).map(([name, value]) => `${name}=${value}\n`)
       await writeFile(join(folder, '.env'), lines.join(''))
-      await writeFile(join(folder, 'disks.yml'), disksOverride('test-config', wanted) ?? '{}')
+      await writeFile(join(folder, 'compose.yml'), composeText(wanted))
       const config = loadHostConfig()
       const { command } = await bringCompose(config, () => {})
-      const files = [join(checkout, 'docker-compose.yml'), ...(wanted.disk === null ? [] : [join(folder, 'disks.yml')])]
       const ended = await run(
-        [...command, '--env-file', join(folder, '.env'), ...files.flatMap((file) => ['-f', file]), 'config'],
+        [...command, '--env-file', join(folder, '.env'), '-f', join(folder, 'compose.yml'), 'config'],
         { environment: config.environment },
       )
       assert.equal(ended.exitCode, 0, ended.stderr)

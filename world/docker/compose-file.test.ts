@@ -159,7 +159,7 @@ test('no container has a capability, a way to more of them, or a user that it do
     const added = name === 'wan' ? ['DAC_OVERRIDE', 'NET_ADMIN'] : name.startsWith('postgres-') ? agent : undefined
     assert.deepEqual(service.cap_add, added, name)
     assert.deepEqual(service.cap_drop, ['ALL'], name)
-    assert.deepEqual(service.security_opt, ['no-new-privileges:true'], name)
+    assert.deepEqual(service.security_opt, ['no-new-privileges'], name)
     assert.ok(service.pids_limit > 0 && /^\d+[mg]$/.test(service.mem_limit), name)
     // Others by their image: the Dockerfiles end as another user, but for that of Postgres, whose agent starts servers of another one.
     assert.equal(service.user, name === 'wan' ? 'root' : undefined, name)

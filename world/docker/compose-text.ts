@@ -11,6 +11,7 @@ import {
   hostsOf,
   isArea,
   type Layout,
+  macAddressOf,
   sitesOf,
 } from '#protocol/layout.ts'
 import {
@@ -26,6 +27,8 @@ import {
 import type { Topology } from '#protocol/topology.ts'
 import { designedRole } from '../failover-roles.ts'
 import { settingVariables } from '../topology-environment.ts'
+import type { ServiceName } from '../running-world.ts'
+import { cpuShares } from './cpu-shares.ts'
 import { fullMemoryMiB, usualMemoryMiB } from './full-memory.ts'
 
 /** With the young generation of 1 MiB that the others have, a busy gate spends a tenth of its time collecting garbage. */
@@ -90,15 +93,13 @@ x-late-clock: &late-clock
 }
 
 const common = `# Every container: its own reaper as PID 1, no restart behind the control plane's back, bounded logs; no capability that is not added
-# back below with its reason, no way to more, and bounds that only a runaway meets. Where processors are short,
-# \`cpu_shares\` (1024 unless stated) lets the starting Kafkas of a region that comes back wait, not the WAN, the clients, the apps,
-# their gates and the control plane, whose lateness would be taken for the service's.
+# back below with its reason, no way to more, and bounds that only a runaway meets.
 x-container: &container
   init: true
   restart: 'no'
   stop_grace_period: 2s
   cap_drop: [ALL]
-  security_opt: ['no-new-privileges:true']
+  security_opt: ['no-new-privileges']
   pids_limit: 512
   mem_limit: ${usualMemoryMiB}m
   logging:
@@ -163,16 +164,20 @@ ${names.join('')}  - wan:${addressOf(plan, site, site, siteHosts.wan)}
 `
 }
 
+/** The CPU priority, host names and addresses of a container in a site. */
+function hostSettings(layout: Layout, site: Site, service: ServiceName, host: number): string {
+  return `cpu_shares: ${cpuShares[service]}
+    extra_hosts: *hosts-${site}
+    mac_address: '${macAddressOf(layout, site, host)}'
+    networks: { site-${site}: { ipv4_address: '${addressOf(planOf(layout), site, site, host)}' } }`
+}
+
 /** What votes on who is primary. */
 function electorServices(layout: Layout, region: Region): string {
-  const plan = planOf(layout)
-  const at = (host: keyof typeof witnessHosts): string =>
-    `extra_hosts: *hosts-${region}
-    networks: { site-${region}: { ipv4_address: '${addressOf(plan, region, region, witnessHosts[host])}' } }`
+  const at = (host: keyof typeof witnessHosts): string => hostSettings(layout, region, host, witnessHosts[host])
   return `  etcd-${region}:
     <<: *container
     image: firedrill-etcd:${v('TAG', 'latest')}
-    cpu_shares: 4096
     environment: { <<: [*environment-${region}, *late-clock], FIREDRILL_ETCD: '${v('ETCD', 'new')}' }
     labels: { <<: *labels-${region}, firedrill.service: etcd, failover_role: quorum-member }
     ${at('etcd')}
@@ -181,7 +186,6 @@ function electorServices(layout: Layout, region: Region): string {
   controller-${region}:
     <<: *node
     command: [node, orchestrator/controller/main.ts]
-    cpu_shares: 4096
     environment: { <<: [*environment-${region}, *clock] }
     labels: { <<: *labels-${region}, firedrill.service: controller, failover_role: arbiter }
     ${at('controller')}
@@ -212,10 +216,7 @@ function appOf(topology: Topology, region: Region): string {
 }
 
 function regionServices(layout: Topology, region: Region): string {
-  const plan = planOf(layout)
-  const at = (host: keyof typeof regionHosts): string =>
-    `extra_hosts: *hosts-${region}
-    networks: { site-${region}: { ipv4_address: '${addressOf(plan, region, region, regionHosts[host])}' } }`
+  const at = (host: keyof typeof regionHosts): string => hostSettings(layout, region, host, regionHosts[host])
   const redis = `  redis-${region}:
     <<: *container
     image: firedrill-redis:${v('TAG', 'latest')}
@@ -229,7 +230,6 @@ function regionServices(layout: Topology, region: Region): string {
     <<: *container
     image: firedrill-objects:${v('TAG', 'latest')}
     command: [node, ${roomForRequests}, services/objects/main.ts]
-    cpu_shares: 2048
     sysctls: *wal-sysctls
     environment: { <<: *environment-${region} }
     labels: { <<: *labels-${region}, firedrill.service: objects }
@@ -241,14 +241,12 @@ function regionServices(layout: Topology, region: Region): string {
   app-${region}:
     <<: *container
     ${appOf(layout, region)}
-    cpu_shares: 4096
     labels: { <<: *labels-${region}, firedrill.service: app }
     ${at('app')}
 
   gate-${region}:
     <<: *node
     command: [node, ${roomForRequests}, services/gate/main.ts]
-    cpu_shares: 4096
     environment: { <<: [*environment-${region}, *clock] }
     labels: { <<: *labels-${region}, firedrill.service: gate }
     ${at('gate')}
@@ -256,10 +254,9 @@ function regionServices(layout: Topology, region: Region): string {
   postgres-${region}:
     <<: *container
     image: firedrill-postgres:${v('TAG', 'latest')}
-    cpu_shares: 4096
     stop_grace_period: 5s
     shm_size: 128m
-    mem_limit: ${fullMemoryMiB('postgres')}m
+    mem_limit: ${memoryLimitWithDisk(layout, fullMemoryMiB('postgres'))}
     cap_add: *postgres-capabilities
     sysctls: *wal-sysctls
     environment: { <<: [*environment-${region}, *clock] }
@@ -270,7 +267,6 @@ function regionServices(layout: Topology, region: Region): string {
 ${'redis' in hostsOf(layout, region) ? redis : ''}${hasObjectStores(layout) ? objects : ''}  kafka-${region}:
     <<: *container
     image: firedrill-kafka:${v('TAG', 'latest')}
-    cpu_shares: 512
     mem_limit: ${fullMemoryMiB('kafka')}m
     environment: { <<: [*environment-${region}, *late-clock] }
     labels: { <<: *labels-${region}, firedrill.service: kafka }
@@ -280,7 +276,6 @@ ${'redis' in hostsOf(layout, region) ? redis : ''}${hasObjectStores(layout) ? ob
 ${electorServices(layout, region)}  bridge-${region}:
     <<: *node
     command: [node, services/bridge/main.ts]
-    cpu_shares: 512
     environment: { <<: [*environment-${region}, *clock] }
     labels: { <<: *labels-${region}, firedrill.service: bridge }
     ${at('bridge')}
@@ -288,7 +283,6 @@ ${electorServices(layout, region)}  bridge-${region}:
   dns-${region}:
     <<: *node
     command: [node, services/dns/main.ts]
-    cpu_shares: 512
     sysctls: *low-ports
     environment: { <<: [*environment-${region}, *clock] }
     labels: { <<: *labels-${region}, firedrill.service: dns, failover_role: steering }
@@ -302,15 +296,11 @@ function witnessServices(layout: Layout): string {
 }
 
 function areaServices(layout: Layout, area: Area): string {
-  const plan = planOf(layout)
-  const at = (host: keyof typeof areaHosts): string =>
-    `extra_hosts: *hosts-${area}
-    networks: { site-${area}: { ipv4_address: '${addressOf(plan, area, area, areaHosts[host])}' } }`
+  const at = (host: keyof typeof areaHosts): string => hostSettings(layout, area, host, areaHosts[host])
   return `  # ---- client area ${area}
   client-${area}:
     <<: *node
     command: [node, services/client/main.ts]
-    cpu_shares: 4096
     mem_limit: 1g
     environment: { <<: *environment-${area} }
     labels: { <<: *labels-${area}, firedrill.service: client, failover_role: client }
@@ -327,14 +317,27 @@ function areaServices(layout: Layout, area: Area): string {
   glb-${area}:
     <<: *container
     image: firedrill-glb:${v('TAG', 'latest')}
-    cpu_shares: 4096
     environment: { <<: *environment-${area} }
     labels: { <<: *labels-${area}, firedrill.service: glb }
     ${at('glb')}
 `
 }
 
-function wan(layout: Layout): string {
+/** With the `disk` setting, Postgres volumes are tmpfs mounts. These count as memory of the writer, and their size is the limit. */
+function memoryLimitWithDisk({ disk }: Topology, limitMiB: number): string {
+  return disk === null ? `${limitMiB}m` : '0'
+}
+
+/**
+ * Where the WAN mounts a region's size-limited Postgres volume. A tmpfs disappears with its last mount, so this keeps the data while
+ * Postgres is down, and lets `disk-full` free it.
+ */
+export function diskFolder(region: string): string {
+  return `/var/lib/firedrill/disks/${region}`
+}
+
+function wan(layout: Topology): string {
+  const disks = layout.disk === null ? [] : layout.regions.map((region) => `, postgres-${region}:${diskFolder(region)}`)
   const plan = planOf(layout)
   const networks = sitesOf(layout).map(
     (site) => `      site-${site}: { ipv4_address: '${addressOf(plan, site, site, siteHosts.wan)}' }\n`,
@@ -343,7 +346,8 @@ function wan(layout: Layout): string {
   wan:
     <<: *node
     command: [node, services/wan/main.ts]
-    cpu_shares: 8192
+    cpu_shares: ${cpuShares.wan}
+    mem_limit: ${memoryLimitWithDisk(layout, usualMemoryMiB)}
     # Root for its tunnel, routes and addresses; DAC_OVERRIDE to fill the small disk of a Postgres (fault disk-full).
     user: root
     cap_add: [DAC_OVERRIDE, NET_ADMIN]
@@ -352,7 +356,7 @@ function wan(layout: Layout): string {
     environment: { <<: *environment }
     labels: { <<: *labels, firedrill.service: wan, failover_role: wan }
     ports: ['${v('PUBLISH', '127.0.0.1')}:${v('PORT', '')}:7000']
-    volumes: [secrets:/run/firedrill, wan:/var/lib/firedrill/wan]
+    volumes: [secrets:/run/firedrill, wan:/var/lib/firedrill/wan${disks.join('')}]
     networks:
       oob: { priority: 1000 }
 ${networks.join('')}`
@@ -368,10 +372,12 @@ function siteNetwork(layout: Layout, site: Site): string {
 `
 }
 
-function regionVolumes(layout: Layout, region: Region): string {
+function regionVolumes(layout: Topology, region: Region): string {
+  const tmpfs =
+    layout.disk === null ? '' : `, driver_opts: { type: tmpfs, device: tmpfs, o: 'size=${layout.disk},mode=0755' }`
   return storeNames
     .filter((store) => store in hostsOf(layout, region))
-    .map((store) => `  ${store}-${region}: { labels: { <<: *labels-${region} } }\n`)
+    .map((store) => `  ${store}-${region}: { labels: { <<: *labels-${region} }${store === 'postgres' ? tmpfs : ''} }\n`)
     .join('')
 }
 

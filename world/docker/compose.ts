@@ -8,7 +8,6 @@ import { checkout, worldFolder } from '../host/checkout.ts'
 import { lastLines, run } from '../host/child-process.ts'
 import { composeText } from './compose-text.ts'
 import { canInstallPackages, findProgram, installPackages } from './docker-set-up.ts'
-import { disksOverride } from './disks.ts'
 import type { Endpoint } from './docker-endpoint.ts'
 import type { Engine } from './docker-engine.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
@@ -78,8 +77,6 @@ export interface ComposeFiles {
   readonly base: string
   /** Its variables. */
   readonly environment: string
-  /** Compose file that is read after it, or null. */
-  readonly override: string | null
 }
 
 /**
@@ -105,11 +102,7 @@ export async function writeComposeFiles(
   const environment = join(folder, '.env')
   const lines = Object.entries(variables).map(([name, value]) => `${name}=${value}\n`)
   await writeFile(environment, lines.join(''))
-  const disks = disksOverride(world, topology)
-  if (disks === null) return { base, environment, override: null }
-  const override = join(folder, 'compose.disks.yml')
-  await writeFile(override, disks)
-  return { base, environment, override }
+  return { base, environment }
 }
 
 /**
@@ -137,7 +130,6 @@ export async function composeUp(options: {
       checkout,
       '-f',
       options.files.base,
-      ...(options.files.override === null ? [] : ['-f', options.files.override]),
       '--env-file',
       options.files.environment,
       '-p',

@@ -37,10 +37,11 @@ export function canInstallPackages(): boolean {
  */
 export async function installPackages(names: readonly string[], say: (line: string) => void): Promise<void> {
   say(`installing the distribution's packages ${names.join(', ')}`)
+  const startedMs = performance.now()
   const environment = { ...loadHostConfig().environment, DEBIAN_FRONTEND: 'noninteractive' }
   for (const argv of [
     ['apt-get', '-o', 'Acquire::Retries=3', 'update'],
-    ['apt-get', '-o', 'Acquire::Retries=3', 'install', '-y', '--no-install-recommends', ...names],
+    ['apt-get', '-o', 'Acquire::Retries=3', 'install', '-y', '--no-install-recommends', '--no-upgrade', ...names],
   ] as const) {
     const ended = await run([...argv], { environment })
     if (ended.exitCode !== 0)
@@ -48,6 +49,7 @@ export async function installPackages(names: readonly string[], say: (line: stri
         `apt-get could not install ${names.join(', ')}: ${lastLines(ended.stderr, 1)}; install them by hand, then run the same command again`,
       )
   }
+  say(`packages installed [${Math.round((performance.now() - startedMs) / 1000)} s]`)
 }
 
 /** False where it can't be done here (not root, not Debian or Ubuntu). */
@@ -71,8 +73,8 @@ export async function startDaemon(answers: () => Promise<boolean>, say: (line: s
     throw new EnvironmentError(`systemctl could not start Docker: ${words}; see: journalctl -u docker`)
   } else if (existsSync('/etc/init.d/docker')) {
     say('starting Docker (service docker start)')
-    await run(['/etc/init.d/docker', 'start'], { timeoutMs: 30_000 })
-    if (await until(answers, 10_000)) return true
+    const { exitCode } = await run(['/etc/init.d/docker', 'start'], { timeoutMs: 30_000 })
+    if (exitCode === 0 && (await until(answers, 10_000))) return true
   }
   removeStalePidFile()
   const logFile = startDirectly(dockerd)

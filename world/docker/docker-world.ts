@@ -7,6 +7,8 @@ import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { allDone } from '#runtime/all-done.ts'
 import { loadHostConfig } from '#runtime/config.ts'
+import { untilListed } from './container-state.ts'
+import { cpuShares, spareCpuShares } from './cpu-shares.ts'
 import { findEndpoint } from './docker-endpoint.ts'
 import { reachEngine } from './docker-engine.ts'
 import { followEvents } from './docker-events.ts'
@@ -26,6 +28,7 @@ import type {
   Limits,
   RunningWorld,
   ServiceName,
+  StartPriority,
   Target,
 } from '../running-world.ts'
 import { topologyOf } from '../topology-environment.ts'
@@ -38,13 +41,10 @@ const secretsFile = '/run/firedrill/secrets.json'
 const gatewayTokenFile = '/var/lib/firedrill/wan/token'
 const wanTarget: Target = { site: null, service: 'wan' }
 
-/**
- * How a site's containers are started, and the port by which each is seen to have: one after another, since in a region of its
- * own they would not take the processors from those that serve. Kafka takes longest and has a small share of them.
- */
+/** The order in which a site's containers start, each with the port that shows that it is up. Kafka takes longest. */
 const startOrder: Readonly<Record<ServiceName, number | null>> = {
   wan: null,
-  kafka: null,
+  kafka: ports.kafka,
   etcd: ports.etcd,
   postgres: ports.control,
   controller: ports.control,
@@ -59,10 +59,10 @@ const startOrder: Readonly<Record<ServiceName, number | null>> = {
   client: ports.control,
 }
 /** Who does not listen by then is not waited for any longer. */
-export const listenTimeoutMs = 5000
+export const listenTimeoutMs = 15_000
 /** Of a program that is run in a container; one that is short of processors may need most of a minute for a moment's work. */
 const programEndsWithinMs = 180_000
-const listenPauseMs = 100
+const listenPauseMs = 200
 
 const secretsShape = z.object({
   control: z.string(),
@@ -129,29 +129,57 @@ export class DockerWorld implements RunningWorld {
     await this.each(targets, async (container) => unlessAlready(container.stop(), 304))
   }
 
-  async start(targets: readonly Target[]): Promise<void> {
-    const bySite = Map.groupBy(targets, (target) => target.site)
-    await allDone([...bySite.values()].map(async (each) => this.startInTurns(each)))
-  }
-
-  /** Each when the one before it listens, or would not in time. */
-  private async startInTurns(targets: readonly Target[]): Promise<void> {
-    for (const [service, port] of Object.entries(startOrder)) {
-      const target = targets.find((each) => each.service === service)
-      if (target === undefined) continue
-      await this.each([target], async (container) => unlessAlready(container.start(), 304))
-      if (port !== null) await this.untilListening(targetName(target), port)
+  async start(targets: readonly Target[], priority: StartPriority = 'spare'): Promise<void> {
+    const ordered = Object.keys(startOrder).flatMap((service) => targets.filter((each) => each.service === service))
+    const startSite = async (ofSite: readonly Target[]): Promise<void> => {
+      const booting: Promise<void>[] = []
+      try {
+        // One engine call at a time: the work of dockerd itself cannot be given a lower priority.
+        for (const target of ofSite)
+          if (await this.launch(target, priority)) booting.push(this.finishStart(target).catch(() => {}))
+      } finally {
+        await allDone(booting)
+        // Covers a failure above, and an earlier start that was interrupted.
+        await allDone(ofSite.map((target) => this.setCpuShares(target, cpuShares[target.service])))
+      }
     }
+    await allDone([...Map.groupBy(ordered, ({ site }) => site).values()].map(startSite))
   }
 
-  private async untilListening(host: string, port: number): Promise<void> {
+  /** @returns false if the container was already running */
+  private async launch(target: Target, priority: StartPriority): Promise<boolean> {
+    if (await this.isRunning(target)) return false
+    if (priority === 'spare') await this.setCpuShares(target, spareCpuShares)
+    await this.each([target], async (container) => unlessAlready(container.start(), 304))
+    return true
+  }
+
+  /** Restores the priority as soon as the container serves. */
+  private async finishStart(target: Target): Promise<void> {
+    const port = startOrder[target.service]
+    if (port !== null) await this.untilListening(target, port)
+    await this.setCpuShares(target, cpuShares[target.service])
+  }
+
+  private async isRunning(target: Target): Promise<boolean> {
+    return (await this.on(target, (container) => container.inspect())).State.Running
+  }
+
+  private async setCpuShares(target: Target, shares: number): Promise<void> {
+    await this.on(target, async (container) => {
+      if ((await container.inspect()).HostConfig.CpuShares !== shares) await container.update({ CpuShares: shares })
+    })
+  }
+
+  private async untilListening(target: Target, port: number): Promise<void> {
     const deadline = performance.now() + listenTimeoutMs
     while (performance.now() < deadline) {
       try {
-        ;(await this.gateway.connect(host, port, listenTimeoutMs)).destroy()
+        ;(await this.gateway.connect(targetName(target), port)).destroy()
         return
       } catch {
-        await new Promise((resolve) => setTimeout(resolve, listenPauseMs))
+        if (!(await this.isRunning(target))) return
+        await this.sleep(listenPauseMs)
       }
     }
   }
@@ -162,6 +190,10 @@ export class DockerWorld implements RunningWorld {
 
   async unpause(targets: readonly Target[]): Promise<void> {
     await this.each(targets, thaw)
+  }
+
+  async sleep(ms: number): Promise<void> {
+    await new Promise((resolve) => setTimeout(resolve, ms))
   }
 
   async exec(
@@ -226,7 +258,11 @@ export class DockerWorld implements RunningWorld {
     targets: readonly Target[],
     act: (container: Dockerode.Container) => Promise<void>,
   ): Promise<void> {
-    await allDone(targets.map(async (target) => this.on(target, act)))
+    const change = async (container: Dockerode.Container): Promise<void> => {
+      await act(container)
+      await untilListed(this.docker, container)
+    }
+    await allDone(targets.map(async (target) => this.on(target, change)))
   }
 }
 
