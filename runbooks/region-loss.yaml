@@ -6,11 +6,11 @@ objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
-  - hold: 15s
+  - hold: 5s
   - fault: { id: outage, kind: power-loss, target: region a }
   - wait-for: { event: failover-complete, within: 30s }
-  - hold: 20s
+  - hold: 8s
   - heal: outage
   - wait-for: { event: resynced, within: 120s }
   - action: failback
-  - hold: 10s
+  - hold: 4s

@@ -9,7 +9,7 @@ import { freeRange, whyNoRange } from './docker/address-range.ts'
 import { findCompose } from './docker/compose.ts'
 import { type Engine, probeEngine } from './docker/docker-engine.ts'
 import { canInstallPackages, findProgram } from './docker/docker-set-up.ts'
-import { usualImages } from './images/build-images.ts'
+import { requiredImages } from './images/build-images.ts'
 import { imageId } from './images/base.ts'
 import { listWorlds } from './docker/world-containers.ts'
 
@@ -149,12 +149,14 @@ function faultFindings({ unsupportedFaults }: Engine): readonly Finding[] {
 }
 
 export async function missingImages(engine: Engine): Promise<readonly string[]> {
-  const present = await Promise.all(usualImages.map(async (name) => imageId(engine.docker, `firedrill-${name}:latest`)))
-  return usualImages.filter((_, index) => present[index] === null)
+  const present = await Promise.all(
+    requiredImages.map(async (name) => imageId(engine.docker, `firedrill-${name}:latest`)),
+  )
+  return requiredImages.filter((_, index) => present[index] === null)
 }
 
 function imageFinding(missing: readonly string[]): Finding {
-  if (missing.length === 0) return { verdict: 'ok', what: `${usualImages.length} images are there`, mend: null }
+  if (missing.length === 0) return { verdict: 'ok', what: `${requiredImages.length} images are there`, mend: null }
   return { verdict: 'warning', what: `images not built yet: ${missing.join(', ')}`, mend: './firedrill build' }
 }
 

@@ -1,12 +1,14 @@
 # The wall clock that can be set, for Redis, Kafka and etcd. Their images copy the folder; no container runs this one.
-ARG BASE=debian:trixie-slim
-FROM ${BASE} AS compiler
+ARG DEBIAN=firedrill-debian
+FROM ${DEBIAN} AS compiler
 LABEL firedrill.stage=compiler
-RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev libfaketime && rm -rf /var/lib/apt/lists/*
-WORKDIR /clock
 COPY services/clock/late-faketime.c /build/
-RUN gcc -O2 -Wall -Wextra -Werror -shared -fPIC -Wl,-z,now -o late-faketime.so /build/late-faketime.c \
- && cp /usr/lib/*/faketime/libfaketimeMT.so.1 .
+# Removing the compiler in the same step saves Docker from storing it as a layer.
+RUN unpack-packages --without 'lib.*san[0-9]|binutils-common|libgprofng0' gcc libc6-dev libfaketime \
+ && mkdir /clock \
+ && gcc -O2 -Wall -Wextra -Werror -shared -fPIC -Wl,-z,now -o /clock/late-faketime.so /build/late-faketime.c \
+ && cp /usr/lib/*/faketime/libfaketimeMT.so.1 /clock \
+ && rm -rf /usr/libexec/gcc /usr/lib/gcc /usr/lib/linux /usr/include /usr/bin/*-linux-gnu-* /usr/lib/*/*.a
 
 FROM scratch
 COPY --from=compiler /clock /clock

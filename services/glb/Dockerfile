@@ -1,7 +1,7 @@
 # The global load balancer's point of presence in a client area: Debian's HAProxy 3.0, configured at start from the environment.
-ARG BASE=debian:trixie-slim
-FROM ${BASE}
-RUN apt-get update && apt-get install -y --no-install-recommends haproxy && rm -rf /var/lib/apt/lists/*
-COPY services/glb/entrypoint.sh /firedrill/services/glb/
-USER haproxy
+ARG DEBIAN=firedrill-debian
+FROM ${DEBIAN}
+RUN unpack-packages haproxy
+COPY services/glb/entrypoint.sh services/glb/steering.lua /firedrill/services/glb/
+USER nobody
 ENTRYPOINT ["sh", "/firedrill/services/glb/entrypoint.sh"]

@@ -16,9 +16,6 @@ for _ in $(seq 1 120); do
   sleep 0.5
 done
 grep -q 'Kafka Server started' /tmp/training.log || { cat /tmp/training.log; exit 1; }
-unset ARCHIVE_OPTION
-# Topics are made and read back in the training run too: their classes are wanted at each start.
-/opt/kafka/jvm.sh kafka.tools.StorageTool info -c /tmp/format.properties > /dev/null || true
 kill -TERM "$broker"
 wait "$broker" || true
 mv /tmp/classes.jsa /opt/kafka/classes.jsa

@@ -4,6 +4,10 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-"$here/fetch-jars.sh" "$work/jars" > "$work/jars.lock"
-cp "$work/jars.lock" "$here/jars.lock"
+mvn -B -ntp -f "$here/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+  -DincludeScope=runtime -DoutputDirectory="$work" -Dmdep.useRepositoryLayout=true >&2
+cd "$work"
+find . -name '*.jar' | sed 's|^\./||' | LC_ALL=C sort | while read -r path; do
+  printf '{"path":"%s","sha256":"%s","bytes":%s}\n' "$path" "$(sha256sum "$path" | cut -d' ' -f1)" "$(stat -c %s "$path")"
+done > "$here/jars.lock"
 echo "$(wc -l < "$here/jars.lock") jars in $here/jars.lock" >&2

@@ -6,6 +6,7 @@ COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
 COPY services /firedrill/services
 COPY orchestrator /firedrill/orchestrator
-RUN node /firedrill/build/fill-compile-cache.ts
+# The object store has its own image and packages.
+RUN rm -r services/objects && node /firedrill/build/fill-compile-cache.ts
 # The WAN alone is run as root (docker-compose.yml).
 USER nobody

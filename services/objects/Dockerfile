@@ -4,13 +4,14 @@ ARG VERSITY=firedrill-versity
 FROM ${VERSITY} AS versity
 
 FROM ${RUNTIME}
-RUN apt-get update && apt-get install -y --no-install-recommends pgbackrest openssl && rm -rf /var/lib/apt/lists/*
+RUN unpack-packages --without '.*perl.*|postgresql-.*' pgbackrest openssl \
+ && install -d -o nobody /var/lib/firedrill/objects
 COPY --from=versity /versitygw /usr/local/bin/
-RUN mkdir -p /var/lib/firedrill/objects && chown nobody: /var/lib/firedrill/objects
+COPY .firedrill/artifacts/objects /firedrill/services/objects
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
 COPY services/objects /firedrill/services/objects
-RUN node /firedrill/build/fill-compile-cache.ts
+RUN node /firedrill/build/fill-compile-cache.ts services/objects/packages/package.json
 USER nobody
 CMD ["node", "services/objects/main.ts"]

@@ -1,11 +1,14 @@
 # Postgres 17 under its agent, with the empty cluster from which every node of every world starts.
 ARG RUNTIME=firedrill-runtime
 FROM ${RUNTIME}
-RUN mkdir -p /etc/postgresql-common && echo 'create_main_cluster = false' > /etc/postgresql-common/createcluster.conf \
- && apt-get update && apt-get install -y --no-install-recommends postgresql-17 pgbackrest && rm -rf /var/lib/apt/lists/*
-COPY services/postgres/postgresql.conf services/postgres/schema.sql services/postgres/homes.sql /etc/firedrill/
-COPY services/postgres/make-template.sh /usr/local/bin/
-RUN setpriv --reuid=postgres --regid=postgres --init-groups sh /usr/local/bin/make-template.sh /var/lib/postgresql/template
+# The agent replaces Debian's cluster management (Perl), and the JIT compiler (LLVM) is turned off.
+RUN unpack-packages --without '.*perl.*|postgresql.*-common.*|libllvm.*|libz3.*|locales|libc-l10n|ucf' postgresql-17 pgbackrest \
+ && rm -rf /usr/lib/postgresql/17/lib/bitcode /usr/share/postgresql/17/man \
+ && ln -s /usr/lib/postgresql/17/bin/* /usr/local/bin/ \
+ && useradd --system --home-dir /var/lib/postgresql postgres \
+ && install -d -o postgres -g postgres /var/lib/postgresql /var/run/postgresql
+COPY services/postgres/postgresql.conf services/postgres/schema.sql services/postgres/homes.sql services/postgres/make-template.sh /etc/firedrill/
+RUN setpriv --reuid=postgres --regid=postgres --init-groups sh /etc/firedrill/make-template.sh /var/lib/postgresql/template
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime

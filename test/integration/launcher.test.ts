@@ -32,7 +32,7 @@ test('the first start brings all packages into the checkout, whatever npm and No
   await symlink(join(checkout, '.firedrill', 'toolchain'), join(folder, '.firedrill', 'toolchain'))
   const npmrc = join(folder, 'npmrc of a user')
   await writeFile(npmrc, 'omit[]=dev\nomit[]=optional\nglobal=true\n')
-  const { exitCode, stderr } = await run([join(folder, 'firedrill'), 'validate', 'region-loss'], {
+  const options = {
     environment: {
       ...process.env,
       NODE_ENV: 'production',
@@ -42,8 +42,12 @@ test('the first start brings all packages into the checkout, whatever npm and No
       NPM_CONFIG_GLOBAL: 'true',
       npm_config_workspace: 'packages/mine',
     },
-  })
-  assert.equal(exitCode, 0, stderr)
+  }
+  const drill = await run([join(folder, 'firedrill'), 'validate', 'region-loss'], options)
+  assert.equal(drill.exitCode, 0, drill.stderr)
+  assert.equal(existsSync(join(folder, 'node_modules', 'oxlint')), false, 'a drill needs no development packages')
+  const tests = await run([join(folder, 'firedrill'), 'test', '--help'], options)
+  assert.equal(tests.exitCode, 0, tests.stderr)
   assert.ok(existsSync(join(folder, 'node_modules', 'oxlint')))
   // An optional one: its program.
   assert.ok(globSync(join(folder, 'node_modules', '@oxlint', '*')).length > 0)

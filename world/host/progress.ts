@@ -42,6 +42,7 @@ export async function showSteps(
       }
     },
   }))
+  const timer = { ...PRESET_TIMER, condition: (ms: number) => ms >= 500, field: seconds }
   await new Listr<object>(tasks, {
     concurrent: options.concurrent ?? false,
     registerSignalListeners: false,
@@ -49,11 +50,11 @@ export async function showSteps(
     rendererOptions: {
       logger: errorStreamLogger(),
       collapseErrors: false,
-      timer: { ...PRESET_TIMER, condition: (ms: number) => ms > 2000, field: seconds },
+      timer,
     },
     fallbackRenderer: 'simple',
     fallbackRendererCondition: () => !onTerminal,
-    fallbackRendererOptions: { logger: errorStreamLogger() },
+    fallbackRendererOptions: { logger: errorStreamLogger(), timer },
   }).run()
 }
 

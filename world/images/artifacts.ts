@@ -1,8 +1,8 @@
-// What builds take from outside the checkout, put into .firedrill/artifacts before them: Node's packages (cached by content), and
-// the CA bundle of this machine.
+// Build inputs from outside the checkout, placed in .firedrill/artifacts: npm packages and Kafka's jars (cached by the hash of their
+// lock files), and this machine's CA bundle.
 import { createHash } from 'node:crypto'
 import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile, copyFile } from 'node:fs/promises'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { getCACertificates } from 'node:tls'
 import type { HostConfig } from '#runtime/config.ts'
@@ -12,6 +12,7 @@ import { lastLines, run } from '../host/child-process.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { isAlive } from '../host/process-lock.ts'
 import { artifactStamp } from './context.ts'
+import { downloadJars } from './jars.ts'
 
 export interface ArtifactRequest {
   /** Docker's architecture: `amd64`, `arm64`. */
@@ -22,7 +23,9 @@ export interface ArtifactRequest {
 }
 
 const makers: Readonly<Record<string, (request: ArtifactRequest) => Promise<void>>> = {
-  runtime: bringRuntime,
+  runtime: (request) => installPackages('runtime', 'services/runtime', request),
+  objects: (request) => installPackages('objects', 'services/objects/packages', request),
+  kafka: fetchKafka,
   ca: bringCa,
 }
 
@@ -33,13 +36,25 @@ export async function bringArtifact(name: string, options: ArtifactRequest): Pro
   await maker(options)
 }
 
-/** Node, and the packages of the world's Node services, for Linux. */
-async function bringRuntime({ arch, config, note, signal }: ArtifactRequest): Promise<void> {
+async function fetchKafka({ config, note, signal }: ArtifactRequest): Promise<void> {
+  const lock = await readFile(join(checkout, 'services/kafka/jars.lock'), 'utf8')
+  await makeOnce('kafka', hashOf([lock]), async (folder) => {
+    note('downloading jars')
+    await downloadJars(lock, folder, { repository: config.maven, signal })
+  })
+}
+
+/** Type declarations and source maps are half of all files, and Docker's cost of copying is per file. */
+const unusedAtRunTime = /\.([cm]?ts|map)$/
+
+/** Installs the locked packages of a folder for Linux. If Node is one of them, only its executable is kept, as `node`. */
+async function installPackages(name: string, source: string, request: ArtifactRequest): Promise<void> {
+  const { arch, config, note, signal } = request
   const cpu = arch === 'amd64' || arch === 'x86_64' ? 'x64' : 'arm64'
-  const manifest = join(checkout, 'services', 'runtime')
+  const manifest = join(checkout, source)
   const files = ['package.json', 'package-lock.json']
   const content = hashOf([cpu, ...files.map((file) => readFileSync(join(manifest, file), 'utf8'))])
-  await makeOnce('runtime', content, async (folder) => {
+  await makeOnce(name, content, async (folder) => {
     for (const file of files) await copyFile(join(manifest, file), join(folder, file))
     note('npm ci for Linux')
     const ended = await run(
@@ -54,6 +69,7 @@ async function bringRuntime({ arch, config, note, signal }: ArtifactRequest): Pr
         '--omit=dev',
         '--include=optional',
         '--ignore-scripts',
+        '--prefer-offline',
         '--no-audit',
         '--no-fund',
       ],
@@ -64,10 +80,12 @@ async function bringRuntime({ arch, config, note, signal }: ArtifactRequest): Pr
         `npm could not bring the packages of the images: ${lastLines(ended.stderr, 1)}; check that the npm registry can be reached, then run the same command again`,
       )
     const modules = join(folder, 'node_modules')
-    await rename(join(modules, `node-linux-${cpu}`, 'bin', 'node'), join(folder, 'node'))
+    if (name === 'runtime') await rename(join(modules, `node-linux-${cpu}`, 'bin', 'node'), join(folder, 'node'))
     for (const entry of await readdir(modules))
       if (entry.startsWith('node-linux-') || entry === '.bin')
         await rm(join(modules, entry), { recursive: true, force: true })
+    for (const entry of await readdir(modules, { recursive: true, withFileTypes: true }))
+      if (entry.isFile() && unusedAtRunTime.test(entry.name)) unlinkSync(join(entry.parentPath, entry.name))
     for (const file of files) await rm(join(folder, file))
   })
 }
@@ -78,9 +96,9 @@ async function bringCa(): Promise<void> {
   await replaceFolder('ca', 'any', (folder) => writeFile(join(folder, 'bundle.pem'), trustedBundle()))
 }
 
-/** What this machine trusts, as PEM: its own store and `NODE_EXTRA_CA_CERTS`. Where a proxy intercepts TLS, its CA is among it. */
+/** What this machine trusts, as PEM: its own store, Node's and `NODE_EXTRA_CA_CERTS`. Where a proxy intercepts TLS, its CA is among it. */
 function trustedBundle(): string {
-  return [...getCACertificates('system'), ...getCACertificates('extra')].join('\n')
+  return [...getCACertificates('system'), ...getCACertificates('default')].join('\n')
 }
 
 function hashOf(parts: readonly string[]): string {

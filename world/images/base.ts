@@ -13,7 +13,8 @@ const madeBase = 'firedrill-base:trixie'
 const asDebiansImage = [
   '--dpkgopt=force-unsafe-io',
   '--aptopt=Acquire::Languages "none"',
-  `--customize-hook=echo 'APT::Keep-Downloaded-Packages "false"; Dir::Cache::srcpkgcache "";' > "$1/etc/apt/apt.conf.d/keep-nothing"`,
+  '--customize-hook=rm -rf "$1"/usr/share/locale/* "$1"/usr/share/man/*/* "$1"/usr/share/doc/*/*.gz',
+  `--customize-hook=echo 'APT::Keep-Downloaded-Packages "false"; Dir::Cache::srcpkgcache ""; Dir::Cache::pkgcache "";' > "$1/etc/apt/apt.conf.d/docker-clean"`,
 ]
 const firstWordTimeoutMs = 15_000
 /** Without root mmdebstrap takes a range of the user's ids (user_namespaces(7)), which newuidmap hands out. */

@@ -18,32 +18,41 @@ import { proxiesOfBuilds } from './build-proxies.ts'
 import { artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
 
 /** Each has services/<name>/Dockerfile and becomes firedrill-<name>. Every world needs these. */
-export const usualImages = [
+export const requiredImages = [
+  'debian',
   'runtime',
   'clock',
+  'java',
   'node',
   'postgres',
-  'redis',
   'kafka',
   'etcd',
   'glb',
   'resolver',
 ] as const
-/** Built for the first world with an object store: compiling the object store takes minutes. */
-const backupImages = ['versity', 'objects'] as const
-export const imageNames = [...usualImages, ...backupImages] as const
+/** Compiling the object store takes minutes. */
+const objectStoreImages = ['versity', 'objects'] as const
+/** Parents come before their children. */
+export const imageNames = [...requiredImages, 'redis', ...objectStoreImages] as const
 export type ImageName = (typeof imageNames)[number]
 
-const ownParents = { RUNTIME: 'runtime', CLOCK: 'clock', VERSITY: 'versity' } as const
+/** No container runs these. */
+const parentImages: readonly ImageName[] = ['debian', 'runtime', 'clock', 'java', 'versity']
 
-/** What decides which images a world needs. */
-type Needs = Pick<Layout, 'attachments' | 'backups'>
+/** The settings that decide which images a world needs. */
+type Needs = Pick<Layout, 'attachments' | 'backups' | 'stores'>
 
-const neededBy = (needs: Needs): readonly ImageName[] => (hasObjectStores(needs) ? imageNames : usualImages)
+function neededBy(needs: Needs): readonly ImageName[] {
+  return [
+    ...requiredImages,
+    ...(needs.stores?.redis?.length === 0 ? [] : (['redis'] as const)),
+    ...(hasObjectStores(needs) ? objectStoreImages : []),
+  ]
+}
 
-/** Those that the containers of such a world run; the others are only built upon. */
+/** The images that the containers of such a world run. */
 export function worldImages(needs: Needs): readonly ImageName[] {
-  return neededBy(needs).filter((name) => Object.values(ownParents).every((parent) => parent !== name))
+  return neededBy(needs).filter((name) => !parentImages.includes(name))
 }
 
 const contentLabel = 'firedrill.content'
@@ -103,11 +112,8 @@ class ImageBuild {
       { concurrent: true },
     )
     const results = await Promise.all(names.map(async (name) => ({ name, ...(await this.image(name, () => {})) })))
-    // The same whether those for backups were built or not.
-    const contents = [
-      ...results.slice(0, usualImages.length).map((result) => result.content),
-      ...backupImages.map((name) => hashContext(checkout, readContext(checkout, `services/${name}/Dockerfile`), [])),
-    ]
+    // The tag must not depend on the topology. The node image copies all of services/, so it covers the optional images' sources.
+    const contents = results.slice(0, requiredImages.length).map((result) => result.content)
     const tag = createHash('sha256').update(contents.join()).digest('hex').slice(0, 12)
     for (const { name, id } of results) {
       const image = this.engine.docker.getImage(id)
@@ -133,7 +139,7 @@ class ImageBuild {
   ): Promise<{ id: string; content: string; built: boolean }> {
     const context = readContext(checkout, `services/${name}/Dockerfile`)
     const bases = context.bases.map(async (parent) => {
-      return [parent, await (parent === 'BASE' ? this.baseId(note) : this.ownId(ownParents[parent], note))] as const
+      return [parent, await (parent === 'BASE' ? this.baseId(note) : this.ownId(parent, note))] as const
     })
     const bringing = artifactsOf(context).map((artifact) => this.artifact(artifact, note))
     const [found] = await Promise.all([Promise.all(bases), ...bringing])
@@ -150,7 +156,9 @@ class ImageBuild {
     return this.base
   }
 
-  private async ownId(name: ImageName, note: (text: string) => void): Promise<string> {
+  private async ownId(argument: string, note: (text: string) => void): Promise<string> {
+    const name = parentImages.find((each) => each === argument.toLowerCase())
+    if (name === undefined) throw new Error(`ARG ${argument} in a Dockerfile names no parent image`)
     note(`waiting for image ${name}`)
     return (await this.image(name, note)).id
   }
@@ -203,13 +211,13 @@ class ImageBuild {
     return id
   }
 
-  /** By which way builds fetch; no image depends on it, nor keeps it: Docker drops the proxies by itself, a stage the mirror. */
+  /** Proxy settings for builds. Docker keeps them out of the images. */
   private sources(): { readonly buildargs: Readonly<Record<string, string>>; readonly networkmode?: 'host' } {
     const { config, engine } = this
     const configFile = join(dockerFolder(config), 'config.json')
     const { buildArguments, onLoopback } = proxiesOfBuilds(config.environment, configFile, engine.endpoint.host)
     return {
-      buildargs: { ...buildArguments, ...(config.maven === null ? {} : { FIREDRILL_MAVEN: config.maven }) },
+      buildargs: buildArguments,
       ...(onLoopback ? { networkmode: 'host' } : {}),
     }
   }

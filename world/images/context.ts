@@ -4,17 +4,13 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, sep } from 'node:path'
 import { pack } from 'tar-fs'
 
-/** The images that a Dockerfile may take by build argument. */
-const parents = ['BASE', 'RUNTIME', 'CLOCK', 'VERSITY'] as const
-type Parent = (typeof parents)[number]
-
 export interface BuildContext {
   /** Path of the Dockerfile, relative to the root. */
   readonly dockerfile: string
   /** What it copies, relative to the root. */
   readonly sources: readonly string[]
-  /** The base images that it takes by build argument. */
-  readonly bases: readonly Parent[]
+  /** Its build arguments. Each names a parent image: `BASE`, or one of ours in capitals, such as `RUNTIME`. */
+  readonly bases: readonly string[]
 }
 
 /** Name of the file in an artifact's folder that states what of the artifact an image depends on: a hash of what it was made from. */
@@ -24,20 +20,17 @@ const packing = 'modes 755 and 644'
 const artifactPattern = /^\.firedrill\/artifacts\/([^/]+)/
 
 /**
- * Reads `ARG BASE|RUNTIME|CLOCK|VERSITY` and the sources of COPY (not those from other stages).
+ * Reads the names of ARG and the sources of COPY (not those from other stages).
  * @param root the checkout
  */
 export function readContext(root: string, dockerfile: string): BuildContext {
   const text = readFileSync(join(root, dockerfile), 'utf8').replace(/\\\n/g, ' ')
   const sources = new Set<string>()
-  const bases = new Set<Parent>()
+  const bases = new Set<string>()
   for (const line of text.split('\n')) {
     const words = line.trim().split(/\s+/)
     const keyword = words[0]?.toUpperCase()
-    if (keyword === 'ARG') {
-      const name = parents.find((each) => each === words[1]?.split('=')[0])
-      if (name !== undefined) bases.add(name)
-    }
+    if (keyword === 'ARG') bases.add(words[1]?.split('=')[0] ?? '')
     if (keyword !== 'COPY' || words.some((word) => word.startsWith('--from='))) continue
     const operands = words.slice(1).filter((word) => !word.startsWith('--'))
     for (const source of operands.slice(0, -1)) sources.add(source.replace(/^\.?\//, '').replace(/\/$/, ''))

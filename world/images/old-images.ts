@@ -99,7 +99,7 @@ async function lastUsedMs(docker: Dockerode, id: string): Promise<number> {
   return Math.max(Date.parse(facts.Created), LastTagTime === undefined ? 0 : Date.parse(LastTagTime))
 }
 
-/** Docker keeps the stage in which jars are fetched as an image without a tag. The latest spares the next build the fetching. */
+/** Docker keeps compiler stages as untagged images. The latest stays as a build cache. */
 async function oldStages(docker: Dockerode): Promise<readonly string[]> {
   const stages = await docker.listImages({ filters: { dangling: ['true'], label: ['firedrill.stage'] } })
   const newestFirst = stages.toSorted((left, right) => right.Created - left.Created)
@@ -111,7 +111,7 @@ async function brokenStates(docker: Dockerode): Promise<readonly string[]> {
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? [])
   const states = new Set(tags.flatMap((tag) => /^firedrill-[a-z]+:([0-9a-f]{12})$/.exec(tag)?.[1] ?? []))
   return [...states].flatMap((state) => {
-    const isWhole = worldImages({}).every((name) => tags.includes(`firedrill-${name}:${state}`))
+    const isWhole = worldImages({ stores: { redis: [] } }).every((name) => tags.includes(`firedrill-${name}:${state}`))
     return isWhole ? [] : tags.filter((tag) => tag.startsWith('firedrill-') && tag.endsWith(`:${state}`))
   })
 }
