@@ -1,17 +1,9 @@
 // The front door: parses the command line, runs one command, and turns every failure into one clear line and an exit code.
-import { CommanderError } from 'commander'
 import { checkout } from '#world/host/checkout.ts'
 import { environmentExitCode } from '#world/host/environment-error.ts'
 import { giveBack } from '#world/host/give-back.ts'
 import { wordsOf } from './error-words.ts'
-import { createProgram } from './program.ts'
-
-/** 3 for what the user or the machine has to mend, in one line; whatever else is thrown is a bug of this tool, and so is told. */
-function report(error: unknown): number {
-  if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : environmentExitCode
-  process.stderr.write(`firedrill: ${wordsOf(error)}\n`)
-  return environmentExitCode
-}
+import { runCommand } from './run-command.ts'
 
 /** Why standard output can't be written, once that was tried: its reader has gone, or the disk is full. */
 let unwritable: Error | null = null
@@ -21,16 +13,7 @@ process.stdout.on('error', (error) => {
 // That nobody reads what is said must not end a drill before it has healed.
 process.stderr.on('error', () => {})
 
-try {
-  const program = await createProgram(process.argv[2])
-  if (process.argv.length <= 2) {
-    program.outputHelp()
-  } else {
-    await program.parseAsync()
-  }
-} catch (error) {
-  process.exitCode = report(error)
-}
+await runCommand(process.argv.slice(2))
 await giveBack(checkout).catch((error: unknown) => {
   process.stderr.write(`firedrill: what root made here stays root's: ${wordsOf(error)}\n`)
 })

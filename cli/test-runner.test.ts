@@ -1,6 +1,6 @@
 // Groups of test files run as one: every file's failures and totals are told, whichever group it was in.
 import assert from 'node:assert/strict'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -33,9 +33,9 @@ async function runGroups(...groups: readonly (readonly string[])[]): Promise<End
   return runLimited(60_000, groups)
 }
 
-async function runLimited(limitMs: number, groups: readonly (readonly string[])[]): Promise<Ended> {
+async function runLimited(limitMs: number, groups: readonly (readonly string[])[], batched = false): Promise<Ended> {
   const runner = pathToFileURL(join(import.meta.dirname, 'test-runner.ts')).href
-  const wanted = groups.map((names) => ({ files: names.map((name) => join(folder, name)), concurrency: 1 }))
+  const wanted = groups.map((files) => ({ files, concurrency: 1, batched }))
   const program = join(folder, 'program.mjs')
   await writeFile(
     program,
@@ -48,14 +48,14 @@ process.exitCode = (await runTestGroups(${JSON.stringify(wanted)}, '${folder}', 
 void test('totals are those of all groups', async () => {
   const { exitCode, stdout } = await runGroups(['two.test.mjs'], [], ['two.test.mjs'])
   assert.equal(exitCode, 0, stdout)
-  assert.match(stdout, /^ℹ slowest files: two\.test\.mjs \d+ s$/m)
+  assert.match(stdout, /^ℹ slowest files:\nℹ +[\d.]+ s {2}two\.test\.mjs\nℹ tests /m)
   assert.match(stdout, /ℹ tests 4\nℹ suites 0\nℹ pass 2\nℹ fail 0\nℹ cancelled 0\nℹ skipped 2\nℹ todo 0\nℹ duration_ms/)
   assert.equal(stdout.match(/^ℹ tests /gm)?.length, 1)
 })
 
 void test('what failed is told once more before the totals, in a line with its reason', async () => {
   const { stdout } = await runGroups(['bad.test.mjs'], ['two.test.mjs'])
-  assert.match(stdout, /^ℹ failed: breaks \(bad\.test\.mjs\): broken on purpose\nℹ slowest files: /m)
+  assert.match(stdout, /^ℹ failed: breaks \(bad\.test\.mjs\): broken on purpose\nℹ slowest files:$/m)
 })
 
 void test('of a long reason, the beginning and the end are told', async () => {
@@ -116,12 +116,54 @@ void test('files run beside other work, are told after it, and the next group wa
     `import { existsSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { runTestGroups } from '${runner}'
-const beside = (async () => {
+const beside = async () => {
   while (!existsSync('${mark}')) await setTimeout(20)
   console.log('work has ended')
-})()
+}
 await runTestGroups([{ files: ['marks.test.mjs'], concurrency: 1, beside }, { files: ['two.test.mjs'], concurrency: 1 }], '${folder}')`,
   )
   const { stdout } = await run(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])
   assert.match(stdout, /^work has ended\n✔ marks[^]*✔ one/)
+})
+
+async function runBatched(name: string, ...bodies: readonly string[]): Promise<Ended> {
+  await mkdir(join(folder, name))
+  const head = `import assert from 'node:assert/strict'\nimport { after, beforeEach, mock, test } from 'node:test'\n`
+  const files = bodies.map(async (body, index) => {
+    await writeFile(join(folder, name, `${index}.mjs`), head + body)
+    return `${name}/${index}.mjs`
+  })
+  return runLimited(60_000, [await Promise.all(files)], true)
+}
+
+void test('batched files share a process, but not hooks, mocks or environment variables', async () => {
+  const { exitCode, stdout } = await runBatched(
+    'shared',
+    `globalThis.calls = await Promise.resolve([])
+process.env.LEAKED = 'yes'
+mock.method(Math, 'abs', () => 7)
+beforeEach(() => calls.push('before'))
+after(() => calls.push('after'))
+test('first', async () => { await new Promise(setImmediate); assert.equal(Math.abs(1), 7) })`,
+    `calls.push('loaded')
+test('second', () => assert.deepEqual([calls, process.env.LEAKED, Math.abs(1)], [['before', 'after', 'loaded'], undefined, 1]))`,
+  )
+  assert.equal(exitCode, 0, stdout)
+  assert.match(stdout, /slowest files:\n(ℹ +[\d.]+ s {2}shared\/\d\.mjs\n){2}ℹ tests 2\n/)
+})
+
+for (const [name, body] of Object.entries({
+  test: `test('breaks', () => assert.fail('planted'))`,
+  import: `assert.fail('planted')`,
+  hook: `after(() => assert.fail('planted'))\ntest('passes', () => {})`,
+}))
+  void test(`a failing ${name} fails its batch, and the next file still runs`, async () => {
+    const { exitCode, stdout } = await runBatched(name, body, `test('next', () => {})`)
+    assert.equal(exitCode, 1, stdout)
+    assert.match(stdout, /✔ next[^]*ℹ failed: .*0\.mjs.*planted/)
+  })
+
+void test('a batch that exits before its last file fails', async () => {
+  const { exitCode, stdout } = await runBatched('exit', 'process.exit(0)', `test('next', () => {})`)
+  assert.equal(exitCode, 1, stdout)
 })

@@ -1,6 +1,8 @@
 // Node's own test runner over several groups of files, one group after the other, told as one run by node's own reporter.
 import { once } from 'node:events'
-import { relative } from 'node:path'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
 import { Readable } from 'node:stream'
 import { run as runFiles } from 'node:test'
 import { spec, type TestEvent } from 'node:test/reporters'
@@ -11,8 +13,10 @@ export interface TestGroup {
   readonly files: readonly string[]
   /** So many files run at a time. */
   readonly concurrency: number
-  /** Other work, which never fails, and may draw on the terminal: the files run meanwhile, and are told when it has ended. */
-  readonly beside?: Promise<unknown>
+  /** Run the files of each top-level folder in one process: loading modules costs more than most unit tests do. */
+  readonly batched?: boolean
+  /** Work that starts with the group and never rejects. It may use the terminal, so results are printed after it ends. */
+  readonly beside?: () => Promise<unknown>
 }
 
 const shownSlowFiles = 10
@@ -61,24 +65,28 @@ async function* eventsOf(
     FIREDRILL_TESTS_RUN: run,
   }
   const execArgv = ['--import', new URL('../test/file-limit.ts', import.meta.url).href]
-  for (const { files, concurrency, beside } of groups) {
-    if (files.length === 0) {
-      await beside
-      continue
-    }
+  await using scratch = await mkdtempDisposable(join(tmpdir(), 'firedrill-tests-'))
+  for (const { files, concurrency, beside, batched = false } of groups) {
     if (signal?.aborted === true) {
       outcome.passed = false
       break
     }
-    const options = { files, concurrency, cwd, env, execArgv, ...(signal === undefined ? {} : { signal }) }
+    if (files.length === 0) {
+      await beside?.()
+      continue
+    }
+    const entries = batched ? await writeBatches(files, scratch.path) : files
+    const options = { files: entries, concurrency, cwd, env, execArgv, ...(signal === undefined ? {} : { signal }) }
     const events = runFiles(options) as AsyncIterable<TestEvent>
-    await beside
+    await beside?.()
     for await (const event of events) {
       if (event.type === 'test:summary') {
         const { success, file, duration_ms: tookMs } = event.data
         outcome.passed &&= success
-        if (file !== undefined) seconds.set(relative(cwd, file), tookMs / 1000)
+        if (file !== undefined && !batched) seconds.set(relative(cwd, file), tookMs / 1000)
       }
+      if (batched && event.type === 'test:complete' && files.includes(event.data.name))
+        seconds.set(event.data.name, event.data.details.duration_ms / 1000)
       if (event.type === 'test:fail') failures.push(...failure(event.data, cwd))
       const [, name, count] = event.type === 'test:diagnostic' ? (total.exec(event.data.message) ?? []) : []
       if (name === undefined) yield event
@@ -87,9 +95,19 @@ async function* eventsOf(
     await afterGroup()
   }
   // Near the totals, where somebody who sees the last lines alone finds it.
-  for (const each of failures) yield diagnostic(each)
-  yield diagnostic(slowest(seconds))
+  for (const each of [...failures, ...slowest(seconds)]) yield diagnostic(each)
   for (const [name, count] of totals) yield diagnostic(`${name} ${count}`)
+}
+
+/** Writes one entry module per top-level folder into `target`, because Node's runner starts a process per file. Returns their paths. */
+function writeBatches(files: readonly string[], target: string): Promise<readonly string[]> {
+  const loader = JSON.stringify(new URL('../test/run-batch.ts', import.meta.url))
+  const batches = [...Map.groupBy(files, (file) => file.split('/')[0])].map(async ([folder, batch]) => {
+    const entry = join(target, `${folder}.mjs`)
+    await writeFile(entry, `import { runBatch } from ${loader}\nawait runBatch(${JSON.stringify(batch)})\n`)
+    return entry
+  })
+  return Promise.all(batches)
 }
 
 /** One line: which test failed, and why; nothing for a suite, whose tests tell it. */
@@ -105,9 +123,9 @@ function shortened(reason: string): string {
   return `${reason.slice(0, shownOfReason)} [...] ${reason.slice(-shownOfReason)}`
 }
 
-function slowest(seconds: ReadonlyMap<string, number>): string {
+function slowest(seconds: ReadonlyMap<string, number>): readonly string[] {
   const shown = [...seconds].sort(([, left], [, right]) => right - left).slice(0, shownSlowFiles)
-  return `slowest files: ${shown.map(([file, took]) => `${file} ${took.toFixed(0)} s`).join(', ')}`
+  return ['slowest files:', ...shown.map(([file, took]) => `${took.toFixed(1).padStart(7)} s  ${file}`)]
 }
 
 function diagnostic(message: string): TestEvent {

@@ -7,7 +7,7 @@ import { connect, type AddressInfo, type Socket } from 'node:net'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { type Ended, run } from '#world/host/child-process.ts'
 import { describeSelf } from '#world/holds/holder.ts'
-import { commandLine } from '../rigs/firedrill.ts'
+import { firedrillInProcess } from '../rigs/in-process.ts'
 
 const world = 'test-broken'
 const status = {
@@ -129,17 +129,17 @@ class BrokenWorld {
 
 describe('a world that is not as it should be', () => {
   const broken = new BrokenWorld()
-  before(() => broken.listen())
+  before(async () => {
+    await broken.listen()
+    process.env['DOCKER_HOST'] = `tcp://127.0.0.1:${broken.port}`
+  })
   after(() => broken.close())
   afterEach(() => {
     broken.containers = []
     broken.ordered = null
   })
 
-  const firedrill = (...argv: readonly string[]): Promise<Ended> =>
-    run([process.execPath, commandLine, ...argv, '--world', world], {
-      environment: { ...process.env, DOCKER_HOST: `tcp://127.0.0.1:${broken.port}` },
-    })
+  const firedrill = (...argv: readonly string[]): Promise<Ended> => firedrillInProcess(...argv, '--world', world)
   async function oneLine(argv: readonly string[], expected: RegExp): Promise<void> {
     const { exitCode, stdout, stderr } = await firedrill(...argv)
     assert.match(stderr, expected)

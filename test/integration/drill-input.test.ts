@@ -11,6 +11,7 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { lockWorld } from '#world/holds/busy-lock.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
+import { firedrillInProcess } from '../rigs/in-process.ts'
 
 interface Ended {
   readonly exitCode: number | null
@@ -80,7 +81,7 @@ describe('bad input of a drill', () => {
     test(`a runbook with ${name} is refused with line and column`, async () => {
       const file = join(folder, `${name}.yaml`)
       await writeFile(file, text)
-      assertRefused(await firedrill(['run', file]), expected)
+      assertRefused(await firedrillInProcess('run', file), expected)
     })
 
   for (const [argv, expected] of [
@@ -111,7 +112,7 @@ describe('bad input of a drill', () => {
     [['failover', '--to', 'd'], /--to <region>.*a, b, c/],
   ] as const)
     test(`firedrill ${argv.join(' ')}: one clear line`, async () => {
-      assertRefused(await firedrill(argv), expected)
+      assertRefused(await firedrillInProcess(...argv), expected)
     })
 
   test('a second run on a busy world is told who is busy with it', async () => {
@@ -136,7 +137,7 @@ describe("a game-day folder of one's own", () => {
 
   test('is begun by init: its runbook is valid, has a plan without Docker, and lies beside its schema', async () => {
     const own = join(folder, 'days')
-    const begun = await firedrill(['init', own])
+    const begun = await firedrillInProcess('init', own)
     assert.equal(begun.exitCode, 0, begun.stderr)
     assert.deepEqual((await readdir(own)).sort(), [
       'README.md',
@@ -145,7 +146,7 @@ describe("a game-day folder of one's own", () => {
       'runbook.schema.json',
     ])
     const book = join(own, 'lose-a-region.yaml')
-    assert.equal((await firedrill(['validate', book, 'region-loss'])).stdout.split('\n').length, 3)
+    assert.equal((await firedrillInProcess('validate', book, 'region-loss')).stdout.split('\n').length, 3)
     const environment = { DOCKER_HOST: `unix://${folder}/none.sock` }
     const { exitCode, stdout } = await firedrill(['run', book, '--dry-run', '--set', 'target=b'], { environment })
     assert.equal(exitCode, 0)
@@ -159,12 +160,12 @@ describe("a game-day folder of one's own", () => {
     await mkdir(own)
     await writeFile(join(own, 'README.md'), 'mine')
     assertRefused(
-      await firedrill(['init', own]),
+      await firedrillInProcess('init', own),
       /expected a folder without .*README\.md, saw them there: nothing was written/,
     )
     assert.deepEqual(await readdir(own), ['README.md'])
     assertRefused(
-      await firedrill(['init', '/dev/null/days']),
+      await firedrillInProcess('init', '/dev/null/days'),
       /\/dev\/null\/days: expected a folder that can be written, saw: /,
     )
   })

@@ -1,4 +1,4 @@
-// Faults in all their forms, for the tests in test/shared-world that try each of them in a world.
+// Faults in all their forms, for the tests in test/long/e2e/active-passive that try each of them in a world.
 import type { FaultExample } from '#chaos/fault-examples.ts'
 
 /** Faults of the network, and what the proof of each must tell. */

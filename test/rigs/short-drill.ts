@@ -1,4 +1,6 @@
-// What a drill of a lost or cut region is changed to in tests: short holds, and no figure of speed.
+// Settings and checks for short drills of a lost or partitioned region.
+import assert from 'node:assert/strict'
+import type { Journal } from '#protocol/journal.ts'
 
 /** As `path=value`, each for a `--set`. */
 export const shortDrill: readonly string[] = [
@@ -9,3 +11,12 @@ export const shortDrill: readonly string[] = [
   'method[0].hold=5s',
   'method[3].hold=8s',
 ]
+
+/** Asserts that writes resumed within `limitMs` of the fault. Choose about ten times the usual RTO, so that a slow machine passes. */
+export function assertRto({ rto, drill }: Pick<Journal, 'rto' | 'drill'>, limitMs: number): void {
+  const { firstWriteMs } = rto
+  assert.ok(
+    firstWriteMs !== null && firstWriteMs <= limitMs,
+    `${drill}: first write after ${firstWriteMs} ms, limit ${limitMs} ms`,
+  )
+}

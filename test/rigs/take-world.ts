@@ -1,4 +1,4 @@
-// One world that the tests in test/shared-world hand on, one after another: to bring one up takes longer than most of what is tried in it.
+// The world shared by the files of one folder in test/e2e and test/long/e2e. Starting a world takes longer than most tests.
 import assert from 'node:assert/strict'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
@@ -15,14 +15,15 @@ let world: DockerWorld | undefined
 
 /**
  * Healthy, without faults, and with home as primary: `up` sees to that.
+ * @param options arguments for `up`, the same in every file of a folder
  * @throws AssertionError if the file before has left a world of which `up` can't make that; the next file gets a new one
  */
-export async function takeWorld(): Promise<DockerWorld> {
-  const argv = ['up', '--world', name, '--no-dashboard']
+export async function takeWorld(...options: readonly string[]): Promise<DockerWorld> {
+  const argv = ['up', '--world', name, '--no-dashboard', ...options]
   const up = await firedrill(...argv)
   if (up.exitCode !== 0) {
     await firedrill(...argv, '--recreate', '--yes')
-    assert.fail(`the file before has left a world that can't be used: ${up.stderr}`)
+    assert.fail(`the shared world did not start, or the previous file left it unusable: ${up.stderr}`)
   }
   world = await openWorldOn(docker, name)
   return world

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { planTests } from './test-plan.ts'
+
+const unit = 'world/up.test.ts'
+const integration = 'test/integration/wan.test.ts'
+const longIntegration = 'test/long/integration/two-drivers.test.ts'
+const cold = 'test/e2e/cold/z.test.ts'
+const longCold = 'test/long/e2e/cold/a.test.ts'
+const warm = 'test/e2e/warm/m.test.ts'
+const final = ['test/every-drill.test.ts']
+const files = [unit, integration, longIntegration, cold, longCold, warm, ...final]
+
+for (const [selectors, expected] of [
+  [['default'], { unit: [unit], integration: [integration], worlds: [[cold], [warm]], final }],
+  [['full'], { unit: [unit], integration: [longIntegration, integration], worlds: [[longCold, cold], [warm]], final }],
+  [['long'], { integration: [longIntegration], worlds: [[longCold]], final }],
+  [['e2e'], { worlds: [[cold], [warm]], final }],
+  [['integration'], { integration: [integration] }],
+  [['unit', unit, 'test/e2e/warm'], { unit: [unit], worlds: [[warm]] }],
+] as const)
+  void test(`plans "test ${selectors.join(' ')}"`, () => {
+    assert.deepEqual(planTests(selectors, files), { unit: [], integration: [], worlds: [], final: [], ...expected })
+  })
+
+void test('rejects a selector that matches no file', () => {
+  assert.throws(() => planTests(['unit', 'wor'], files), /no tests match "wor"/)
+})

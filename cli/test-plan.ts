@@ -1,0 +1,61 @@
+// Selects and orders test files. A file's folder decides how it runs; see "Tests" in HACKING.md.
+import { basename, dirname } from 'node:path'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+
+/** All paths are relative to the checkout. */
+export interface TestPlan {
+  readonly unit: readonly string[]
+  readonly integration: readonly string[]
+  /** One list per world, in the order in which its files run. */
+  readonly worlds: readonly (readonly string[])[]
+  /** Checks of the drill records that the other files produced. */
+  readonly final: readonly string[]
+}
+
+const drillCheck = 'test/every-drill.test.ts'
+/** The slowest integration tests start first, so that the concurrent files finish at about the same time. */
+const slowest = /\/(agent|two-drivers|guard|relay|bridge)\.test\.ts$/
+
+const isLong = (file: string): boolean => file.startsWith('test/long/')
+const kindOf = (file: string): string => /^test\/(?:long\/)?(integration|e2e)\//.exec(file)?.[1] ?? 'unit'
+
+const suites = new Map<string, (file: string) => boolean>([
+  ['default', (file) => !isLong(file)],
+  ['unit', (file) => !isLong(file) && kindOf(file) === 'unit'],
+  ['integration', (file) => !isLong(file) && kindOf(file) === 'integration'],
+  ['e2e', (file) => !isLong(file) && kindOf(file) === 'e2e'],
+  ['long', isLong],
+  ['full', () => true],
+])
+export const suiteNames: readonly string[] = [...suites.keys()]
+
+/**
+ * @param selectors suite names, or paths of files and folders relative to the checkout
+ * @param files every test file of the checkout
+ * @throws EnvironmentError if a selector matches no file
+ */
+export function planTests(selectors: readonly string[], files: readonly string[]): TestPlan {
+  const candidates = files.filter((file) => file !== drillCheck)
+  const selected = new Set(selectors.flatMap((selector) => select(selector, candidates)))
+  const { unit = [], integration = [], e2e = [] } = Object.groupBy([...selected].toSorted(), kindOf)
+  const worlds = Map.groupBy(e2e, (file) => basename(dirname(file)))
+  // A file selected by its path may run no drill, and the check fails without one.
+  const runsDrills = selectors.some((selector) => e2e.some((file) => suites.get(selector)?.(file) === true))
+  return {
+    unit,
+    integration: integration.toSorted((left, right) => Number(slowest.test(right)) - Number(slowest.test(left))),
+    worlds: [...worlds.values()].map((world) =>
+      world.toSorted((left, right) => (basename(left) < basename(right) ? -1 : 1)),
+    ),
+    final: runsDrills ? [drillCheck] : [],
+  }
+}
+
+function select(selector: string, files: readonly string[]): readonly string[] {
+  const matches = files.filter(suites.get(selector) ?? ((file) => `${file}/`.startsWith(`${selector}/`)))
+  if (matches.length === 0)
+    throw new EnvironmentError(
+      `no tests match "${selector}"; name a test file, a folder, or one of ${suiteNames.join(', ')}`,
+    )
+  return matches
+}

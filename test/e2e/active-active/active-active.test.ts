@@ -1,0 +1,68 @@
+// Active-active: three data sets on the same hosts. Losing a region for real moves only the one that is at home there.
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { openChromium } from '#test/rigs/chromium.ts'
+import { dashboardUrl } from '#test/rigs/dashboard-url.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { assertRto, shortDrill } from '#test/rigs/short-drill.ts'
+import { leaveWorld, name as world } from '#test/rigs/take-world.ts'
+
+const settings = [...shortDrill, 'load.rate=15/s', 'method[7].hold=3s'].flatMap((each) => ['--set', each])
+
+before(async () => {
+  const { exitCode, stderr } = await firedrill('up', '--pattern', 'active-active', '--world', world)
+  assert.equal(exitCode, 0, stderr)
+})
+after(leaveWorld)
+
+void test('losing region a moves orders and brings it home again; the other homes stay; none loses an acked write', async () => {
+  const argv = ['run', 'region-loss', '--world', world, '--seed', '1', '--json', ...settings]
+  const { stdout, stderr } = await firedrill(...argv)
+  assert.notEqual(stdout, '', stderr)
+  const { dataSets = {}, drill, interruption } = journalShape.parse(JSON.parse(stdout))
+  assert.equal(interruption, null)
+  assertRto({ rto: dataSets['orders']?.rto ?? assert.fail(drill), drill }, 20_000)
+  const seen = Object.entries(dataSets).map(([name, { epochs, rpo, rto, splitBrain, requests }]) => ({
+    name,
+    users: Object.keys(rto.areas).join(),
+    primaries: epochs.map(({ region }) => region).join(),
+    lost: [rpo.postgres.lostCount, rpo.kafka.lostCount, rpo.redis.lostCount],
+    split: splitBrain.count,
+    hasLoad: (requests.ok ?? 0) > 100,
+  }))
+  const sound = { lost: [0, 0, 0], split: 0, hasLoad: true }
+  assert.deepEqual(
+    seen,
+    [
+      { name: 'orders', users: 'na', primaries: 'a,b,a', ...sound },
+      { name: 'orders2', users: 'eu', primaries: 'b', ...sound },
+      { name: 'orders3', users: 'ap', primaries: 'c', ...sound },
+    ],
+    drill,
+  )
+})
+
+void test('the dashboard shows three primaries, each area with its own, and the events of all data sets', async (context) => {
+  const browser = await openChromium()
+  if ('missing' in browser) return context.skip(browser.missing)
+  context.after(() => browser.close())
+  const page = await browser.newPage()
+  page.setDefaultTimeout(120_000)
+  await page.goto(dashboardUrl(world))
+  for (const [area, region, dataSet] of [
+    ['na', 'a', 'orders'],
+    ['eu', 'b', 'orders2'],
+    ['ap', 'c', 'orders3'],
+  ]) {
+    await page
+      .locator(`[data-region="${region}"][data-role="primary"]`)
+      .getByText(`of ${dataSet}`, { exact: true })
+      .waitFor()
+    await page.locator(`svg[aria-label*="${area} writes to ${region} "]`).waitFor()
+    await page
+      .locator('.timeline .kind', { hasText: `${dataSet}: ` })
+      .first()
+      .waitFor()
+  }
+})

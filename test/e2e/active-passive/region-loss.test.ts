@@ -1,0 +1,43 @@
+// A region is lost for real and comes back: with `commit: quorum` nothing is lost.
+// For `commit: async`, see test/long/e2e/standalone/region-loss-lagging.test.ts.
+import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { assertPassed } from '#test/rigs/assert-passed.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { assertRto, shortDrill } from '#test/rigs/short-drill.ts'
+import { leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
+
+const settings = [
+  ...shortDrill,
+  // However long a slow machine takes to be back.
+  'method[7]={ wait-for: { event: steady, within: 60s } }',
+].flatMap((each) => ['--set', each])
+
+before(async () => {
+  await takeWorld()
+})
+after(leaveWorld)
+
+void test('region-loss fails over and back, loses nothing and has one primary at a time', async () => {
+  const argv = ['run', 'region-loss', '--world', name, '--seed', '1', '--json', ...settings]
+  const { exitCode, stdout, stderr } = await firedrill(...argv)
+  assert.notEqual(stdout, '', stderr)
+  const journal = journalShape.parse(JSON.parse(stdout))
+  assert.equal(exitCode, journal.exitCode)
+  assertPassed(journal)
+  assertRto(journal, 15_000)
+  assert.deepEqual(journal.rpo.postgres, { lostCount: 0, windowMs: 0 })
+  assert.equal(journal.splitBrain.count, 0)
+  // Without it no miss would ever be the machine's.
+  assert.equal(typeof journal.machineLoad?.busyShare, 'number')
+  assert.deepEqual(
+    journal.epochs.map((each) => each.cause),
+    ['before', 'fault', 'ordered'],
+  )
+  assert.equal(journal.epochs.at(-1)?.region, 'a')
+  assert.ok(existsSync(join(checkout, 'drills', journal.drill, 'report.html')))
+})

@@ -1,0 +1,39 @@
+// Pilot light for real: the home region is lost while the provisioner is down.
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { leaveWorld, name as world } from '#test/rigs/take-world.ts'
+import { assertRto } from '#test/rigs/short-drill.ts'
+
+const downMs = 5000
+const holds = Object.entries({ 0: 4000, 4: downMs, 7: 5000, 11: 3000 }).map(([at, ms]) => `method[${at}].hold=${ms}ms`)
+const settings = [...holds, 'load.rate=20/s', 'steady-state-hypothesis.p99=<= 2s'].flatMap((each) => ['--set', each])
+
+after(leaveWorld)
+
+void test('nobody serves until the provisioner is back; then nothing is lost, and the standbys are dormant again', async () => {
+  const argv = ['run', 'provisioner-down', '--pattern', 'pilot-light', '--world', world, '--seed', '1', '--json']
+  const { stdout, stderr } = await firedrill(...argv, ...settings)
+  assert.notEqual(stdout, '', stderr)
+  const { rto, rpo, splitBrain, faults, checks, interruption, drill } = journalShape.parse(JSON.parse(stdout))
+  assert.equal(interruption, null)
+  assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
+  assertRto({ rto, drill }, downMs + 55_000)
+  const lost = [rpo.postgres.lostCount, rpo.kafka.lostCount, rpo.redis.lostCount]
+  assert.deepEqual([lost, splitBrain.count], [[0, 0, 0], 0], drill)
+  assert.deepEqual(
+    faults.filter(({ outside }) => outside),
+    [],
+  )
+  assert.equal(checks.find(({ name }) => name.includes('fresh'))?.status, 'pass', drill)
+})
+
+void test('heal and up leave dormant what is dormant', async () => {
+  const healed = await firedrill('heal', '--world', world)
+  assert.match(healed.stdout, /has no fault and no load/, healed.stderr)
+  const up = await firedrill('up', '--pattern', 'pilot-light', '--world', world)
+  assert.match(up.stderr, /is up already/)
+  const { stdout } = await firedrill('status', '--world', world)
+  assert.equal(stdout.match(/\(dormant\)/g)?.length, 10, stdout)
+})

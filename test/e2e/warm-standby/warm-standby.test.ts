@@ -1,0 +1,74 @@
+// Warm standby. This world also covers attachments, which saves starting another one.
+import assert from 'node:assert/strict'
+import { hash, randomBytes, randomUUID } from 'node:crypto'
+import { after, before, test } from 'node:test'
+import { attachmentPath, contentDigest, largestBodyBytes } from '#protocol/attachments.ts'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { orderReply } from '#protocol/order.ts'
+import { a, b, c } from '#test/fixtures/layouts.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { askGate } from '#test/rigs/ask-gate.ts'
+import { assertRto, shortDrill } from '#test/rigs/short-drill.ts'
+import { leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
+
+let world: DockerWorld
+
+before(async () => {
+  world = await takeWorld('--pattern', 'warm-standby', '--set', 'attachments=true')
+})
+after(leaveWorld)
+
+const put = (id: string, body: Buffer, digestOf = body) =>
+  askGate(world, a, 'PUT', attachmentPath(id), body, {
+    'content-type': 'image/png',
+    'content-digest': contentDigest(hash('sha256', digestOf)),
+  })
+
+void test('an attachment is stored once, refused with a wrong checksum, and read byte for byte in every region', async () => {
+  const order = Buffer.from(JSON.stringify({ customer: 'Ada', item: 'lamp', quantity: 1 }))
+  const placed = await askGate(world, a, 'POST', '/orders', order, { 'content-type': 'application/json' })
+  const { id } = orderReply.parse(JSON.parse(String(placed.body)))
+  const [content, other] = [randomBytes(largestBodyBytes), randomBytes(10)]
+
+  const wrong = await put(id, other, content)
+  assert.equal(wrong.status, 400)
+  assert.match(String(wrong.body), /content-digest: expected sha-256=.*saw sha-256=/)
+  assert.equal((await askGate(world, a, 'GET', attachmentPath(id))).status, 404)
+  const statuses = []
+  for (const [to, body] of [
+    [randomUUID(), content],
+    [id, content],
+    [id, content],
+    [id, other],
+  ] as const)
+    statuses.push((await put(to, body)).status)
+  assert.deepEqual(statuses, [404, 201, 200, 409])
+  for (const region of [a, b, c])
+    assert.deepEqual((await askGate(world, region, 'GET', attachmentPath(id))).body, content)
+})
+
+void test('a standby takes over without data loss, and is scaled down again after the failback', async () => {
+  // A standby has a tenth of a core per service.
+  const light = ['load.rate=10/s', 'steady-state-hypothesis.p99=<= 3s', 'method[7].hold=3s']
+  const settings = [...shortDrill, ...light].flatMap((each) => ['--set', each])
+  const { stdout, stderr } = await firedrill(
+    'run',
+    'region-loss',
+    '--world',
+    name,
+    '--seed',
+    '1',
+    '--json',
+    ...settings,
+  )
+  assert.notEqual(stdout, '', stderr)
+  const { rto, rpo, splitBrain, epochs, checks, interruption, drill } = journalShape.parse(JSON.parse(stdout))
+  assert.equal(interruption, null)
+  assertRto({ rto, drill }, 20_000)
+  assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
+  const lost = [rpo.postgres, rpo.kafka, rpo.redis, rpo.objects].map(({ lostCount }) => lostCount)
+  assert.deepEqual([lost, splitBrain.count], [[0, 0, 0, 0], 0], drill)
+  for (const check of ['the world equals a fresh one', 'stores of all regions agree'])
+    assert.equal(checks.find((each) => each.name === check)?.status, 'pass', `${drill}: ${check}`)
+})

@@ -1,0 +1,68 @@
+// Plants violations of the project's lint rules in a temporary project, so that concurrent image builds do not see them.
+import assert from 'node:assert/strict'
+import { cp, symlink, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { checkout } from '#world/host/checkout.ts'
+import { run } from '#world/host/child-process.ts'
+
+/** Each folder, a line that must not be in it, and the rule that says so. */
+const forbidden: readonly (readonly [string, string, string?])[] = [
+  ['protocol', "import '#runtime/clock.ts'"],
+  ['runtime', "import '#services/wan/tun.ts'"],
+  ['services', "import '#world/host/checkout.ts'"],
+  ['orchestrator', "import '#drill/run-drill.ts'"],
+  ['orchestrator/controller/core', "import 'node:fs'"],
+  ['services/gate/core', "import '#runtime/clock.ts'"],
+  ['world', "import '#orchestrator/controller/core/step.ts'"],
+  ['chaos', "import 'dockerode'"],
+  ['runbook', "import '#measure/measure.ts'"],
+  ['measure', "import '#drill/run-drill.ts'"],
+  ['report', "import '#drill/run-drill.ts'"],
+  ['drill', "import '#services/gate/app.ts'"],
+  ['lab', "import '#observe/dashboard/server.ts'"],
+  ['observe', "import '../../lab/bench/run-bench.ts'"],
+  ['cli', "import '#services/gate/app.ts'"],
+  ['orchestrator/agent/core', "import 'node:fs/promises'"],
+  ['orchestrator/controller/core', "import '#orchestrator/controller/calls.ts'"],
+  ['orchestrator/controller/core', "import '../../calls.ts'"],
+  ['services/bridge/core', "import '../../copier.ts'"],
+  ['simulation', "import '#orchestrator/agent/node.ts'"],
+  ['world', "import '../../chaos/heal.ts'"],
+  ['services', "import '#world/host/checkout.ts'"],
+  ...['runtime', 'services', 'orchestrator', 'chaos', 'world', 'measure', 'drill', 'cli'].map(
+    (folder) => [folder, 'export const deadline = Date.now() + 1000', 'no-restricted-properties'] as const,
+  ),
+  ...['services', 'orchestrator', 'world', 'drill', 'cli'].map(
+    (folder) =>
+      [
+        folder,
+        `import type { Region } from '#protocol/sites.ts'\nexport const region: Region = 'a'`,
+        'TS2322',
+      ] as const,
+  ),
+]
+
+test('an import against the direction of the folders, a wait by wall time, or a region that is no data, is caught by the linter', async (context) => {
+  const planted = forbidden.map(([folder, line, rule = 'no-restricted-imports'], index) => {
+    return { folder: join(folder, 'planted-by-a-test'), line, rule, index }
+  })
+  const root = await mkdtemp(join(tmpdir(), 'firedrill-lint-rules-'))
+  context.after(() => rm(root, { recursive: true }))
+  for (const each of ['.oxlintrc.json', 'tsconfig.json', 'package.json', 'protocol'])
+    await cp(join(checkout, each), join(root, each), { recursive: true, filter: (path) => !path.endsWith('.test.ts') })
+  await symlink(join(checkout, 'node_modules'), join(root, 'node_modules'))
+  for (const { folder, line, index } of planted) {
+    await mkdir(join(root, folder), { recursive: true })
+    await writeFile(join(root, folder, `planted-${index}.ts`), `${line}\n`)
+  }
+  const linter = join(checkout, 'node_modules', '.bin', 'oxlint')
+  const folders = new Set(planted.map(({ folder }) => folder))
+  const { exitCode, stdout } = await run([linter, '--type-aware', '--type-check', '--format=unix', ...folders], {
+    cwd: root,
+  })
+  assert.notEqual(exitCode, 0)
+  for (const { folder, line, rule, index } of planted)
+    assert.match(stdout, new RegExp(`${folder}/planted-${index}\\.ts.*${rule}`), line)
+})

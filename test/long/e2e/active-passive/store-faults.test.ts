@@ -1,0 +1,158 @@
+// The faults of Kafka and etcd, and of disks, in a healthy world: each is injected, shown, healed, and shown to be gone; and no event is
+// missing anywhere afterwards, though every outbox had let go of it.
+import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
+import { after, before, describe, test } from 'node:test'
+import { holding } from '#measure/final-reads/entity.ts'
+import { orderEntity } from '#measure/workloads/orders.ts'
+import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
+import { faultSpec } from '#protocol/faults.ts'
+import { manualDrill } from '#protocol/wan.ts'
+import { ordersEnds } from '#chaos/proof/stores.ts'
+import { nameOf } from '#chaos/proof/targets.ts'
+import { EventTable } from '#measure/final-reads/event-table.ts'
+import { KafkaReader } from '#measure/final-reads/kafka.ts'
+import { agentStatus } from '#protocol/agent.ts'
+import { busReply } from '#protocol/bus.ts'
+import { standardLayout } from '#protocol/layout.ts'
+import { ports, type Region } from '#protocol/sites.ts'
+import { a, c } from '#test/fixtures/layouts.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { eventually } from '#test/rigs/rig.ts'
+import { nameOfForm, storeForms } from '#test/rigs/fault-forms.ts'
+import { docker, leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
+import { tryFault } from '#test/rigs/try-fault.ts'
+
+const { regions } = standardLayout
+
+describe('the faults of the stores', () => {
+  let world: DockerWorld
+  const placed: string[] = []
+
+  before(async () => {
+    world = await takeWorld()
+  })
+  after(leaveWorld)
+
+  /** Orders in region a, until no outbox has an event left: from then on only the Kafkas have them. */
+  async function place(count: number): Promise<void> {
+    const forward = await world.gateway.forward('gate.a', ports.app)
+    for (let at = 0; at < count; at += 1) {
+      const key = randomUUID()
+      const id = await eventually('an ack', async () => {
+        const response = await fetch(`http://127.0.0.1:${forward.port}/orders`, {
+          method: 'POST',
+          headers: { 'content-type': 'application/json', 'idempotency-key': key },
+          body: JSON.stringify({ customer: 'Ada', item: 'lamp', quantity: 1 }),
+        })
+        return response.ok && ((await response.json()) as { id: string }).id
+      })
+      placed.push(id)
+    }
+    await forward.close()
+    const call = { method: 'GET', path: '/bus', reply: busReply, timeoutMs: 3000 } as const
+    await eventually('every event to be done', async () => {
+      const { relay } = await world.gateway.control('gate.a', call)
+      return relay.active && relay.unconfirmed === 0 && relay.done >= placed.length
+    })
+  }
+
+  async function ordersIn(region: Region): Promise<number> {
+    const count = ['psql', '-U', 'agent', '-d', 'firedrill', '-At', '-c', 'SELECT count(*) FROM orders']
+    return Number((await world.exec({ site: region, service: 'postgres' }, count)).stdout)
+  }
+
+  async function everywhere(): Promise<void> {
+    for (const region of regions) {
+      const fromTheStart = { topicId: '', offsets: new Map<number, number>() }
+      await using kafka = new KafkaReader(holding(world, orderEntity), region, fromTheStart, new EventTable([region]))
+      await eventually(`every order in kafka.${region}`, async () => {
+        await kafka.readOn()
+        return placed.every((id) => kafka.writeIds.has(id))
+      })
+    }
+  }
+
+  async function removeWithVolumes(names: readonly string[]): Promise<void> {
+    const removed = (await world.containers()).filter((each) => names.includes(nameOf(each)))
+    for (const each of removed) {
+      const container = docker.getContainer(each.id)
+      const { Mounts: mounts } = await container.inspect()
+      await container.remove({ force: true })
+      for (const { Name: volume, Destination: folder } of mounts)
+        if (volume !== undefined && folder !== '/run/firedrill') await docker.getVolume(volume).remove()
+    }
+  }
+
+  for (const form of storeForms)
+    test(`${nameOfForm(form)}: shown, healed, and shown to be gone`, async (context) => {
+      await place(20)
+      await tryFault(world, form, context)
+      await everywhere()
+    })
+
+  test('events reach every Kafka while the clocks of the stores are a day behind', async () => {
+    const spec = faultSpec.parse({
+      id: 'skew',
+      kind: 'clock-skew',
+      target: 'kafka.*, redis.a, etcd.a',
+      by: '-24h',
+      for: '10m',
+    })
+    const { entry } = await injectFault(world, manualDrill, spec)
+    try {
+      await proveFault(world, entry)
+      await place(5)
+      await everywhere()
+    } finally {
+      await healFault(world, entry)
+    }
+  })
+
+  test('containers that Docker has no more are made again by heal, and one without its volume is filled from the others', async () => {
+    await place(20)
+    await removeWithVolumes(['app.b', 'postgres.c', 'etcd.c'])
+    const refused = await firedrill('up', '--world', name)
+    assert.match(refused.stderr, /Docker has no app\.b, postgres\.c, etcd\.c of it; bring it back: \.\/firedrill heal/)
+    const { exitCode, stdout, stderr } = await firedrill('heal', '--world', name)
+    assert.equal(exitCode, 0, stderr)
+    for (const line of [
+      'app.b made again$',
+      'postgres.c made again; its disk was gone',
+      'etcd.c made again; its disk was gone',
+    ])
+      assert.match(stdout, new RegExp(`healed: ${line}`, 'm'))
+    const call = { method: 'GET', path: '/status', reply: agentStatus, timeoutMs: 3000 } as const
+    await eventually('postgres.c to be a complete copy', async () => {
+      const { empty, consistent, following } = await world.gateway.control('postgres.c', call)
+      return !empty && consistent && following === a
+    })
+    assert.ok((await ordersIn(c)) >= placed.length)
+    assert.equal((await firedrill('up', '--world', name)).exitCode, 0)
+  })
+
+  test('a Kafka that lost its disk has each event about once, and so have those that gave them back', async () => {
+    const orders = await ordersIn(a)
+    for (const region of regions) {
+      const { ends } = (await ordersEnds(world, region)) ?? { ends: [] }
+      const records = ends.reduce((sum, end) => sum + end, 0)
+      assert.ok(records < 2 * orders, `kafka.${region} has ${records} records of ${orders} orders`)
+    }
+  })
+
+  test('where every Postgres lost its disk, heal and up name the decision that is needed, and it makes the world usable', async () => {
+    await removeWithVolumes(regions.map((region) => `postgres.${region}`))
+    const command = `./firedrill failover --accept-data-loss --world ${name}`
+    const healed = await firedrill('heal', '--world', name)
+    assert.equal(healed.exitCode, 3, healed.stderr)
+    assert.ok(healed.stdout.includes(command), healed.stdout)
+    const refused = await firedrill('up', '--world', name)
+    assert.equal(refused.exitCode, 3, refused.stderr)
+    assert.ok(refused.stderr.trimEnd().endsWith(command), refused.stderr)
+    const accepted = await firedrill('failover', '--accept-data-loss', '--world', name)
+    assert.equal(accepted.exitCode, 0, accepted.stderr)
+    const { exitCode, stderr } = await firedrill('up', '--world', name)
+    assert.equal(exitCode, 0, stderr)
+  })
+})

@@ -1,0 +1,79 @@
+// Faults that affect data and backups, in a cold standby world that has failed over and back.
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
+import { handlerOf } from '#chaos/library.ts'
+import { faultSpec } from '#protocol/faults.ts'
+import { manualDrill } from '#protocol/wan.ts'
+import { a, b } from '#test/fixtures/layouts.ts'
+import { openWorld } from '#world/docker/docker-world.ts'
+import { runSql } from '#world/view/backups.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { tryFault, untilHealthy } from '#test/rigs/try-fault.ts'
+import { docker, leaveWorld, name as world } from '#test/rigs/take-world.ts'
+import { hasVolumes } from '#world/remake.ts'
+import { runColdDrill } from '#test/rigs/cold-drill.ts'
+
+before(async () => {
+  // These tests need the drill's orders and backups. In the full suite, cold-standby.test.ts has already run it.
+  if (!(await hasVolumes(docker, world))) await runColdDrill(world)
+})
+after(leaveWorld)
+
+void test('deleted backups, deleted orders and a dropped column all come back as they were', async (context) => {
+  await using opened = await openWorld(world)
+  const allOrders = (): Promise<string> =>
+    runSql(opened, a, `SELECT count(*), md5(string_agg(to_jsonb(orders)::text, '' ORDER BY id)) FROM orders`)
+  const original = await allOrders()
+  assert.match(original, /^\d{3,}\|/)
+  // As ransomware does it: the backups first, and the orders while there is none.
+  const spec = faultSpec.parse({ id: 'backups', kind: 'backups-deleted', target: 'objects.a', for: '10m' })
+  const { entry } = await injectFault(opened, manualDrill, spec)
+  const proof = await proveFault(opened, entry)
+  assert.match(proof, /^(\d+) objects are deleted, and no backup is listed in region a, b, c; .* versions of \1$/)
+  assert.equal(await handlerOf('backups-deleted').isHealed(opened, entry), null)
+  const words = { target: 'table orders' }
+  await tryFault(opened, { kind: 'bad-delete', words }, context, () => healFault(opened, entry, 120_000))
+  assert.equal(await allOrders(), original)
+  await untilHealthy(opened)
+  await tryFault(opened, { kind: 'bad-deploy', words }, context)
+  assert.equal(await allOrders(), original)
+})
+
+void test('a restore to a time outside of the archive is refused in one line, and leaves nothing', async () => {
+  for (const [time, expected] of [
+    ['2001-01-01T00:00:00Z', /expected a backup from before 2001-01-01.* saw that the oldest ended at/],
+    ['2101-01-01T00:00:00Z', /expected an archive that reaches 2101-01-01/],
+  ] as const) {
+    const { exitCode, stderr } = await firedrill('backup', 'restore', '--before', time, '--world', world)
+    assert.deepEqual([exitCode, stderr.trim().split('\n').length], [3, 1], stderr)
+    assert.match(stderr, expected)
+  }
+  await using opened = await openWorld(world)
+  const left = await opened.exec({ site: a, service: 'postgres' }, ['ls', '/var/lib/firedrill/postgres'])
+  assert.doesNotMatch(left.stdout, /beside/)
+})
+
+void test('status tells an object store that does not answer', async () => {
+  await using opened = await openWorld(world)
+  const stores = [{ site: b, service: 'objects' }] as const
+  await opened.pause(stores)
+  const { stdout } = await firedrill('status', '--world', world)
+  await opened.unpause(stores)
+  assert.match(stdout, /AT RISK: objects\.b does not answer/)
+})
+
+void test('an object store that has lost its disk is filled again, and all its backups are whole', async () => {
+  await using opened = await openWorld(world)
+  const store = { site: b, service: 'objects' } as const
+  await opened.exec(store, ['sh', '-c', 'kill -STOP -1; rm -rf /var/lib/firedrill/objects/*; kill -KILL -1'])
+  await opened.kill([store])
+  const healed = await firedrill('heal', '--world', world)
+  assert.equal(healed.exitCode, 0, healed.stdout + healed.stderr)
+  const { exitCode, stdout } = await firedrill('backup', 'verify', '--world', world)
+  assert.equal(exitCode, 0, stdout)
+  const labelsIn = (region: string): readonly string[] =>
+    stdout.match(new RegExp(`(?<=^objects.${region} +\\d+ +)\\S+`, 'gm')) ?? []
+  assert.ok(labelsIn(a).length >= 3, stdout)
+  assert.deepEqual(labelsIn(b), labelsIn(a))
+})

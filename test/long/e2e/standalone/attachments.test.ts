@@ -1,0 +1,54 @@
+// A region is lost together with its attachment store.
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { attachmentPath } from '#protocol/attachments.ts'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import { a, b, c } from '#test/fixtures/layouts.ts'
+import { dockerOf } from '#world/docker/docker-engine.ts'
+import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import { removeWorld } from '#world/down.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+import { askGate } from '#test/rigs/ask-gate.ts'
+
+const name = testWorldName('files')
+const docker = dockerOf(loadHostConfig())
+let world: DockerWorld
+
+before(async () => {
+  const up = await firedrill('up', '--set', 'attachments=true', '--world', name, '--no-dashboard')
+  assert.equal(up.exitCode, 0, up.stderr)
+  world = await openWorldOn(docker, name)
+})
+
+after(async () => {
+  world?.gateway.close()
+  await removeWorld(docker, name)
+})
+
+void test('what a lost store alone had is listed and truly gone, and the store is filled again', async () => {
+  const set = ['objectives={}', 'load.rate=10/s', 'steady-state-hypothesis.p99=<= 3s'].flatMap((each) => [
+    '--set',
+    each,
+  ])
+  const { stdout, stderr } = await firedrill('run', 'objects-lost', '--world', name, '--seed', '1', '--json', ...set)
+  assert.notEqual(stdout, '', stderr)
+  const { rpo, lost, checks, interruption, drill } = journalShape.parse(JSON.parse(stdout))
+  assert.deepEqual([interruption, rpo.postgres.lostCount, rpo.kafka.lostCount], [null, 0, 0], drill)
+  assert.ok((rpo.objects.lostCount ?? 0) > 0, drill)
+  assert.equal(lost.objects.length, 3 * (rpo.objects.lostCount ?? 0))
+  assert.equal(checks.find((each) => each.name === 'stores of all regions agree')?.status, 'pass', drill)
+
+  const files = await Promise.all(
+    [a, b, c].map(async (site) => {
+      const argv = ['find', '/var/lib/firedrill/objects/buckets/attachments/orders', '-type', 'f', '-printf', '%f\\n']
+      return (await world.exec({ site, service: 'objects' }, argv)).stdout.split('\n').toSorted().join()
+    }),
+  )
+  assert.deepEqual(files, [files[1], files[1], files[1]])
+  for (const { orderId } of lost.objects) assert.ok(!files[0]?.includes(orderId), orderId)
+  const { orderId = '' } = lost.objects[0] ?? {}
+  assert.equal((await askGate(world, a, 'GET', `/orders/${orderId}`)).status, 200)
+  assert.equal((await askGate(world, a, 'GET', attachmentPath(orderId))).status, 503)
+})

@@ -1,0 +1,82 @@
+// A data set in some regions only, and a region without Redis: for real, nothing is where it must not be, and nothing is missed there.
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import { until } from '#runtime/wait.ts'
+import { b } from '#test/fixtures/layouts.ts'
+import { dockerOf } from '#world/docker/docker-engine.ts'
+import { openWorldOn } from '#world/docker/docker-world.ts'
+import { findContainer } from '#world/docker/world-containers.ts'
+import { removeWorld } from '#world/down.ts'
+import { byDataSet } from '#world/view/by-data-set.ts'
+import { currentPrimary } from '#world/view/conditions.ts'
+import { viewWorld } from '#world/view/view-world.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+
+const world = testWorldName('placed')
+const settings = [
+  'load.rate=10/s',
+  'steady-state-hypothesis.p99=<= 2s',
+  'objectives={ rpo: 0s }',
+  'method=[{ hold: 5s }, { action: { kind: switchover, to: d } }, { hold: 5s }]',
+].flatMap((each) => ['--set', each])
+
+after(async () => {
+  await removeWorld(dockerOf(loadHostConfig()), world)
+})
+
+void test('a new world gets ready though a home starts so late that another region takes its role', async ({
+  signal,
+}) => {
+  const docker = dockerOf(loadHostConfig())
+  const made = firedrill('up', '--topology', 'placed-data', '--world', world, '--no-dashboard')
+  const late = { site: b, service: 'postgres' } as const
+  const expect = async (what: string, isSo: () => Promise<boolean>): Promise<void> =>
+    assert.deepEqual(await until(async () => ((await isSo()) ? [] : [what]), 180_000, signal), [])
+  await expect(
+    'the home of stock runs',
+    async () => (await findContainer(docker, world, late).catch(() => null))?.state === 'running',
+  )
+  await using starting = await openWorldOn(docker, world)
+  const [, stock = assert.fail()] = byDataSet(starting)
+  await starting.pause([late])
+  await expect('another region is primary', async () => (currentPrimary(await viewWorld(stock)) ?? b) !== b)
+  await starting.unpause([late])
+  const { exitCode, stderr } = await made
+  assert.equal(exitCode, 0, stderr)
+  assert.equal(currentPrimary(await viewWorld(stock)), b)
+})
+
+void test('both data sets move to the region without Redis and lose nothing; region a holds nothing of stock', async () => {
+  const { stdout, stderr } = await firedrill('run', 'planned-switchover', '--world', world, '--json', ...settings)
+  assert.notEqual(stdout, '', stderr)
+  const { dataSets = {}, drill } = journalShape.parse(JSON.parse(stdout))
+  assert.deepEqual(Object.keys(dataSets), ['orders', 'stock'])
+  for (const { epochs, rpo } of Object.values(dataSets)) {
+    assert.ok(
+      epochs.some(({ region }) => region === 'd'),
+      drill,
+    )
+    assert.deepEqual([rpo.postgres.lostCount, rpo.kafka.lostCount, rpo.redis.lostCount], [0, 0, 0], drill)
+  }
+  for (const store of ['postgres', 'kafka']) {
+    const filesIn = async (region: string): Promise<string> =>
+      (
+        await firedrill(
+          'connect',
+          `${store}.${region}`,
+          '--world',
+          world,
+          '--',
+          'find',
+          '/var/lib/firedrill',
+          '-maxdepth',
+          '3',
+        )
+      ).stdout
+    assert.match(await filesIn('b'), /stock/)
+    assert.doesNotMatch(await filesIn('a'), /stock/)
+  }
+})

@@ -1,0 +1,50 @@
+// A region is lost for real, with `commit: async` and a slow link: acked writes are lost, and the drill must find them. Holds are
+// short, and no figure of speed is judged: machines differ. Each Postgres has a disk of its own, which is filled afterwards.
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import { dockerOf } from '#world/docker/docker-engine.ts'
+import { openWorld } from '#world/docker/docker-world.ts'
+import { removeWorld } from '#world/down.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { presentOf } from '#test/rigs/present-of.ts'
+import { tryFault } from '#test/rigs/try-fault.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+
+const world = testWorldName('lagging')
+const settings = [
+  'topology.disk=512MiB',
+  // What two slow processors carry.
+  'load.rate=30/s',
+  'steady-state-hypothesis.p99=<= 2s',
+  "objectives={ lost-writes: '>= 1' }",
+  'method[0].hold=5s',
+  'method[2].hold=5s',
+  'method[5].hold=8s',
+  'method[10].hold=3s',
+].flatMap((each) => ['--set', each])
+
+after(async () => {
+  await removeWorld(dockerOf(loadHostConfig()), world)
+})
+
+void test('each order that region-loss-lagging names as lost was acked and is truly gone', async () => {
+  const argv = ['run', 'region-loss-lagging', '--world', world, '--seed', '1', '--json', ...settings]
+  const { exitCode, stdout, stderr } = await firedrill(...argv)
+  assert.notEqual(stdout, '', stderr)
+  const journal = journalShape.parse(JSON.parse(stdout))
+  assert.equal(exitCode, journal.exitCode)
+  const lost = journal.lost.postgres
+  assert.ok(lost.length > 0, journal.drill)
+  assert.equal(journal.rpo.postgres.lostCount, lost.length)
+  assert.equal(journal.splitBrain.count, 0)
+  const primary = journal.epochs.at(-1)?.region ?? 'a'
+  assert.deepEqual(await presentOf(world, lost, primary), [])
+  assert.equal(journal.objectives.find((each) => each.name === 'lost-writes')?.status, 'met')
+})
+
+void test('a full disk in the world that it leaves is shown, healed, and shown to be gone', async (context) => {
+  await using opened = await openWorld(world)
+  await tryFault(opened, { kind: 'disk-full', words: { target: 'postgres.b' } }, context)
+})

@@ -1,0 +1,60 @@
+// Two regions and a witness, with an app in another language: the primary's region is cut off for real, and no acked write is lost. No
+// figure of speed is judged.
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import { dockerOf } from '#world/docker/docker-engine.ts'
+import { findContainer } from '#world/docker/world-containers.ts'
+import { removeWorld } from '#world/down.ts'
+import { stateFolder } from '#world/host/checkout.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { shortDrill } from '#test/rigs/short-drill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+
+const world = testWorldName('two')
+const topology = ['--topology', 'two-regions-and-a-witness']
+const app = 'example-python'
+const settings = [...shortDrill, 'method[7].hold=3s', `topology.app=${app}`].flatMap((each) => ['--set', each])
+
+before(async () => {
+  const folder = fileURLToPath(new URL('../../../../examples/python', import.meta.url))
+  const argv = ['build', '--quiet', '--build-arg', 'BASE=firedrill-runtime', '--tag', app, folder]
+  await promisify(execFile)('docker', argv)
+})
+after(async () => {
+  const docker = dockerOf(loadHostConfig())
+  await removeWorld(docker, world)
+  await docker.getImage(app).remove()
+})
+
+void test('a region that is cut off from the other one and the witness loses no acked write, and both hold everything again', async () => {
+  const argv = ['run', 'region-partition', ...topology, '--world', world, '--seed', '1', '--json', ...settings]
+  const { stdout, stderr } = await firedrill(...argv)
+  assert.notEqual(stdout, '', stderr)
+  const journal = journalShape.parse(JSON.parse(stdout))
+  assert.deepEqual([journal.rpo.postgres.lostCount, journal.splitBrain.count], [0, 0], journal.drill)
+  assert.deepEqual(
+    journal.epochs.map(({ region }) => region),
+    ['a', 'b', 'a'],
+  )
+  // A drill that ends with a failback waits until the other region confirms commits again.
+  assert.equal(journal.interruption, null)
+})
+
+void test('a world with an app of your own is healed without the folder that made it, and used again', async () => {
+  const docker = dockerOf(loadHostConfig())
+  const { id } = await findContainer(docker, world, { site: null, service: 'wan' })
+  await docker.getContainer(id).remove({ force: true })
+  await rm(join(stateFolder, 'worlds', world), { recursive: true })
+  const healed = await firedrill('heal', '--world', world)
+  assert.equal(healed.exitCode, 0, healed.stderr)
+  const { exitCode, stderr } = await firedrill('up', ...topology, '--set', `app=${app}`, '--world', world)
+  assert.equal(exitCode, 0, stderr)
+  assert.match(stderr, /is up already/)
+})

@@ -1,0 +1,192 @@
+// A user moves between two real Postgres, each with its order service: under load, interrupted at each step, and overtaken.
+import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
+import { after, before, test } from 'node:test'
+import type { FastifyInstance, InjectOptions, LightMyRequestResponse } from 'fastify'
+import { misdirected } from '#protocol/order.ts'
+import { openPools } from '#services/shop/pools.ts'
+import { createShop, warmUp } from '#services/shop/shop.ts'
+import { type Home, moveUser, orderIdsIn } from '#world/view/move-user.ts'
+import { PostgresBox } from '#test/rigs/bus-rig.ts'
+import { eventually } from '#test/rigs/rig.ts'
+
+interface Place extends Home {
+  readonly postgres: PostgresBox
+  readonly shop: FastifyInstance
+}
+
+const open = new AsyncDisposableStack()
+let [east, west] = [] as unknown as [Place, Place]
+
+async function place(name: string): Promise<Place> {
+  const postgres = open.use(await PostgresBox.run())
+  await postgres.startVoter()
+  const session = open.adopt(await postgres.open('move'), (each) => each.close())
+  const pools = openPools(postgres.database, warmUp)
+  open.defer(async () => void (await Promise.all([pools.reads.end(), pools.writes.end()])))
+  return { name, postgres, session, shop: open.adopt(createShop(pools), (each) => each.close()) }
+}
+
+before(async () => {
+  ;[east, west] = await Promise.all([place('east'), place('west')])
+  // As after the repair of a bad deploy: the columns are in another order.
+  await west.postgres.sql(
+    'ALTER TABLE orders DROP COLUMN item; ALTER TABLE orders ADD COLUMN item text NOT NULL; GRANT INSERT (item) ON orders TO app',
+  )
+})
+after(() => open.disposeAsync())
+
+const order = (customer: string, key: string = randomUUID()): InjectOptions => ({
+  method: 'POST',
+  url: '/orders',
+  headers: { 'idempotency-key': key },
+  payload: { customer, item: 'lamp', quantity: 1 },
+})
+const idOf = (reply: LightMyRequestResponse): string => {
+  assert.ok(reply.statusCode < 300, reply.body)
+  return reply.json<{ id: string }>().id
+}
+const placed = async ({ shop }: Place, customer: string, key?: string): Promise<string> =>
+  idOf(await shop.inject(order(customer, key)))
+const sortedIn = async (home: Home, customer: string): Promise<readonly string[]> =>
+  (await orderIdsIn(home, customer)).toSorted()
+
+async function assertOnlyIn(home: Place, customer: string, ids: readonly string[]): Promise<void> {
+  const other = home === east ? west : east
+  assert.deepEqual([await sortedIn(home, customer), await sortedIn(other, customer)], [ids.toSorted(), []])
+}
+
+/** Both data sets, with something done before each statement of a move. No other statement of it runs meanwhile. */
+function watched(beforeEach: (text: string, values: readonly unknown[]) => Promise<unknown>): readonly Home[] {
+  let last: Promise<unknown> = Promise.resolve()
+  return [east, west].map(({ name, session }) => ({
+    name,
+    session: {
+      query(text, values = [], timeoutMs) {
+        const answer = last.then(() => beforeEach(text, values)).then(() => session.query(text, values, timeoutMs))
+        last = answer
+        return answer
+      },
+    },
+  }))
+}
+
+void test('the new home has the same orders, knows their keys and has their events; the old one names it', async () => {
+  const [user, key] = [randomUUID(), randomUUID()]
+  const id = await placed(east, user, key)
+  const stays = await placed(east, 'Bob')
+  const { body } = await east.shop.inject(`/orders/${id}`)
+
+  assert.equal((await moveUser([east, west], user, 'west')).orders, 1)
+  await assertOnlyIn(west, user, [id])
+  assert.equal((await west.shop.inject(`/orders/${id}`)).body, body)
+  assert.equal(await placed(west, user, key), id)
+  for (const request of [order(user), { url: `/orders/${id}` }, { url: `/customers/${user}/total` }]) {
+    const reply = await east.shop.inject(request)
+    assert.deepEqual([reply.statusCode, reply.json<{ home: string }>().home], [misdirected, 'west'])
+  }
+  assert.equal(idOf(await east.shop.inject(`/orders/${stays}`)), stays)
+
+  await moveUser([east, west], user, 'east')
+  await assertOnlyIn(east, user, [id])
+  const [there, here] = await Promise.all(
+    [west, east].map(({ postgres }) => postgres.sql(`SELECT payload FROM outbox WHERE order_id = '${id}'`)),
+  )
+  assert.deepEqual([there, here?.length], [here, 1])
+})
+
+void test('a write that is under way when the user leaves is waited for, and moves with him', async () => {
+  const user = randomUUID()
+  const blocker = open.adopt(await east.postgres.open('blocker', 'agent'), (each) => each.close())
+  const waiting = (type: string): Promise<boolean> =>
+    eventually(`a wait for a lock: ${type}`, async () => {
+      return (await east.postgres.sql(`SELECT FROM pg_locks WHERE locktype = '${type}' AND NOT granted`)).length > 0
+    })
+  // Another transaction holds the key: the write has passed its check of the home, and waits.
+  await blocker.query(`BEGIN; SELECT firedrill.begin_write();
+    INSERT INTO orders (idempotency_key, customer, item, quantity) VALUES ('${user}', 'nobody', 'lamp', 1)`)
+  const writing = placed(east, user, user)
+  await waiting('transactionid')
+  const moving = moveUser([east, west], user, 'west')
+  await Promise.race([moving, waiting('advisory')])
+  await blocker.query('ROLLBACK')
+  await moving
+  await assertOnlyIn(west, user, [await writing])
+})
+
+void test('a client that is sent to the new home finds all its orders there, at any step', async () => {
+  const user = randomUUID()
+  const acked = [await placed(east, user)]
+  let redirects = 0
+  const homes = watched(async () => {
+    const [{ state } = { state: 'here' }] = await east.postgres.sql(
+      `SELECT state FROM firedrill.homes WHERE customer = '${user}'`,
+    )
+    if (state === 'here') acked.push(await placed(east, user))
+    if (state !== 'away') return
+    redirects += 1
+    assert.equal((await west.shop.inject(`/customers/${user}/total`)).json<{ total: number }>().total, acked.length)
+  })
+  await moveUser(homes, user, 'west')
+  await assertOnlyIn(west, user, acked)
+  assert.ok(redirects > 0)
+})
+
+void test('a move that has stopped holds up its own user alone, and can be taken back', async () => {
+  const user = randomUUID()
+  const id = await placed(east, user)
+  const stopping = watched(async (_text, values) => assert.ok(!values.includes('here'), 'stopped'))
+  await assert.rejects(moveUser(stopping, user, 'west'), /stopped/)
+  await east.postgres.sql(`UPDATE firedrill.homes SET marked_at = '2001-01-01' WHERE customer = '${user}'`)
+  assert.equal((await east.shop.inject(order(user))).statusCode, 423)
+  assert.equal(idOf(await east.shop.inject(`/orders/${id}`)), id)
+  for (const { shop } of [east, west]) assert.equal((await shop.inject(`/orders/${randomUUID()}`)).statusCode, 404)
+  await moveUser([east, west], user, 'east')
+  await assertOnlyIn(east, user, [id, await placed(east, user)])
+})
+
+for (const to of ['west', 'east'])
+  void test(`a move to west stops before any of its statements, a move to ${to} is done, and the first goes on`, async () => {
+    for (let stop = 1, isReached = true; isReached; stop += 1) {
+      const user = randomUUID()
+      const acked = [await placed(east, user)]
+      const home = to === 'west' ? west : east
+      let count = 0
+      isReached = false
+      const homes = watched(async () => {
+        count += 1
+        if (count !== stop) return
+        isReached = true
+        await moveUser([east, west], user, to)
+        acked.push(await placed(home, user))
+      })
+      await moveUser(homes, user, 'west').catch((error: unknown) => assert.match(String(error), /another move/))
+      // One of them has won, and all orders are at its home.
+      const isInWest = (await west.shop.inject(`/customers/${user}/total`)).statusCode !== misdirected
+      await assertOnlyIn(isInWest ? west : east, user, acked)
+    }
+  })
+
+void test('a user stays where he is if another order has one of his keys in the new home', async () => {
+  const [user, key] = [randomUUID(), randomUUID()]
+  const id = await placed(east, user, key)
+  await placed(west, 'Eve', key)
+  await assert.rejects(moveUser([east, west], user, 'west'), /another order here has the idempotency key/)
+  assert.equal(await placed(east, user, key), id)
+})
+
+void test('nothing is deleted after a commit that no other region has confirmed', async () => {
+  const user = randomUUID()
+  const id = await placed(east, user)
+  const unconfirmed: Home = {
+    name: 'west',
+    session: {
+      query: async (text, values) => ({
+        ...(await west.session.query(text, values)),
+        unconfirmed: values?.includes('here') === true,
+      }),
+    },
+  }
+  await assert.rejects(moveUser([east, unconfirmed], user, 'west'), /west: no other region has confirmed/)
+  assert.deepEqual(await sortedIn(east, user), [id])
+})
