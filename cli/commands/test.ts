@@ -45,10 +45,10 @@ async function withImages(unit: TestGroup, { integration, worlds, final }: TestP
   try {
     const groups = [
       { ...unit, beside: build(false) },
-      // Integration tests mostly wait, and none needs the object store, which takes minutes to compile.
+      // No integration test needs the object store, which takes minutes to compile.
       {
         files: integration,
-        concurrency: 4,
+        concurrency: 3,
         ...(integration.length > 0 && worlds.length > 0 ? { beside: build(true) } : {}),
       },
       // Two worlds would saturate two cores and distort each other's drills.

@@ -1,7 +1,7 @@
 // The word of a new timeline, told from agent to agent: it must save time only, never bring in what Postgres would not have got.
 import { orderFor } from '#protocol/agent.ts'
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { after, before, test } from 'node:test'
 import { lsnFromBigInt, lsnToBigInt } from '#protocol/epoch.ts'
 import { AgentNodes, failOverTo, type AgentNode } from '../rigs/agent-nodes.ts'
 
@@ -20,8 +20,13 @@ async function post(node: AgentNode, path: string, body: object): Promise<{ stat
 const timelines = async (node: AgentNode): Promise<string> =>
   node.run('sh', '-c', `cd ${folder} && ls *.history && cat *.history`)
 
+let nodes: AgentNodes
+before(async () => {
+  nodes = await AgentNodes.start()
+})
+after(() => nodes[Symbol.asyncDispose]())
+
 void test('a new timeline is taken from the primary of the promised epoch only, and only where that epoch begins', async () => {
-  await using nodes = await AgentNodes.start()
   const { a, b, c } = nodes
   await failOverTo(1, a, [b, c])
   const word = { epoch: 2, primary: 'c', timeline: 9, text: '1\t0/1000000\tmade up\n' }
@@ -44,9 +49,8 @@ void test('a new timeline is taken from the primary of the promised epoch only, 
 })
 
 void test('a node says when it has replayed up to a place, and that it has not', async () => {
-  await using nodes = await AgentNodes.start()
   const { a, b, c } = nodes
-  await failOverTo(1, a, [b, c])
+  await failOverTo(4, a, [b, c])
   await a.order('first')
   const end = (await a.status()).position?.lsn ?? ''
   assert.deepEqual((await post(b, '/reach', { lsn: end, withinMs: 5000 })).body, { reached: true })

@@ -2,12 +2,12 @@
 // real Postgres. The nodes are one set; each test leaves them streaming from a primary.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { clusterOf, paths } from '#orchestrator/agent/paths.ts'
+import { clusterOf } from '#orchestrator/agent/paths.ts'
 import { exportedTail } from '#protocol/agent.ts'
 import { lsnToBigInt, type History } from '#protocol/epoch.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { ordersDataSet, a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
-import { AgentNodes, failOverTo, located, type AgentNode } from '../rigs/agent-nodes.ts'
+import { AgentNodes, failOverTo, located, writeAlone, type AgentNode } from '../rigs/agent-nodes.ts'
 import { eventually } from '../rigs/rig.ts'
 
 let nodes: AgentNodes | undefined
@@ -33,11 +33,6 @@ async function failOver(primary: AgentNode): Promise<void> {
     primary,
     all.filter((node) => node !== primary),
   )
-}
-
-/** Confirmed by its own disk alone. */
-function writeAlone(node: AgentNode, statement: string): Promise<string> {
-  return node.sql(`SET synchronous_commit = local; ${statement}`)
 }
 
 const isRefused = (error: unknown): boolean => error instanceof CallRefused && error.status === 409
@@ -333,102 +328,6 @@ void test('a node that lost its disk has no weight, takes no order that was mean
   await c.start()
   assert.equal((await c.status()).empty, false)
   await failOver(a)
-})
-
-void test('a copy whose Postgres ends before it streams is made again, and is not waited for', async () => {
-  await failOver(a)
-  await c.loseDisk()
-  await c.start()
-  await located(c, epoch)
-  // Its walreceiver does not reach the link: the copy is there, and does not stream.
-  await c.run('chmod', 'a-x', paths.link)
-  assert.equal((await c.follow(epoch, regionA, history)).way, 'basebackup')
-  await eventually('the copy to be up', async () => (await c.sql('SELECT count(*) > 0 FROM orders')) === 't')
-  assert.equal((await c.status()).state, 'rewinding')
-  await c.run('sh', '-c', `kill -9 $(head -1 ${cluster.data}/postmaster.pid)`)
-  await eventually('the copy to be given up', async () => (await c.status()).state !== 'rewinding')
-  await c.run('chmod', 'a+x', paths.link)
-  assert.equal((await c.follow(epoch, regionA, history)).way, 'basebackup')
-  await c.streams(regionA)
-})
-
-/** More than twice what a node keeps (wal_keep_size, max_wal_size): what the others don't have by then they can't get any more. */
-async function writeMuchWal(node: AgentNode): Promise<void> {
-  await node.sql(
-    `SELECT count(pg_logical_emit_message(false, 'test', (SELECT string_agg(md5(random()::text), '') FROM generate_series(1, 32768))))
-     FROM generate_series(1, 160)`,
-  )
-  await node.sql('CHECKPOINT')
-}
-
-/** Ordered again and again, as a controller does. */
-async function becomesCopy(node: AgentNode, primary: AgentNode): Promise<void> {
-  const ways = new Set<string>()
-  await eventually(`${node.region} to be copied whole`, async () => {
-    ways.add((await node.follow(epoch, primary.region, history)).way)
-    return ways.has('basebackup')
-  })
-  await node.streams(primary.region)
-}
-
-/** `old` goes on as primary alone and writes; b is promoted, and c follows it. */
-async function leaveAlone(old: AgentNode, writes: () => Promise<unknown>): Promise<void> {
-  epoch += 1
-  await Promise.all([b.promise(epoch), c.promise(epoch)])
-  await writes()
-  const [, fromB] = await Promise.all([located(old, epoch), located(b, epoch)])
-  history = [...fromB.history, { epoch, startLsn: fromB.position.lsn }]
-  const promoted = b.promote(epoch)
-  await c.follow(epoch, regionB, history)
-  await promoted
-}
-
-void test('a node that was rewound, and one that had followed, are copied whole where their source has removed the WAL that they need', async () => {
-  await failOver(a)
-  await leaveAlone(a, () => writeAlone(a, 'CREATE TABLE left_over ()'))
-  await c.kill()
-  await writeMuchWal(b)
-  assert.equal((await a.follow(epoch, regionB, history)).way, 'rewind')
-  await becomesCopy(a, b)
-  await c.start()
-  await located(c, epoch)
-  assert.equal((await c.follow(epoch, regionB, history)).way, 'attach')
-  await becomesCopy(c, b)
-})
-
-void test('a node that wrote so much alone that it has removed the beginning of that is copied all the same, and the rest is exported', async () => {
-  await failOver(a)
-  await leaveAlone(a, async () => {
-    await writeAlone(a, 'CREATE TABLE gone ()')
-    await writeMuchWal(a)
-    await writeAlone(a, 'CREATE TABLE seen ()')
-  })
-  assert.equal((await a.follow(epoch, regionB, history)).way, 'rewind')
-  await a.streams(regionB)
-  const name = (await a.exports()).find((each) => each.startsWith(`a-epoch-${epoch}-`))
-  const tail = await a.get(`/exports/${name}`, exportedTail)
-  assert.equal(tail.whole, false)
-  assert.ok(tail.transactions > 0)
-})
-
-void test('a node that was killed before its new cluster had its name finds it', async () => {
-  await c.run('mv', cluster.data, cluster.dataNext)
-  await c.kill()
-  await c.start()
-  assert.equal((await c.status()).consistent, true)
-  await failOver(a)
-})
-
-void test('the app keeps its way in where the secrets of a world were lost and recreated', async () => {
-  const verifier = "SELECT rolpassword FROM pg_authid WHERE rolname = 'firedrill'"
-  const before = await b.sql(verifier)
-  await failOver(b)
-  assert.equal(await b.sql(verifier), before)
-  await c.run('sed', '-i', 's/pppp/qqqq/', '/run/secrets.json')
-  await c.kill()
-  await c.start()
-  await failOver(c)
-  assert.notEqual(await c.sql(verifier), before)
 })
 
 void test('a promise does not wait for an order to follow that asks a dead primary whether it is at work', async () => {

@@ -264,3 +264,8 @@ export async function failOverTo(epoch: number, primary: AgentNode, followers: A
   await Promise.all(followers.map((node) => node.streams(primary.region)))
   return history
 }
+
+/** Confirmed by its own disk alone. */
+export function writeAlone(node: AgentNode, statement: string): Promise<string> {
+  return node.sql(`SET synchronous_commit = local; ${statement}`)
+}

@@ -2,18 +2,13 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
-import { openChromium } from '#test/rigs/chromium.ts'
-import { dashboardUrl } from '#test/rigs/dashboard-url.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { assertRto, shortDrill } from '#test/rigs/short-drill.ts'
-import { leaveWorld, name as world } from '#test/rigs/take-world.ts'
+import { leaveWorld, name as world, takeWorld } from '#test/rigs/take-world.ts'
 
 const settings = [...shortDrill, 'load.rate=15/s', 'method[7].hold=3s'].flatMap((each) => ['--set', each])
 
-before(async () => {
-  const { exitCode, stderr } = await firedrill('up', '--pattern', 'active-active', '--world', world)
-  assert.equal(exitCode, 0, stderr)
-})
+before(() => takeWorld('--pattern', 'active-active'))
 after(leaveWorld)
 
 void test('losing region a moves orders and brings it home again; the other homes stay; none loses an acked write', async () => {
@@ -41,28 +36,4 @@ void test('losing region a moves orders and brings it home again; the other home
     ],
     drill,
   )
-})
-
-void test('the dashboard shows three primaries, each area with its own, and the events of all data sets', async (context) => {
-  const browser = await openChromium()
-  if ('missing' in browser) return context.skip(browser.missing)
-  context.after(() => browser.close())
-  const page = await browser.newPage()
-  page.setDefaultTimeout(120_000)
-  await page.goto(dashboardUrl(world))
-  for (const [area, region, dataSet] of [
-    ['na', 'a', 'orders'],
-    ['eu', 'b', 'orders2'],
-    ['ap', 'c', 'orders3'],
-  ]) {
-    await page
-      .locator(`[data-region="${region}"][data-role="primary"]`)
-      .getByText(`of ${dataSet}`, { exact: true })
-      .waitFor()
-    await page.locator(`svg[aria-label*="${area} writes to ${region} "]`).waitFor()
-    await page
-      .locator('.timeline .kind', { hasText: `${dataSet}: ` })
-      .first()
-      .waitFor()
-  }
 })

@@ -4,13 +4,13 @@ import { after, before, describe, test } from 'node:test'
 import axe from 'axe-core'
 import type { Browser } from 'playwright-core'
 import type { Journal } from '#protocol/journal.ts'
-import { goodRecord } from '../fixtures/histories.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
 import { measure } from '#measure/measure.ts'
 import type { DrillRecord } from '#measure/record/record.ts'
 import { renderHtml } from '#report/html.ts'
-import { stillOut, threeIncidents, withMissing } from '../fixtures/planted-journals.ts'
+import { stillOut, threeIncidents, withMissing } from '#test/fixtures/planted-journals.ts'
 import { reportInput } from '#report/report-input.ts'
-import { openChromium } from '../rigs/chromium.ts'
+import { openChromium } from '#test/rigs/chromium.ts'
 
 const good = goodRecord()
 const ids = new Set([...(good.finalReads.postgres?.ids ?? [])].slice(40))

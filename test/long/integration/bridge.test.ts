@@ -11,8 +11,8 @@ import type { Region } from '#protocol/sites.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { a as regionA, b as regionB } from '#test/fixtures/layouts.ts'
-import { KafkaBox } from '../rigs/bus-rig.ts'
-import { eventually } from '../rigs/rig.ts'
+import { KafkaBox } from '#test/rigs/bus-rig.ts'
+import { eventually } from '#test/rigs/rig.ts'
 
 const log = createLog('bridge', 'fatal')
 const ids = (count: number) => Array.from({ length: count }, () => randomUUID())
