@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { connect, type AddressInfo, type Socket } from 'node:net'
 import { after, afterEach, before, describe, test } from 'node:test'
-import { type Ended, run } from '#world/host/child-process.ts'
+import type { Ended } from '#world/host/child-process.ts'
 import { describeSelf } from '#world/holds/holder.ts'
 import { firedrillInProcess } from '../rigs/in-process.ts'
 

@@ -1,16 +1,30 @@
-// Pilot light for real: the home region is lost while the provisioner is down.
+// Pilot light for real: the home region is lost while the provisioner is down. This world also covers the `app` setting.
 import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
+import { after, before, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { leaveWorld, name as world } from '#test/rigs/take-world.ts'
+import { docker, name as world } from '#test/rigs/take-world.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
+import { removeWorld } from '#world/down.ts'
 
+const app = `${world}-app`
 const downMs = 5000
 const holds = Object.entries({ 0: 4000, 4: downMs, 7: 5000, 11: 3000 }).map(([at, ms]) => `method[${at}].hold=${ms}ms`)
-const settings = [...holds, 'load.rate=20/s', 'steady-state-hypothesis.p99=<= 2s'].flatMap((each) => ['--set', each])
+const settings = [...holds, `topology.app=${app}`, 'load.rate=20/s', 'steady-state-hypothesis.p99=<= 2s'].flatMap(
+  (each) => ['--set', each],
+)
 
-after(leaveWorld)
+// The example shop as a custom image needs no build. The long suite tests an app in another language (two-regions.test.ts).
+before(async () => {
+  const container = await docker.createContainer({ Image: 'firedrill-node', Cmd: ['node', 'services/shop/main.ts'] })
+  await container.commit({ repo: app })
+  await container.remove()
+})
+after(async () => {
+  // Docker cannot remove an image while a container uses it.
+  await removeWorld(docker, world)
+  await docker.getImage(app).remove()
+})
 
 void test('nobody serves until the provisioner is back; then nothing is lost, and the standbys are dormant again', async () => {
   const argv = ['run', 'provisioner-down', '--pattern', 'pilot-light', '--world', world, '--seed', '1', '--json']
@@ -32,7 +46,7 @@ void test('nobody serves until the provisioner is back; then nothing is lost, an
 void test('heal and up leave dormant what is dormant', async () => {
   const healed = await firedrill('heal', '--world', world)
   assert.match(healed.stdout, /has no fault and no load/, healed.stderr)
-  const up = await firedrill('up', '--pattern', 'pilot-light', '--world', world)
+  const up = await firedrill('up', '--pattern', 'pilot-light', '--set', `app=${app}`, '--world', world)
   assert.match(up.stderr, /is up already/)
   const { stdout } = await firedrill('status', '--world', world)
   assert.equal(stdout.match(/\(dormant\)/g)?.length, 10, stdout)
