@@ -48,7 +48,7 @@ export interface Ground {
 
 function latestHeartbeatMs({ faults }: Schedule): number {
   const late = faults.map(({ kind, trouble, amountMs }) =>
-    kind === 'link-degrade' ? trouble.delayMs + trouble.jitterMs : kind === 'cpu-starvation' ? amountMs : 0,
+    kind === 'link-degrade' ? trouble.delayMs + trouble.jitterMs : kind.startsWith('cpu-starvation') ? amountMs : 0,
   )
   return Math.max(0, ...late)
 }

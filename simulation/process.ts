@@ -66,6 +66,11 @@ export class Process {
     for (const task of inOrder) this.#soon(task)
   }
 
+  /** Withholds the CPU for `forMs`: timers and messages queue up in their order. */
+  stall(forMs: number): void {
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#timeline.now + forMs)
+  }
+
   /** A message has come. */
   deliver(task: Task): void {
     if (!this.isUp) return
@@ -84,13 +89,15 @@ export class Process {
     this.#timeline.at(delayMs, this.#timer(task))
   }
 
-  /** Again and again, as setInterval does: a period that was missed is not made up for. */
-  every(periodMs: number, task: Task): void {
+  /** Repeats `task` like setInterval: missed periods are skipped. The task receives how late it runs. */
+  every(periodMs: number, task: (lateMs: number) => void): void {
+    let dueMs = this.now + this.#chance.between(0, periodMs)
     const due = this.#timer(() => {
-      task()
+      task(this.now - dueMs)
+      dueMs = this.now + periodMs
       this.#timeline.at(periodMs, due)
     })
-    this.#timeline.at(this.#chance.between(0, periodMs), due)
+    this.#timeline.at(dueMs - this.now, due)
   }
 
   #timer(task: Task): Task {

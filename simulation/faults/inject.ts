@@ -85,6 +85,8 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
       for (const each of slow) each.lagMs = 0
     }
   },
+  'cpu-starvation regions': (world, { site, variant, amountMs }) =>
+    starve(world, variant ? [...world.regions.keys()] : [site], Math.min(amountMs, 2000)),
   'replication-lag': (world, { site, forMs }) => {
     for (const { postgres } of world.agentsIn(site)) postgres.replayPausedUntilMs = world.now + Math.min(forMs, 10_000)
     return nothing
@@ -201,6 +203,24 @@ function freeze(processes: readonly Process[]): Heal {
   return () => {
     for (const each of processes) each.thaw()
   }
+}
+
+/**
+ * Stalls all processes of each site together, repeatedly, as an overloaded host does. The stalls grow with the run queue, by 100 ms per
+ * second, up to `longestMs`.
+ */
+export function starve(world: World, sites: readonly number[], longestMs: number): Heal {
+  const startMs = world.now
+  let isOver = false
+  const stall = (site: number): void => {
+    if (isOver) return
+    const limitMs = Math.min(longestMs, 100 + Math.round((world.now - startMs) / 10))
+    const stallMs = world.chance.between(Math.floor(limitMs / 2), limitMs)
+    for (const each of world.processesOf(site)) each.stall(stallMs)
+    world.timeline.at(stallMs + world.chance.between(10, 300), () => stall(site))
+  }
+  for (const site of sites) stall(site)
+  return () => (isOver = true)
 }
 
 export function cut(world: World, links: Sides, kind: LinkClass | null): Heal {

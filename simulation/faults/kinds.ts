@@ -38,6 +38,7 @@ export const faultKinds = [
   'clock-skew',
   'slow-disk',
   'cpu-starvation',
+  'cpu-starvation regions',
   'replication-lag',
   'fence-break',
   'lost-answers',

@@ -36,6 +36,7 @@ const stalls: readonly FaultKind[] = [
   'link-degrade',
   'lost-answers',
   'cpu-starvation',
+  'cpu-starvation regions',
 ]
 
 /** What matters most where something else is broken already. */
