@@ -11,6 +11,7 @@ const shared: readonly (keyof Ports)[] = [
   'etcd',
   'etcdPeer',
   'dns',
+  'heartbeat',
   'provisioner',
   'gateway',
 ]
@@ -18,7 +19,7 @@ const shared: readonly (keyof Ports)[] = [
 void test('each data set listens at ports that no other one has, but for what serves all of them', () => {
   const all = Array.from({ length: mostFurtherDataSets + 1 }, (_, place) => portsOf({ place }))
   const own = all.flatMap((ports) => Object.entries(ports).filter(([name]) => !shared.includes(name as keyof Ports)))
-  // A control listener and heartbeats are on the same hosts as all else of a data set.
+  // A control listener is on the same hosts as all else of a data set.
   assert.equal(new Set(own.map(([, port]) => port)).size, own.length - all.length, 'app and glb are on other hosts')
   for (const name of shared) assert.equal(new Set(all.map((ports) => ports[name])).size, 1, name)
   const used = new Set(shared.map((name) => all[0]?.[name]))

@@ -66,7 +66,7 @@ export type Ports = Readonly<Record<keyof typeof ports, number>>
 
 const portsApart = 100
 
-/** Where the processes of a data set listen. Those that serve all of them (etcd, Redis, Kafka, DNS, the gateway) have one place. */
+/** Where the processes of a data set listen. Those that serve all of them (etcd, Redis, Kafka, DNS, heartbeats, the gateway) have one place. */
 export function portsOf({ place }: Pick<DataSet, 'place'>): Ports {
   const shift = portsApart * place
   return {
@@ -75,7 +75,6 @@ export function portsOf({ place }: Pick<DataSet, 'place'>): Ports {
     glb: ports.glb + shift,
     postgres: ports.postgres + shift,
     control: ports.control + shift,
-    heartbeat: ports.heartbeat + shift,
   }
 }
 

@@ -1,4 +1,4 @@
-// Heartbeats: UDP datagrams (JSON, one per packet) to every controller's ports.heartbeat, about every 100 ms and at once on a change.
+// Heartbeats: sent by UDP to every controller's ports.heartbeat, periodically and at once on a change. Wire format: runtime/heartbeat.ts.
 // Controllers and agents both send them, so that one stalled process is not taken for a lost region.
 import { z } from 'zod'
 import { agentStatus } from './agent.ts'
@@ -8,6 +8,8 @@ import { regionName } from './sites.ts'
 import { ofStores, storeNames } from './stores.ts'
 
 export const heartbeatIntervalMs = 100
+/** The interval of a healthy standby's agent and controller, on which no failure detection depends. */
+export const standbyHeartbeatIntervalMs = 200
 
 const common = {
   /** Each data set has controllers and agents of its own; one of another is not heard. */
@@ -16,8 +18,8 @@ const common = {
   incarnation: z.string(),
   seq: z.number().int().nonnegative(),
   hybrid: hybridStamp,
-  /** HMAC-SHA256 (hex) with the control token over the datagram without this field. */
-  mac: z.string(),
+  /** How late the sender's own loop was at worst in the last second, ms (Lifeguard's local health). */
+  lateMs: z.number(),
 }
 
 /** `agent.followers` and `history` included: a candidate knows positions before it asks. */
@@ -26,8 +28,8 @@ export const agentHeartbeat = z.object({ from: z.literal('agent'), ...common, st
 export const controllerHeartbeat = z.object({
   from: z.literal('controller'),
   ...common,
-  /** How late the sender's own loop was at worst in the last second, ms (Lifeguard's local health). */
-  lateMs: z.number(),
+  /** The sender's monotonic clock, ms. Comparable only with other heartbeats of the same incarnation. */
+  sentMs: z.number(),
   /** The epoch that this controller knows as current, and whether it holds it in this run. */
   epoch: z.number(),
   holdsEpoch: z.boolean(),

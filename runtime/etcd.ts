@@ -1,9 +1,9 @@
 // Port to etcd by its JSON gateway (/v3): transactions, reads, leases, leadership. Keys and values are text.
-import { setTimeout as delay } from 'node:timers/promises'
-import { Agent, request } from 'undici'
+import { Agent } from 'undici'
 import { z } from 'zod'
+import { attempt } from './attempt.ts'
 
-/** etcd answered with an error; whether a write was done is unknown unless the text says otherwise. */
+/** etcd answered with an error or not at all; whether a write was done is unknown unless the text says otherwise. */
 export class EtcdError extends Error {
   readonly endpoint: string
   constructor(endpoint: string, reason: string) {
@@ -12,6 +12,9 @@ export class EtcdError extends Error {
     this.endpoint = endpoint
   }
 }
+
+/** No connection could be opened, so the request had no effect. */
+class NotSent extends EtcdError {}
 
 export interface KeyValue {
   readonly key: string
@@ -68,7 +71,13 @@ export class Etcd {
   readonly #failedAtMs = new Map<string, number>()
   /** Whose last call that needs the leader failed. They may answer others, but writes are asked of them last. */
   readonly #cutOff = new Set<string>()
-  readonly #dispatcher = new Agent({ connect: { timeout: 1000 }, keepAliveTimeout: 60_000, pipelining: 1 })
+  readonly #dispatcher = new Agent({
+    connect: { timeout: 1000 },
+    keepAliveTimeout: 60_000,
+    pipelining: 1,
+    headersTimeout: 0,
+    bodyTimeout: 0,
+  })
   readonly #now: () => number
 
   /**
@@ -187,7 +196,7 @@ export class Etcd {
         return await ask(endpoint)
       } catch (error) {
         last = error
-        if (!neverSent(error)) throw error
+        if (!(error instanceof NotSent)) throw error
       }
     }
     throw last
@@ -195,21 +204,25 @@ export class Etcd {
 
   /** Reads and idempotent calls: the next member is asked too after `hedgeMs` or a failure; the first answer wins. */
   async #hedged<Reply>(ask: (endpoint: string) => Promise<Reply>): Promise<Reply> {
-    const answered = new AbortController()
-    let before: Promise<unknown> = Promise.resolve()
-    const attempts = this.#order().map((endpoint, index) => {
-      const slow = index === 0 ? Promise.resolve() : delay(hedgeMs * index, undefined, { signal: answered.signal })
-      const attempt = Promise.race([slow, before]).then(async () => ask(endpoint))
-      // A failure lets the next one start at once; a success never does.
-      before = attempt.then(never, () => undefined)
-      return attempt
-    })
+    const attempts: Promise<Reply>[] = []
+    for (const endpoint of this.#order()) {
+      const latest = ask(endpoint)
+      attempts.push(latest)
+      const isAnswered = Promise.withResolvers<boolean>()
+      const timer = setTimeout(isAnswered.resolve, hedgeMs, false)
+      for (const each of attempts)
+        each.then(
+          () => isAnswered.resolve(true),
+          () => each === latest && isAnswered.resolve(false),
+        )
+      const isDone = await isAnswered.promise
+      clearTimeout(timer)
+      if (isDone) break
+    }
     try {
       return await Promise.any(attempts)
     } catch (error) {
       throw error instanceof AggregateError ? error.errors[0] : error
-    } finally {
-      answered.abort()
     }
   }
 
@@ -221,16 +234,22 @@ export class Etcd {
     timeoutMs: number,
   ): Promise<z.infer<Shape>> {
     try {
-      const response = await request(`http://${endpoint}${path}`, {
-        dispatcher: this.#dispatcher,
+      const {
+        sentNs,
+        status,
+        body: text,
+        error,
+      } = await attempt(this.#dispatcher, {
+        origin: `http://${endpoint}`,
+        path,
         method: 'POST',
         headers: { 'content-type': 'application/json' },
         body: JSON.stringify(body),
-        signal: AbortSignal.timeout(timeoutMs),
+        timeoutMs,
       })
-      const text = await response.body.text()
-      if (response.statusCode !== 200)
-        throw new EtcdError(endpoint, `${path} answered ${response.statusCode}: ${text.trim()}`)
+      if (sentNs === null && error !== 'timeout') throw new NotSent(endpoint, `cannot connect: ${error}`)
+      if (text === null) throw new EtcdError(endpoint, `${path} failed: ${error}`)
+      if (status !== 200) throw new EtcdError(endpoint, `${path} answered ${status}: ${text.trim()}`)
       const reply = shape.parse(JSON.parse(text))
       if (throughLeader.has(path)) {
         this.#failedAtMs.delete(endpoint)
@@ -245,20 +264,8 @@ export class Etcd {
   }
 }
 
-/** Stays pending. */
-async function never(): Promise<never> {
-  return new Promise<never>(() => undefined)
-}
-
 /** The first key after all that begin with `prefix`. */
 function after(prefix: string): string {
   const last = prefix.charCodeAt(prefix.length - 1)
   return prefix.slice(0, -1) + String.fromCharCode(last + 1)
-}
-
-function neverSent(error: unknown): boolean {
-  const code = (error as { code?: string }).code ?? (error as { cause?: { code?: string } }).cause?.code
-  return (
-    code === 'ECONNREFUSED' || code === 'EHOSTUNREACH' || code === 'ENOTFOUND' || code === 'UND_ERR_CONNECT_TIMEOUT'
-  )
 }

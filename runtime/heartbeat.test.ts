@@ -1,17 +1,22 @@
 import assert from 'node:assert/strict'
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { decode, encode, maxDatagramBytes, type HeartbeatBody } from './heartbeat.ts'
+import { decode, encode, type Header, HeartbeatSender, maxDatagramBytes, type Report } from './heartbeat.ts'
 
 const key = 'a control token of the world'
-const controllerBody: HeartbeatBody = {
+const header: Header = {
   from: 'controller',
-  dataSet: 'stock',
   region: a,
-  incarnation: 'one',
-  seq: 7,
+  incarnation: '00000000-0000-0000-0000-000000000000',
+  seq: Number.MAX_SAFE_INTEGER,
   hybrid: '018bcfe568000000',
+}
+const controllerReport: Report = {
+  dataSet: 'stock',
+  sentMs: 1000,
   lateMs: 1.5,
   epoch: 3,
   holdsEpoch: true,
@@ -21,16 +26,10 @@ const controllerBody: HeartbeatBody = {
   local: { app: true, postgres: true, redis: true, kafka: false, objects: false },
 }
 const lsn = 'FFFFFFFF/FFFFFFFF'
-const largestAgentBody: HeartbeatBody = {
-  from: 'agent',
+const largestAgentReport: Report = {
   dataSet: 'twelveletter',
-  region: a,
-  incarnation: '00000000-0000-0000-0000-000000000000',
-  seq: Number.MAX_SAFE_INTEGER,
-  hybrid: 'ffffffffffffffff',
+  lateMs: 100_000,
   status: {
-    region: a,
-    incarnation: '00000000-0000-0000-0000-000000000000',
     state: 'rewinding',
     promised: 1_000_000,
     consistent: false,
@@ -50,35 +49,58 @@ const largestAgentBody: HeartbeatBody = {
   },
 }
 
+const [datagram = Buffer.alloc(0)] = encode(header, [controllerReport], key)
+
 void test('what was encoded is decoded', () => {
-  const { mac, ...rest } = decode(encode(controllerBody, key), key) ?? assert.fail('not decoded')
-  assert.match(mac, /^[0-9a-f]{64}$/)
-  assert.deepEqual(rest, controllerBody)
+  assert.deepEqual(decode(datagram, key), [{ ...header, ...controllerReport }])
 })
 
-void test('the largest heartbeat of an agent fits into a datagram', () => {
-  assert.ok(encode(largestAgentBody, key).length <= maxDatagramBytes)
+void test('the largest heartbeats of an agent are split into datagrams that fit', () => {
+  const names = ['one', 'two', 'three', 'twelveletter']
+  const datagrams = encode(
+    { ...header, from: 'agent' },
+    names.map((dataSet) => ({ ...largestAgentReport, dataSet })),
+    key,
+  )
+  assert.ok(datagrams.every(({ length }) => length <= maxDatagramBytes))
+  assert.deepEqual(
+    datagrams.flatMap((each) => decode(each, key)).map(({ dataSet }) => dataSet),
+    names,
+  )
+})
+
+void test('the data sets of a process share a datagram', async () => {
+  await using socket = createSocket('udp4')
+  await once(socket.bind(0, '127.0.0.1'), 'listening')
+  const sender = new HeartbeatSender({ sender: header, addresses: ['127.0.0.1'], port: socket.address().port, key })
+  for (const names of [['orders', 'stock', 'users'], ['stock']]) {
+    for (const dataSet of names) sender.send({ ...controllerReport, dataSet })
+    const [received] = (await once(socket, 'message')) as [Buffer]
+    assert.deepEqual(
+      decode(received, key).map(({ dataSet }) => dataSet),
+      names,
+    )
+  }
 })
 
 void test('another key, or any changed byte, is refused', () => {
-  const datagram = encode(controllerBody, key)
-  assert.equal(decode(datagram, 'another key'), null)
+  assert.deepEqual(decode(datagram, 'another key'), [])
   fc.assert(
     fc.property(fc.nat(datagram.length - 1), fc.integer({ min: 1, max: 255 }), (at, change) => {
       const changed = Buffer.from(datagram)
       changed[at] = (changed[at] ?? 0) ^ change
-      assert.equal(decode(changed, key), null)
+      assert.deepEqual(decode(changed, key), [])
     }),
   )
 })
 
 void test('noise is refused', () => {
-  fc.assert(fc.property(fc.uint8Array(), (noise) => decode(Buffer.from(noise), key) === null))
+  fc.assert(fc.property(fc.uint8Array(), (noise) => decode(Buffer.from(noise), key).length === 0))
 })
 
 void test('a heartbeat that would not fit is an error', () => {
   assert.throws(
-    () => encode({ ...controllerBody, incarnation: 'x'.repeat(1400) }, key),
+    () => encode({ ...header, incarnation: 'x'.repeat(1400) }, [controllerReport], key),
     /expected a heartbeat of at most 1400 bytes, saw \d+/,
   )
 })

@@ -1,43 +1,86 @@
-// Heartbeat datagrams: JSON whose last field is the HMAC-SHA256 (hex) of everything before it, under the control token.
+// Heartbeat datagrams. One carries the heartbeats of all data sets of a process: 32 bytes of HMAC-SHA256 under the control token, then
+// the signed JSON array [header, ...reports].
 import { createHmac, timingSafeEqual } from 'node:crypto'
+import { createSocket, type Socket } from 'node:dgram'
 import { heartbeat, type AgentHeartbeat, type Heartbeat, type ControllerHeartbeat } from '#protocol/heartbeat.ts'
+import { hybridClock } from './hybrid-clock.ts'
 
-/** A heartbeat before it is signed. */
-export type HeartbeatBody = Omit<AgentHeartbeat, 'mac'> | Omit<ControllerHeartbeat, 'mac'>
+/** The fields that all heartbeats in a datagram share. */
+export type Header = Pick<Heartbeat, 'from' | 'region' | 'incarnation' | 'seq' | 'hybrid'>
+/** The fields of one data set. */
+export type Report =
+  | Omit<ControllerHeartbeat, keyof Header>
+  | (Omit<AgentHeartbeat, keyof Header | 'status'> & { status: Omit<AgentHeartbeat['status'], keyof Header> })
 
 /** One that stays whole on every path: no fragments, whose loss would look like a lost heartbeat. */
 export const maxDatagramBytes = 1400
+const macBytes = 32
 
-const seal = /^(\{.*),"mac":"([0-9a-f]{64})"\}$/s
-
-function sign(text: string, key: string): Buffer {
-  return createHmac('sha256', key).update(text).digest()
+function sign(body: Buffer, key: string): Buffer {
+  return createHmac('sha256', key).update(body).digest()
 }
 
 /**
- * @throws RangeError if the datagram would exceed `maxDatagramBytes`
+ * @returns one datagram, or several if the reports together exceed `maxDatagramBytes`
+ * @throws RangeError if a single report does not fit
  */
-export function encode(body: HeartbeatBody, key: string): Buffer {
-  const text = JSON.stringify(body)
-  const datagram = Buffer.from(`${text.slice(0, -1)},"mac":"${sign(text, key).toString('hex')}"}`)
-  if (datagram.length > maxDatagramBytes)
-    throw new RangeError(`expected a heartbeat of at most ${maxDatagramBytes} bytes, saw ${datagram.length}`)
-  return datagram
+export function encode(header: Header, reports: readonly Report[], key: string): Buffer[] {
+  const body = Buffer.from(JSON.stringify([header, ...reports]))
+  const bytes = macBytes + body.length
+  if (bytes <= maxDatagramBytes) return [Buffer.concat([sign(body, key), body])]
+  if (reports.length <= 1)
+    throw new RangeError(`expected a heartbeat of at most ${maxDatagramBytes} bytes, saw ${bytes}`)
+  const half = Math.ceil(reports.length / 2)
+  return [reports.slice(0, half), reports.slice(half)].flatMap((part) => encode(header, part, key))
 }
 
-/**
- * The heartbeat in a datagram; null if it is malformed or not signed with `key`. Whether it is newer than the last one is the
- * receiver's to judge (`incarnation`, `seq`).
- */
-export function decode(datagram: Buffer, key: string): Heartbeat | null {
-  const match = seal.exec(datagram.toString('utf8'))
-  if (match === null) return null
-  const expected = sign(`${match[1]}}`, key)
-  if (!timingSafeEqual(expected, Buffer.from(match[2] ?? '', 'hex'))) return null
+/** Returns the heartbeats in a datagram, or none if it is malformed or not signed with `key`. The receiver checks their order. */
+export function decode(datagram: Buffer, key: string): Heartbeat[] {
+  const body = datagram.subarray(macBytes)
+  if (body.length === 0 || !timingSafeEqual(sign(body, key), datagram.subarray(0, macBytes))) return []
   try {
-    const parsed = heartbeat.safeParse(JSON.parse(datagram.toString('utf8')))
-    return parsed.success ? parsed.data : null
+    const [header, ...reports] = JSON.parse(body.toString()) as [Header, ...Report[]]
+    return reports.map((report) => {
+      if ('status' in report) Object.assign(report.status, { region: header.region, incarnation: header.incarnation })
+      return heartbeat.parse(Object.assign(report, header))
+    })
   } catch {
-    return null
+    return []
+  }
+}
+
+export interface SenderOptions {
+  readonly sender: Pick<Header, 'from' | 'region' | 'incarnation'>
+  /** IPv4 addresses, not names: a slow resolver must not delay a heartbeat. */
+  readonly addresses: readonly string[]
+  readonly port: number
+  readonly key: string
+}
+
+/** Sends the heartbeats of a process. Reports from the same synchronous run share a datagram; the latest of each data set wins. */
+export class HeartbeatSender {
+  readonly #socket: Socket = createSocket({ type: 'udp4', lookup: (address, _, found) => found(null, address, 4) })
+  readonly #options: SenderOptions
+  readonly #pending = new Map<string, Report>()
+  #seq = 0
+
+  constructor(options: SenderOptions) {
+    this.#options = options
+    // An unreachable peer must not end the process.
+    this.#socket.on('error', () => undefined).unref()
+  }
+
+  send(report: Report): void {
+    if (this.#pending.size === 0) queueMicrotask(() => this.#flush())
+    this.#pending.set(report.dataSet, report)
+  }
+
+  #flush(): void {
+    const { sender, addresses, port, key } = this.#options
+    const reports = [...this.#pending.values()]
+    this.#pending.clear()
+    this.#seq += 1
+    for (const datagram of encode({ ...sender, seq: this.#seq, hybrid: hybridClock.next() }, reports, key))
+      for (const address of addresses) this.#socket.send(datagram, port, address)
   }
 }

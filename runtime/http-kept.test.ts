@@ -54,6 +54,11 @@ test('a call that matters finds an open connection at rest, also while one is be
     hanging.resolve({})
     await warming
     assert.equal(connections, 2)
+    assert.equal(warm.warmEveryMs, 10_000)
+    const lost = new Promise((resolve) => warm.ready.once('disconnect', resolve))
+    listener.server.closeAllConnections()
+    await lost
+    assert.equal(warm.warmEveryMs, 2000)
   } finally {
     await listener.close()
   }

@@ -51,6 +51,18 @@ const dispatcher = keptConnections()
 export class WarmConnections {
   #resting = keptConnections()
   #warming = keptConnections()
+  /** Number of sets that may lack a connection. */
+  #cold = 2
+
+  constructor() {
+    const lost = (): void => void (this.#cold = 2)
+    for (const set of [this.#resting, this.#warming]) set.on('disconnect', lost).on('connectionError', lost)
+  }
+
+  /** How often to call `warm`, ms: rarely, unless a connection was lost. */
+  get warmEveryMs(): number {
+    return this.#cold > 0 ? 2000 : 10_000
+  }
 
   /** For a call that matters. */
   get ready(): Dispatcher {
@@ -59,6 +71,7 @@ export class WarmConnections {
 
   /** @param ask makes short calls by the connections it is given, and never rejects; to be done well before the next turn */
   async warm(ask: (connections: Dispatcher) => Promise<unknown>): Promise<void> {
+    this.#cold = Math.max(0, this.#cold - 1)
     const turn = this.#resting
     this.#resting = this.#warming
     this.#warming = turn

@@ -79,7 +79,7 @@ export function pgbackrest(
     value,
   ])
   const env = { LC_ALL: 'C', PATH: '/usr/bin:/bin', ...Object.fromEntries(variables) } as Record<string, string>
-  const command = ['-n', isUrgent === true ? '0' : '10', 'pgbackrest', '--no-config', ...argv]
+  const command = ['-n', isUrgent === true ? '5' : '15', 'pgbackrest', '--no-config', ...argv]
   return new Promise((resolve, reject) => {
     execFile('nice', command, { ...spawning, env, cwd: '/', maxBuffer: 2 ** 26 }, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout)

@@ -115,7 +115,7 @@ export class Lane {
           site,
           archive: this.archive,
           nodeOf: (other) => this.agents[replicas.indexOf(other)] as Agent,
-          sendHeartbeat: (status) => this.#sendAgentHeartbeat(site, status),
+          sendHeartbeat: (status, lateMs) => this.#sendAgentHeartbeat(site, status, lateMs),
         }),
     )
     this.gates = each(
@@ -200,8 +200,8 @@ export class Lane {
 
   // ---- between the parts
 
-  #sendAgentHeartbeat(site: number, status: AgentStatus): void {
-    const input = { kind: 'agent-heartbeat', region: status.region, status } as const
+  #sendAgentHeartbeat(site: number, status: AgentStatus, lateMs: number): void {
+    const input = { kind: 'agent-heartbeat', region: status.region, status, lateMs } as const
     this.#seq += 1
     const seq = this.#seq
     for (const controller of this.controllers)

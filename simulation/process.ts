@@ -1,4 +1,6 @@
 // A process of the simulated world: killed, frozen, late. What comes to a frozen one lies in its sockets until the thaw.
+import { heartbeatIntervalMs } from '#protocol/heartbeat.ts'
+import type { Beat } from '#runtime/beat.ts'
 import type { Chance } from '#runtime/chance.ts'
 import type { Timeline } from './timeline.ts'
 
@@ -98,6 +100,16 @@ export class Process {
       this.#timeline.at(periodMs, due)
     })
     this.#timeline.at(dueMs - this.now, due)
+  }
+
+  /** The model of runtime/beat.ts, with a random phase. */
+  onBeat(listener: (beat: Beat) => void): void {
+    let previousMs = -Infinity
+    const isDue = (periodMs: number): boolean => Math.floor(this.now / periodMs) > Math.floor(previousMs / periodMs)
+    this.every(heartbeatIntervalMs, (lateMs) => {
+      listener({ lateMs, isDue })
+      previousMs = this.now
+    })
   }
 
   #timer(task: Task): Task {

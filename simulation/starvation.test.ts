@@ -25,7 +25,10 @@ for (const regions of [[a], [a, b, c]])
   })
 
 test('the loss of a starved region is detected within 750 ms, and within 350 ms once the starvation is over', () => {
-  for (const [recoveryMs, limitMs] of [[0, 750], [12_000, 350]] as const) {
+  for (const [recoveryMs, limitMs] of [
+    [0, 750],
+    [12_000, 350],
+  ] as const) {
     const story = StoryWorld.steady()
     const heal = starve(story.world, [site(a)], 500)
     story.run(6000)

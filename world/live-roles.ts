@@ -4,7 +4,7 @@ import { judgeHeldRole, judgeRole, latestAgents, roleLabel, type Resource, type 
 import { statusOf } from './status.ts'
 import { serviceLabel, siteLabel, worldLabel } from './docker/world-containers.ts'
 
-/** An agent heartbeats ten times a second; what is older says nothing of now. */
+/** An agent heartbeats at least five times a second; what is older says nothing of now. */
 const agentsWithinMs = 2000
 
 export interface LiveFinding extends RoleFinding {

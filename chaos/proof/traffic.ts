@@ -7,7 +7,7 @@ import { linkName, type Link } from './targets.ts'
 import { linkCounters, linksState } from '#world/view/wan-calls.ts'
 
 const lookEveryMs = 150
-/** Heartbeats go ten times a second, so what has its own traffic has shown it by then. */
+/** Heartbeats go at least five times a second, so what has its own traffic has shown it by then. */
 const ownTrafficMs = 300
 
 type Count = 'packets' | 'dropped' | 'reordered' | 'bytes'

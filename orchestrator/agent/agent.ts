@@ -2,12 +2,15 @@
 import { execFileSync } from 'node:child_process'
 import { effectiveHistory } from './core/history.ts'
 import { followerRegion } from './core/decisions.ts'
+import { paceOf } from './core/pacing.ts'
 import type { AgentStatus } from '#protocol/agent.ts'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
-import { electorateOf, otherRegions } from '#protocol/layout.ts'
+import { otherRegions } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
+import { onBeat } from '#runtime/beat.ts'
 import type { Secrets, SiteConfig } from '#runtime/config.ts'
 import { EventLog } from '#runtime/event-log.ts'
+import type { HeartbeatSender } from '#runtime/heartbeat.ts'
 import type { Log } from '#runtime/log.ts'
 import type { Reign } from './archive.ts'
 import { Backups } from './backups.ts'
@@ -17,13 +20,17 @@ import { Node } from './node.ts'
 import { clusterOf, paths } from './paths.ts'
 import { Peers } from './peers.ts'
 import { postgresAccount } from './postgres-server.ts'
-import { Probe } from './probe.ts'
+import { openProbeSession, Probe } from './probe.ts'
 import { killPostgres } from './processes.ts'
 import { ReplicationLink } from './replication-link.ts'
 import { diskRoomOf, type Room } from './room.ts'
 import { createRoutes } from './routes.ts'
 import { writeClusterConfig, writeHostRules } from './settings.ts'
 import { prepareVolume } from './volume.ts'
+import { within } from './waits.ts'
+
+/** How long GET /status waits for a new sample before it answers with the last one. */
+const freshSampleMs = 50
 
 export type AgentOptions = {
   config: SiteConfig<Region>
@@ -33,6 +40,7 @@ export type AgentOptions = {
   incarnation: string
   /** On the disk that all data sets share. */
   room: Pick<Room, 'isShort'>
+  sender: HeartbeatSender
   log: Log
 }
 
@@ -93,8 +101,11 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     tell: (notice) => (config.streamAhead ? peers.tell(notice) : undefined),
   })
   const status = statusTeller(options, node, system)
-  heartbeats = new Heartbeats(electorateOf(config), dataSet, secrets.control, status, log)
-  const probe = new Probe(cluster, node.server, (sample, beganMs) => node.observe(sample, beganMs))
+  const probe = new Probe(
+    () => openProbeSession(cluster),
+    node.server,
+    (sample, beganMs) => node.observe(sample, beganMs),
+  )
   const metrics = createAgentMetrics(status, () => diskRoomOf(paths.volume))
   const server = createRoutes({
     token: secrets.control,
@@ -103,7 +114,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     cluster,
     node,
     events,
-    status,
+    // Replication lag is computed from these answers, and the periodic sample of a standby is too old for that.
+    status: () => within(probe.run(), freshSampleMs).then(status),
     metrics,
     log,
   })
@@ -114,9 +126,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   }
   await node.boot()
   await server.listen({ host: '0.0.0.0', port: ports.control })
-  await heartbeats.start()
+  heartbeats = new Heartbeats(options.sender, dataSet.name, status)
+  const stopBeats = onBeat((beat) => {
+    const { heartbeatMs, probeMs } = paceOf(status(), regions, config.commit)
+    heartbeats?.beat(beat, heartbeatMs)
+    if (beat.isDue(probeMs)) void probe.run()
+  })
   peers.start()
-  probe.start()
   log.info({ kept }, 'the agent waits for orders')
   return {
     roomChanged: () => {
@@ -124,12 +140,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       if (room.isShort)
         events.add('agent-disk-full', promised, 'no room for another segment of WAL: Postgres can not go on')
       else events.add('agent-disk-room', promised, 'the disk has room again')
-      heartbeats.now()
+      heartbeats?.now()
     },
     end: async () => {
       await server.close()
-      probe.stop()
-      heartbeats.stop()
+      stopBeats()
+      probe.close()
+      heartbeats = null
       peers.stop()
       await backups.stop()
       await node.shutDown()

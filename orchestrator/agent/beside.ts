@@ -8,6 +8,7 @@ import { Session } from '#runtime/postgres.ts'
 import { Refused } from './core/refused.ts'
 import { type Cluster, paths } from './paths.ts'
 import { type Account, localTarget } from './postgres-server.ts'
+import { niceArguments } from './processes.ts'
 import type { Restored } from './restore.ts'
 import { pause } from './waits.ts'
 
@@ -82,7 +83,12 @@ export class Beside {
     await rm(`${paths.sockets}/.s.PGSQL.${port}.lock`, { force: true })
     const argv = [`--config-file=${paths.settings}`, ...Object.entries(settings).map((pair) => `--${pair.join('=')}`)]
     const env = { LC_ALL: 'C.UTF-8', PATH: '/usr/bin:/bin' }
-    const child = spawn(`${paths.programs}/postgres`, argv, { ...this.#account, cwd: data, env, stdio: 'pipe' })
+    const child = spawn('nice', niceArguments('bulk', 'postgres', argv), {
+      ...this.#account,
+      cwd: data,
+      env,
+      stdio: 'pipe',
+    })
     this.#child = child
     let said = ''
     child.stderr.setEncoding('utf8').on('data', (text: string) => (said = (said + text).slice(-20_000)))

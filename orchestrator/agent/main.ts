@@ -1,9 +1,13 @@
 // The process beside the Postgres of a region: an agent for each data set that the region holds.
 import { randomUUID } from 'node:crypto'
 import { type DataSet, heldIn } from '#protocol/data-set.ts'
+import { electorateOf } from '#protocol/layout.ts'
+import { ports } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
+import { HeartbeatSender } from '#runtime/heartbeat.ts'
 import { createLog } from '#runtime/log.ts'
 import { type Agent, startAgent } from './agent.ts'
+import { findControllers } from './heartbeats.ts'
 import { widenFirstWindow } from './network.ts'
 import { paths } from './paths.ts'
 import { Room } from './room.ts'
@@ -14,6 +18,12 @@ async function main(): Promise<void> {
   const secrets = await loadSecrets(config)
   const incarnation = randomUUID()
   await widenFirstWindow(log)
+  const sender = new HeartbeatSender({
+    sender: { from: 'agent', region: config.site, incarnation },
+    addresses: await findControllers(electorateOf(config), log),
+    port: ports.heartbeat,
+    key: secrets.control,
+  })
   const agents: Agent[] = []
   const dataSets = heldIn(config.dataSets, config.site)
   const room = new Room(paths.volume, dataSets.length, () => {
@@ -31,7 +41,7 @@ async function main(): Promise<void> {
   const start = async (dataSet: DataSet): Promise<void> => {
     const own = log.child({ dataSet: dataSet.name })
     try {
-      agents.push(await startAgent({ config, dataSet, secrets, incarnation, room, log: own }))
+      agents.push(await startAgent({ config, dataSet, secrets, incarnation, room, sender, log: own }))
     } catch (error) {
       own.fatal({ err: error }, (error as Error).message)
     }

@@ -127,11 +127,12 @@ export class Node {
     const isPresent = beganMs >= this.#sourceChangedAtMs && this.#options.link.turnedAway === null
     const sample = seen === null || isPresent ? seen : { ...seen, streaming: false }
     const wasStreaming = this.#sample?.streaming === true
+    const isHealthChanged = (this.#sample === null) !== (sample === null)
     this.#sample = sample
     const { duty, isCopying } = this.#steps
     if (duty.kind === 'follower' && !isCopying && !wasStreaming && sample?.streaming === true)
       this.#options.events.add('agent-streaming', duty.epoch, `streams from ${duty.primary}`)
-    if (wasStreaming !== (sample?.streaming === true)) this.#options.changed()
+    if (isHealthChanged || wasStreaming !== (sample?.streaming === true)) this.#options.changed()
   }
 
   #forgetStream(): void {

@@ -2,11 +2,11 @@
 import { agentStatus, orderFor, timelineReply, type TimelineNotice } from '#protocol/agent.ts'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
+import { onBeat } from '#runtime/beat.ts'
 import { call, WarmConnections } from '#runtime/http.ts'
 import type { Log } from '#runtime/log.ts'
 
 const timeoutMs = 1000
-const warmMs = 2000
 
 export class Peers {
   readonly #others: readonly Region[]
@@ -14,7 +14,7 @@ export class Peers {
   readonly #token: string
   readonly #log: Log
   readonly #connections = new WarmConnections()
-  #timer: NodeJS.Timeout | undefined
+  #stop: () => void = () => {}
 
   constructor(others: readonly Region[], dataSet: DataSet, token: string, log: Log) {
     this.#others = others
@@ -33,11 +33,13 @@ export class Peers {
         await Promise.allSettled(asked)
       })
     void warm()
-    this.#timer = setInterval(() => void warm(), warmMs)
+    this.#stop = onBeat(({ isDue }) => {
+      if (isDue(this.#connections.warmEveryMs)) void warm()
+    })
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#stop()
   }
 
   /** Only saves time: who doesn't learn of it asks Postgres. */

@@ -6,7 +6,7 @@ import { Session, type Target } from '#runtime/postgres.ts'
 import type { Log } from '#runtime/log.ts'
 import type { ServerState } from './core/node-commands.ts'
 import { type Cluster, paths } from './paths.ts'
-import { killPostgres, postgresProcesses, sendSignal } from './processes.ts'
+import { killPostgres, niceArguments, postgresProcesses, sendSignal } from './processes.ts'
 import { pause } from './waits.ts'
 
 export type Account = { uid: number; gid: number }
@@ -73,7 +73,7 @@ export class PostgresServer {
     await rm(`${data}/postmaster.pid`, { force: true })
     await rm(`${data}/recovery.signal`, { force: true })
     await writeFile(`${data}/standby.signal`, '', { mode: 0o600 })
-    const child = spawn(`${paths.programs}/postgres`, [`--config-file=${config}`], {
+    const child = spawn('nice', niceArguments('server', 'postgres', [`--config-file=${config}`]), {
       ...this.account,
       cwd: data,
       stdio: ['ignore', 'inherit', 'inherit'],

@@ -1,12 +1,15 @@
-// The agent's own look at its Postgres, ten times a second over a session of its own: a hung Postgres hangs nothing else.
+// The agent's health check of its Postgres. It has its own session, so that a hung Postgres blocks nothing else.
 import { Session } from '#runtime/postgres.ts'
-import { repeat } from '#runtime/repeat.ts'
 import type { Cluster } from './paths.ts'
 import { localTarget, type PostgresServer } from './postgres-server.ts'
 
-const intervalMs = 100
 /** Postgres that has not answered for so long does not answer. */
 const deadlineMs = 500
+/**
+ * The session outlives the deadline, because starting a backend is the slowest thing to ask of a starved Postgres. It is replaced after
+ * this time, before controllers fail over, in case only its own backend hangs.
+ */
+const abandonMs = 2000
 
 export type Sample = {
   standby: boolean
@@ -24,48 +27,60 @@ const query = `SELECT pg_is_in_recovery() AS standby,
 /** As a value, so that the statement is prepared: planning it ten times a second costs more than running it. */
 const followerStates = ['catchup', 'streaming']
 
-export class Probe {
-  readonly #cluster: Cluster
-  readonly #server: PostgresServer
-  readonly #seen: (sample: Sample | null, beganMs: number) => void
-  #session: Session | null = null
-  #stop: () => void = () => {}
+type ProbeSession = Pick<Session, 'isOpen' | 'query' | 'close'>
 
-  /** @param seen called after each look; null: Postgres did not answer */
-  constructor(cluster: Cluster, server: PostgresServer, seen: (sample: Sample | null, beganMs: number) => void) {
-    this.#cluster = cluster
+export function openProbeSession(cluster: Cluster): Promise<ProbeSession> {
+  return Session.open(localTarget(cluster, 'agent-probe'))
+}
+
+export class Probe {
+  readonly #open: () => Promise<ProbeSession>
+  readonly #server: Pick<PostgresServer, 'state'>
+  readonly #seen: (sample: Sample | null, beganMs: number) => void
+  #session: ProbeSession | null = null
+  #running: Promise<void> | null = null
+
+  /** @param seen receives each sample, or null when a probe fails or misses its deadline */
+  constructor(
+    open: () => Promise<ProbeSession>,
+    server: Pick<PostgresServer, 'state'>,
+    seen: (sample: Sample | null, beganMs: number) => void,
+  ) {
+    this.#open = open
     this.#server = server
     this.#seen = seen
   }
 
-  start(): void {
-    this.#stop = repeat(() => this.#look(), intervalMs)
+  /** Probes once, or joins the probe in progress. Never rejects. */
+  run(): Promise<void> {
+    this.#running ??= this.#sample().finally(() => (this.#running = null))
+    return this.#running
   }
 
-  stop(): void {
-    this.#stop()
+  close(): void {
     this.#session?.close()
+    this.#session = null
   }
 
-  async #look(): Promise<void> {
-    if (this.#server.state !== 'up') {
-      this.#session?.close()
-      this.#session = null
-      return
-    }
+  async #sample(): Promise<void> {
+    if (this.#server.state !== 'up') return this.close()
     const beganMs = performance.now()
+    let isReported = false
+    // A late answer is discarded: a Postgres that is always slow must stay unresponsive.
+    const report = (sample: Sample | null): void => {
+      if (!isReported) this.#seen(sample, beganMs)
+      isReported = true
+    }
+    const deadline = setTimeout(report, deadlineMs, null)
     try {
-      if (this.#session === null || !this.#session.isOpen)
-        this.#session = await Session.open({
-          ...localTarget(this.#cluster, 'agent-probe'),
-          connectTimeoutMs: deadlineMs,
-        })
-      const row = (await this.#session.query(query, [followerStates], deadlineMs)).rows[0]
-      this.#seen((row as unknown as Sample | undefined) ?? null, beganMs)
+      if (this.#session === null || !this.#session.isOpen) this.#session = await this.#open()
+      const row = (await this.#session.query(query, [followerStates], abandonMs)).rows[0]
+      report((row as unknown as Sample | undefined) ?? null)
     } catch {
-      this.#session?.close()
-      this.#session = null
-      this.#seen(null, beganMs)
+      this.close()
+      report(null)
+    } finally {
+      clearTimeout(deadline)
     }
   }
 }

@@ -1,6 +1,6 @@
 // Processes of the container, as /proc shows them: what is left of Postgres, and how often one has gone to sleep.
 import { readdirSync, readFileSync } from 'node:fs'
-import type { Cluster } from './paths.ts'
+import { type Cluster, paths } from './paths.ts'
 import { pause } from './waits.ts'
 
 const names = new Set(['postgres', 'pg_rewind', 'pg_basebackup'])
@@ -65,4 +65,12 @@ export function sendSignal(pid: number, signal: NodeJS.Signals): void {
 export function countSleeps(pid: number): number {
   const status = readOrNull(`/proc/${pid}/status`) ?? ''
   return Number(/^voluntary_ctxt_switches:\s+(\d+)$/m.exec(status)?.[1] ?? 0)
+}
+
+/** Within the container the agent gets the CPU first, since late heartbeats cause failovers; then the server; then bulk copies. */
+const niceness = { server: 5, bulk: 15 }
+
+/** The arguments of nice(1) that run one of Postgres's programs. The program keeps the process ID, and its children inherit the priority. */
+export function niceArguments(work: keyof typeof niceness, program: string, options: readonly string[]): string[] {
+  return ['-n', String(niceness[work]), `${paths.programs}/${program}`, ...options]
 }

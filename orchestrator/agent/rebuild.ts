@@ -5,8 +5,9 @@ import type { Region } from '#protocol/sites.ts'
 import { Session } from '#runtime/postgres.ts'
 import type { Log } from '#runtime/log.ts'
 import { syncFolder } from './durable-state.ts'
-import { type Cluster, paths } from './paths.ts'
+import type { Cluster } from './paths.ts'
 import type { Account } from './postgres-server.ts'
+import { niceArguments } from './processes.ts'
 import { connection } from './settings.ts'
 import { within } from './waits.ts'
 
@@ -21,7 +22,7 @@ async function run(
   signal: AbortSignal,
 ): Promise<Ended> {
   signal.throwIfAborted()
-  const child = spawn(`${paths.programs}/${program}`, options, {
+  const child = spawn('nice', niceArguments('bulk', program, options), {
     ...account,
     cwd: folder,
     stdio: ['ignore', 'pipe', 'pipe'],

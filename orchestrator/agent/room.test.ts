@@ -13,7 +13,7 @@ void test('a disk without room for a segment of WAL is short, until there is roo
     '/data',
     1,
     (isShort) => told.push(isShort),
-    () => Promise.resolve(free.shift() ?? null),
+    () => free.shift() ?? null,
   )
   room.start()
   while (free.length > 0) {

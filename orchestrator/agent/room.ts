@@ -1,8 +1,9 @@
 // Watches the room on the node's disk. A Postgres whose next segment of WAL can't be written may answer questions for long,
 // while it refuses whatever needs a new page, and ends when it needs that segment: it counts as one that doesn't answer.
+import { statfsSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import type { DiskRoom } from '#protocol/room.ts'
-import { repeat } from '#runtime/repeat.ts'
+import { onBeat } from '#runtime/beat.ts'
 
 const intervalMs = 200
 /** A segment of WAL for each data set, and what the agent itself keeps. */
@@ -15,11 +16,14 @@ export async function diskRoomOf(path: string): Promise<DiskRoom> {
 }
 
 /** @returns null for a disk that can't even be asked: that shows in Postgres itself */
-async function freeBytesOn(path: string): Promise<number | null> {
-  return diskRoomOf(path).then(
-    ({ freeBytes }) => freeBytes,
-    () => null,
-  )
+function freeBytesOn(path: string): number | null {
+  try {
+    // The call reads in-memory counters; the thread pool would add two wake-ups.
+    const { bavail, bsize } = statfsSync(path)
+    return bavail * bsize
+  } catch {
+    return null
+  }
 }
 
 export class Room {
@@ -43,15 +47,17 @@ export class Room {
   }
 
   start(): void {
-    this.#stop = repeat(() => this.#look(), intervalMs)
+    this.#stop = onBeat(({ isDue }) => {
+      if (isDue(intervalMs)) this.#look()
+    })
   }
 
   stop(): void {
     this.#stop()
   }
 
-  async #look(): Promise<void> {
-    const freeBytes = await this.#freeBytesOn(this.#path)
+  #look(): void {
+    const freeBytes = this.#freeBytesOn(this.#path)
     if (freeBytes === null) return
     const isShort = freeBytes < this.#leastBytes
     if (isShort === this.#isShort) return

@@ -33,7 +33,7 @@ export type RouteOptions = {
   cluster: Cluster
   node: Node
   events: EventLog
-  status: () => AgentStatus
+  status: () => Promise<AgentStatus>
   metrics: AgentMetrics
   log: Log
 }

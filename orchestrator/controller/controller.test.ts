@@ -17,7 +17,6 @@ function portsWith(store: Pick<Ports['store'], 'read'>): Ports {
   return {
     heartbeats: { send: () => {} },
     calls: {
-      warm: neverCalled,
       provision: neverCalled,
       restore: neverCalled,
       confirm: neverCalled,
@@ -43,7 +42,7 @@ function portsWith(store: Pick<Ports['store'], 'read'>): Ports {
       ...store,
     },
     publisher: { writeRegion: () => {} },
-    probes: { ask: neverCalled, close: () => {} },
+    probes: neverCalled,
     events: new EventLog('controller', a, 'orders', log),
     log,
   }

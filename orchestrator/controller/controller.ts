@@ -3,19 +3,21 @@ import type { Registry } from 'prom-client'
 import type { Heartbeat } from '#protocol/heartbeat.ts'
 import type { ControllerStatus, MoveReply } from '#protocol/controller.ts'
 import type { Region } from '#protocol/sites.ts'
+import { onBeat } from '#runtime/beat.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import type { EventLog } from '#runtime/event-log.ts'
+import type { HeartbeatSender } from '#runtime/heartbeat.ts'
 import type { Log } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { carryOut, type Performer } from '#runtime/procedure.ts'
 import type { Effect } from './core/effects.ts'
 import type { Input } from './core/inputs.ts'
 import { type ControllerCommands, isTold, obey, type Told } from './core/obey.ts'
-import { rounds, type Settings, timings } from './core/settings.ts'
-import { heartbeatOf, isPostgresWell, isReadDue } from './core/tell.ts'
+import { dueTasks, nextTickMs, type Task } from './core/pacing.ts'
+import { type Settings, timings } from './core/settings.ts'
+import { heartbeatOf, isPostgresWell } from './core/tell.ts'
 import { initialState, ownEpoch, type State } from './core/state.ts'
 import { step } from './core/step.ts'
-import type { Heartbeats } from './heartbeats.ts'
 import { Lateness } from './core/lateness.ts'
 import type { LocalProbes } from './probes.ts'
 import type { Calls } from './calls.ts'
@@ -23,12 +25,9 @@ import type { EpochStore } from './epoch-store.ts'
 import type { Publisher } from './publish.ts'
 import { ControllerMetrics } from './metrics.ts'
 
-/** Of the two sets of connections in turn. */
-const warmMs = 2000
-
 export interface Ports {
-  readonly heartbeats: Pick<Heartbeats, 'send'>
-  readonly calls: Pick<Calls, keyof Calls>
+  readonly heartbeats: Pick<HeartbeatSender, 'send'>
+  readonly calls: Omit<Calls, 'warm'>
   readonly store: Pick<EpochStore, keyof EpochStore>
   readonly publisher: Pick<Publisher, keyof Publisher>
   readonly probes: LocalProbes
@@ -39,11 +38,19 @@ export interface Ports {
 export class Controller {
   readonly #settings: Settings
   readonly #ports: Ports
-  readonly #lateness = new Lateness(rounds.tickMs)
+  readonly #lateness = new Lateness()
   readonly #metrics: ControllerMetrics
   readonly #performer: Performer<ControllerCommands>
   readonly #requests = new Map<string, (reply: MoveReply) => void>()
-  readonly #ended = new AbortController()
+  readonly #tasks: Readonly<Record<Task, () => Promise<void> | void>> = {
+    heartbeat: () => this.#heartbeat(),
+    probe: () => this.#probe(),
+    lease: () => this.#renewLease(),
+    leader: () => this.#leader(),
+    read: () => this.#read(),
+  }
+  readonly #running = new Set<Task>()
+  #extraTick: { readonly atMs: number; readonly timer: NodeJS.Timeout } | null = null
   #state: State
   #requestCount = 0
 
@@ -59,21 +66,13 @@ export class Controller {
     this.#performer = this.#commands()
   }
 
+  /** Runs until the process ends. */
   start(): void {
-    this.#every(rounds.tickMs, () => this.#take({ kind: 'tick', lateMs: this.#lateness.tick(monotonicMs()) }))
-    this.#every(rounds.heartbeatMs, () => this.#heartbeat())
-    this.#loop(rounds.probeMs, async () => this.#probe())
-    this.#loop(warmMs, async () => this.#ports.calls.warm())
-    this.#loop(rounds.leaseMs, async () => this.#renewLease())
-    this.#loop(rounds.leaderMs, async () => this.#leader())
-    this.#loop(rounds.readAgainMs, async () => {
-      if (isReadDue(this.#state, monotonicMs())) await this.#read()
+    this.#runTasks(() => true)
+    onBeat(({ lateMs, isDue }) => {
+      this.#tick(lateMs)
+      this.#runTasks(isDue)
     })
-  }
-
-  stop(): void {
-    this.#ended.abort()
-    this.#ports.probes.close()
   }
 
   get metrics(): Registry {
@@ -83,7 +82,12 @@ export class Controller {
   received(heartbeat: Heartbeat): void {
     this.#metrics.received(heartbeat, monotonicMs())
     if (heartbeat.from === 'agent')
-      this.#take({ kind: 'agent-heartbeat', region: heartbeat.region, status: heartbeat.status })
+      this.#take({
+        kind: 'agent-heartbeat',
+        region: heartbeat.region,
+        status: heartbeat.status,
+        lateMs: heartbeat.lateMs,
+      })
     else this.#take({ kind: 'controller-heartbeat', heartbeat })
   }
 
@@ -141,9 +145,21 @@ export class Controller {
   }
 
   #take(input: Input): void {
-    const { state, effects } = step(this.#state, input, monotonicMs())
+    const now = monotonicMs()
+    const { state, effects } = step(this.#state, input, now)
     this.#state = state
     for (const effect of effects) this.#perform(effect)
+    const atMs = nextTickMs(state, now)
+    if (atMs >= (this.#extraTick?.atMs ?? Infinity)) return
+    clearTimeout(this.#extraTick?.timer)
+    const timer = setTimeout(() => this.#tick(monotonicMs() - atMs), Math.ceil(atMs - now)).unref()
+    this.#extraTick = { atMs, timer }
+  }
+
+  #tick(lateMs: number): void {
+    clearTimeout(this.#extraTick?.timer)
+    this.#extraTick = null
+    this.#take({ kind: 'tick', lateMs: this.#lateness.observe(monotonicMs(), lateMs) })
   }
 
   #perform(effect: Effect): void {
@@ -209,11 +225,12 @@ export class Controller {
   }
 
   #heartbeat(): void {
-    this.#ports.heartbeats.send(heartbeatOf(this.#state, monotonicMs()))
+    const { region: _region, incarnation: _incarnation, ...report } = heartbeatOf(this.#state, monotonicMs())
+    this.#ports.heartbeats.send({ dataSet: this.#settings.dataSet, ...report })
   }
 
   async #probe(): Promise<void> {
-    const found = await this.#ports.probes.ask()
+    const found = await this.#ports.probes()
     this.#take({ kind: 'local', probes: { ...found, postgres: isPostgresWell(this.#state, monotonicMs()) } })
   }
 
@@ -234,20 +251,13 @@ export class Controller {
     this.#take({ kind: 'etcd-leader', leader: await this.#ports.store.leader() })
   }
 
-  #every(periodMs: number, work: () => void): void {
-    const timer = setInterval(work, periodMs)
-    this.#ended.signal.addEventListener('abort', () => clearInterval(timer))
-  }
-
-  /** One run at a time, begun at once and then each `periodMs`; a failed one is only logged. */
-  #loop(periodMs: number, work: () => Promise<void>): void {
-    let running = false
-    const run = (): void => {
-      if (running) return
-      running = true
-      this.#quietly(work().finally(() => (running = false)))
+  /** Skips a task whose previous run has not ended. Failures are only logged. */
+  #runTasks(isDue: (periodMs: number) => boolean): void {
+    for (const task of dueTasks(this.#state, monotonicMs(), isDue)) {
+      const run = this.#running.has(task) ? undefined : this.#tasks[task]()
+      if (run === undefined) continue
+      this.#running.add(task)
+      this.#quietly(run.finally(() => this.#running.delete(task)))
     }
-    run()
-    this.#every(periodMs, run)
   }
 }

@@ -8,9 +8,9 @@ import { carryOut, type Performer } from '#runtime/procedure.ts'
 import { Waiting } from '#runtime/waiting.ts'
 import type { SwapOutcome } from './core/inputs.ts'
 import { type Change, type Granted, type LeaseCommands, LeaseSteps } from './core/lease-steps.ts'
-import { callLimits, timings } from './core/settings.ts'
+import { callLimits, swapLimitMs, timings } from './core/settings.ts'
 
-const { etcdMs: timeoutMs, swapMs: swapTimeoutMs } = callLimits
+const { etcdMs: timeoutMs } = callLimits
 
 export interface RecordReading {
   readonly askedMs: number
@@ -123,7 +123,7 @@ export class EpochStore {
       ...(holder === null ? [] : [{ key: this.#holderKey(holder), value: owner, leaseId }]),
     ]
     try {
-      const reply = await this.#etcd.swap(this.#epochKey, expect, puts, swapTimeoutMs)
+      const reply = await this.#etcd.swap(this.#epochKey, expect, puts, swapLimitMs(expect))
       return reply.done ? { result: 'won', revision: reply.revision, leaseId } : { result: 'lost' }
     } catch (error) {
       return { result: 'unknown', reason: messageOf(error) }

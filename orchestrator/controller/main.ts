@@ -2,17 +2,19 @@
 import { randomUUID } from 'node:crypto'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import { successorsOf } from '#protocol/failover-policy.ts'
-import { electorateOf, otherElectors } from '#protocol/layout.ts'
-import { ports } from '#protocol/sites.ts'
+import { addressOf, electorateOf, otherElectors } from '#protocol/layout.ts'
+import { ports, regionHosts } from '#protocol/sites.ts'
+import { onBeat } from '#runtime/beat.ts'
 import { loadElectorConfig, loadSecrets } from '#runtime/config.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Etcd } from '#runtime/etcd.ts'
+import { HeartbeatSender } from '#runtime/heartbeat.ts'
 import { WarmConnections } from '#runtime/http.ts'
 import { EventLog } from '#runtime/event-log.ts'
 import { createLog } from '#runtime/log.ts'
 import { dataSetSettings, type Settings } from './core/settings.ts'
-import { Heartbeats } from './heartbeats.ts'
-import { createLocalProbes, nothingToProbe } from './probes.ts'
+import { receiveHeartbeats } from './heartbeats.ts'
+import { createLocalProbes, nothingToProbe, watchStores } from './probes.ts'
 import { Calls } from './calls.ts'
 import { EpochStore } from './epoch-store.ts'
 import { Publisher } from './publish.ts'
@@ -25,9 +27,17 @@ const secrets = await loadSecrets(config)
 const incarnation = randomUUID()
 // The own member is asked first.
 const members = new Map([region, ...otherElectors(config, region)].map((each) => [each, `etcd.${each}:${ports.etcd}`]))
+const etcd = new Etcd([...members.values()], monotonicMs)
+const heartbeats = new HeartbeatSender({
+  sender: { from: 'controller', region, incarnation },
+  addresses: otherElectors(config, region).map((each) => addressOf(config, region, each, regionHosts.controller)),
+  port: ports.heartbeat,
+  key: secrets.control,
+})
+const storesAlive = watchStores(config, region)
 
 /** Wires configuration, ports and core together. */
-async function startController(dataSet: DataSet): Promise<void> {
+async function createController(dataSet: DataSet): Promise<Controller> {
   const log = createLog('controller', config.logLevel, { site: region, dataSet: dataSet.name })
   const own = portsOf(dataSet)
   const settings: Settings = Object.freeze({
@@ -42,26 +52,19 @@ async function startController(dataSet: DataSet): Promise<void> {
   })
   const connections = new WarmConnections()
   const events = new EventLog('controller', region, dataSet.name, log)
-  const heartbeats = await Heartbeats.open({
-    region,
-    plan: config,
-    port: own.heartbeat,
-    dataSet: dataSet.name,
-    key: secrets.control,
-    onHeartbeat: (heartbeat) => controller.received(heartbeat),
+  const calls = new Calls({
+    regions: dataSet.replicas,
+    dataSet,
+    commit: settings.commit,
+    controlToken: secrets.control,
+    fenceToken: secrets.fence,
+    provisionerToken: secrets.provisioner,
+    connections,
   })
   const controller: Controller = new Controller(settings, {
     heartbeats,
-    calls: new Calls({
-      regions: dataSet.replicas,
-      dataSet,
-      commit: settings.commit,
-      controlToken: secrets.control,
-      fenceToken: secrets.fence,
-      provisionerToken: secrets.provisioner,
-      connections,
-    }),
-    store: new EpochStore(new Etcd([...members.values()], monotonicMs), settings.dataSet, members),
+    calls,
+    store: new EpochStore(etcd, settings.dataSet, members),
     publisher: new Publisher({
       regions,
       dataSet,
@@ -70,15 +73,22 @@ async function startController(dataSet: DataSet): Promise<void> {
       onTaken: (epoch, primary) => controller.steered(epoch, primary),
       onFailed: (host, reason) => log.debug({ host, reason }, 'not told'),
     }),
-    probes: dataSet.replicas.includes(region) ? createLocalProbes(config, region, own.app) : nothingToProbe,
+    probes: dataSet.replicas.includes(region) ? createLocalProbes(region, own.app, storesAlive) : nothingToProbe,
     events,
     log,
   })
   const server = createServer({ settings, token: secrets.control, port: own.control, controller, events })
   await server.listen({ host: '0.0.0.0', port: own.control })
-  controller.start()
+  void calls.warm()
+  onBeat(({ isDue }) => {
+    if (isDue(connections.warmEveryMs)) void calls.warm()
+  })
   log.info({ incarnation, home: settings.home, commit: settings.commit }, 'controller is up')
+  return controller
 }
 
-for (const dataSet of config.dataSets) await startController(dataSet)
+const controllers = new Map<string, Controller>()
+for (const dataSet of config.dataSets) controllers.set(dataSet.name, await createController(dataSet))
+await receiveHeartbeats(electorateOf(config), secrets.control, controllers)
+for (const controller of controllers.values()) controller.start()
 for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => process.exit(0))

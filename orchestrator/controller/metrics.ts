@@ -1,6 +1,6 @@
 // What a controller's GET /metrics tells. What happens is counted in plain numbers; how things are is asked of its status.
 import { Registry } from 'prom-client'
-import { type Heartbeat, heartbeatIntervalMs } from '#protocol/heartbeat.ts'
+import { type Heartbeat, standbyHeartbeatIntervalMs } from '#protocol/heartbeat.ts'
 import type { ControllerStatus } from '#protocol/controller.ts'
 import type { Region } from '#protocol/sites.ts'
 import { counters, gauge, gauges } from '#runtime/metrics.ts'
@@ -9,7 +9,7 @@ import type { Settings } from './core/settings.ts'
 import type { Goal } from './core/state.ts'
 
 /** A heartbeat that comes later than this after the one before is late. */
-const lateHeartbeatMs = 2 * heartbeatIntervalMs
+const lateHeartbeatMs = 1.2 * standbyHeartbeatIntervalMs
 
 type Kind = Goal['kind']
 type Phase = 'decide' | 'fence' | 'promote' | 'steer'
@@ -208,7 +208,7 @@ export class ControllerMetrics {
     })
     counters(this.registry, {
       name: 'firedrill_controller_heartbeats_late_total',
-      help: 'Heartbeats that came more than two intervals (200 ms) after the one before.',
+      help: 'Heartbeats that came more than 240 ms after the one before.',
       labels: ['from', 'region'],
       values: () => this.#senders.map(({ from, region, late }) => [{ from, region }, late]),
     })

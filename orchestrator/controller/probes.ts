@@ -1,16 +1,19 @@
 // Deep probes of the own region: the app and the derived stores side by side, each with a deadline of its own.
 import { connect, type Socket } from 'node:net'
-import { Agent, request } from 'undici'
 import { type Layout, regionsWith } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, ofStores, stores } from '#protocol/stores.ts'
+import { attempt, createConnections } from '#runtime/attempt.ts'
+import { onBeat } from '#runtime/beat.ts'
 
 /** Long beside the period: a busy machine is slow to answer, and a slow app is not a dead one. A refusal is noticed at once. */
 const deadlineMs = 1500
-const dispatcher = new Agent({ connect: { timeout: deadlineMs }, keepAliveTimeout: 30_000 })
+/** No failover depends on the derived stores. */
+const storeIntervalMs = 4000
+const connections = createConnections()
 
 /** Asks one question over a kept connection; any answer within the deadline counts. */
-export class SocketProbe {
+class SocketProbe {
   readonly #host: string
   readonly #port: number
   readonly #question: Buffer
@@ -41,60 +44,32 @@ export class SocketProbe {
     else socket.destroy()
     return answered
   }
-
-  close(): void {
-    this.#socket?.destroy()
-  }
 }
 
-/** Through its gate, which asks it. */
-async function appAlive(region: Region, port: number): Promise<boolean> {
-  try {
-    const response = await request(`http://gate.${region}:${port}/livez`, {
-      dispatcher,
-      signal: AbortSignal.timeout(deadlineMs),
+type StoresAlive = Readonly<Record<DerivedStore, boolean>>
+
+/** Probes the region's derived stores, which all data sets share. @returns an object that always holds the latest results */
+export function watchStores(layout: Layout, region: Region): StoresAlive {
+  const alive: Record<DerivedStore, boolean> = ofStores(derivedStores, () => false)
+  for (const store of derivedStores.filter((each) => regionsWith(layout, each).includes(region))) {
+    const { port, question } = stores[store].probe
+    const probe = new SocketProbe(`${store}.${region}`, port, Buffer.from(question, 'latin1'))
+    onBeat(({ isDue }) => {
+      if (isDue(storeIntervalMs)) void probe.ask().then((isAlive) => (alive[store] = isAlive))
     })
-    await response.body.dump()
-    return response.statusCode === 200
-  } catch {
-    return false
   }
+  return alive
 }
 
-export interface LocalProbes {
-  ask(): Promise<Readonly<Record<'app' | DerivedStore, boolean>>>
-  close(): void
-}
+export type LocalProbes = () => Promise<StoresAlive & { readonly app: boolean }>
 
 /** Of a site that only votes on the data set. */
-export const nothingToProbe: LocalProbes = {
-  ask: () => Promise.resolve({ app: false, ...ofStores(derivedStores, () => false) }),
-  close: () => undefined,
-}
+export const nothingToProbe: LocalProbes = () =>
+  Promise.resolve({ app: false, ...ofStores(derivedStores, () => false) })
 
-/** @param appPort of the data set's gate */
-export function createLocalProbes(layout: Layout, region: Region, appPort: number): LocalProbes {
-  const probes = ofStores(
-    derivedStores,
-    (store) =>
-      new SocketProbe(
-        `${store}.${region}`,
-        stores[store].probe.port,
-        Buffer.from(stores[store].probe.question, 'latin1'),
-      ),
-  )
-  return {
-    async ask() {
-      const [app, ...alive] = await Promise.all([
-        appAlive(region, appPort),
-        ...derivedStores.map((store) =>
-          regionsWith(layout, store).includes(region) ? probes[store].ask() : Promise.resolve(false),
-        ),
-      ])
-      return { app, ...ofStores(derivedStores, (store) => alive[derivedStores.indexOf(store)] === true) }
-    },
-    close() {
-      for (const store of derivedStores) probes[store].close()
-    },
-  }
+/** Probes the app through its gate. @param appPort of the data set's gate */
+export function createLocalProbes(region: Region, appPort: number, storesAlive: StoresAlive): LocalProbes {
+  const origin = `http://gate.${region}:${appPort}`
+  const request = { origin, method: 'GET', path: '/livez', headers: {}, body: null, timeoutMs: deadlineMs } as const
+  return async () => ({ app: (await attempt(connections, request)).status === 200, ...storesAlive })
 }

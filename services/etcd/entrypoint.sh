@@ -60,7 +60,8 @@ fi
 # Small heap, one thread for Go: the whole store is a few hundred bytes.
 export GOMAXPROCS="${GOMAXPROCS:-1}" GOMEMLIMIT="${GOMEMLIMIT:-48MiB}"
 # Peers are known by name, since a member has another address as seen from each site.
-# Election 1000 ms and heartbeat 100 ms suit 80 ms between regions; a killed leader is replaced in 1 to 2 s.
+# A killed leader is replaced in 1 to 2 s. The heartbeat interval is the longest that etcd allows for this election timeout.
+# Writes are durable in the Raft log, so the backend's commit timer can be slow.
 exec etcd \
   --name "$FIREDRILL_SITE" \
   --data-dir "$data" \
@@ -71,7 +72,8 @@ exec etcd \
   --initial-cluster "$members" \
   --initial-cluster-token "firedrill-${FIREDRILL_WORLD:-default}" \
   --initial-cluster-state "$state" \
-  --heartbeat-interval 100 \
+  --backend-batch-interval 1s \
+  --heartbeat-interval 200 \
   --election-timeout 1000 \
   --pre-vote \
   --snapshot-count 1000 \

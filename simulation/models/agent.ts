@@ -14,6 +14,8 @@ import type {
   Steps as NodeStepsOf,
 } from '#orchestrator/agent/core/node-commands.ts'
 import { NodeSteps } from '#orchestrator/agent/core/node-steps.ts'
+import { paceOf } from '#orchestrator/agent/core/pacing.ts'
+import { Lateness } from '#orchestrator/controller/core/lateness.ts'
 import { Refused } from '#orchestrator/agent/core/refused.ts'
 import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/agent.ts'
 import type { RestoreOrder, RestoreReply } from '#protocol/backups.ts'
@@ -49,10 +51,9 @@ export interface AgentPorts {
   readonly archive: Archive | null
   readonly trace: (site: number, text: string) => void
   readonly nodeOf: (region: Region) => Agent
-  readonly sendHeartbeat: (status: AgentStatus) => void
+  readonly sendHeartbeat: (status: AgentStatus, lateMs: number) => void
 }
 
-const heartbeatMs = 100
 const promotionTimeoutMs = 10_000
 
 /** What Postgres finds when it reads its settings. */
@@ -80,6 +81,7 @@ export class Agent {
   #replaced: readonly WalRecord[] | null = null
   #incarnation = 0
   #isHeartbeatDue = false
+  #lateMs = 0
   #status: AgentStatus | null = null
   #hasCrashed = false
   /** Orders that came before the agent was up. */
@@ -155,7 +157,11 @@ export class Agent {
       for (const order of this.#early ?? []) order()
       this.#early = null
     })
-    this.process.every(heartbeatMs, () => this.#heartbeat())
+    const lateness = new Lateness()
+    this.process.onBeat(({ lateMs, isDue }) => {
+      this.#lateMs = lateness.observe(this.process.now, lateMs)
+      if (isDue(paceOf(this.status(), this.#ports.regions, this.#ports.commit).heartbeatMs)) this.#heartbeat()
+    })
   }
 
   #whenUp(order: () => void): void {
@@ -226,7 +232,7 @@ export class Agent {
   }
 
   #heartbeat(): void {
-    this.#ports.sendHeartbeat(this.status())
+    this.#ports.sendHeartbeat(this.status(), this.#lateMs)
   }
 
   #trace(text: string): void {

@@ -6,8 +6,9 @@ import type { Failure, Input } from '#orchestrator/controller/core/inputs.ts'
 import { Lateness } from '#orchestrator/controller/core/lateness.ts'
 import { type LeaseCommands, LeaseSteps } from '#orchestrator/controller/core/lease-steps.ts'
 import { type ControllerCommands, isTold, obey, type Told } from '#orchestrator/controller/core/obey.ts'
-import { callLimits, rounds, type Settings, timings } from '#orchestrator/controller/core/settings.ts'
-import { heartbeatOf, isPostgresWell, isReadDue } from '#orchestrator/controller/core/tell.ts'
+import { dueTasks, nextTickMs } from '#orchestrator/controller/core/pacing.ts'
+import { callLimits, type Settings, swapLimitMs, timings } from '#orchestrator/controller/core/settings.ts'
+import { heartbeatOf, isPostgresWell } from '#orchestrator/controller/core/tell.ts'
 import { initialState, type State } from '#orchestrator/controller/core/state.ts'
 import { step } from '#orchestrator/controller/core/step.ts'
 import type { FollowReply, PromiseReply } from '#protocol/agent.ts'
@@ -72,7 +73,8 @@ export class Controller {
   readonly region: Region
   readonly #ports: ControllerPorts
   #state: State
-  #lateness = new Lateness(25)
+  #lateness = new Lateness()
+  #extraTickMs = Infinity
   #incarnation = 0
   #seq = 0
   #phase: Phase = 'idle'
@@ -120,10 +122,10 @@ export class Controller {
   }
 
   boot(): void {
-    const { tickMs } = this.#ports
     this.#incarnation += 1
     this.#state = initialState(this.#settings(), this.#now())
-    this.#lateness = new Lateness(tickMs)
+    this.#lateness = new Lateness()
+    this.#extraTickMs = Infinity
     this.#order = new HeartbeatOrder()
     this.#heardMs = new Map()
     this.#waits.forget()
@@ -131,14 +133,22 @@ export class Controller {
     this.#isReading = false
     this.#isRenewing = false
     this.#phase = 'idle'
-    this.process.every(tickMs, () => this.take({ kind: 'tick', lateMs: this.#lateness.tick(this.#now()) }))
-    this.process.every(rounds.heartbeatMs, () => this.#heartbeat())
-    this.process.every(rounds.probeMs, () => this.#probe())
-    this.process.every(rounds.leaseMs, () => this.#renewLease())
-    this.process.every(rounds.leaderMs, () => this.#askLeader())
-    this.process.every(rounds.readAgainMs, () => {
-      if (isReadDue(this.#state, this.#now())) this.#read()
+    const tasks = {
+      heartbeat: () => this.#heartbeat(),
+      probe: () => this.#probe(),
+      lease: () => this.#renewLease(),
+      leader: () => this.#askLeader(),
+      read: () => this.#read(),
+    }
+    this.process.onBeat(({ lateMs, isDue }) => {
+      this.#tick(lateMs)
+      for (const task of dueTasks(this.#state, this.#now(), isDue)) tasks[task]()
     })
+  }
+
+  #tick(lateMs: number): void {
+    this.#extraTickMs = Infinity
+    this.take({ kind: 'tick', lateMs: this.#lateness.observe(this.#now(), lateMs) })
   }
 
   take(input: Input): void {
@@ -151,6 +161,12 @@ export class Controller {
     if (state.move !== before.move || state.hold !== before.hold || state.suspicion !== before.suspicion)
       this.#notePhase()
     for (const effect of effects) this.#perform(effect)
+    const atMs = nextTickMs(this.#state, this.#now(), this.#ports.tickMs)
+    if (atMs >= this.#extraTickMs || !this.process.isUp) return
+    this.#extraTickMs = atMs
+    this.process.after(Math.ceil(atMs - this.#now()), () => {
+      if (this.#extraTickMs === atMs) this.#tick(this.#now() - atMs)
+    })
   }
 
   #notePhase(): void {
@@ -252,7 +268,7 @@ export class Controller {
   #simulatedLease(): Simulated<LeaseCommands> {
     const { etcd, keys } = this.#ports
     const { process } = this
-    const { etcdMs, swapMs } = callLimits
+    const { etcdMs } = callLimits
     const orFail =
       <Reply>(end: Ending<Reply>) =>
       (reply: Reply | null): void =>
@@ -260,7 +276,7 @@ export class Controller {
     return {
       grant: (end) => etcd.grant(process, etcdMs, orFail(end)),
       keepAlive: (end, leaseId) => etcd.keepAlive(process, leaseId, etcdMs, orFail(end)),
-      swap: (end, change) => etcd.swap(process, keys, change, swapMs, end),
+      swap: (end, change) => etcd.swap(process, keys, change, swapLimitMs(change.expect), end),
       until: (end, condition) => this.#waits.until(end, condition, Number.POSITIVE_INFINITY),
     }
   }

@@ -17,7 +17,7 @@ function placesWith(leaderAvoids: readonly Region[]): readonly Region[] {
         { kind: 'controller-heartbeat', heartbeat: controllerHeartbeat({ region, incarnation: `${region}1` }) },
         0,
       )
-      return step(heard, { kind: 'agent-heartbeat', region, status: agentStatus({ region }) }, 0).state
+      return step(heard, { kind: 'agent-heartbeat', lateMs: 0, region, status: agentStatus({ region }) }, 0).state
     },
     initialState(settingsOf({ leaderAvoids }), 0),
   )

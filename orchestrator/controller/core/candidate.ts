@@ -33,7 +33,12 @@ function suspects(state: State, region: Region, suspicion: Suspicion): boolean {
 
 /** Regions, this one included, whose controllers are reachable and suspect the same. */
 export function witnesses(state: State, suspicion: Suspicion, now: number): readonly Region[] {
-  return state.settings.electorate.filter((each) => isReachable(state, each, now) && suspects(state, each, suspicion))
+  return state.settings.electorate.filter(
+    (each) =>
+      isReachable(state, each, now) &&
+      suspects(state, each, suspicion) &&
+      now >= (state.controllers[each]?.votesFromMs ?? now),
+  )
 }
 
 /** How many candidates stand before this controller: they are reachable, could act, and will have seen the same. */
@@ -141,7 +146,8 @@ export function leaderPlaces(state: State, primary: Region, now: number): readon
 export function mayStartFirst(state: State, now: number): boolean {
   const { standbysReady: ready, settings } = state
   if (ready === null || now < state.notBeforeMs || !state.etcdReachable) return false
-  const patienceMs = ready.all ? 0 : timings.firstStartGatherMs
+  const gatherMs = isFit(state, settings.home) ? timings.firstStartGatherMs : timings.firstStartHomeMs
+  const patienceMs = ready.all ? 0 : gatherMs
   return now - ready.sinceMs >= patienceMs + order(settings).indexOf(settings.region) * timings.firstStartStaggerMs
 }
 

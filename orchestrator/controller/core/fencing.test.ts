@@ -219,7 +219,7 @@ test('a promise goes with the disk that it was made on: the new one is asked for
   }
   const heartbeat = (disk: string): Input => {
     const status = agentStatus({ region: b, disk, empty: disk !== 'b' })
-    return { kind: 'agent-heartbeat', region: b, status }
+    return { kind: 'agent-heartbeat', lateMs: 0, region: b, status }
   }
   const come = timings.lastPrimaryMs + 100
   const lost = after(

@@ -345,6 +345,11 @@ function targetOf(state: State, goal: Goal): Region | null {
   return goal.kind === 'first-start' ? state.settings.home : goal.to
 }
 
+function targetWaitMs(state: State, { kind }: Goal): number {
+  if (kind === 'first-start' && isFit(state, state.settings.home)) return timings.firstStartHomeMs
+  return kind === 'failover' ? timings.preferMs : timings.plannedPreferMs
+}
+
 /**
  * A named target is waited for; with commit: async so are further positions, since the greatest loses least. But nobody holds more that
  * was acknowledged than the target of a plan that has every drained write, while new ones are held back.
@@ -352,10 +357,7 @@ function targetOf(state: State, goal: Goal): Region | null {
 function mustWait(state: State, move: Fencing, now: number): boolean {
   const target = targetOf(state, move.goal) ?? awaitedSuccessor(state, move.goal, now)
   const promise = move.promises.find((each) => each.region === target)
-  if (target !== null && promise === undefined) {
-    const limitMs = move.goal.kind === 'failover' ? timings.preferMs : timings.plannedPreferMs
-    if (now - move.sinceMs < limitMs) return true
-  }
+  if (target !== null && promise === undefined && now - move.sinceMs < targetWaitMs(state, move.goal)) return true
   if (state.settings.commit !== 'async') return false
   const isHeld = move.floor !== null && now - move.sinceMs < timings.drainHoldMs - 2 * timings.drainMs
   if (isHeld && promise !== undefined && coversDrain(state, move, promise)) return false

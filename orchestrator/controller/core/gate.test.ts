@@ -120,7 +120,7 @@ function received(before: State, changes: Partial<AgentStatus>, now: number, isL
   } as const
   const status = agentStatus({ ...primary, ...changes })
   const ticked = isLate ? before : step(before, { kind: 'tick', lateMs: 0 }, now).state
-  return step(ticked, { kind: 'agent-heartbeat', region: a, status }, now).state
+  return step(ticked, { kind: 'agent-heartbeat', lateMs: 0, region: a, status }, now).state
 }
 
 void test('what the old primary writes while its successor is chosen is remembered', () => {

@@ -5,8 +5,9 @@ import type { AgentStatus } from '#protocol/agent.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { agentStatus, controllerHeartbeat, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { suspect, suspectableMs } from './health.ts'
+import { suspect as suspectNow, suspectableMs } from './health.ts'
 import type { ReceivedController } from './inputs.ts'
+import { nextTickMs } from './pacing.ts'
 import { initialState, type State } from './state.ts'
 import { step } from './step.ts'
 
@@ -35,11 +36,34 @@ function reportedAt(
 ): State {
   let state = step(initialState(settings, 0), { kind: 'tick', lateMs: 0 }, receivedMs).state
   state = step(state, { kind: 'record', askedMs: 0, record, revision: '7', holders: [] }, receivedMs).state
-  state = step(state, { kind: 'agent-heartbeat', region: a, status }, receivedMs).state
+  state = step(state, { kind: 'agent-heartbeat', lateMs: 0, region: a, status }, receivedMs).state
   return step(state, { kind: 'controller-heartbeat', heartbeat }, receivedMs).state
 }
 
+/** The suspicion of a controller whose ticks were on time. */
+const suspect: typeof suspectNow = (state, now) => suspectNow({ ...state, tickedMs: now }, now)
+
 suite('suspicion', () => {
+  test('the first input after a stall of this process raises no suspicion', () => {
+    const heartbeat = controller({ region: c, holdsEpoch: false })
+    assert.equal(step(reportedAt(1000), { kind: 'controller-heartbeat', heartbeat }, 3000).state.suspicion, null)
+  })
+
+  test('the lateness that an agent or a controller reports widens the limits, by at most 400 ms', () => {
+    const ofAgent = step(reportedAt(1000), { kind: 'agent-heartbeat', lateMs: 9000, region: a, status: agent() }, 1000)
+    for (const state of [ofAgent.state, reportedAt(1000, agent(), controller({ lateMs: 9000 }))]) {
+      assert.equal(suspect(state, 1639), null)
+      assert.equal(suspect(state, 1641)?.rule, 'region-silent')
+    }
+  })
+
+  test('an extra tick is requested only for a limit that expires before the next regular tick', () => {
+    const nextAt = (now: number): number =>
+      nextTickMs(step(reportedAt(1000), { kind: 'tick', lateMs: 0 }, now).state, now)
+    assert.equal(nextAt(1100), Infinity)
+    assert.equal(Math.ceil(nextAt(1200)), 1241)
+  })
+
   test('silence of both is suspected after 240 ms, and not before', () => {
     assert.equal(suspect(reportedAt(1000), 1239), null)
     assert.equal(suspect(reportedAt(1000), 1241)?.rule, 'region-silent')
@@ -48,7 +72,7 @@ suite('suspicion', () => {
   test('silence is told to the others first and acted upon later, and only with a witness', () => {
     const claimsAt = (now: number, witness: boolean): number => {
       const suspects = witness ? [{ region: a, why: 'silent' }] : []
-      let state = step(reportedAt(1000), { kind: 'agent-heartbeat', region: a, status: agent() }, 5000).state
+      let state = step(reportedAt(1000), { kind: 'agent-heartbeat', lateMs: 0, region: a, status: agent() }, 5000).state
       state = step(state, { kind: 'controller-heartbeat', heartbeat: controller() }, 5000).state
       state = step(state, { kind: 'tick', lateMs: 0 }, 5245).state
       assert.equal(state.suspicion?.rule, 'region-silent')
@@ -71,7 +95,7 @@ suite('suspicion', () => {
   test("the agent's own word that Postgres is down counts at once and needs no second witness", () => {
     const { effects } = step(
       reportedAt(1000),
-      { kind: 'agent-heartbeat', region: a, status: agent({ state: 'crashed' }) },
+      { kind: 'agent-heartbeat', lateMs: 0, region: a, status: agent({ state: 'crashed' }) },
       1010,
     )
     const claims = effects.filter((each) => each.kind === 'claim')
@@ -105,7 +129,7 @@ suite('suspicion', () => {
         1000,
       ).state
       for (let now = 1100; now <= 3300; now += 100) {
-        next = step(next, { kind: 'agent-heartbeat', region: a, status: agent() }, now).state
+        next = step(next, { kind: 'agent-heartbeat', lateMs: 0, region: a, status: agent() }, now).state
         next = step(next, { kind: 'controller-heartbeat', heartbeat: dead }, now).state
       }
       return next
@@ -120,7 +144,7 @@ suite('suspicion', () => {
     assert.equal(suspectableMs(state, a, 15_000), 5000)
     assert.equal(suspectableMs(state, null, 15_000), 15_000)
     // It lost its disk, say, and came back 4 s later as an empty standby: those 4 s are not counted.
-    const returned = step(state, { kind: 'agent-heartbeat', region: a, status: agentStatus() }, 9000).state
+    const returned = step(state, { kind: 'agent-heartbeat', lateMs: 0, region: a, status: agentStatus() }, 9000).state
     assert.equal(suspectableMs(returned, a, 9100), 5000)
     // With commit: async no majority is needed, so that the order is taken.
     const async = { ...state, settings: { ...state.settings, commit: 'async' as const } }

@@ -4,6 +4,7 @@ import type { Region } from '#protocol/sites.ts'
 import { patterns } from '#protocol/patterns/patterns.ts'
 import { isPair } from '#protocol/topology.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
+import { graceMs } from './lifeguard.ts'
 import { toldPrimaryMs } from './primary-wal.ts'
 import { rounds, timings } from './settings.ts'
 import type { AgentView, State, Suspicion } from './state.ts'
@@ -18,9 +19,17 @@ export function controllerSilenceMs(state: State, region: Region, now: number): 
   return now - (state.controllers[region]?.receivedMs ?? state.startedMs + timings.startupGraceMs)
 }
 
-/** How long what is read now may have waited: while the process stood still, and a second long after that. */
-export function waitedMs({ lateMs, tickedMs }: State, now: number): number {
-  return Math.max(lateMs, now - tickedMs - rounds.tickMs)
+/**
+ * How long an input may have waited because this process stalled, now or in the last second, ms.
+ * @param tickMs the longest time between ticks that is not a stall
+ */
+export function waitedMs({ lateMs, tickedMs }: State, now: number, tickMs: number = rounds.tickMs): number {
+  return Math.max(lateMs, now - tickedMs - tickMs)
+}
+
+/** The part of a silence that CPU starvation, here or in `region`, can explain. */
+function excusedMs(state: State, region: Region, now: number): number {
+  return waitedMs(state, now, rounds.heartbeatMs) + graceMs(state, region, now)
 }
 
 /**
@@ -54,8 +63,8 @@ export function suspect(state: State, now: number): Suspicion | null {
 }
 
 function suspectSilence(state: State, primary: Region, now: number): Suspicion | null {
-  const agent = agentSilenceMs(state, primary, now) - state.lateMs
-  const controller = controllerSilenceMs(state, primary, now) - state.lateMs
+  const agent = agentSilenceMs(state, primary, now) - excusedMs(state, primary, now)
+  const controller = controllerSilenceMs(state, primary, now) - excusedMs(state, primary, now)
   if (agent > timings.witnessMs && controller > timings.witnessMs) {
     const shortest = Math.round(Math.min(agent, controller))
     const why = `neither controller nor agent of ${primary} has sent a heartbeat for ${shortest} ms`
@@ -94,8 +103,9 @@ function suspectOwner(state: State, record: EpochRecord, now: number): Suspicion
     const why = `epoch ${record.epoch} was taken by ${taker}`
     return { region: owner, why, rule: 'orphan', hard: true }
   }
-  const silence = controllerSilenceMs(state, owner, now) - state.lateMs
-  if (silence > timings.controllerSilentMs) {
+  const silence = controllerSilenceMs(state, owner, now) - excusedMs(state, owner, now)
+  const isFirstStart = record.epoch === 1 && record.state === 'claimed'
+  if (silence > (isFirstStart ? timings.firstStartHomeMs : timings.controllerSilentMs)) {
     const why = `the controller of ${owner}, which owns epoch ${record.epoch}, has sent no heartbeat for ${Math.round(silence)} ms`
     return { region: owner, why, rule: 'controller-silent', hard: false }
   }
@@ -131,12 +141,16 @@ function suspectDeaf(state: State, owner: Region, { primary, epoch }: EpochRecor
 
 function suspectUnwell(state: State, primary: Region, now: number): Suspicion | null {
   const since = state.agents[primary]?.unresponsiveSinceMs ?? null
-  if (since !== null && now - since - state.lateMs > timings.unwellMs) {
+  if (since !== null && now - since - excusedMs(state, primary, now) > timings.unwellMs) {
     const why = `Postgres of ${primary} has not answered its agent for ${Math.round(now - since)} ms`
     return { region: primary, why, rule: 'unwell', hard: false }
   }
   const appDown = state.controllers[primary]?.appDownSinceMs ?? null
-  if (appDown !== null && isAppToBlame(state, appDown) && now - appDown - state.lateMs > timings.unwellMs) {
+  if (
+    appDown !== null &&
+    isAppToBlame(state, appDown) &&
+    now - appDown - excusedMs(state, primary, now) > timings.unwellMs
+  ) {
     const why = `the app of ${primary} has not been alive for ${Math.round(now - appDown)} ms`
     return { region: primary, why, rule: 'unwell', hard: false }
   }

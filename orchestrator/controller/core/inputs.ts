@@ -11,11 +11,11 @@ export type Failure =
   | { readonly promised: number; readonly reason: string }
   | { readonly promised: null; readonly reason: string }
 
-export type ReceivedController = Omit<ControllerHeartbeat, 'dataSet' | 'from' | 'seq' | 'hybrid' | 'mac'>
+export type ReceivedController = Omit<ControllerHeartbeat, 'dataSet' | 'from' | 'seq' | 'hybrid'>
 
 export type Input =
   | { readonly kind: 'tick'; /** How late the loop was at worst in the last second. */ readonly lateMs: number }
-  | { readonly kind: 'agent-heartbeat'; readonly region: Region; readonly status: AgentStatus }
+  | { readonly kind: 'agent-heartbeat'; readonly region: Region; readonly status: AgentStatus; readonly lateMs: number }
   | { readonly kind: 'controller-heartbeat'; readonly heartbeat: ReceivedController }
   | { readonly kind: 'local'; readonly probes: ControllerHeartbeat['local'] }
   /** A linearizable read that began at `askedMs`. `holders`: the holder keys, by epoch, and the lease that each hangs on. */

@@ -49,11 +49,13 @@ function heartbeats(now: number, isKeptUp: boolean): readonly Input[] {
   return [
     {
       kind: 'agent-heartbeat',
+      lateMs: 0,
       region: b,
       status: agentStatus({ ...common, region: b, following: a, streaming: true, disk: 'disk-b' }),
     },
     {
       kind: 'agent-heartbeat',
+      lateMs: 0,
       region: a,
       status: agentStatus({ ...common, state: 'primary', epochCommitted: true, followers: [{ region: b, flushLsn }] }),
     },

@@ -74,7 +74,7 @@ function orders(changes: Partial<AgentStatus>): readonly number[] {
     ] as const)
       state = step(
         state,
-        { kind: 'agent-heartbeat', region, status: agentStatus({ region, promised: 3, ...said }) },
+        { kind: 'agent-heartbeat', lateMs: 0, region, status: agentStatus({ region, promised: 3, ...said }) },
         now,
       ).state
     const next = step(state, { kind: 'tick', lateMs: 0 }, now)

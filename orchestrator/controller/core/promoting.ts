@@ -98,7 +98,8 @@ export function superviseMove(turn: Turn): void {
     turn.now - view.receivedMs <= timings.controllerSilentMs &&
     view.status.promised === move.fence.claim.epoch &&
     (view.status.state === 'primary' || view.status.state === 'promoting')
-  if (age > (alive ? timings.promotingLongMs : timings.promotingMs))
+  const silentLimitMs = move.goal.kind === 'first-start' ? timings.firstStartHomeMs : timings.promotingMs
+  if (age > (alive ? timings.promotingLongMs : silentLimitMs))
     endAttempt(turn, `${move.region} has not had its first commit for ${Math.round(age)} ms`)
 }
 

@@ -48,7 +48,12 @@ function suspicionOfC(isAppAlive: (now: number) => boolean): string | null {
     const inputs: Input[] = [
       { kind: 'tick', lateMs: 0 },
       { kind: 'controller-heartbeat', heartbeat: { ...usual, local: { ...usual.local, app: isAppAlive(now) } } },
-      { kind: 'agent-heartbeat', region: b, status: agentStatus({ region: b, state: 'primary', promised: 2 }) },
+      {
+        kind: 'agent-heartbeat',
+        lateMs: 0,
+        region: b,
+        status: agentStatus({ region: b, state: 'primary', promised: 2 }),
+      },
     ]
     if (now >= 3000) inputs.push({ kind: 'record', askedMs: now, record, revision: '7', holders: [] })
     for (const input of inputs) state = step(state, input, now).state

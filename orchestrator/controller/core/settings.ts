@@ -1,6 +1,7 @@
 // The numbers that the control plane decides by, in one frozen object, and what a controller knows of itself.
 import type { DataSet } from '#protocol/data-set.ts'
 import type { Successors } from '#protocol/failover-policy.ts'
+import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#protocol/heartbeat.ts'
 import type { PatternName } from '#protocol/patterns/patterns.ts'
 import { permitRenewMs, permitValidMs } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -17,6 +18,11 @@ export const timings = Object.freeze({
   controllerSilentMs: 1500,
   /** Rule 5: Postgres does not answer, or the app is not alive. */
   unwellMs: 2000,
+  /** The most that a region's CPU starvation adds to these limits, and the time in which the addition fades. */
+  maxGraceMs: 400,
+  graceFadeMs: 10_000,
+  /** A suspicion that was delayed in transit counts only after as long again, up to this limit. */
+  maxBacklogMs: 200,
   /** A primary that says it is a standby, after the record called it primary. */
   deposedMs: 700,
   /** The owner of the epoch runs, but does not hold it: how long others leave the repair to it. */
@@ -29,6 +35,8 @@ export const timings = Object.freeze({
   firstStartStaggerMs: 5000,
   /** How long a majority waits at the very first start for the nodes that lack. */
   firstStartGatherMs: 20_000,
+  /** How long each step of the first start waits for a slow home region. No client is waiting yet. */
+  firstStartHomeMs: 60_000,
   /** Whoever has sent a heartbeat within this time is taken as reachable. */
   reachableMs: 500,
   /** After a completed move: no move for a lost region, and none for softer suspicions, for so long. */
@@ -94,6 +102,8 @@ export const callLimits = Object.freeze({
   etcdMs: 1000,
   /** Short: it is on the way to a promotion, and an unknown outcome leads to a fresh epoch. */
   swapMs: 1500,
+  /** The claim of epoch 1 meets an etcd that is starting beside everything else. */
+  firstSwapMs: 10_000,
   promiseMs: 3000,
   originalMs: 1000,
   promoteMs: 10_000,
@@ -113,14 +123,24 @@ export const callLimits = Object.freeze({
 
 /** How often a controller does what it does without being asked, ms. */
 export const rounds = Object.freeze({
+  /** Only while `nextTickMs` asks for it; otherwise the core ticks with each heartbeat interval. */
   tickMs: 25,
-  heartbeatMs: 100,
+  heartbeatMs: heartbeatIntervalMs,
   probeMs: 500,
   leaseMs: 700,
   readMs: 1000,
   /** While etcd can't be read it is asked more often: its answer is what service waits for. */
   readAgainMs: 200,
   leaderMs: 1000,
+})
+
+/** The longer periods of a calm controller, for work on which no failure detection depends (pacing.ts), ms. */
+export const calmRounds = Object.freeze({
+  heartbeatMs: standbyHeartbeatIntervalMs,
+  probeMs: 1000,
+  leaseMs: 2000,
+  readMs: 4000,
+  leaderMs: 4000,
 })
 
 /** The holder of a lower epoch may have sent its last permit when its read of the record, from before this epoch was taken, was just still fresh. */
@@ -162,4 +182,9 @@ export function dataSetSettings(
 
 export function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1
+}
+
+/** The time limit of a compare-and-swap on the epoch record; revision `0` means that there is no record yet. */
+export function swapLimitMs(expectRevision: string): number {
+  return expectRevision === '0' ? callLimits.firstSwapMs : callLimits.swapMs
 }

@@ -37,6 +37,10 @@ export interface ControllerView {
   readonly appSeenAlive: boolean
   /** Since when it says that it suspects this region. */
   readonly suspectsUsSinceMs: number | null
+  /** Arrival time minus `sentMs` for a heartbeat that is not delayed: the link's latency plus the offset between the clocks. */
+  readonly transitMs: number
+  /** Its current suspicion counts as a vote from this time on. */
+  readonly votesFromMs: number
 }
 
 export interface RecordView {
@@ -209,6 +213,8 @@ export interface State {
   readonly startedMs: number
   readonly tickedMs: number
   readonly lateMs: number
+  /** The latest peak of each region's grace period (lifeguard.ts). */
+  readonly grace: Readonly<Partial<Record<Region, { readonly peakMs: number; readonly atMs: number }>>>
   /** Undefined: never heard. Both have all regions from the beginning on, and so one shape, which is quick to copy. */
   readonly agents: Readonly<Record<Region, AgentView | undefined>>
   readonly controllers: Readonly<Record<Region, ControllerView | undefined>>
@@ -247,6 +253,7 @@ export function initialState(settings: Settings, now: number): State {
     startedMs: now,
     tickedMs: now,
     lateMs: 0,
+    grace: {},
     agents: tableOf(settings.regions, () => undefined),
     controllers: tableOf(settings.electorate, () => undefined),
     local: { app: false, ...ofStores(storeNames, () => false) },

@@ -13,6 +13,7 @@ import { askFollows, noticePromoted, onPromoteReply, superviseMove } from './pro
 import { suspect, suspectableMs, waitedMs } from './health.ts'
 import { confirmHold, onActivateReply, onFollowReply, onPermitRequest, onSteered, supervise } from './holder.ts'
 import type { ReceivedController, Input } from './inputs.ts'
+import { noteLateness, noteRefutation, timeVote } from './lifeguard.ts'
 import { noteFollower, onAloneReply, onConfirmReply } from './pairing.ts'
 import { hearWal, learnWal } from './primary-wal.ts'
 import { onProvisionReply } from './provisioning.ts'
@@ -46,9 +47,11 @@ function take(turn: Turn, input: Input): void {
       turn.state = { ...turn.state, tickedMs: turn.now, lateMs: input.lateMs }
       return tick(turn)
     case 'agent-heartbeat':
-      return onAgentHeartbeat(turn, input.region, input.status)
+      onAgentHeartbeat(turn, input.region, input.status)
+      return adjustGrace(turn, input)
     case 'controller-heartbeat':
-      return onControllerHeartbeat(turn, input.heartbeat)
+      onControllerHeartbeat(turn, input.heartbeat)
+      return adjustGrace(turn, input.heartbeat)
     case 'local':
       turn.state = { ...turn.state, local: input.probes }
       return
@@ -115,6 +118,13 @@ function tick(turn: Turn): void {
   supervise(turn)
 }
 
+function adjustGrace(turn: Turn, { region, lateMs }: Pick<ReceivedController, 'region' | 'lateMs'>): void {
+  const { suspicion, move } = turn.state
+  const wasSuspected = suspicion?.region === region && !suspicion.hard && move === null
+  if (wasSuspected && suspect(turn.state, turn.now) === null) noteRefutation(turn, region)
+  noteLateness(turn, region, lateMs)
+}
+
 function onAgentHeartbeat(turn: Turn, region: Region, status: AgentStatus): void {
   const { state, now } = turn
   const before = state.agents[region]
@@ -153,8 +163,11 @@ function onControllerHeartbeat(turn: Turn, heartbeat: ReceivedController): void 
   const same = before?.heartbeat.incarnation === heartbeat.incarnation
   const appSeenAlive = heartbeat.local.app || (same && (before?.appSeenAlive ?? false))
   const appDown = appSeenAlive && !heartbeat.local.app
+  const { transitMs, votesFromMs } = timeVote(same ? before : undefined, heartbeat, now)
   const view = {
     heartbeat,
+    transitMs,
+    votesFromMs,
     receivedMs: now,
     appSeenAlive,
     appDownSinceMs: appDown ? (before?.appDownSinceMs ?? now) : null,

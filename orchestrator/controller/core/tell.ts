@@ -1,7 +1,7 @@
 // What a controller tells of itself and finds out by itself, from its state.
 import type { ReceivedController } from './inputs.ts'
 import { tellWal } from './primary-wal.ts'
-import { rounds, timings } from './settings.ts'
+import { timings } from './settings.ts'
 import { knownEpoch, ownEpoch, type State } from './state.ts'
 
 export function heartbeatOf(state: State, now: number): ReceivedController {
@@ -10,6 +10,7 @@ export function heartbeatOf(state: State, now: number): ReceivedController {
     region: settings.region,
     incarnation: settings.incarnation,
     lateMs: Math.round(state.lateMs),
+    sentMs: Math.round(now),
     epoch: knownEpoch(state),
     holdsEpoch: ownEpoch(state) !== null,
     etcdReachable: state.etcdReachable,
@@ -23,9 +24,4 @@ export function heartbeatOf(state: State, now: number): ReceivedController {
 export function isPostgresWell(state: State, now: number): boolean {
   const agent = state.agents[state.settings.region]
   return agent !== undefined && now - agent.receivedMs <= timings.reachableMs && agent.status.responsive
-}
-
-/** Whether the record is to be read again now. */
-export function isReadDue(state: State, now: number): boolean {
-  return !state.etcdReachable || now - (state.record?.askedMs ?? 0) > rounds.readMs - rounds.readAgainMs
 }
