@@ -266,7 +266,15 @@ suite('commit: async, the fence device', () => {
       },
     }
     const controllers = {
-      [a]: { heartbeat, receivedMs, appDownSinceMs: null, appSeenAlive: true, suspectsUsSinceMs: null },
+      [a]: {
+        heartbeat,
+        receivedMs,
+        appDownSinceMs: null,
+        appSeenAlive: true,
+        suspectsUsSinceMs: null,
+        transitMs: 0,
+        votesFromMs: 0,
+      },
     }
     const won = { result: 'won', revision: '8', leaseId: 'x' } as const
     const { effects } = step(
