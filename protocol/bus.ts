@@ -3,12 +3,21 @@ import { z } from 'zod'
 import { memoryRoom } from './room.ts'
 import { regionName } from './sites.ts'
 
-/** Partitions of topic `orders` in every region; a record keeps its partition number when it is bridged. */
-export const ordersPartitions = 3
+/**
+ * The partition of topic `orders` that holds the copies of other regions' events. The region's relay writes to the partitions below it,
+ * so other regions can fetch its events without fetching the copies.
+ */
+export const copiesPartition = 3
 
-/** The partition of an order's events: the first 32 bits of its id, modulo. Made and bridged events of one order share it. */
+/** Number of partitions of topic `orders` in every region. */
+export const ordersPartitions = copiesPartition + 1
+
+/** Longest wait of a consumer's fetch, in ms. The broker answers as soon as a record arrives. */
+export const longPollMs = 5000
+
+/** The partition to which the relay writes an order's events: the first 32 bits of the order's id, modulo. */
 export function partitionOf(orderId: string): number {
-  return Number.parseInt(orderId.slice(0, 8), 16) % ordersPartitions
+  return Number.parseInt(orderId.slice(0, 8), 16) % copiesPartition
 }
 
 /** Compacted topic in the region's own Kafka where its bridge keeps `bridgeCheckpoint`s; key: the source region. */
@@ -24,17 +33,17 @@ export const bridgeSource = z.object({
   topicId: z.string(),
   /** By partition: every record below this offset is in the bridge's own Kafka, or wasn't to be copied. */
   offsets: z.array(z.number().int().nonnegative()),
+  /**
+   * Ends of the source's log when the bridge's own Kafka was found new: what lies below them is history, which that Kafka may lack.
+   * Null once it has been read.
+   */
+  historyTo: z.array(z.number().int().nonnegative()).nullable(),
 })
 export type BridgeSource = z.infer<typeof bridgeSource>
 
 export const bridgeCheckpoint = bridgeSource.extend({
   /** The highest epoch that the bridge knew. */
   epoch: z.number().int().nonnegative(),
-  /**
-   * Ends of the source's log when the bridge's own Kafka was found new: what lies below them is history, which that Kafka may lack.
-   * Null once it has been read.
-   */
-  historyTo: z.array(z.number().int().nonnegative()).nullable(),
 })
 export type BridgeCheckpoint = z.infer<typeof bridgeCheckpoint>
 

@@ -63,12 +63,13 @@ export class KafkaError extends Error {
   }
 }
 
-export type OpenKafka = (authority: string) => Promise<KafkaSession>
+/** @param onLost called if the connection ends before the session is closed */
+export type OpenKafka = (authority: string, onLost?: () => void) => Promise<KafkaSession>
 
 /** Sessions that know only topics whose names begin with `prefix`, and call them without it. */
 export function openKafkaWith(prefix: string, open: OpenKafka): OpenKafka {
-  return async (authority) => {
-    const session = await open(authority)
+  return async (authority, onLost) => {
+    const session = await open(authority, onLost)
     return {
       ensureTopic: (topic, shape) => session.ensureTopic(prefix + topic, shape),
       topic: (topic) => session.topic(prefix + topic),

@@ -34,11 +34,12 @@ const silentLogger = {
 
 /**
  * Opens a session to the broker at `authority` (`kafka.a:9092`).
+ * @param onLost called if the connection ends before the session is closed
  * @throws KafkaError `connection` if it can't be reached
  */
-export async function openKafka(authority: string): Promise<KafkaSession> {
+export async function openKafka(authority: string, onLost = noOperation): Promise<KafkaSession> {
   const session = new KafkajsSession(authority)
-  await session.open()
+  await session.open(onLost)
   return session
 }
 
@@ -55,8 +56,11 @@ class KafkajsSession implements KafkaSession {
     this.#prompt = createConnection(authority)
   }
 
-  async open(): Promise<void> {
+  async open(onLost: () => void): Promise<void> {
     await this.#connect(this.#prompt)
+    this.#prompt.socket?.once('close', () => {
+      if (!this.#closed) onLost()
+    })
   }
 
   async ensureTopic(topic: string, shape: { partitions: number; compacted: boolean }): Promise<void> {
@@ -264,7 +268,7 @@ function fetchedPartition(answer: FetchPartitionAnswer, from: number, topic: str
         key: message.key?.toString() ?? null,
         value: message.value,
         headers: Object.fromEntries(
-          Object.entries(message.headers).map(([name, value]) => [name, [value].flat().at(-1)?.toString() ?? '']),
+          Object.entries(message.headers).map(([name, value]) => [name, (Array.isArray(value) ? value.at(-1) : value)?.toString() ?? '']),
         ),
       })),
     nextOffset: last === undefined ? from : Number(last.offset) + 1,

@@ -3,7 +3,7 @@
 // The lost disk is put aside a moment before the kill, since nothing can be done inside a dead container: whoever starts it then,
 // it finds no data and lays out new ones. Only the ids of the lost topics are kept, to show that the new ones are others.
 import { z } from 'zod'
-import { positionsReply } from '#protocol/bus.ts'
+import { copiesPartition, positionsReply } from '#protocol/bus.ts'
 import { topicPrefixOf } from '#protocol/data-set.ts'
 import { ordersTopic } from '#protocol/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'
@@ -52,7 +52,8 @@ async function caughtUp(world: RunningWorld, region: Region, running: ReadonlySe
     const wanted = ends[at]
     const position = positions.find((each) => each.source === source)
     if (wanted == null) return true
-    return position?.topicId === wanted.topicId && wanted.ends.every((end, of) => (position.offsets[of] ?? -1) >= end)
+    if (position?.topicId !== wanted.topicId || position.historyTo !== null) return false
+    return wanted.ends.slice(0, copiesPartition).every((end, of) => (position.offsets[of] ?? -1) >= end)
   })
   return isThere ? `its bridge has all that ${sources.map((each) => `kafka.${each}`).join(' and ')} had` : null
 }

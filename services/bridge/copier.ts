@@ -1,5 +1,5 @@
 // Carries out core/copy-steps.ts between two Kafkas.
-import { ordersPartitions, type BridgeSource } from '#protocol/bus.ts'
+import { longPollMs, ordersPartitions, type BridgeSource } from '#protocol/bus.ts'
 import { ordersTopic } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type FetchedRecord, KafkaError, type KafkaSession, type OpenKafka } from '#runtime/kafka.ts'
@@ -9,8 +9,6 @@ import { readCheckpoint, writeCheckpoint } from './checkpoints.ts'
 import type { LogSpan } from './core/copy-rules.ts'
 import { type CopyCommands, CopySteps, type Knowledge } from './core/copy-steps.ts'
 import type { HeldEvents } from './held-events.ts'
-
-const waitMs = 1000
 
 export interface CopierOptions {
   readonly source: Region
@@ -81,7 +79,8 @@ export class Copier {
     const remote = (): KafkaSession => opened(this.#remote)
     return {
       openLocal: async () => {
-        this.#local = await open(authorities.local)
+        // Closing ends the long poll, so a local broker that has lost its data is refilled without delay.
+        this.#local = await open(authorities.local, () => this.#close())
         await this.#local.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
         return (await this.#local.topic(ordersTopic))?.id ?? null
       },
@@ -93,7 +92,7 @@ export class Copier {
         return { id: topic.id, log: await spansOf(this.#remote, topic.partitions) }
       },
       beginFilling: (topicId) => held.begin(source, local(), topicId),
-      fetch: (offsets) => remote().fetch(ordersTopic, new Map(offsets.entries()), waitMs),
+      fetch: (offsets) => remote().fetch(ordersTopic, offsets, longPollMs),
       takeTurn: () => held.takeTurn(),
       produce: async (copies) => {
         await local().produce(ordersTopic, copies)
@@ -112,9 +111,6 @@ function opened(session: KafkaSession | null): KafkaSession {
   return session
 }
 
-async function spansOf(source: KafkaSession, partitions: number): Promise<LogSpan[]> {
-  const spans: LogSpan[] = []
-  for (let partition = 0; partition < partitions; partition += 1)
-    spans.push(await source.offsets(ordersTopic, partition))
-  return spans
+function spansOf(source: KafkaSession, partitions: number): Promise<LogSpan[]> {
+  return Promise.all(Array.from({ length: partitions }, (_, partition) => source.offsets(ordersTopic, partition)))
 }

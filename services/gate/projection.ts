@@ -1,20 +1,18 @@
 // The region's consumer: applies each event of the region's Kafka exactly once to the projection in the region's Redis.
 // Effect, event id and position change in one Lua call; a Redis without our position has lost its data and is rebuilt.
-import { bridgeHeaders, ordersPartitions, type BusReply } from '#protocol/bus.ts'
+import { bridgeHeaders, longPollMs, ordersPartitions, type BusReply } from '#protocol/bus.ts'
 import { eventHeaders, orderEvent, ordersTopic, redisKeys } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { KafkaError, type FetchedPartition, type FetchedRecord, type OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'
-import type { RedisPort } from '#runtime/redis.ts'
+import { luaScript, type RedisPort } from '#runtime/redis.ts'
 
-const waitMs = 1000
-/** Events that come soon after one another are taken together. */
-const gatherMs = 100
 const retryMs = 500
+/** Records per partition in one Lua call. */
 const batchSize = 100
 
 // KEYS: position. ARGV: topic id, number of partitions. Keeps the position if it is of this topic. Returns the offsets.
-const beginScript = `
+const beginScript = luaScript(`
 if redis.call('HGET', KEYS[1], 'topic') ~= ARGV[1] then
   redis.call('DEL', KEYS[1], KEYS[2])
   redis.call('HSET', KEYS[1], 'topic', ARGV[1])
@@ -24,33 +22,46 @@ for partition = 0, tonumber(ARGV[2]) - 1 do
   redis.call('HSETNX', KEYS[1], partition, 0)
   offsets[partition + 1] = tonumber(redis.call('HGET', KEYS[1], partition))
 end
-return offsets`
+return offsets`)
 
-// KEYS: position, epoch, seen, applied, counts. ARGV: topic id, partition, expected offset, next offset, then seven per record:
-// event id, origin, `own` if this region's own relay wrote it, epoch, key of the projection, key of the cached page, summary as
-// JSON. Returns 0 if Redis is elsewhere. A record that the own relay wrote under an epoch below one already seen in the partition
-// comes from a deposed primary: the new one sends it again. What the bridge has brought has passed the bridge's own fence.
-const applyScript = `
-if redis.call('HGET', KEYS[1], 'topic') ~= ARGV[1] or redis.call('HGET', KEYS[1], ARGV[2]) ~= ARGV[3] then return 0 end
-local highest = tonumber(redis.call('HGET', KEYS[2], ARGV[2]) or '0')
-for at = 5, #ARGV, 7 do
-  local epoch = tonumber(ARGV[at + 3])
-  redis.call('HINCRBY', KEYS[5], 'delivered', 1)
-  if epoch < highest and ARGV[at + 2] == 'own' then
-    redis.call('HINCRBY', KEYS[5], 'refused', 1)
-  elseif redis.call('SADD', KEYS[3], ARGV[at]) == 0 then
-    redis.call('HINCRBY', KEYS[5], 'duplicates', 1)
-  else
-    redis.call('HSET', ARGV[at + 4], 'order', ARGV[at + 6], 'event', ARGV[at], 'origin', ARGV[at + 1], 'epoch', epoch)
-    redis.call('HINCRBY', ARGV[at + 4], 'applied', 1)
-    redis.call('INCR', KEYS[4])
-    redis.call('DEL', ARGV[at + 5])
-  end
-  if epoch > highest then highest = epoch end
+// KEYS: position, epoch, seen, applied, counts. ARGV: topic id, and a JSON array with one entry per partition: number, expected offset,
+// next offset, records. A record is: event id, origin, `own` if the local relay wrote it, epoch, key of the projection, key of the cached
+// page, summary. Returns 0 and changes nothing if Redis is at another position.
+// A record that the local relay wrote under an epoch below one already seen in the partition comes from a deposed primary: the new
+// primary sends it again. Copies have already passed the bridge's fence.
+const applyScript = luaScript(`
+if redis.call('HGET', KEYS[1], 'topic') ~= ARGV[1] then return 0 end
+local batch = cjson.decode(ARGV[2])
+for _, entry in ipairs(batch) do
+  if redis.call('HGET', KEYS[1], entry[1]) ~= entry[2] then return 0 end
 end
-redis.call('HSET', KEYS[2], ARGV[2], highest)
-redis.call('HSET', KEYS[1], ARGV[2], ARGV[4])
-return 1`
+local applied = 0
+for _, entry in ipairs(batch) do
+  local partition, from, to, records = unpack(entry)
+  if to ~= from then
+    local highest = tonumber(redis.call('HGET', KEYS[2], partition) or '0')
+    redis.call('HINCRBY', KEYS[5], 'delivered', #records)
+    for _, record in ipairs(records) do
+      local id, origin, writer, epoch, key, page, summary = unpack(record)
+      if tonumber(epoch) < highest and writer == 'own' then
+        redis.call('HINCRBY', KEYS[5], 'refused', 1)
+      elseif redis.call('SADD', KEYS[3], id) == 0 then
+        redis.call('HINCRBY', KEYS[5], 'duplicates', 1)
+      else
+        redis.call('HSET', key, 'order', summary, 'event', id, 'origin', origin, 'epoch', epoch)
+        redis.call('HINCRBY', key, 'applied', 1)
+        redis.call('DEL', page)
+        applied = applied + 1
+      end
+      highest = math.max(highest, tonumber(epoch))
+    end
+    redis.call('HSET', KEYS[2], partition, highest)
+    redis.call('HSET', KEYS[1], partition, to)
+  end
+end
+if applied > 0 then redis.call('INCRBY', KEYS[4], applied) end
+return 1`)
+const applyKeys = [redisKeys.position, redisKeys.epoch, redisKeys.seen, redisKeys.applied, redisKeys.counts]
 
 export interface ProjectionOptions {
   readonly region: Region
@@ -124,14 +135,7 @@ export class Projection {
     await session.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
     const topic = await session.topic(ordersTopic)
     if (topic === null) throw new KafkaError('unknown-topic', `expected topic ${ordersTopic}, saw none`)
-    const offsets = await redis.eval(
-      beginScript,
-      2,
-      redisKeys.position,
-      redisKeys.epoch,
-      topic.id,
-      String(topic.partitions),
-    )
+    const offsets = await beginScript(redis, [redisKeys.position, redisKeys.epoch], [topic.id, String(topic.partitions)])
     const from = new Map((offsets as number[]).entries())
     for (const [partition, offset] of from) {
       const { first, end } = await session.offsets(ordersTopic, partition)
@@ -142,52 +146,33 @@ export class Projection {
     }
     log.info({ topicId: topic.id, offsets }, 'projecting')
     while (!this.#stopped) {
-      const fetched = await session.fetch(ordersTopic, from, waitMs)
-      const isNothing = fetched.every((each) => each.records.length === 0)
-      // While nothing is applied nothing else would tell that Redis has lost its data.
-      let isAsLeft = !isNothing || (await this.#isAsLeft(topic.id, from))
-      for (const partition of fetched) isAsLeft &&= await this.#apply(topic.id, from, partition)
-      if (!isAsLeft) {
+      const fetched = await session.fetch(ordersTopic, from, longPollMs)
+      if (!(await this.#apply(topic.id, from, fetched))) {
         log.warn('redis is at another position than we left it: beginning there')
         return
       }
-      if (!isNothing) await new Promise((resolve) => setTimeout(resolve, gatherMs))
     }
   }
 
-  async #isAsLeft(topicId: string, from: ReadonlyMap<number, number>): Promise<boolean> {
-    const position = await this.#options.redis.hgetall(redisKeys.position)
-    return position['topic'] === topicId && [...from].every(([partition, at]) => position[partition] === String(at))
-  }
-
-  async #apply(topicId: string, from: Map<number, number>, fetched: FetchedPartition): Promise<boolean> {
-    for (let at = 0; at < fetched.records.length; at += batchSize) {
-      const records = fetched.records.slice(at, at + batchSize)
-      const isLast = at + batchSize >= fetched.records.length
-      const next = isLast ? fetched.nextOffset : (records.at(-1)?.offset ?? 0) + 1
-      const applied = await this.#options.redis.eval(
-        applyScript,
-        5,
-        redisKeys.position,
-        redisKeys.epoch,
-        redisKeys.seen,
-        redisKeys.applied,
-        redisKeys.counts,
-        topicId,
-        String(fetched.partition),
-        String(from.get(fetched.partition) ?? 0),
-        String(next),
-        ...records.flatMap((record) => this.#scriptArguments(record)),
-      )
-      if (applied !== 1) return false
-      from.set(fetched.partition, next)
+  /** Advances `from`, or returns false if Redis is at another position. An empty fetch is applied too, to detect data loss while idle. */
+  async #apply(topicId: string, from: Map<number, number>, fetched: readonly FetchedPartition[]): Promise<boolean> {
+    const longest = Math.max(1, ...fetched.map(({ records }) => records.length))
+    for (let at = 0; at < longest; at += batchSize) {
+      const batch = fetched.map(({ partition, records, nextOffset }) => {
+        const expected = from.get(partition) ?? 0
+        const next = records[at + batchSize]?.offset ?? nextOffset
+        from.set(partition, next)
+        const events = records.slice(at, at + batchSize).map((record) => this.#scriptRecord(record))
+        return [String(partition), String(expected), String(next), events.filter((event) => event !== null)]
+      })
+      if ((await applyScript(this.#options.redis, applyKeys, [topicId, JSON.stringify(batch)])) !== 1) return false
     }
     return true
   }
 
-  #scriptArguments(record: FetchedRecord): string[] {
+  #scriptRecord(record: FetchedRecord): string[] | null {
     const { headers } = record
-    if (headers[eventHeaders.type] !== undefined) return []
+    if (headers[eventHeaders.type] !== undefined) return null
     const eventId = headers[eventHeaders.id]
     const origin = headers[eventHeaders.origin]
     const epoch = Number(headers[eventHeaders.epoch])
@@ -200,7 +185,7 @@ export class Projection {
     const event = orderEvent.safeParse(json)
     if (!event.success || eventId === undefined || origin === undefined || !Number.isInteger(epoch)) {
       this.malformed += 1
-      return []
+      return null
     }
     const { order } = event.data
     const isOwn = origin === this.#options.region && headers[bridgeHeaders.topicId] === undefined

@@ -1,6 +1,6 @@
 // The bus of one region: its Kafka and its bridge, which carries out the steps that ship (services/bridge/core/copy-steps.ts): it copies
 // what was born in the other regions, and fills a Kafka that was lost.
-import type { BridgeCheckpoint, PositionsReply } from '#protocol/bus.ts'
+import { type BridgeCheckpoint, longPollMs, type PositionsReply } from '#protocol/bus.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Chance } from '#runtime/chance.ts'
 import { type CopyCommands, CopySteps, type Fetched, type Knowledge } from '#services/bridge/core/copy-steps.ts'
@@ -26,11 +26,10 @@ export interface BridgePorts {
 /** What the source's Kafka answers. */
 interface Answer {
   readonly topicId: string
-  readonly events: readonly KafkaEvent[]
+  readonly fetched: readonly Fetched<KafkaEvent>[]
 }
 
-const waitMs = 1000
-const fetchTimeoutMs = 2500
+const answerTimeoutMs = 2500
 
 export class Bridge {
   readonly process: Process
@@ -112,18 +111,18 @@ export class Bridge {
       openLocal: (end) => end(this.kafka.topicId),
       readCheckpoint: (end) => end(this.#checkpoints.get(source) ?? null),
       openSource: (end) => {
-        const serve = (answer: (topic: { id: string; end: number }) => void): void =>
-          answer({ id: other.kafka.topicId, end: other.kafka.log.length })
-        this.#ask(other, end, serve, (topic) => {
+        const serve = (answer: (topic: { id: string; ends: number[] }) => void): void =>
+          answer({ id: other.kafka.topicId, ends: other.kafka.partitions.map((log) => log.length) })
+        this.#ask({ other, waitMs: 0 }, end, serve, (topic) => {
           topicId = topic.id
-          end({ id: topic.id, log: [{ first: 0, end: topic.end }] })
+          end({ id: topic.id, log: topic.ends.map((offset) => ({ first: 0, end: offset })) })
         })
       },
       beginFilling: (end) => end(),
-      fetch: (end, [from = 0]) => this.#fetch(other, topicId, from, end),
+      fetch: (end, from) => this.#fetch(other, topicId, from, end),
       takeTurn: (end) => end(),
       produce: (end, copies) => {
-        for (const events of copies.values()) this.kafka.append(events)
+        for (const [partition, events] of copies) this.kafka.append(partition, events)
         end()
       },
       writeCheckpoint: (end, checkpoint) => {
@@ -136,7 +135,7 @@ export class Bridge {
   }
 
   #ask<Reply>(
-    other: Bridge,
+    { other, waitMs }: { readonly other: Bridge; readonly waitMs: number },
     end: Pick<Ending<never>, 'failed'>,
     serve: (answer: (reply: Reply) => void) => void,
     done: (reply: Reply) => void,
@@ -144,7 +143,7 @@ export class Bridge {
     const route = { network: this.#ports.network, from: this.process, to: other.process, kind: 'kafka' } as const
     call<Reply>({
       ...route,
-      timeoutMs: fetchTimeoutMs,
+      timeoutMs: waitMs + answerTimeoutMs,
       serve,
       done: (reply, reason) => {
         if (reply === null) end.failed(new Error(reason))
@@ -154,22 +153,31 @@ export class Bridge {
   }
 
   /** Answered as soon as there is something, or after a while with nothing. */
-  #fetch(other: Bridge, topicId: string, from: number, end: Ending<readonly Fetched<KafkaEvent>[]>): void {
+  #fetch(other: Bridge, topicId: string, from: ReadonlyMap<number, number>, end: Ending<readonly Fetched<KafkaEvent>[]>): void {
     const { timeline, chance } = this.#ports
     const serve = (answer: (reply: Answer) => void): void => {
-      let isAnswered = false
+      const { kafka } = other
+      const hasRecords = (): boolean => [...from].some(([partition, offset]) => kafka.partitions[partition]?.[offset] !== undefined)
       const reply = (): void => {
-        if (isAnswered) return
-        isAnswered = true
-        answer({ topicId: other.kafka.topicId, events: other.kafka.log.slice(from) })
+        const fetched = [...from].map(([partition, offset]) => {
+          const records = kafka.partitions[partition]?.slice(offset) ?? []
+          return { partition, records, nextOffset: offset + records.length }
+        })
+        answer({ topicId: kafka.topicId, fetched })
       }
-      if (other.kafka.log.length > from) return timeline.at(chance.between(1, 20), reply)
-      other.kafka.listen(reply)
-      other.process.after(waitMs, reply)
+      if (hasRecords()) return timeline.at(chance.between(1, 20), reply)
+      const endPoll = (): void => {
+        if (kafka.listeners.delete(onAppend)) reply()
+      }
+      const onAppend = (): void => {
+        if (hasRecords()) endPoll()
+      }
+      kafka.listeners.add(onAppend)
+      other.process.after(longPollMs, endPoll)
     }
-    this.#ask(other, end, serve, ({ topicId: seen, events }) => {
+    this.#ask({ other, waitMs: longPollMs }, end, serve, ({ topicId: seen, fetched }) => {
       if (seen !== topicId) return end.failed(new Error('the topic is another one'))
-      end([{ partition: 0, records: events, nextOffset: from + events.length }])
+      end(fetched)
     })
   }
 }

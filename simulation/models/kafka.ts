@@ -1,16 +1,19 @@
 // One region's Kafka: a log of events that may be lost as a whole, and is then another topic.
+import { ordersPartitions } from '#protocol/bus.ts'
 
 export interface KafkaEvent {
-  /** In the log that it lies in. */
+  /** Within its partition. */
   readonly offset: number
   readonly id: string
   readonly epoch: number
   readonly headers: Readonly<Record<string, string>>
 }
 
+const emptyPartitions = (): KafkaEvent[][] => Array.from({ length: ordersPartitions }, () => [])
+
 export class Kafka {
   readonly region: string
-  log: KafkaEvent[] = []
+  partitions = emptyPartitions()
   /** Ids of what is in the log. */
   ids = new Set<string>()
   /** Whether it holds all that a full one held when its present log was begun. */
@@ -19,7 +22,8 @@ export class Kafka {
   #filledFrom: ReadonlySet<string> | null = null
   #made = 1
   topicId: string
-  #listeners: (() => void)[] = []
+  /** Called after each append. */
+  readonly listeners = new Set<() => void>()
 
   constructor(region: string) {
     this.region = region
@@ -27,22 +31,18 @@ export class Kafka {
   }
 
   /** @returns the offset of the last one */
-  append(events: readonly Omit<KafkaEvent, 'offset'>[]): number {
+  append(partition: number, events: readonly Omit<KafkaEvent, 'offset'>[]): number {
+    const log = this.partitions[partition] as KafkaEvent[]
     for (const { id, epoch, headers } of events) {
-      this.log.push({ offset: this.log.length, id, epoch, headers })
+      log.push({ offset: log.length, id, epoch, headers })
       this.ids.add(id)
     }
-    for (const listener of this.#listeners.splice(0)) listener()
-    return this.log.length - 1
-  }
-
-  /** Calls once when something is appended. */
-  listen(listener: () => void): void {
-    this.#listeners.push(listener)
+    for (const listener of this.listeners) listener()
+    return log.length - 1
   }
 
   lose(others: readonly Kafka[]): void {
-    this.log = []
+    this.partitions = emptyPartitions()
     this.ids = new Set()
     this.isFull = false
     this.#filledFrom = new Set(others.filter((each) => each.isFull).map((each) => each.topicId))

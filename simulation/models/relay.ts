@@ -80,7 +80,7 @@ export class Relay {
         this.#near(() => this.#topicId)(end)
       },
       areKept: this.#near((places) =>
-        [...places.values()].every(({ offset, eventId }) => kafka().log[offset]?.id === eventId),
+        [...places.values()].every(({ offset, eventId }) => kafka().partitions[0]?.[offset]?.id === eventId),
       ),
       openOutbox: this.#near(() => {}),
       look: this.#near((settled, without) => this.#look(settled, without)),
@@ -123,7 +123,7 @@ export class Relay {
 
   #produce(rows: readonly Row[], epoch: number): ReadonlyMap<number, Place> {
     const { checker, region } = this.#ports
-    const offset = this.#bridge(region).kafka.append(rows.map(({ key }) => this.#event(key, epoch)))
+    const offset = this.#bridge(region).kafka.append(0, rows.map(({ key }) => this.#event(key, epoch)))
     for (const { key, seq } of rows) {
       this.#keys.set(seq, key)
       checker.eventSent(key, epoch)

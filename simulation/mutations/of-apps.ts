@@ -169,4 +169,18 @@ ${beforeCommit}`,
     namedBy: ['events'],
     draw: quorumOfThree,
   },
+  {
+    name: 'copies-not-refilled',
+    what: "A lost Kafka is filled without the other regions' partitions of copies.",
+    breaks: 'docs/safety.md, step 9: a lost Kafka is filled from the others',
+    patches: [
+      {
+        file: 'services/bridge/core/copy-rules.ts',
+        before: 'if (!isHistory(checkpoint, copiesPartition, offsets.get(copiesPartition) ?? 0)) ',
+        after: '',
+      },
+    ],
+    namedBy: ['events'],
+    draw: quorumOfThree,
+  },
 ]

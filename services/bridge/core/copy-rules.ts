@@ -3,7 +3,7 @@
 // A region's Kafka that was recreated has lost what was born in its own region too, and rows that are done are in no outbox any
 // more; but every other region's Kafka holds all of it. So a new Kafka is filled from each other region's log, up to the end
 // that the log has when it is first seen, with whatever lies there, wherever it was born and under whatever epoch.
-import { bridgeHeaders, type BridgeCheckpoint } from '#protocol/bus.ts'
+import { bridgeHeaders, type BridgeCheckpoint, copiesPartition } from '#protocol/bus.ts'
 import type { Region } from '#protocol/sites.ts'
 import { eventHeaders } from '#protocol/order.ts'
 
@@ -65,4 +65,11 @@ export function isHistory(checkpoint: BridgeCheckpoint, partition: number, offse
 /** Whether all history has been read. */
 export function isFilled(checkpoint: BridgeCheckpoint): boolean {
   return checkpoint.offsets.every((offset, partition) => !isHistory(checkpoint, partition, offset))
+}
+
+/** Next offset of each partition to fetch. The source's own copies are needed only as history. */
+export function fetchOffsets(checkpoint: BridgeCheckpoint): ReadonlyMap<number, number> {
+  const offsets = new Map(checkpoint.offsets.entries())
+  if (!isHistory(checkpoint, copiesPartition, offsets.get(copiesPartition) ?? 0)) offsets.delete(copiesPartition)
+  return offsets
 }

@@ -1,15 +1,13 @@
 // Copies one source region's orders into the region's own Kafka, for as long as it is told to; failures only make it begin again.
 // A Kafka of its own that was lost with its disk is filled first: with all that the source's log holds, what was born in the own
 // region included, each event once (copy-rules.ts says which and why). The steps that the bridge carries out, and the simulator too.
-import { bridgeHeaders, type BridgeCheckpoint, type BridgeSource } from '#protocol/bus.ts'
+import { bridgeHeaders, type BridgeCheckpoint, type BridgeSource, copiesPartition } from '#protocol/bus.ts'
 import { eventHeaders } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { asks, type Procedure } from '#runtime/procedure.ts'
-import { beginAt, isFilled, isHistory, judge, type LogSpan, type Verdict } from './copy-rules.ts'
+import { beginAt, fetchOffsets, isFilled, isHistory, judge, type LogSpan, type Verdict } from './copy-rules.ts'
 
-/** Events that come soon after one another are copied together: each request costs both ends far more than a record does. */
-const gatherMs = 100
-const checkpointEveryMs = 1000
+const checkpointEveryMs = 5000
 const firstPauseMs = 100
 const longestPauseMs = 1000
 
@@ -33,7 +31,8 @@ export interface CopyCommands<Copied extends SourceRecord> {
   openSource(): { readonly id: string; readonly log: readonly LogSpan[] }
   /** The own Kafka is to be filled: what it holds already has to be known. */
   beginFilling(localTopicId: string): void
-  fetch(offsets: readonly number[]): readonly Fetched<Copied>[]
+  /** @param offsets by partition */
+  fetch(offsets: ReadonlyMap<number, number>): readonly Fetched<Copied>[]
   /** While the own Kafka is being filled each copier must know what the others have brought: one after another. */
   takeTurn(): void
   /** By partition. */
@@ -77,6 +76,8 @@ type Steps<Copied extends SourceRecord, Result> = Procedure<CopyCommands<Copied>
 export class CopySteps<Copied extends SourceRecord> {
   readonly #facts: CopyFacts
   readonly #ask = asks<CopyCommands<Copied>>()
+  /** Highest epoch copied in this session, by source partition. */
+  readonly #copiedEpochs = new Map<number, number>()
   #state: BridgeCheckpoint | null = null
   #localTopicId: string | null = null
   #checkpointedAtMs = Number.NEGATIVE_INFINITY
@@ -89,8 +90,8 @@ export class CopySteps<Copied extends SourceRecord> {
   /** What is safely in the region's own Kafka; null before the first look at it. */
   position(): BridgeSource | null {
     if (this.#state === null) return null
-    const { source, topicId, offsets } = this.#state
-    return { source, topicId, offsets: [...offsets] }
+    const { source, topicId, offsets, historyTo } = this.#state
+    return { source, topicId, offsets: [...offsets], historyTo }
   }
 
   *run(): Steps<Copied, void> {
@@ -117,6 +118,7 @@ export class CopySteps<Copied extends SourceRecord> {
     // What was copied into a Kafka that is no more must be copied again.
     if (localTopicId !== this.#localTopicId) this.#state = null
     this.#localTopicId = localTopicId
+    this.#copiedEpochs.clear()
     const known = this.#state ?? (yield* this.#ask('readCheckpoint'))
     const state = { ...beginAt(known, source, yield* this.#ask('openSource')) }
     if (state.historyTo !== null) yield* this.#ask('beginFilling', localTopicId ?? '')
@@ -125,7 +127,7 @@ export class CopySteps<Copied extends SourceRecord> {
     this.#facts.copying(state)
     yield* this.#checkpoint(state, this.#endHistory(state))
     while (!isStopped()) {
-      const fetched = yield* this.#ask('fetch', state.offsets)
+      const fetched = yield* this.#ask('fetch', fetchOffsets(state))
       if (isFilling()) {
         yield* this.#ask('takeTurn')
         try {
@@ -137,7 +139,6 @@ export class CopySteps<Copied extends SourceRecord> {
       yield* this.#checkpoint(state, this.#endHistory(state))
       // While nothing is copied nothing else would tell that the own Kafka is gone.
       if (fetched.every((each) => each.records.length === 0)) yield* this.#ask('expectLocal')
-      else if (state.historyTo === null) yield* this.#ask('pause', gatherMs)
     }
   }
 
@@ -152,8 +153,14 @@ export class CopySteps<Copied extends SourceRecord> {
   *#take(state: BridgeCheckpoint, fetched: readonly Fetched<Copied>[]): Steps<Copied, void> {
     const { knowledge } = this.#facts
     const eventIds = new Set<string>()
-    const judged = fetched.map((each) => [each.partition, this.#copiesOf(state, each, eventIds)] as const)
-    const copies = new Map(judged.filter(([, records]) => records.length > 0))
+    const copies = new Map<number, Copied[]>()
+    for (const each of fetched)
+      for (const record of this.#copiesOf(state, each, eventIds)) {
+        const partition = this.#destinationOf(record, each.partition)
+        const records = copies.get(partition) ?? []
+        records.push(record)
+        copies.set(partition, records)
+      }
     // What decides refusals must outlast the bridge, hence before it takes effect: else what is refused now is taken in later.
     if (knowledge.epoch > state.epoch) yield* this.#checkpoint(state, true)
     if (copies.size > 0) yield* this.#ask('produce', copies)
@@ -164,6 +171,17 @@ export class CopySteps<Copied extends SourceRecord> {
       state.offsets[partition] = nextOffset
       this.#isDirty = true
     }
+  }
+
+  /**
+   * The first copy of each epoch keeps its partition number and acts as a fence there: the projection refuses records that the local
+   * relay appends after it under a lower epoch.
+   */
+  #destinationOf({ headers }: Copied, sourcePartition: number): number {
+    const epoch = Number(headers[eventHeaders.epoch]) || 0
+    if (epoch <= (this.#copiedEpochs.get(sourcePartition) ?? 0)) return copiesPartition
+    this.#copiedEpochs.set(sourcePartition, epoch)
+    return sourcePartition
   }
 
   /** @param eventIds those of the batch so far */

@@ -8,7 +8,7 @@ const books = (longest = 100) => new Confirmations({ origin: a, topicId: 't1', o
 const said = (region: Region, offsets: number[], topicId = 't1') => ({
   region,
   epoch: 1,
-  sources: [{ source: a, topicId, offsets }],
+  sources: [{ source: a, topicId, offsets, historyTo: null }],
   copied: 0,
   refused: 0,
 })

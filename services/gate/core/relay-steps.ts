@@ -13,13 +13,14 @@ import { OutboxCursor } from './outbox-cursor.ts'
 
 /** One look at the outbox sees so many rows at most. */
 export const batchSize = 500
-const idleLookMs = 1000
-/** Orders that come together are sent together. */
-const gatherMs = 80
-const positionsEveryMs = 500
+/** Only rows whose write the gate did not acknowledge wait this long: an acknowledgement wakes the relay. */
+const idleLookMs = 2000
+/** The batch interval of the whole bus: bridges and projections process each batch as it arrives. */
+const gatherMs = 500
+const positionsEveryMs = 1000
 const longestUnconfirmed = 50_000
 const retryMs = 500
-const confirmedEveryMs = 20
+const confirmedEveryMs = 100
 /** Rows that nobody confirms are left for a later look meanwhile: what is done is still deleted. */
 const confirmedWithinMs = 1000
 
@@ -111,7 +112,7 @@ export class RelaySteps<Row extends OutboxRow> {
     while (!isStopped()) {
       const epoch = permittedEpoch()
       if (epoch === null) {
-        yield* this.#idle(idleLookMs)
+        yield* this.#ask('idle', idleLookMs)
         continue
       }
       try {
@@ -127,8 +128,8 @@ export class RelaySteps<Row extends OutboxRow> {
     }
   }
 
-  *#idle(ms: number): Steps<Row, void> {
-    yield* this.#ask('idle', ms)
+  *#gather({ unconfirmed }: Confirmations): Steps<Row, void> {
+    if (unconfirmed === 0) yield* this.#ask('idle', idleLookMs)
     if (!this.#facts.isStopped()) yield* this.#ask('pause', gatherMs)
   }
 
@@ -151,7 +152,7 @@ export class RelaySteps<Row extends OutboxRow> {
         this.#facts.askPositions(confirmations)
       }
       this.done += yield* this.#deleteDone(books)
-      if (count < batchSize) yield* this.#idle(confirmations.unconfirmed > 0 ? positionsEveryMs : idleLookMs)
+      if (count < batchSize) yield* this.#gather(confirmations)
     }
   }
 

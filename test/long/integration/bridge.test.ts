@@ -51,10 +51,11 @@ describe('the bridge', () => {
       const ends = await box.use(async (session) =>
         Promise.all([0, 1, 2].map(async (partition) => (await session.offsets('orders', partition)).end)),
       )
-      return ends.every((end, partition) => offsets(bridge)[partition] === end)
+      const isFilled = bridge.positions().sources[0]?.historyTo === null
+      return isFilled && ends.every((end, partition) => offsets(bridge)[partition] === end)
     })
 
-  test('copies what is born in the source, with its partition and headers, and nothing goes round', async () => {
+  test('copies what is born in the source, with its headers, and nothing goes round', async () => {
     await using toB = bridgeOf(regionB)
     await using toA = bridgeOf(regionA)
     const [fromA, fromB] = [ids(20), ids(20)]
