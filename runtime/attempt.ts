@@ -14,8 +14,14 @@ export interface Ending {
   readonly error: string | null
 }
 
-/** `headers`: none until there is a status. `bytes`: the body as it came. */
-export type EndingWithHeaders = Ending & { readonly headers: IncomingHttpHeaders; readonly bytes: Buffer | null }
+export interface EndingWithHeaders extends Ending {
+  /** Empty until there is a status. */
+  readonly headers: IncomingHttpHeaders
+  /** The undecoded body. */
+  readonly bytes: Buffer | null
+  /** The exception behind `error`; null after a timeout or a complete response. */
+  readonly cause: Error | null
+}
 
 export interface AttemptRequest {
   /** `http://host:port`. */
@@ -27,8 +33,6 @@ export interface AttemptRequest {
   /** Null: as long as it takes. */
   readonly timeoutMs: number | null
 }
-
-const maxBodyBytes = 1024 * 1024
 
 /**
  * Connections as a browser keeps them: no pipelining, as many as are needed at once, idle ones closed by us well before the
@@ -45,8 +49,8 @@ export function createConnections(): Agent {
   })
 }
 
-/** Never rejects: an error is an ending too. */
-export function attempt(dispatcher: Dispatcher, request: AttemptRequest): Promise<EndingWithHeaders> {
+/** Never rejects: an error is an ending too, and so is a response body above `maxBodyBytes`. */
+export function attempt(dispatcher: Dispatcher, request: AttemptRequest, maxBodyBytes = 1024 * 1024): Promise<EndingWithHeaders> {
   return new Promise((resolve) => {
     let sentNs: bigint | null = null
     let status: number | null = null
@@ -55,11 +59,11 @@ export function attempt(dispatcher: Dispatcher, request: AttemptRequest): Promis
     let ended = false
     const chunks: Buffer[] = []
     let bodyBytes = 0
-    const finish = (bytes: Buffer | null, error: string | null): void => {
+    const finish = (bytes: Buffer | null, error: string | null, cause: Error | null = null): void => {
       if (ended) return
       ended = true
       clearTimeout(timer)
-      resolve({ sentNs, status, headers, bytes, body: bytes?.toString('utf8') ?? null, error })
+      resolve({ sentNs, status, headers, bytes, body: bytes?.toString('utf8') ?? null, error, cause })
     }
     const giveUp = (): void => {
       finish(null, 'timeout')
@@ -98,7 +102,7 @@ export function attempt(dispatcher: Dispatcher, request: AttemptRequest): Promis
           finish(Buffer.concat(chunks), null)
         },
         onResponseError(_controller, error) {
-          finish(null, (error as NodeJS.ErrnoException).code ?? error.message)
+          finish(null, (error as NodeJS.ErrnoException).code ?? error.message, error)
         },
       },
     )

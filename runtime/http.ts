@@ -1,9 +1,10 @@
 // Calls to control listeners. Every call has a time limit; errors name the other side.
 import type { Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
-import { Agent, type buildConnector, type Dispatcher, request } from 'undici'
+import { Agent, type buildConnector, type Dispatcher } from 'undici'
 import type { z } from 'zod'
 import { hybridHeader } from '#protocol/hybrid-stamp.ts'
+import { attempt } from './attempt.ts'
 import { CallRefused } from './call-refused.ts'
 import { firstIssue } from './first-issue.ts'
 import { hybridClock } from './hybrid-clock.ts'
@@ -96,14 +97,15 @@ export interface HttpAnswer {
   readonly body: string
 }
 
-/** @throws Error if no whole answer came: what was asked may have been done all the same */
+/** @throws Error if no whole answer came within `timeoutMs`: what was asked may have been done all the same */
 export async function exchange(
   connections: Dispatcher,
   { method, authority, path, token, headers, body }: HttpRequest,
-  signal: AbortSignal,
+  timeoutMs: number,
 ): Promise<HttpAnswer> {
-  const response = await request(`http://${authority}${path}`, {
-    dispatcher: connections,
+  const request = {
+    origin: `http://${authority}`,
+    path,
     method,
     headers: {
       ...headers,
@@ -112,9 +114,11 @@ export async function exchange(
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
     },
     body: body === undefined ? null : JSON.stringify(body),
-    signal,
-  })
-  return { status: response.statusCode, headers: response.headers, body: await response.body.text() }
+    timeoutMs,
+  }
+  const ending = await attempt(connections, request, Number.POSITIVE_INFINITY)
+  if (ending.status === null || ending.body === null) throw ending.cause ?? new Error(`no answer within ${timeoutMs} ms`)
+  return { status: ending.status, headers: ending.headers, body: ending.body }
 }
 
 /**
@@ -156,7 +160,7 @@ export interface Call<Shape extends z.ZodType> extends HttpRequest {
 export async function call<Shape extends z.ZodType>(options: Call<Shape>): Promise<z.infer<Shape>> {
   const { connections = dispatcher, method, authority, path, reply, timeoutMs } = options
   const headers = { ...options.headers, [hybridHeader]: hybridClock.next() }
-  const answer = await exchange(connections, { ...options, headers }, AbortSignal.timeout(timeoutMs))
+  const answer = await exchange(connections, { ...options, headers }, timeoutMs)
   hybridClock.receive(answer.headers[hybridHeader])
   // The connection is free for the next call only after this turn of the loop; a call before that would open another.
   await setImmediate()

@@ -50,6 +50,12 @@ function statementName(text: string): string {
   return name
 }
 
+/** Marks a single, frequent statement without parameters to be prepared too. Returns `text`, for `Session.query`. */
+export function prepared(text: string): string {
+  statementName(text)
+  return text
+}
+
 export type Answer = { rows: Readonly<Record<string, unknown>>[]; unconfirmed: boolean }
 
 /** One connection. Statements run one after another. */
@@ -92,7 +98,7 @@ export class Session {
   async query(text: string, values: readonly unknown[] = [], timeoutMs?: number): Promise<Answer> {
     this.#unconfirmed = false
     const running =
-      values.length === 0
+      values.length === 0 && !statementNames.has(text)
         ? this.#client.query(text)
         : this.#client.query({ name: statementName(text), text, values: [...values] })
     if (timeoutMs === undefined) return this.#answer(await running)

@@ -19,7 +19,7 @@ import { Waiting } from '#runtime/waiting.ts'
 import { Cache } from './cache.ts'
 import { createGateControl, type ControlDuties } from './control-listener.ts'
 import type { Answer, GateCommands, Served, Steps } from './core/gate-commands.ts'
-import { GateSteps } from './core/gate-steps.ts'
+import { checkIntervalMs, GateSteps } from './core/gate-steps.ts'
 import { cacheEpoch, knownPrimary } from './core/authority.ts'
 import type { DrainRequest } from './core/drain.ts'
 import type { Readiness } from './core/readiness.ts'
@@ -30,6 +30,14 @@ import { Projection } from './projection.ts'
 import { createPublicListener, type FoundPage, type PublicDuties, type ReadReadiness } from './public-listener.ts'
 import { type Page, RegionApp, type Write } from './region-app.ts'
 import { Relay } from './relay.ts'
+
+let nextCheck: Promise<void> | null = null
+
+/** The periodic checks of all data sets share one timer, because waking the process costs more than a check. */
+function untilNextCheck(): Promise<void> {
+  nextCheck ??= sleep(checkIntervalMs, undefined, { ref: false }).finally(() => (nextCheck = null))
+  return nextCheck
+}
 
 export interface GateOptions {
   readonly region: Region
@@ -53,8 +61,6 @@ export interface GateOptions {
   readonly onStateChange: () => void
 }
 
-/** Between two looks whether the app answers. */
-const lookAtAppMs = 500
 const forwardReadMs = 1000
 
 export class Gate implements PublicDuties, ControlDuties {
@@ -143,6 +149,7 @@ export class Gate implements PublicDuties, ControlDuties {
       serve: (write, deadlineMs) => this.#serve(write, deadlineMs),
       handOver: (to, write, holdMs, deadlineMs) => handOver(this.#options.gate(to), write, holdMs, deadlineMs),
       until: (condition, withinMs) => this.#waiting.until(condition, withinMs),
+      untilNextCheck,
       pause: (ms) => sleep(ms, undefined, { ref: false }),
     }
   }
@@ -168,7 +175,7 @@ export class Gate implements PublicDuties, ControlDuties {
   async #watchApp(): Promise<void> {
     while (!this.#isStopped) {
       await this.#lookAtApp()
-      await sleep(lookAtAppMs, undefined, { ref: false })
+      await untilNextCheck()
     }
   }
 

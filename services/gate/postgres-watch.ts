@@ -2,14 +2,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Region } from '#protocol/sites.ts'
 import type { Performer } from '#runtime/procedure.ts'
-import { QueryTimeout, type Session } from '#runtime/postgres.ts'
+import { prepared, QueryTimeout, type Session } from '#runtime/postgres.ts'
 import type { GateCommands, Seen } from './core/gate-commands.ts'
 
 const answerTimeoutMs = 1000
 
-const lookStatement = `
+const lookStatement = prepared(`
 SELECT pg_is_in_recovery() AS standby, pg_last_wal_replay_lsn()::text AS replayed, current.epoch::text, current.region, firedrill.confirming_epoch()::text AS confirming
-FROM (VALUES (1)) AS one LEFT JOIN (SELECT epoch, region FROM firedrill.epoch ORDER BY epoch DESC LIMIT 1) AS current ON true`
+FROM (VALUES (1)) AS one LEFT JOIN (SELECT epoch, region FROM firedrill.epoch ORDER BY epoch DESC LIMIT 1) AS current ON true`)
+
+const probeStatements = 'UPDATE firedrill.probe SET probed_at = clock_timestamp(); COMMIT'
 
 // Of the app, and of the gate's relay and probes. Those that only wait for synchronous replication have nothing left to write.
 const busyStatement = `
@@ -98,8 +100,7 @@ export class PostgresWatch implements Commands {
       await this.#orClose(prober.query('ROLLBACK', [], answerTimeoutMs))
       return false
     }
-    await this.#orClose(prober.query('UPDATE firedrill.probe SET probed_at = clock_timestamp()'))
-    const { unconfirmed } = await this.#orClose(prober.query('COMMIT'))
+    const { unconfirmed } = await this.#orClose(prober.query(probeStatements))
     return !unconfirmed
   }
 

@@ -1,9 +1,8 @@
 // The app of the gate's own region, over HTTP. What its answers mean is the contract of docs/bring-your-own-app.md.
 import type { IncomingHttpHeaders } from 'node:http'
-import { request } from 'undici'
 import { z } from 'zod'
 import { orderReply } from '#protocol/order.ts'
-import { attempt, createConnections } from '#runtime/attempt.ts'
+import { attempt, createConnections, type EndingWithHeaders } from '#runtime/attempt.ts'
 import type { Served } from './core/gate-commands.ts'
 import { Room } from './room.ts'
 
@@ -45,12 +44,16 @@ export class RegionApp {
   async write(write: Write, deadlineMs: number): Promise<Served> {
     const refusal = await this.#room.enter(Math.min(queueMs, Math.ceil(deadlineMs - performance.now())))
     if (refusal !== null) return refusal
-    const { promise: late, resolve } = Promise.withResolvers<Served>()
+    const { promise, resolve } = Promise.withResolvers<Served>()
     const withinMs = Math.max(1, Math.ceil(deadlineMs - performance.now()))
     const reason = `expected an answer of the app within ${withinMs} ms, saw none yet`
     const timer = setTimeout(() => resolve({ kind: 'unanswered', reason }), withinMs)
-    const served = this.#send(write).finally(() => this.#room.leave())
-    return await Promise.race([served, late]).finally(() => clearTimeout(timer))
+    void this.#send(write).then((served) => {
+      clearTimeout(timer)
+      this.#room.leave()
+      return resolve(served)
+    })
+    return await promise
   }
 
   async #send(write: Write): Promise<Served> {
@@ -71,15 +74,7 @@ export class RegionApp {
 
   /** @throws Error if it gives no answer, or says that it can't tell */
   async read(path: string): Promise<Page> {
-    const asked = {
-      origin: this.#origin,
-      method: 'GET',
-      path,
-      headers: {},
-      body: null,
-      timeoutMs: readTimeoutMs,
-    } as const
-    const { bytes, error, headers, status } = await attempt(this.#connections, asked)
+    const { bytes, error, headers, status } = await this.#get(path, readTimeoutMs)
     if (status === null || bytes === null) throw new Error(`the app gave no answer: ${error}`)
     if (status >= 500) throw new Error(`the app: ${reasonIn(String(bytes))}`)
     return pageOf(status, headers, bytes)
@@ -87,14 +82,12 @@ export class RegionApp {
 
   /** Whether it answers at all. */
   async isAlive(): Promise<boolean> {
-    try {
-      const signal = AbortSignal.timeout(aliveTimeoutMs)
-      const response = await request(`${this.#origin}/livez`, { dispatcher: this.#connections, signal })
-      await response.body.dump()
-      return response.statusCode < 500
-    } catch {
-      return false
-    }
+    const { status } = await this.#get('/livez', aliveTimeoutMs)
+    return status !== null && status < 500
+  }
+
+  #get(path: string, timeoutMs: number): Promise<EndingWithHeaders> {
+    return attempt(this.#connections, { origin: this.#origin, method: 'GET', path, headers: {}, body: null, timeoutMs })
   }
 
   async close(): Promise<void> {

@@ -31,7 +31,9 @@ function open(config: PoolConfig): Pool {
 /** A region that takes over gets many writes at once, and opening a connection takes longer than writing. */
 async function keepFilled(pool: Pool, warmUp: string): Promise<void> {
   while (!pool.ending) {
-    if (pool.totalCount < keptOpen) await fill(pool, warmUp)
+    await fill(pool, warmUp)
+    // `totalCount` includes connections that are still opening, and those fail without an event.
+    if (pool.idleCount >= keptOpen) await new Promise((resolve) => pool.once('remove', resolve))
     await setTimeout(500, undefined, { ref: false })
   }
 }

@@ -1,7 +1,7 @@
 // The gate of one region: the steps that ship (services/gate/core/gate-steps.ts), and what they meet: the region's app and Postgres, the other
 // regions' gates, controllers.
 import type { Answer, GateCommands, GatePorts, HandedOver, Served, Steps } from '#services/gate/core/gate-commands.ts'
-import { GateSteps } from '#services/gate/core/gate-steps.ts'
+import { checkIntervalMs, GateSteps } from '#services/gate/core/gate-steps.ts'
 import type { DrainRequest } from '#services/gate/core/drain.ts'
 import type { Permit, PermitRequest, WriteRegion } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -184,6 +184,7 @@ export class Gate {
       serve: (end, key, deadlineMs) => this.#serve(end, key, deadlineMs),
       handOver: (end, to, key, holdMs, deadlineMs) => this.#handOver(end, to, key, holdMs, deadlineMs),
       until: (end, condition, withinMs) => this.#waits.until(end, condition, withinMs),
+      untilNextCheck: (end) => this.process.after(checkIntervalMs, end),
       pause: (end, ms) => this.process.after(ms, end),
     }
   }

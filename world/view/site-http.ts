@@ -27,21 +27,10 @@ export async function send(
     readonly timeoutMs: number
   },
 ): Promise<HttpAnswer> {
-  const { name, timeoutMs } = options
-  const { promise: late, reject } = Promise.withResolvers<never>()
-  const over = new AbortController()
-  const timer = setTimeout(() => {
-    const reason = new GatewayFailed(`${name}: no answer within ${timeoutMs} ms`)
-    over.abort(reason)
-    // A request that waits for its connection ends only when that opens or fails.
-    reject(reason)
-  }, timeoutMs)
   try {
-    return await Promise.race([exchange(connections, options, over.signal), late])
+    return await exchange(connections, options, options.timeoutMs)
   } catch (error) {
-    throw asFailure(name, error as Error)
-  } finally {
-    clearTimeout(timer)
+    throw asFailure(options.name, error as Error)
   }
 }
 

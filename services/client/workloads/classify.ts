@@ -22,16 +22,16 @@ function explain(ending: Ending): string {
 
 /** A write. What was not sent, and what the other side says it refused, is `failed`; anything else without an ack is `unknown`. */
 export function classifyWrite(ending: Ending): Conclusion {
-  const reason = explain(ending)
-  if (ending.sentNs === null) return { ...nothing, outcome: 'failed', reason: `not sent: ${reason}` }
+  if (ending.sentNs === null) return { ...nothing, outcome: 'failed', reason: `not sent: ${explain(ending)}` }
   const { status } = ending
-  if (status === null) return { ...nothing, outcome: 'unknown', reason }
+  if (status === null) return { ...nothing, outcome: 'unknown', reason: explain(ending) }
   const body = parseJson(ending.body)
   if (status === 200 || status === 201) {
     const reply = orderReply.safeParse(body)
     if (!reply.success) return { ...nothing, outcome: 'unknown', reason: ending.error ?? 'success without an order' }
     return { outcome: 'ok', orderId: reply.data.id, region: reply.data.region, epoch: reply.data.epoch, reason: null }
   }
+  const reason = explain(ending)
   if (status >= 400 && status < 500) return { ...nothing, outcome: 'failed', reason }
   const reply = errorReply.safeParse(body)
   return { ...nothing, outcome: reply.success ? reply.data.outcome : 'unknown', reason }

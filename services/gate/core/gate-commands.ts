@@ -68,6 +68,8 @@ export interface GateCommands<Write> {
   /** Ends as soon as the condition holds, or after so long. */
   until(condition: () => boolean, withinMs: number): void
   pause(ms: number): void
+  /** Waits for at most `checkIntervalMs`. */
+  untilNextCheck(): void
 }
 
 export type Steps<Write, Result> = Procedure<GateCommands<Write>, Result>

@@ -18,7 +18,8 @@ import type { Drain, DrainRequest } from './drain.ts'
 import { isStale, noProbe, type Probe, probeFrom, type Readiness, readyForWrites } from './readiness.ts'
 import { type Tried, WritePath } from './write-path.ts'
 
-const lookEveryMs = 500
+/** Interval between checks of Postgres and of the app. */
+export const checkIntervalMs = 500
 /** Below the time that a controller gives a drain, so that it learns the reason. */
 const settleTimeoutMs = 1500
 /** Postgres answered so lately: it is taken to be there. */
@@ -143,7 +144,7 @@ export class GateSteps<Write> {
   *watch(): Steps<Write, void> {
     while (!this.#ports.isStopped()) {
       yield* this.look()
-      yield* this.#ask('pause', lookEveryMs)
+      yield* this.#ask('untilNextCheck')
     }
   }
 
