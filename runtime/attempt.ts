@@ -50,7 +50,11 @@ export function createConnections(): Agent {
 }
 
 /** Never rejects: an error is an ending too, and so is a response body above `maxBodyBytes`. */
-export function attempt(dispatcher: Dispatcher, request: AttemptRequest, maxBodyBytes = 1024 * 1024): Promise<EndingWithHeaders> {
+export function attempt(
+  dispatcher: Dispatcher,
+  request: AttemptRequest,
+  maxBodyBytes = 1024 * 1024,
+): Promise<EndingWithHeaders> {
   return new Promise((resolve) => {
     let sentNs: bigint | null = null
     let status: number | null = null

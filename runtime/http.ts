@@ -117,7 +117,8 @@ export async function exchange(
     timeoutMs,
   }
   const ending = await attempt(connections, request, Number.POSITIVE_INFINITY)
-  if (ending.status === null || ending.body === null) throw ending.cause ?? new Error(`no answer within ${timeoutMs} ms`)
+  if (ending.status === null || ending.body === null)
+    throw ending.cause ?? new Error(`no answer within ${timeoutMs} ms`)
   return { status: ending.status, headers: ending.headers, body: ending.body }
 }
 

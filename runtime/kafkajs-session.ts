@@ -268,7 +268,10 @@ function fetchedPartition(answer: FetchPartitionAnswer, from: number, topic: str
         key: message.key?.toString() ?? null,
         value: message.value,
         headers: Object.fromEntries(
-          Object.entries(message.headers).map(([name, value]) => [name, (Array.isArray(value) ? value.at(-1) : value)?.toString() ?? '']),
+          Object.entries(message.headers).map(([name, value]) => [
+            name,
+            (Array.isArray(value) ? value.at(-1) : value)?.toString() ?? '',
+          ]),
         ),
       })),
     nextOffset: last === undefined ? from : Number(last.offset) + 1,

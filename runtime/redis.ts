@@ -3,7 +3,10 @@ import { createHash } from 'node:crypto'
 import { Redis } from 'ioredis'
 import { messageOf } from './message-of.ts'
 
-export type RedisPort = Pick<Redis, 'get' | 'hgetall' | 'hset' | 'scard' | 'eval' | 'evalsha' | 'info' | 'ping' | 'disconnect'>
+export type RedisPort = Pick<
+  Redis,
+  'get' | 'hgetall' | 'hset' | 'scard' | 'eval' | 'evalsha' | 'info' | 'ping' | 'disconnect'
+>
 
 /**
  * @param authority `redis.a:6379`
@@ -31,7 +34,9 @@ export function connectRedis(authority: string, database: number, commandTimeout
  * Returns a function that runs a Lua script with EVALSHA, and sends the source only if the server has not cached it
  * (https://redis.io/docs/latest/commands/evalsha/). The function rejects with any other error from Redis.
  */
-export function luaScript(source: string): (redis: RedisPort, keys: readonly string[], args: readonly string[]) => Promise<unknown> {
+export function luaScript(
+  source: string,
+): (redis: RedisPort, keys: readonly string[], args: readonly string[]) => Promise<unknown> {
   const digest = createHash('sha1').update(source).digest('hex')
   return async (redis, keys, args) => {
     try {

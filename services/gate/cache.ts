@@ -68,8 +68,7 @@ export class Cache {
     const leftMs = Math.ceil(untilMs - performance.now())
     const text = JSON.stringify({ epoch, type, body } satisfies z.infer<typeof entry>)
     const keys = [redisKeys.page(path), redisKeys.cacheEpoch]
-    await putScript(this.#redis, keys, [String(epoch), text, String(leftMs)])
-      .catch(() => undefined)
+    await putScript(this.#redis, keys, [String(epoch), text, String(leftMs)]).catch(() => undefined)
   }
 }
 

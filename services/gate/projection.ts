@@ -135,7 +135,11 @@ export class Projection {
     await session.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
     const topic = await session.topic(ordersTopic)
     if (topic === null) throw new KafkaError('unknown-topic', `expected topic ${ordersTopic}, saw none`)
-    const offsets = await beginScript(redis, [redisKeys.position, redisKeys.epoch], [topic.id, String(topic.partitions)])
+    const offsets = await beginScript(
+      redis,
+      [redisKeys.position, redisKeys.epoch],
+      [topic.id, String(topic.partitions)],
+    )
     const from = new Map((offsets as number[]).entries())
     for (const [partition, offset] of from) {
       const { first, end } = await session.offsets(ordersTopic, partition)

@@ -153,11 +153,17 @@ export class Bridge {
   }
 
   /** Answered as soon as there is something, or after a while with nothing. */
-  #fetch(other: Bridge, topicId: string, from: ReadonlyMap<number, number>, end: Ending<readonly Fetched<KafkaEvent>[]>): void {
+  #fetch(
+    other: Bridge,
+    topicId: string,
+    from: ReadonlyMap<number, number>,
+    end: Ending<readonly Fetched<KafkaEvent>[]>,
+  ): void {
     const { timeline, chance } = this.#ports
     const serve = (answer: (reply: Answer) => void): void => {
       const { kafka } = other
-      const hasRecords = (): boolean => [...from].some(([partition, offset]) => kafka.partitions[partition]?.[offset] !== undefined)
+      const hasRecords = (): boolean =>
+        [...from].some(([partition, offset]) => kafka.partitions[partition]?.[offset] !== undefined)
       const reply = (): void => {
         const fetched = [...from].map(([partition, offset]) => {
           const records = kafka.partitions[partition]?.slice(offset) ?? []

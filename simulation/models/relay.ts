@@ -123,7 +123,10 @@ export class Relay {
 
   #produce(rows: readonly Row[], epoch: number): ReadonlyMap<number, Place> {
     const { checker, region } = this.#ports
-    const offset = this.#bridge(region).kafka.append(0, rows.map(({ key }) => this.#event(key, epoch)))
+    const offset = this.#bridge(region).kafka.append(
+      0,
+      rows.map(({ key }) => this.#event(key, epoch)),
+    )
     for (const { key, seq } of rows) {
       this.#keys.set(seq, key)
       checker.eventSent(key, epoch)

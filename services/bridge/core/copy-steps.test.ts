@@ -10,7 +10,11 @@ const ignore = (): void => undefined
 const partitionWith = (origin: string, epochs: readonly number[]): SourceRecord[] =>
   epochs.map((epoch, offset) => ({
     offset,
-    headers: { [eventHeaders.id]: `${origin}${offset}`, [eventHeaders.origin]: origin, [eventHeaders.epoch]: String(epoch) },
+    headers: {
+      [eventHeaders.id]: `${origin}${offset}`,
+      [eventHeaders.origin]: origin,
+      [eventHeaders.epoch]: String(epoch),
+    },
   }))
 const source = [[], partitionWith('a', [1, 1, 2, 2]), [], partitionWith('c', [1])]
 const filled = { source: a, topicId: 'source', offsets: [0, 0, 0, 0], epoch: 0, historyTo: null }
@@ -47,7 +51,8 @@ async function copy(checkpoint: BridgeCheckpoint | null, { failsOnce = false } =
     },
     produce: (batch) => {
       if (failsOnce && fetches.length === 1) throw new Error('connection lost')
-      for (const [partition, records] of batch) (copies[partition] ??= []).push(...records.map(({ headers }) => headers[eventHeaders.id]))
+      for (const [partition, records] of batch)
+        (copies[partition] ??= []).push(...records.map(({ headers }) => headers[eventHeaders.id]))
     },
     beginFilling: ignore,
     takeTurn: ignore,
@@ -63,7 +68,10 @@ test("the source's copies are not fetched, and only the first copy of an epoch k
 })
 
 test("a new Kafka fetches the source's copies until it is filled", async () => {
-  assert.deepEqual(await copy(null), { fetches: ['0,1,2,3', '0,1,2'], copies: { 1: ['a0', 'a2'], 3: ['a1', 'a3', 'c0'] } })
+  assert.deepEqual(await copy(null), {
+    fetches: ['0,1,2,3', '0,1,2'],
+    copies: { 1: ['a0', 'a2'], 3: ['a1', 'a3', 'c0'] },
+  })
 })
 
 test('the fence of an epoch is written again after a failed produce request', async () => {
