@@ -2,9 +2,10 @@
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { Sample } from '#protocol/sample.ts'
 import type { Region } from '#protocol/sites.ts'
-import { linksReply, processorTimes, type LinksReply } from '#protocol/wan.ts'
+import { processorTimes } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { askAgent } from '#world/view/ask.ts'
+import { readSnapshot } from '#world/view/wan-calls.ts'
 import type { MachineLoad } from './machine-load.ts'
 
 const timeoutMs = 900
@@ -14,20 +15,9 @@ function nodeOf(status: AgentStatus): NonNullable<Sample['nodes'][Region]> {
   return { state, epoch: position?.epoch ?? null, lsn: position?.lsn ?? null, following, streaming, epochCommitted }
 }
 
-/** A pair counts as cut only if no class of packets passes. */
-function cutLinks({ effective, fenced }: LinksReply): Exclude<Sample['cut'], null> {
-  const pairs = Map.groupBy(effective, ({ from, to }) => `${from}>${to}` as const)
-  const isFenced = (site: string): boolean => fenced.some((each) => each === site)
-  return [...pairs].flatMap(([pair, classes]) => {
-    const [first] = classes
-    const isDown = classes.every((each) => !each.up || each.loss >= 1)
-    return isDown || (first !== undefined && (isFenced(first.from) || isFenced(first.to))) ? [pair] : []
-  })
-}
-
 /** Never rejects for hosts that are dead or cut off: that is part of a drill. */
 export async function takeSample(world: RunningWorld, machine: MachineLoad): Promise<Sample | null> {
-  const links = world.gateway.wan({ method: 'GET', path: '/links', reply: linksReply, timeoutMs }).catch(() => null)
+  const links = readSnapshot(world, timeoutMs).catch(() => null)
   const processors = world.gateway
     .wan({ method: 'GET', path: '/processors', reply: processorTimes, timeoutMs })
     .catch(() => null)
@@ -41,9 +31,9 @@ export async function takeSample(world: RunningWorld, machine: MachineLoad): Pro
   // Without the WAN there is no clock. The machine is not read: what it did meanwhile belongs to the next sample.
   if (seen === null) return null
   return {
-    atNs: seen.atNs,
+    atNs: seen.links.atNs,
     nodes: Object.fromEntries(nodes.filter((each) => each !== null)),
-    cut: cutLinks(seen),
+    cut: seen.cut,
     machine: machine.read(times),
   }
 }

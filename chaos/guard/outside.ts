@@ -246,7 +246,7 @@ export class Outside {
     }
   }
 
-  /** Docker tells of no container that it takes from a network; only that it is not there any more. */
+  /** Docker also emits `disconnect` when a container exits, so compare the networks of the running ones instead. */
   #compareNetworks({ containers, atNs }: Sight): void {
     for (const [name, { state, networks }] of containers ?? []) {
       if (state !== 'running' && state !== 'paused') continue

@@ -234,7 +234,7 @@ for (const byMs of [3_600_000, -3_600_000])
         ...world.gateway,
         wan: ((call) =>
           wan(call).then((reply) =>
-            call.path === '/clock' ? Object.assign(reply as object, { wallMs }) : reply,
+            call.path === '/snapshot' ? Object.assign(reply as object, { wallMs }) : reply,
           )) as typeof wan,
       },
     })

@@ -63,6 +63,8 @@ export class FaultWatch {
   }
 
   begin(entry: LedgerEntry, effect: Effect): void {
+    // Docker's events for this fault may not have arrived yet.
+    this.#lookout.invalidate()
     const handler = handlerOf(entry.kind)
     const nowMs = this.#ports.nowMs()
     const ways: ('sight' | 'closer')[] = []
@@ -105,8 +107,14 @@ export class FaultWatch {
     this.#lookout.close()
   }
 
-  /** Looks are one after another, so that each event is judged by the look that it belongs to. Never rejects. */
+  /** Checks now, with a fresh container list. Never rejects. */
   look(): Promise<void> {
+    this.#lookout.invalidate()
+    return this.#enqueue()
+  }
+
+  /** Looks are one after another, so that each event is judged by the look that it belongs to. Never rejects. */
+  #enqueue(): Promise<void> {
     this.#last = this.#lookAfter(this.#last)
     return this.#last
   }
@@ -127,7 +135,7 @@ export class FaultWatch {
   }
 
   async #lookAgain(): Promise<void> {
-    await this.look()
+    await this.#enqueue()
     this.#timer = undefined
     this.#schedule()
   }

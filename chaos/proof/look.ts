@@ -1,10 +1,10 @@
 // Looks at a world once, for all faults in force together: the containers, the WAN, and what Docker has done with them since the last
 // look, on the WAN's clock.
-import { clockReply } from '#protocol/wan.ts'
+import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import type { DockerEvent, EventStream, RunningWorld } from '#world/running-world.ts'
 import type { ContainerEvent, Sight } from './sight.ts'
 import { nameOf } from './targets.ts'
-import { linksState, readFence, readLedgerHistory, readProvisioner } from '#world/view/wan-calls.ts'
+import { readSnapshot } from '#world/view/wan-calls.ts'
 
 const timeoutMs = 3000
 
@@ -19,19 +19,28 @@ interface Clocks {
 const stepMs = 50
 /** A stream that is reopened tells the last events again. */
 const mostRemembered = 500
+/** Docker's container list can lag behind its events, so a change is followed by more than one listing. */
+const listingsPerChange = 2
+/** Listing is expensive for dockerd. Without events, one list serves this many further checks. */
+const maxListReuses = 9
+/** Events that only invalidate the container list. */
+const listOnlyActions: ReadonlySet<string> = new Set(['connect', 'disconnect', 'destroy'])
 
 export class Lookout {
   readonly #world: RunningWorld
   #stream: EventStream | null = null
   #opening: Promise<void> | null = null
   /** Not yet told in a sight. */
-  #received: DockerEvent[] = []
+  readonly #received: DockerEvent[] = []
   readonly #known = new Set<string>()
   #lastReceivedMs: number | null = null
   #clocks: Clocks | null = null
   #wallStepped = false
   #lastNs = 0n
   #isClosed = false
+  #containers: Sight['containers'] = null
+  #listingsDue = 0
+  #listReuses = 0
 
   constructor(world: RunningWorld) {
     this.#world = world
@@ -48,7 +57,7 @@ export class Lookout {
 
   async #open(): Promise<void> {
     if (this.#isClosed) throw closed()
-    this.#clocks ??= await this.#readClocks()
+    this.#clocks ??= clocksOf(await readSnapshot(this.#world))
     this.#lastReceivedMs ??= this.#clocks.wallMs
     // What happened while nobody listened is told now.
     const opened = this.#world.events(this.#lastReceivedMs, (event) => this.#receive(event))
@@ -61,6 +70,7 @@ export class Lookout {
       throw closed()
     }
     this.#stream = stream
+    this.invalidate()
     void this.#untilClosed(stream)
   }
 
@@ -76,37 +86,44 @@ export class Lookout {
     this.#stream = null
   }
 
+  /** Makes the next checks list the containers again. */
+  invalidate(): void {
+    this.#listingsDue = listingsPerChange
+  }
+
   /** Never rejects: what could not be seen is null in it. */
   async look(): Promise<Sight> {
-    const wan = Promise.all([linksState(this.#world), readFence(this.#world)]).catch(() => null)
     // Without the stream a short undoing may be missed, so such a look shows nothing of containers.
     const receives = await this.open().then(
       () => true,
       () => false,
     )
-    const facts = receives ? await inTime(this.#world.containers()).catch(() => null) : null
-    const seen = await wan
-    const clocks = await this.#readClocks().catch(() => null)
-    if (clocks !== null) this.#setClocks(clocks)
-    const atNs = clocks?.ns ?? this.#guessNs()
-    const events = this.#received.map((event) => this.#dated(event, atNs))
-    this.#received = []
+    const containers = receives ? await this.#listContainers() : null
+    // Take the events first, so that the snapshot contains the ledger entry or request that caused each of them.
+    const received = this.#received.splice(0)
+    const wan = await readSnapshot(this.#world).catch(() => null)
+    if (wan !== null) this.#setClocks(clocksOf(wan))
+    const atNs = wan === null ? this.#guessNs() : BigInt(wan.links.atNs)
+    const events = received.map((event) => this.#dated(event, atNs))
     this.#lastNs = atNs
-    const [ledger, provisioner] = await Promise.all([
-      readLedgerHistory(this.#world).catch(() => null),
-      readProvisioner(this.#world).catch(() => null),
-    ])
-    return {
-      atNs,
-      containers: facts === null ? null : new Map(facts.map((each) => [nameOf(each), each])),
-      wan: seen === null ? null : { links: seen[0], fence: seen[1] },
-      events,
-      ledger,
-      provisioner,
+    return { atNs, containers, wan, events, ledger: wan?.ledger ?? null, provisioner: wan?.provisioner ?? null }
+  }
+
+  async #listContainers(): Promise<Sight['containers']> {
+    if (this.#containers !== null && this.#listingsDue === 0 && this.#listReuses < maxListReuses) {
+      this.#listReuses += 1
+      return this.#containers
     }
+    this.#listingsDue = Math.max(0, this.#listingsDue - 1)
+    this.#listReuses = 0
+    const facts = await inTime(this.#world.containers()).catch(() => null)
+    this.#containers = facts === null ? null : new Map(facts.map((each) => [nameOf(each), each]))
+    return this.#containers
   }
 
   #receive(event: DockerEvent): void {
+    this.invalidate()
+    if (listOnlyActions.has(event.action)) return
     const key = `${nameOf(event)} ${event.action} ${event.wallMs}`
     if (this.#known.has(key)) return
     this.#known.add(key)
@@ -133,17 +150,15 @@ export class Lookout {
     this.#clocks = clocks
   }
 
-  async #readClocks(): Promise<Clocks> {
-    const call = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs } as const
-    const { monotonicNs, wallMs } = await this.#world.gateway.wan(call)
-    return { ns: BigInt(monotonicNs), wallMs, atMs: performance.now() }
-  }
-
   /** The WAN's clock goes on while it is dead: it is its kernel's. */
   #guessNs(): bigint {
     if (this.#clocks === null) return 0n
     return this.#clocks.ns + BigInt(Math.round((performance.now() - this.#clocks.atMs) * 1e6))
   }
+}
+
+function clocksOf({ links, wallMs }: WanSnapshot): Clocks {
+  return { ns: BigInt(links.atNs), wallMs, atMs: performance.now() }
 }
 
 const closed = (): Error => new Error('nobody listens to Docker any more')

@@ -1,6 +1,7 @@
 // What one look at a world shows of all faults in force, and what the files of the faults make of it. Pure.
 import type { ProvisionerState } from '#protocol/provisioner.ts'
-import type { FenceState, LedgerEntry, LedgerHistory, LinksReply } from '#protocol/wan.ts'
+import type { FenceState, LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
+import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import type { ContainerFacts, Target } from '#world/running-world.ts'
 import { nameOf } from './targets.ts'
 
@@ -21,7 +22,7 @@ export interface Sight {
   /** By name. Null: Docker did not say, or what it did meanwhile may have been missed. */
   readonly containers: ReadonlyMap<string, Pick<ContainerFacts, 'state' | 'networks'>> | null
   /** Null: the WAN did not say. */
-  readonly wan: { readonly links: LinksReply; readonly fence: FenceState } | null
+  readonly wan: Pick<WanSnapshot, 'links' | 'fence'> | null
   /** Since the fault took effect and the look before this one. */
   readonly events: readonly ContainerEvent[]
   /** Read after these events were received: whoever made one of them is in it. Null: the WAN did not say. */

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { sitesOf } from '#protocol/layout.ts'
+import { wanSnapshot } from '#protocol/wan-snapshot.ts'
 import { createLog } from '#runtime/log.ts'
-import { standardPlan } from '#test/fixtures/layouts.ts'
+import { a, b, c, standardPlan } from '#test/fixtures/layouts.ts'
 import { FenceDevice } from './fence-device.ts'
 import { Provisioner } from './provisioner.ts'
 import { createGateway } from './gateway.ts'
@@ -15,7 +16,9 @@ import { Ledger } from './ledger.ts'
 import { Links } from './links.ts'
 import { createSharedMemory, SharedTable } from './shared-table.ts'
 
-void test('a site that the world does not have is malformed, and nothing is changed', async (context) => {
+const headers = { authorization: 'Bearer token-of-this-world' }
+
+function createRig(context: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), 'firedrill-gateway-'))
   context.after(() => rmSync(folder, { recursive: true }))
   const log = createLog('test', 'silent')
@@ -31,8 +34,28 @@ void test('a site that the world does not have is malformed, and nothing is chan
     holds: new Holds(join(folder, 'holds.json'), () => 0),
     log,
   })
+  return { gateway, links }
+}
+
+void test('the snapshot lists a pair as cut only while no class of packets passes', async (context) => {
+  const { gateway, links } = createRig(context)
+  const cut = async () => wanSnapshot.parse((await gateway.inject({ url: '/snapshot', headers })).json()).cut
+  assert.deepEqual(await cut(), [])
+  links.change([
+    { id: 'x', from: [a], to: [b], set: { up: false } },
+    { id: 'x', from: [a], to: [c], set: { loss: 1 } },
+    { id: 'x', from: [b], to: [c], class: 'postgres', set: { up: false } },
+  ])
+  assert.deepEqual(await cut(), ['a>b', 'a>c'])
+  links.heal('x')
+  assert.deepEqual(await cut(), [])
+  links.fence(new Set([c]))
+  assert.equal((await cut()).length, 10)
+})
+
+void test('a site that the world does not have is malformed, and nothing is changed', async (context) => {
+  const { gateway, links } = createRig(context)
   const ask = async (method: 'POST' | 'DELETE', url: string, payload?: object): Promise<readonly [number, string]> => {
-    const headers = { authorization: 'Bearer token-of-this-world' }
     const reply = await gateway.inject({ method, url, headers, ...(payload === undefined ? {} : { payload }) })
     return [reply.statusCode, reply.json<{ reason?: string }>().reason ?? '']
   }

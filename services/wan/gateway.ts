@@ -6,6 +6,7 @@ import { type AddressPlan, sitesOf } from '#protocol/layout.ts'
 import { provisionerBreak } from '#protocol/provisioner.ts'
 import { regionName } from '#protocol/sites.ts'
 import { fenceBreak, ledgerEntry, type LinkChange, linkRequest, renewRequest } from '#protocol/wan.ts'
+import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
@@ -131,6 +132,17 @@ function addProvisionerRoutes(server: FastifyInstance, { provisioner }: GatewayP
   })
 }
 
+function snapshotOf({ links, device, ledger, provisioner }: GatewayParts): WanSnapshot {
+  return {
+    wallMs: Date.now(),
+    links: links.summary(),
+    cut: links.cut(),
+    fence: device.state(),
+    ledger: ledger.history(),
+    provisioner: provisioner.state(),
+  }
+}
+
 /** The listener; the caller gives it the out-of-band address. */
 export function createGateway(parts: GatewayParts): FastifyInstance {
   const whichToken = `the bearer token in ${parts.tokenFile} of this world's WAN container`
@@ -149,6 +161,7 @@ export function createGateway(parts: GatewayParts): FastifyInstance {
   addFenceRoutes(server, parts)
   addProvisionerRoutes(server, parts)
   addHoldRoutes(server, parts.holds)
+  server.get('/snapshot', () => snapshotOf(parts))
   const { links, device, ledger } = parts
   const metrics = createWanMetrics(parts.plan.regions, {
     counters: () => links.counters(),

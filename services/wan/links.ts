@@ -2,6 +2,7 @@
 import type { Layout } from '#protocol/layout.ts'
 import { linkClasses, type Site } from '#protocol/sites.ts'
 import type { Counters, LinkChange, LinksReply } from '#protocol/wan.ts'
+import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { monotonicMs, monotonicNs } from '#runtime/clock.ts'
 import type { Log } from '#runtime/log.ts'
 import { Endings } from './endings.ts'
@@ -28,6 +29,8 @@ export class Links {
   readonly #endings = new Endings()
   #layers: readonly Layer[] = []
   #fenced: ReadonlySet<Site> = new Set()
+  /** Computed on demand; null after each change. */
+  #cut: WanSnapshot['cut'] | null = null
   #timer: NodeJS.Timeout | undefined
 
   constructor(layout: Layout, table: SharedTable, log: Log) {
@@ -75,9 +78,18 @@ export class Links {
     return isControlCut(this.#layout, inForce(this.#layers, monotonicMs()), this.#fenced, site)
   }
 
-  state(): LinksReply {
+  /** Directed pairs of sites that are fenced or pass no packets of any class. */
+  cut(): WanSnapshot['cut'] {
+    const isDown = ({ from, to, up, loss }: LinksReply['effective'][number]): boolean =>
+      !up || loss >= 1 || this.#fenced.has(from) || this.#fenced.has(to)
+    this.#cut ??= [...Map.groupBy(this.state().effective, ({ from, to }) => `${from}>${to}` as const)]
+      .filter(([, flows]) => flows.every(isDown))
+      .map(([pair]) => pair)
+    return this.#cut
+  }
+
+  summary(): WanSnapshot['links'] {
     const nowMs = monotonicMs()
-    const layers = inForce(this.#layers, nowMs)
     return {
       atNs: monotonicNs().toString(),
       sinceNs: this.#sinceNs.toString(),
@@ -86,6 +98,13 @@ export class Links {
         expiresAtMs === null ? change : { ...change, expiresInMs: expiresAtMs - nowMs },
       ),
       fenced: [...this.#fenced],
+    }
+  }
+
+  state(): LinksReply {
+    const layers = inForce(this.#layers, monotonicMs())
+    return {
+      ...this.summary(),
       effective: this.#everyFlow((from, to, linkClass) => {
         const { ownBandwidth: _, ...setting } = effectiveSetting(
           this.#layout,
@@ -127,6 +146,7 @@ export class Links {
   }
 
   #apply(): bigint {
+    this.#cut = null
     const nowMs = monotonicMs()
     const before = this.#layers
     this.#layers = withoutExpired(before, nowMs)

@@ -3,18 +3,19 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { Readable } from 'node:stream'
 import { test } from 'node:test'
 import Dockerode from 'dockerode'
 import { standardLayout } from '#protocol/layout.ts'
 import { followEvents } from './docker-events.ts'
 import type { DockerEvent } from '../running-world.ts'
-import { serviceLabel, siteLabel } from './world-containers.ts'
+import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
 
 void test('ends when Docker goes away in the middle of a line, and has told what came whole', async (context) => {
   const event = {
     Action: 'die',
     timeNano: 2e9,
-    Actor: { Attributes: { [serviceLabel]: 'postgres', [siteLabel]: 'a' } },
+    Actor: { Attributes: { [worldLabel]: 'w', [serviceLabel]: 'postgres', [siteLabel]: 'a' } },
   }
   const received = Promise.withResolvers<undefined>()
   const server = createServer((_request, response) => {
@@ -27,10 +28,29 @@ void test('ends when Docker goes away in the middle of a line, and has told what
   const { port } = server.address() as AddressInfo
   const told: DockerEvent[] = []
   const docker = new Dockerode({ protocol: 'http', host: '127.0.0.1', port })
-  const stream = await followEvents({ docker, name: 'w', topology: standardLayout }, null, (each) => {
-    told.push(each)
-    received.resolve(undefined)
-  })
+  const stream = await followEvents(
+    { docker, name: 'w', topology: standardLayout, targetOf: () => null },
+    null,
+    (each) => {
+      told.push(each)
+      received.resolve(undefined)
+    },
+  )
   await stream.closed
   assert.deepEqual(told, [{ site: 'a', service: 'postgres', action: 'die', wallMs: 2000 }])
+})
+
+void test('reports network events by container id, and ignores other worlds', async () => {
+  const lines = [
+    ['disconnect', { container: 'ours' }],
+    ['disconnect', { container: 'theirs' }],
+    ['die', { [worldLabel]: 'other', [serviceLabel]: 'wan' }],
+  ].map(([Action, Attributes]) => Buffer.from(`${JSON.stringify({ Action, timeNano: 1e6, Actor: { Attributes } })}\n`))
+  const docker = { getEvents: async () => Readable.from(lines) } as unknown as Dockerode
+  const wan = { site: null, service: 'wan' } as const
+  const world = { docker, name: 'w', topology: standardLayout, targetOf: (id: string) => (id === 'ours' ? wan : null) }
+  const events: DockerEvent[] = []
+  const stream = await followEvents(world, null, (each) => events.push(each))
+  await stream.closed
+  assert.deepEqual(events, [{ ...wan, action: 'disconnect', wallMs: 1 }])
 })

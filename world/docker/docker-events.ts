@@ -4,10 +4,10 @@ import type Dockerode from 'dockerode'
 import { z } from 'zod'
 import { isSite, type Layout } from '#protocol/layout.ts'
 import { onLines } from '#runtime/lines.ts'
-import type { DockerEvent, EventStream, ServiceName } from '../running-world.ts'
+import type { DockerEvent, EventStream, ServiceName, Target } from '../running-world.ts'
 import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
 
-const told = ['start', 'kill', 'die', 'pause', 'unpause', 'update']
+const told = ['start', 'kill', 'die', 'pause', 'unpause', 'update', 'destroy', 'connect', 'disconnect']
 
 const shape = z.object({
   Action: z.string(),
@@ -16,21 +16,30 @@ const shape = z.object({
   Actor: z.object({ Attributes: z.record(z.string(), z.string()) }),
 })
 
+interface EventSource {
+  readonly docker: Dockerode
+  readonly name: string
+  readonly topology: Layout
+  /** The world's container with this id, or null. */
+  targetOf(id: string): Target | null
+}
+
 /** As `RunningWorld.events`. @throws Error if Docker does not answer */
 export async function followEvents(
-  { docker, name, topology }: { readonly docker: Dockerode; readonly name: string; readonly topology: Layout },
+  world: EventSource,
   sinceMs: number | null,
   onEvent: (event: DockerEvent) => void,
 ): Promise<EventStream> {
   // Its type hides that it is an answer of HTTP.
-  const stream = (await docker.getEvents({
-    filters: { type: ['container'], event: told, label: [`${worldLabel}=${name}`] },
+  const stream = (await world.docker.getEvents({
+    // Network events carry no labels, so a label filter would drop them.
+    filters: { type: ['container', 'network'], event: told },
     ...(sinceMs === null ? {} : { since: sinceMs / 1000 }),
   })) as Readable
   const closed = Promise.withResolvers<void>()
   let isClosed = false
   onLines(stream, (line) => {
-    const event = isClosed ? null : parseEvent(topology, line)
+    const event = isClosed ? null : parseEvent(world, line)
     if (event !== null) onEvent(event)
   })
   stream.on('error', () => closed.resolve())
@@ -45,18 +54,21 @@ export async function followEvents(
 }
 
 /** Null for what is no event of a container of ours. */
-export function parseEvent(layout: Layout, line: string): DockerEvent | null {
+function parseEvent(world: EventSource, line: string): DockerEvent | null {
   if (line.trim() === '') return null
   const parsed = shape.safeParse(JSON.parse(line))
-  const labels = parsed.data?.Actor.Attributes
-  const service = labels?.[serviceLabel]
-  if (parsed.data === undefined || service === undefined) return null
-  const site = labels?.[siteLabel] ?? ''
-  return {
-    site: isSite(layout, site) ? site : null,
-    service: service as ServiceName,
-    action: parsed.data.Action,
-    ...(labels?.['signal'] === undefined ? {} : { signal: labels['signal'] }),
-    wallMs: parsed.data.timeNano / 1e6,
-  }
+  if (!parsed.success) return null
+  const { Action: action, Actor, timeNano } = parsed.data
+  const target = targetIn(world, Actor.Attributes)
+  const { signal } = Actor.Attributes
+  return target === null
+    ? null
+    : { ...target, action, ...(signal === undefined ? {} : { signal }), wallMs: timeNano / 1e6 }
+}
+
+/** A container event carries the container's labels; a network event only its id. */
+function targetIn(world: EventSource, attributes: Readonly<Record<string, string>>): Target | null {
+  const { [worldLabel]: name, [serviceLabel]: service, [siteLabel]: site = '', container = '' } = attributes
+  if (name !== world.name || service === undefined) return world.targetOf(container)
+  return { site: isSite(world.topology, site) ? site : null, service: service as ServiceName }
 }

@@ -32,7 +32,7 @@ import type {
   Target,
 } from '../running-world.ts'
 import { topologyOf } from '../topology-environment.ts'
-import { containersOf, findContainer, partsOf, targetName } from './world-containers.ts'
+import { containersOf, findContainer, parseTarget, partsOf, targetName } from './world-containers.ts'
 import { unsupportedFaults, type EngineInfo, type UnsupportedFault } from './fault-support.ts'
 
 /** Which compose made a container, by its own word. */
@@ -223,6 +223,12 @@ export class DockerWorld implements RunningWorld {
 
   async events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream> {
     return followEvents(this, sinceMs, onEvent)
+  }
+
+  /** The container that had this id in the latest listing, or null. */
+  targetOf(id: string): Target | null {
+    const [name] = [...this.ids].find(([, each]) => each === id) ?? []
+    return name === undefined ? null : parseTarget(this.topology, name)
   }
 
   /** A container that was made again since it was looked up (by `heal`, from another process) is looked up once more. */

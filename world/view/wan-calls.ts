@@ -17,6 +17,7 @@ import {
   type LinkChange,
   type LinksReply,
 } from '#protocol/wan.ts'
+import { wanSnapshot, type WanSnapshot } from '#protocol/wan-snapshot.ts'
 import type { RunningWorld } from '../running-world.ts'
 
 const timeoutMs = 3000
@@ -55,6 +56,11 @@ export async function removeLinkChange(world: RunningWorld, id: string): Promise
   const path = `/links/${encodeURIComponent(id)}`
   const { atNs } = await world.gateway.wan({ method: 'DELETE', path, reply: linkReply, timeoutMs })
   return BigInt(atNs)
+}
+
+/** @throws Error if the WAN does not respond within `withinMs` */
+export async function readSnapshot(world: RunningWorld, withinMs = timeoutMs): Promise<WanSnapshot> {
+  return world.gateway.wan({ method: 'GET', path: '/snapshot', reply: wanSnapshot, timeoutMs: withinMs })
 }
 
 /** The changes of links, and what they come to now. */
