@@ -21,9 +21,12 @@ import { pollEvery } from '#runtime/poll.ts'
 import { takeSample } from './sampler.ts'
 import { WorldClock } from './world-clock.ts'
 
+/** Minimum interval between polls of one host, so that a failover's events arrive in a few batches. */
 const pollMs = 500
+/** Interval for operations that are only recorded. Steps that need the latest ones call `catchUp`. */
+const recordMs = 2000
 const sampleMs = 1000
-const clockMs = 1000
+const clockMs = 10_000
 const exportTimeoutMs = 3000
 /** At the end, for whoever does not answer, or answers no more. */
 const patienceMs = { operations: 30_000, events: 10_000 }
@@ -58,16 +61,21 @@ export class Collector {
     this.#readers = new Map(areas.map((area) => [area, this.#readerOf(area)]))
   }
 
-  /** Events from `sinceNs` on; older ones belong to earlier drills of the same world. */
-  start(sinceNs: bigint): void {
+  /**
+   * @param sinceNs older events belong to earlier drills of the same world
+   * @param hasAbortConditions they are evaluated on the collected operations, which are then fetched more often
+   */
+  start(sinceNs: bigint, hasAbortConditions = false): void {
     this.#sinceNs = sinceNs
     const telling = servicesCalled(this.#world.topology, ['controller', 'postgres'])
     const hosts = telling.map(({ service, site }) => `${service}.${site}`)
     this.#eventReaders = new Map(hosts.map((host) => [host, this.#eventReaderOf(host)]))
     this.#machine.start()
     const { signal } = this.#stopping
+    // Not awaited: `finish` reads the remaining events itself instead of waiting for the long polls.
+    for (const reader of this.#eventReaders.values()) void pollEvery(pollMs, () => reader.poll(), signal)
     this.#running = Promise.all([
-      ...[...this.#eventReaders.values(), ...this.#readers.values()].map(({ read }) => pollEvery(pollMs, read, signal)),
+      ...[...this.#readers.values()].map(({ read }) => pollEvery(hasAbortConditions ? pollMs : recordMs, read, signal)),
       pollEvery(clockMs, () => this.clock.ask(), signal),
       pollEvery(sampleMs, () => this.#sample(), signal),
       this.#eachExport((key) => {
@@ -235,12 +243,12 @@ export class Collector {
   #eventReaderOf(host: string): EventReader {
     return new EventReader({
       host,
-      fetch: (from) =>
+      fetch: (from, waitMs) =>
         this.#world.gateway.control(host, {
           method: 'GET',
-          path: `/events?from=${from}`,
+          path: `/events?from=${from}&waitMs=${waitMs}`,
           reply: eventsReply,
-          timeoutMs: 2000,
+          timeoutMs: waitMs + 2000,
         }),
       keep: (event) => this.#keep(event),
       sinceNs: this.#sinceNs,

@@ -63,3 +63,17 @@ void test('events that were dropped before they were fetched are told, those of 
   gone.happen(120, 130, 140)
   assert.equal(await gone.finish(), 'controller.b had dropped events before they could be fetched')
 })
+
+void test('a pending long poll delays no read, and its response is ignored after the final read', async () => {
+  const late = Promise.withResolvers<{ next: number; events: TimelineEvent[] }>()
+  const reader = new EventReader({
+    host: 'controller.b',
+    sinceNs: 0n,
+    keep: () => assert.fail('an event was recorded after the final read'),
+    fetch: async (_from, waitMs) => (waitMs > 0 ? late.promise : { next: 0, events: [] }),
+  })
+  const polling = reader.poll()
+  assert.equal(await reader.finish(0), null)
+  late.resolve({ next: 1, events: [{ atNs: '1', source: 'controller', site: 'b', kind: 'suspect', reason: '' }] })
+  await polling
+})

@@ -6,11 +6,12 @@ import { messageOf } from '#runtime/message-of.ts'
 import { oneAtATime } from './one-at-a-time.ts'
 
 const retryMs = 250
+const longPollMs = 2000
 
 export interface EventReaderOptions {
   readonly host: string
-  /** Rejects if the host does not answer. */
-  readonly fetch: (from: number) => Promise<z.infer<typeof eventsReply>>
+  /** The host waits up to `waitMs` for a new event. Rejects if it does not respond. */
+  readonly fetch: (from: number, waitMs: number) => Promise<z.infer<typeof eventsReply>>
   /** May be given an event again. */
   readonly keep: (event: TimelineEvent) => void
   /** Older events are of no matter. */
@@ -22,18 +23,25 @@ export class EventReader {
   #next = 0
   #receivedUpToNs: bigint
   #dropped = false
+  #isFinishing = false
   /** Takes all that were there before the call. Rejects if the host does not answer. */
   readonly read: () => Promise<void>
 
   constructor(options: EventReaderOptions) {
     this.#options = options
     this.#receivedUpToNs = options.sinceNs
-    this.read = oneAtATime(() => this.#fetch())
+    this.read = oneAtATime(() => this.#fetch(0))
+  }
+
+  /** One long poll. It delays neither `read` nor `finish`. Rejects if the host does not respond. */
+  poll(): Promise<void> {
+    return this.#fetch(longPollMs)
   }
 
   /** Reads to the end once more; tries again until `giveUpAtMs` (by `performance.now()`). @returns why events are missing, or null */
   async finish(giveUpAtMs: number): Promise<string | null> {
     const { host } = this.#options
+    this.#isFinishing = true
     for (;;) {
       const failure = await this.read().then(
         () => null,
@@ -45,10 +53,12 @@ export class EventReader {
     }
   }
 
-  async #fetch(): Promise<void> {
+  async #fetch(waitMs: number): Promise<void> {
     const from = this.#next
     try {
-      const { next, events } = await this.#options.fetch(from)
+      const { next, events } = await this.#options.fetch(from, waitMs)
+      // The record may be closed by the time the last long poll returns.
+      if (waitMs > 0 && this.#isFinishing) return
       // A restarted process counts from 0 again.
       this.#next = next < from ? 0 : next
       this.#take(events, next - events.length > from)

@@ -116,7 +116,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   })
   await live.open()
   const run = await prepare({ options, drill, folder, originNs, live, before })
-  for (const { collector } of run.lanes) collector.start(originNs)
+  for (const { collector, runbook } of run.lanes) collector.start(originNs, runbook['abort-when'] !== undefined)
   const outcome = await perform(run).catch(async (error: unknown) => {
     await live.close(null, whyEnded(error))
     throw error
@@ -378,7 +378,7 @@ async function lookAt(run: Run, lane: RecordedLane, isInterrupted: boolean): Pro
 }
 
 async function conductWatched(run: Run): Promise<Conduct & Pick<Outcome, 'stalls'>> {
-  const watch = new StallWatch(run.options.world)
+  const watch = new StallWatch(run.lanes[0].collector.clock)
   watch.start()
   try {
     return { ...(await conduct(run)), stalls: await watch.stop() }

@@ -2,10 +2,9 @@
 import { uptime } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Stall } from '#protocol/journal.ts'
-import { clockNs } from '#world/view/wan-calls.ts'
 import { monotonicNs } from '#runtime/clock.ts'
-import type { RunningWorld } from '#world/running-world.ts'
 import { Stalls } from './stalls.ts'
+import type { WorldClock } from './world-clock.ts'
 
 const readEveryMs = 100
 const lookEveryMs = 500
@@ -13,14 +12,14 @@ const lookEveryMs = 500
 const bootResolutionMs = process.platform === 'linux' ? 10 : 1000
 
 export class StallWatch {
-  readonly #world: RunningWorld
+  readonly #clock: WorldClock
   readonly #stalls = new Stalls(bootResolutionMs)
   readonly #stopping = new AbortController()
   #ticker: NodeJS.Timeout | undefined
   #looking: Promise<void> = Promise.resolve()
 
-  constructor(world: RunningWorld) {
-    this.#world = world
+  constructor(clock: WorldClock) {
+    this.#clock = clock
   }
 
   start(): void {
@@ -46,7 +45,7 @@ export class StallWatch {
     const { signal } = this.#stopping
     while (!signal.aborted) {
       const askedNs = monotonicNs()
-      const wanNs = await clockNs(this.#world).catch(() => null)
+      const wanNs = await this.#clock.ask().catch(() => null)
       this.#stalls.look({ askedNs, answeredNs: monotonicNs(), wanNs })
       await sleep(lookEveryMs, undefined, { signal }).catch(() => {})
     }

@@ -31,5 +31,5 @@ export const timelineEvent = z.object({
 })
 export type TimelineEvent = z.infer<typeof timelineEvent>
 
-/** GET /events?from=N: events from index N on. */
+/** GET /events?from=N: events from index N on. With `&waitMs=M`, waits up to M ms for the first one. */
 export const eventsReply = z.object({ next: z.number(), events: z.array(timelineEvent) })

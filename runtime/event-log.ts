@@ -7,11 +7,15 @@ import { monotonicNs } from './clock.ts'
 import { hybridClock } from './hybrid-clock.ts'
 import type { Log } from './log.ts'
 import { expectShape } from './malformed.ts'
+import { Waiting } from './waiting.ts'
 
 /** Older ones are dropped; indices stay. */
 const mostKept = 20_000
 
-const eventsQuery = z.object({ from: z.coerce.number().int().nonnegative().default(0) })
+const eventsQuery = z.object({
+  from: z.coerce.number().int().nonnegative().default(0),
+  waitMs: z.coerce.number().min(0).max(60_000).default(0),
+})
 
 export class EventLog {
   readonly #source: TimelineEvent['source']
@@ -19,6 +23,7 @@ export class EventLog {
   readonly #dataSet: string
   readonly #log: Log
   readonly #events: TimelineEvent[] = []
+  readonly #waiting = new Waiting()
   #dropped = 0
 
   constructor(source: TimelineEvent['source'], site: Region, dataSet: string, log: Log) {
@@ -46,6 +51,12 @@ export class EventLog {
       this.#dropped += 1
     }
     this.#log.info({ kind, epoch, ...detail }, reason)
+    this.#waiting.wake()
+  }
+
+  /** Waits up to `withinMs` for event `index`. Returns at once if it exists, or if the index predates a restart and lies beyond the end. */
+  waitFor(index: number, withinMs: number): Promise<void> {
+    return this.#waiting.until(() => this.#dropped + this.#events.length !== index, withinMs)
   }
 
   /** Events from `index` on, of which the oldest may be gone; and the index of the next one. */
@@ -58,5 +69,9 @@ export class EventLog {
 }
 
 export function addEventsRoute(server: FastifyInstance, events: EventLog): void {
-  server.get('/events', (request) => events.from(expectShape(eventsQuery, request.query).from))
+  server.get('/events', async (request, reply) => {
+    const { from, waitMs } = expectShape(eventsQuery, request.query)
+    await events.waitFor(from, waitMs)
+    return reply.send(events.from(from))
+  })
 }
