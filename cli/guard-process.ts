@@ -9,7 +9,7 @@ import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { type Hold, takeHold } from '#world/holds/hold.ts'
 import { describeSelf, holderWords } from '#world/holds/holder.ts'
-import { guardsWork, locateWan, lookAtDriver, noteHealed } from '#world/holds/holds.ts'
+import { guardsWork, locateWan, lookAtDriver, noteHealed, readHolds } from '#world/holds/holds.ts'
 import { lookAtMaker } from '#world/holds/maker.ts'
 import { startWan } from '#world/wan-start.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
@@ -41,6 +41,7 @@ function createGuard(hold: Hold): Guard {
   return new Guard({
     open: () => open(hold),
     wakeWan: () => startWan(docker, world),
+    readDriverLock: async (opened) => (await readHolds(opened)).driver,
     lookAtDriver: (opened) => lookAtDriver(docker, world, opened),
     takeLock: async () => {
       const attempt = await takeHold({ world, name: 'driver', holder: describeSelf(guardsWork), locate })

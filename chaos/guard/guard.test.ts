@@ -117,6 +117,7 @@ function createRig(): Rig {
       rig.opens = 'world'
       return 'wan (exited) brought back'
     },
+    readDriverLock: () => Promise.resolve(rig.lock),
     lookAtDriver: async () => rig.lock,
     takeLock: async () => {
       if (rig.lock.state === 'held') return null

@@ -64,6 +64,8 @@ export interface GuardPorts {
    */
   open(): Promise<RunningWorld | 'gone' | 'asleep'>
   wakeWan(): Promise<string | null>
+  /** The driver lock in the WAN. Unlike `lookAtDriver`, it does not ask Docker whether the world is being created or removed. */
+  readDriverLock(world: RunningWorld): Promise<HoldSight>
   /** @param opened null while its WAN does not run. @throws Error if nobody says it */
   lookAtDriver(opened: RunningWorld | null): Promise<HoldSight>
   /** Drives the world, so that nothing begins in it meanwhile; null if somebody else does. */
@@ -128,16 +130,26 @@ export class Guard {
   async #round(): Promise<string | null> {
     const world = await this.#open()
     if (world === 'gone') return 'the world has gone'
-    const lock = await this.#ports.lookAtDriver(world === 'asleep' ? null : world)
+    const lock = await (world === 'asleep' ? this.#ports.lookAtDriver(null) : this.#driverOf(world))
     if (isHeld(lock)) this.#suspect = true
     if (world === 'asleep') {
       await this.#wakeIfNeeded(lock)
       return null
     }
-    const { expired, orphaned, lookOver } = this.#decide(lock)
-    if (isHeld(lock)) await this.#healExpired(world, expired)
-    else if (expired.length + orphaned.length > 0 || lookOver !== 'nothing') await this.#healInTime(world)
+    if (isHeld(lock)) await this.#healExpired(world, this.#decide(lock).expired)
+    else if (this.#hasWork(lock)) await this.#healInTime(world)
     return null
+  }
+
+  /** Queries Docker only when the watchdog is about to take the lock. */
+  async #driverOf(world: RunningWorld): Promise<HoldSight> {
+    const lock = await this.#ports.readDriverLock(world)
+    return !isHeld(lock) && this.#hasWork(lock) ? this.#ports.lookAtDriver(world) : lock
+  }
+
+  #hasWork(lock: HoldSight): boolean {
+    const { expired, orphaned, lookOver } = this.#decide(lock)
+    return expired.length + orphaned.length > 0 || lookOver !== 'nothing'
   }
 
   /** Side by side, and beside the next rounds: one that resists keeps no other waiting. */

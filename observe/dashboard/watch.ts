@@ -1,8 +1,9 @@
-// Keeps looking at a world and tells when anything was seen. While nobody watches, only its being there is looked at: looks cost
-// processors that a drill needs.
+// Polls a world while the dashboard has viewers. Without viewers it only waits for the WAN container to exit, which leaves the CPU
+// to the drill.
 import { withoutDockerMs } from '#chaos/guard/guard.ts'
 import { namesOf, tableOf, valueOf } from '#protocol/layout.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
+import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Area, Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
@@ -49,6 +50,7 @@ export class Watch {
   #wanId = ''
   #mustReopen = false
   #viewers = 0
+  #idling = new AbortController()
   #wake: () => void = () => {}
   #lastBytes: { readonly bytes: WanSeen['bytes']; readonly nowNs: bigint } | null = null
 
@@ -69,6 +71,7 @@ export class Watch {
 
   addViewer(): void {
     this.#viewers += 1
+    this.#idling.abort()
     this.#wake()
   }
 
@@ -111,6 +114,7 @@ export class Watch {
     while (!signal.aborted && absent < goneLooks) {
       absent = (await this.#isThere()) ? 0 : absent + 1
       await sleep(this.#viewers > 0 ? presenceMs / 2 : presenceMs, undefined, { signal }).catch(() => {})
+      if (this.#viewers === 0 && this.#world !== null && !this.#mustReopen && !signal.aborted) await this.#idle()
     }
     this.#stopping.abort()
     this.#wake()
@@ -120,6 +124,15 @@ export class Watch {
 
   stop(): void {
     this.#stopping.abort()
+    this.#idling.abort()
+  }
+
+  /** Resolves when the WAN container exits, a viewer connects, `stop` is called, or the Docker request fails or times out. */
+  async #idle(): Promise<void> {
+    this.#idling = new AbortController()
+    const { signal } = this.#idling
+    const exited = this.#docker.getContainer(this.#wanId).wait({ abortSignal: signal })
+    await Promise.race([exited.catch(() => {}), once(signal, 'abort')])
   }
 
   /** Also there while somebody works on it: `up` and `run` may be recreating it. */

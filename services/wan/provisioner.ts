@@ -26,6 +26,8 @@ import { readJson, writeDurably } from './durable.ts'
 const recentOrders = 50
 /** The end of a break, or of a delay, is noticed so much later at most. */
 const lookAgainMs = 250
+/** Long poll while no request is pending. Must stay below the watchdog's request timeout. */
+const idleWaitMs = 2000
 
 type World = Pick<Layout, 'regions'> & { readonly pattern: PatternName }
 type Orderer = 'controller' | 'operator'
@@ -90,15 +92,20 @@ export class Provisioner {
 
   /** The order to carry out, waited for a moment. It is handed out until it is done, so a guard may die over it. */
   async next(): Promise<ProvisionOrder | null> {
-    await this.#waiting.until(() => this.#due() !== null, lookAgainMs)
+    if (this.#pending().length === 0) await this.#waiting.until(() => this.#pending().length > 0, idleWaitMs)
+    else await this.#waiting.until(() => this.#due() !== null, lookAgainMs)
     return this.#due()
+  }
+
+  #pending(): readonly ProvisionOrder[] {
+    return inForce(this.#orders).filter(({ doneNs }) => doneNs === null)
   }
 
   /** Scaling up comes first: clients wait for it. */
   #due(): ProvisionOrder | null {
     const { mode, delayMs } = this.breakage.how ?? {}
     if (mode === 'down') return null
-    const open = inForce(this.#orders).filter(({ doneNs }) => doneNs === null)
+    const open = this.#pending()
     const hasCapacity = ({ orderedNs }: ProvisionOrder): boolean =>
       mode === undefined || (delayMs !== undefined && Number(monotonicNs() - BigInt(orderedNs)) / 1e6 >= delayMs)
     return (
