@@ -12,7 +12,7 @@ import { topologyDifferences } from '#world/topology-difference.ts'
 import { byDataSet, missingInEach } from '#world/view/by-data-set.ts'
 import { currentEpoch, missingForFresh } from '#world/view/conditions.ts'
 import { dormantOf } from '#world/view/sizes.ts'
-import { viewWorld } from '#world/view/view-world.ts'
+import { viewControllers, viewWorld } from '#world/view/view-world.ts'
 import { linkCounters, linksState, readLedger } from '#world/view/wan-calls.ts'
 import { loadedAreas } from './load.ts'
 import { timesOfOneClock } from './one-clock.ts'
@@ -88,7 +88,7 @@ export async function refuseOrDescribe(
   const missing = await until(() => missingInEach(world, look), readyWithinMs, signal, note)
   if (missing.length > 0) throw new DrillRefused(`world ${world.name} is not healthy: ${missing.join('; ')}`)
   const lanes = views.map(async (view): Promise<BeforeLane> => {
-    const record = currentEpoch(await viewWorld(view))
+    const record = currentEpoch(await viewControllers(view))
     const epoch = record === null ? null : { epoch: record.epoch, region: record.primary }
     return { readers: prepared.get(view.dataSet.name) as Readers, epoch }
   })

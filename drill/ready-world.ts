@@ -5,7 +5,7 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 import { currentEpoch, missingForFresh } from '#world/view/conditions.ts'
 import { scaleDown } from '#world/view/scaling.ts'
 import { hasStandbySize } from '#world/view/sizes.ts'
-import { viewWorld } from '#world/view/view-world.ts'
+import { viewControllers, viewWorld } from '#world/view/view-world.ts'
 import { roomOf } from '#world/view/room.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -72,7 +72,7 @@ export async function bringHome(
   await demand(() => missingInEach(world, (seen) => stepHome(seen, rig)))
   if (!hasStandbySize(world.topology)) return
   const { home } = world.topology
-  const record = currentEpoch(await viewWorld(world))
+  const record = currentEpoch(await viewControllers(world))
   if (record?.primary === home)
     await scaleDown(world, { primary: home, epoch: record.epoch, hasClients: false }, signal)
   await demand(async () => missingForFresh(await viewWorld(world), home))

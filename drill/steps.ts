@@ -14,7 +14,7 @@ import {
   highestEpoch,
   missingForHealthy,
   takesWrites,
-  type WorldView,
+  type ControllersView,
 } from '#world/view/conditions.ts'
 import { LiveFaults } from './live-faults.ts'
 import { formatMs } from '#runbook/objectives.ts'
@@ -25,7 +25,7 @@ import { inBranches, type Progress } from './progress.ts'
 import { missingForSteady, type HangingIn } from './steadiness.ts'
 import { kindOf, titleOf } from '#runbook/titles.ts'
 import { missingInEach } from '#world/view/by-data-set.ts'
-import { viewWorld } from '#world/view/view-world.ts'
+import { viewControllers, viewWorld } from '#world/view/view-world.ts'
 import { Interrupted, interruptedBy, pause, throwIfInterrupted, until, untilAnswered } from '#runtime/wait.ts'
 
 /** An order that the method did not wait for: which step it was, and how and when it was answered. */
@@ -326,7 +326,7 @@ export class Steps {
       isEpochAsked && !joinsRow
         ? await Promise.all(
             this.#all.map(async ({ world }, index) => {
-              const view = (): Promise<WorldView> => viewWorld(world)
+              const view = (): Promise<ControllersView> => viewControllers(world)
               return highestEpoch(await untilAnswered(view, answersWithinMs, branch.signal, note), known[index] ?? 0)
             }),
           )
@@ -362,13 +362,15 @@ export class Steps {
       return note('left out: there was no fault and no order that could bring it')
     const looks: Readonly<Record<AwaitedEvent, () => Promise<readonly string[]>>> = {
       'failover-complete': async () => {
-        const views = await Promise.all(this.#all.map((each) => viewWorld(each.world)))
+        const views = await Promise.all(this.#all.map((each) => viewControllers(each.world)))
         const { epochs } = branch.before
         if (!views.some((view, index) => failoverComplete(view, epochs[index] ?? 0)))
           return [`no epoch above ${epochs.join(', ')} is active`]
+        if (views.length === 1) return []
         // The others may have been hit as well, and be on their way.
-        const idle = this.#all.filter((_, index) => views[index] !== undefined && !takesWrites(views[index]))
-        return views.length === 1 ? [] : idle.map((each) => `no region takes writes of ${each.world.dataSet.name}`)
+        const writable = await Promise.all(this.#all.map(async (each) => takesWrites(await viewWorld(each.world))))
+        const idle = this.#all.filter((_, index) => writable[index] === false)
+        return idle.map((each) => `no region takes writes of ${each.world.dataSet.name}`)
       },
       suspected: async () => {
         await this.#catchUp()
@@ -456,7 +458,7 @@ function moveOf({ kind, to, 'accept-data-loss': acceptDataLoss }: ActionSpec): M
 }
 
 async function missingForHome(world: RunningWorld): Promise<readonly string[]> {
-  const primary = currentPrimary(await viewWorld(world))
+  const primary = currentPrimary(await viewControllers(world))
   const { home } = world.topology
   return primary === home ? [] : [`${primary ?? 'nobody'} is primary, home is ${home}`]
 }

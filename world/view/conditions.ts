@@ -25,6 +25,8 @@ export interface WorldView {
   readonly unarchived: readonly string[]
 }
 
+export type ControllersView = Pick<WorldView, 'controllers'>
+
 /** What the provisioner says. All are empty in a pattern of one size. */
 export interface Sizes {
   /** Regions that could be at their standby size, and are not. */
@@ -40,7 +42,7 @@ const largestLagBytes = 1_048_576n
 const longestBehindMs = 3000
 
 /** The highest epoch record that any controller knows. */
-export function currentEpoch(view: Pick<WorldView, 'controllers'>): EpochRecord | null {
+export function currentEpoch(view: ControllersView): EpochRecord | null {
   return Object.values(view.controllers)
     .map((status) => status?.epoch ?? null)
     .reduce(
@@ -54,7 +56,7 @@ export function currentEpoch(view: Pick<WorldView, 'controllers'>): EpochRecord 
 }
 
 /** The primary of the current epoch, once it is active. */
-export function currentPrimary(view: WorldView): Region | null {
+export function currentPrimary(view: ControllersView): Region | null {
   const record = currentEpoch(view)
   return record?.state === 'active' ? record.primary : null
 }
@@ -113,7 +115,7 @@ export function missingForFresh(view: WorldView, home: Region): readonly string[
 }
 
 /** The highest epoch that is known: a view in which no controller answers knows less than was known before. */
-export function highestEpoch(view: WorldView, known: number): number {
+export function highestEpoch(view: ControllersView, known: number): number {
   return Math.max(known, currentEpoch(view)?.epoch ?? 0)
 }
 
@@ -124,7 +126,7 @@ export function takesWrites(view: WorldView): boolean {
 }
 
 /** Whether an epoch above `epoch` is active. */
-export function failoverComplete(view: WorldView, epoch: number): boolean {
+export function failoverComplete(view: ControllersView, epoch: number): boolean {
   const record = currentEpoch(view)
   return record !== null && record.epoch > epoch && record.state === 'active'
 }

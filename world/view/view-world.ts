@@ -9,7 +9,7 @@ import { type DerivedStore, derivedStores, stores } from '#protocol/stores.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { askAgent, askController } from './ask.ts'
 import { objectsBehindMs, storeOf } from './object-stores.ts'
-import type { Sizes, WorldView } from './conditions.ts'
+import type { ControllersView, Sizes, WorldView } from './conditions.ts'
 import { getFromSite } from './site-http.ts'
 import { dormantIn, hasStandbySize, isAmong, withoutDormant } from './sizes.ts'
 import { readProvisioner } from './wan-calls.ts'
@@ -88,14 +88,23 @@ export async function unarchivedIn(world: RunningWorld, primary: Region): Promis
   return [...new Set(missing.flat())]
 }
 
+/** Enough to determine the epoch and the primary. Never rejects: a controller that does not respond in time is null. */
+export async function viewControllers(world: RunningWorld): Promise<ControllersView> {
+  const statuses = electorateOf(world.topology).map(
+    async (region) => [region, await askController(world, region, timeoutMs).catch(() => null)] as const,
+  )
+  return { controllers: Object.fromEntries(await Promise.all(statuses)) }
+}
+
 /** Never rejects: who does not answer in time is null or false. */
 export async function viewWorld(world: RunningWorld): Promise<WorldView> {
   const byRegion = async <Value>(
     look: (region: Region) => Promise<Value>,
     otherwise: Value,
-    regions = world.dataSet.replicas,
   ): Promise<Readonly<Record<Region, Value>>> => {
-    const seen = regions.map(async (region) => [region, await look(region).catch(() => otherwise)] as const)
+    const seen = world.dataSet.replicas.map(
+      async (region) => [region, await look(region).catch(() => otherwise)] as const,
+    )
     return Object.fromEntries(await Promise.all(seen))
   }
   const ready = (path: string) => async (region: Region) =>
@@ -110,8 +119,8 @@ export async function viewWorld(world: RunningWorld): Promise<WorldView> {
     <Value>(service: RegionHost, look: (region: Region) => Promise<Value>) =>
     (site: Region): Promise<Value> =>
       isAmong(sizes.dormant, { site, service }) ? Promise.reject(new Error('dormant')) : look(site)
-  const [controllers, agents, readyForReads, readyForWrites, unreadyStores, relayBehindMs] = await Promise.all([
-    byRegion((region) => askController(world, region, timeoutMs), null, electorateOf(world.topology)),
+  const [{ controllers }, agents, readyForReads, readyForWrites, unreadyStores, relayBehindMs] = await Promise.all([
+    viewControllers(world),
     byRegion(
       awake('postgres', (region) => askAgent(world, region, timeoutMs)),
       null,
