@@ -1,6 +1,5 @@
 // `dashboard-server`: the process behind a world's dashboard.
 import type { Command } from 'commander'
-import { runDashboard } from '#observe/dashboard/run-dashboard.ts'
 import { reachEngine } from '#world/docker/docker-engine.ts'
 import { hostConfig, interruption, say, worldOption } from '../shared.ts'
 import { beforeManualFault } from './chaos.ts'
@@ -13,6 +12,8 @@ export function registerDashboardServer(program: Command): void {
     .action(async ({ world }: { readonly world: string }) => {
       const config = hostConfig()
       const engine = await reachEngine(config)
+      // Loaded late, because --help imports every command.
+      const { runDashboard } = await import('#observe/dashboard/run-dashboard.ts')
       await runDashboard({
         docker: engine.docker,
         world,

@@ -1,7 +1,6 @@
 // `metrics`: the whole world once, in Prometheus' text format.
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { renderWorldMetrics } from '#observe/metrics/world-metrics.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { reachEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
@@ -15,6 +14,8 @@ export function registerMetrics(program: Command): void {
     .action(async (options: { readonly world: string }) => {
       const { docker } = await reachEngine(hostConfig())
       await using world = await openWorldOn(docker, options.world)
+      // Loaded late, because --help imports every command.
+      const { renderWorldMetrics } = await import('#observe/metrics/world-metrics.ts')
       print(await renderWorldMetrics(world, join(checkout, 'drills')))
     })
 }

@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { renderMarkdown } from '#report/markdown.ts'
 import { recomputeDrill, reportDrill } from '#report/past-drill.ts'
-import { sendTraces } from '#observe/telemetry/send-traces.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { ToldError } from '#runtime/told-error.ts'
 import { checkout } from '#world/host/checkout.ts'
@@ -40,7 +39,11 @@ async function report(drill: string | undefined, options: ReportOptions): Promis
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else print(options.markdown === true ? renderMarkdown(journal, integrity.changed) : screen)
   say(`report: ${join(folder, 'report.html')}`)
-  if (options.otlp !== undefined) say(await sendTraces(folder, options.otlp))
+  if (options.otlp !== undefined) {
+    // OpenTelemetry is slow to load.
+    const { sendTraces } = await import('#observe/telemetry/send-traces.ts')
+    say(await sendTraces(folder, options.otlp))
+  }
   tell(integrity.changed)
 }
 

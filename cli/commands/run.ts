@@ -8,7 +8,7 @@ import type { Ask } from '#drill/live-drill.ts'
 import { renderPlan } from '#drill/plan.ts'
 import { renderJunit } from '#report/junit.ts'
 import { reportDrill } from '#report/past-drill.ts'
-import { type DrillOptions, type DrillResult, runDrill } from '#drill/run-drill.ts'
+import type { DrillOptions, DrillResult } from '#drill/run-drill.ts'
 import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks, statesRegions } from '#runbook/validate.ts'
 import { loadTopology } from '#runbook/topology-file.ts'
 import type { Journal } from '#protocol/journal.ts'
@@ -213,6 +213,8 @@ async function drillIn(
   ending: Pick<DrillOptions, 'signal' | 'lost'>,
 ): Promise<DrillResult> {
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
+  // Dry runs and invalid runbooks do not need the database clients.
+  const { runDrill } = await import('#drill/run-drill.ts')
   const result = await runDrill({
     world,
     loaded,

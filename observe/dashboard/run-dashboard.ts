@@ -8,7 +8,6 @@ import { openWorldOn } from '#world/docker/docker-world.ts'
 import { dashboardFile, dashboardLockFile } from '#world/host/world-files.ts'
 import { tryLock } from '#world/host/process-lock.ts'
 import { findContainer, lookAtContainers } from '#world/docker/world-containers.ts'
-import { renderWorldMetrics } from '../metrics/world-metrics.ts'
 import { Acts, type ActsContext } from './acts.ts'
 import type { DashboardAddress } from './address.ts'
 import { composeState } from './compose-state.ts'
@@ -48,6 +47,8 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
     acts: new Acts(watch, options),
     state: () => composeState(watch.observed, Date.now()),
     metrics: async () => {
+      // Most dashboards are never scraped.
+      const { renderWorldMetrics } = await import('../metrics/world-metrics.ts')
       await using opened = await openWorldOn(docker, world)
       return renderWorldMetrics(opened, join(checkout, 'drills'))
     },

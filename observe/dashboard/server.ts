@@ -3,7 +3,6 @@ import helmet, { type FastifyHelmetOptions } from '@fastify/helmet'
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply } from 'fastify'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Registry } from 'prom-client'
 import { z } from 'zod'
 import { readLiveDrill } from '#drill/live-drill.ts'
 import { judgeAccess, type Own, reportPath } from './access.ts'
@@ -85,7 +84,10 @@ function addPages(
 ): void {
   for (const [path, { type, body }] of assets) server.get(path, (_incoming, reply) => reply.type(type).send(body))
   server.get('/api/state', () => state())
-  server.get('/metrics', async (_incoming, reply) => reply.type(Registry.PROMETHEUS_CONTENT_TYPE).send(await metrics()))
+  server.get('/metrics', async (_incoming, reply) => {
+    const { Registry } = await import('prom-client')
+    return reply.type(Registry.PROMETHEUS_CONTENT_TYPE).send(await metrics())
+  })
   server.get('/api/catalogue', async () => ({
     runbooks: await runbookCatalogue(watch.observed.topology),
     faults: faultForms(watch.observed.topology),

@@ -1,5 +1,4 @@
 // The gateway over the WAN's published port: calls to the WAN itself, and HTTP CONNECT tunnels to any host of any site.
-import http from 'node:http'
 import net from 'node:net'
 import type { Dispatcher } from 'undici'
 import type { z } from 'zod'
@@ -8,6 +7,9 @@ import { CallRefused } from '#runtime/call-refused.ts'
 import { connectionsBy, keptConnections, replyOf } from '#runtime/http.ts'
 import type { Gateway, GatewayCall } from '../running-world.ts'
 import { asFailure, GatewayFailed, send } from '../view/site-http.ts'
+
+/** An ES import would evaluate the lazy `WebSocket` export and load Node's bundled undici in every command. */
+const http = process.getBuiltinModule('node:http')
 
 const connectTimeoutMs = 3000
 const findAgainEveryMs = 1000

@@ -1,5 +1,4 @@
 // A hold of a world, on the holder's side: one connection to the WAN, which is made again after the WAN was away.
-import http from 'node:http'
 import type { Socket } from 'node:net'
 import {
   holdAnswer,
@@ -16,6 +15,9 @@ import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import type { GatewayAddress } from '../docker/docker-gateway.ts'
 import { holderWords } from './holder.ts'
+
+/** An ES import would evaluate the lazy `WebSocket` export and load Node's bundled undici in every command. */
+const http = process.getBuiltinModule('node:http')
 
 const answersWithinMs = 3000
 const releasesWithinMs = 1000
