@@ -3,7 +3,8 @@ import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Sample } from '#protocol/sample.ts'
 import type { ProcessorTimes } from '#protocol/wan.ts'
 
-const resolutionMs = 10
+/** Each tick wakes the process. A delay is underestimated by at most one tick. */
+const resolutionMs = 50
 
 export class MachineLoad {
   readonly #delays = monitorEventLoopDelay({ resolution: resolutionMs })

@@ -43,6 +43,8 @@ export class StepFailed extends Error {
   override readonly name = 'StepFailed'
 }
 
+/** A health check makes seven requests per region, and competes with the region that is starting. */
+const resyncPollMs = 750
 const steadyWithinMs = 30_000
 /** What comes only if something was done. */
 const followsFromOne: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
@@ -395,7 +397,7 @@ export class Steps {
         if (error instanceof Interrupted) throw error
         return [messageOf(error)]
       })
-    const missing = await until(look, withinMs, branch.signal, note)
+    const missing = await until(look, withinMs, branch.signal, note, event === 'resynced' ? resyncPollMs : undefined)
     if (missing.length > 0) throw new StepFailed(`not within ${formatMs(withinMs)}: ${missing.join('; ')}`)
     await collector.note(event, `${event} as the harness sees it`)
   }

@@ -42,13 +42,14 @@ export async function until(
   withinMs: number,
   signal: AbortSignal,
   note: (text: string) => void = () => {},
+  intervalMs = 250,
 ): Promise<readonly string[]> {
   const deadline = performance.now() + withinMs
   for (;;) {
     const missing = await look()
     if (missing.length === 0 || performance.now() > deadline) return missing
     note(missing[0] ?? '')
-    await pause(250, signal)
+    await pause(Math.min(intervalMs, Math.max(1, deadline - performance.now())), signal)
   }
 }
 

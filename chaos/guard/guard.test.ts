@@ -97,7 +97,7 @@ interface Rig {
   loadReport: HealReport
 }
 
-function createRig(): Rig {
+function createRig(overrides: Partial<GuardPorts> = {}): Rig {
   const fake = createFakeWorld()
   const world: FakeWorld = {
     ...fake,
@@ -151,7 +151,7 @@ function createRig(): Rig {
     nowMs: 0,
     loadReport: { healed: [], left: [] },
   }
-  const rig: Rig = Object.assign(state, { guard: new Guard({ ...ports, nowMs: () => state.nowMs }) })
+  const rig: Rig = Object.assign(state, { guard: new Guard({ ...ports, ...overrides, nowMs: () => state.nowMs }) })
   return rig
 }
 /** Of a time that no runbook may have, so that it is over at once. */
@@ -305,4 +305,16 @@ void test('a fault that does not heal keeps no other waiting', { timeout: 30_000
   rig.world.stuck.clear()
   while (rig.world.ledger.length > 0) await rig.guard.round()
   assert.equal(rig.world.stateOf('controller.a'), 'running')
+})
+
+void test('Docker is queried before taking the lock, and not while there is nothing to heal', async (context) => {
+  const lookAtDriver = context.mock.fn(async () => free)
+  const rig = createRig({ lookAtDriver })
+  for (let round = 0; round < 3; round += 1) await rig.guard.round()
+  assert.equal(lookAtDriver.mock.callCount(), 1)
+  rig.acted.length = 0
+  await injectFault(rig.world, 'a-drill', cut(60_000))
+  lookAtDriver.mock.mockImplementation(async () => by('held'))
+  await rig.guard.round()
+  assert.deepEqual(rig.acted, [], 'another command is removing the world')
 })

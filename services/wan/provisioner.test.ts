@@ -80,3 +80,11 @@ void test('without capacity it still scales down; with a delay it takes the orde
   provisioner.breakage.break({ mode: 'no-capacity', delayMs: 1 }, 'slow', undefined)
   assert.equal((await provisioner.next())?.region, b)
 })
+
+void test('a new request ends the long poll without a timer', async (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout'] })
+  const { provisioner } = atRest(context)
+  const next = provisioner.next()
+  provisioner.order('controller', upB)
+  assert.equal((await next)?.region, b)
+})
