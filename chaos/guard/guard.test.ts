@@ -308,7 +308,7 @@ void test('a fault that does not heal keeps no other waiting', { timeout: 30_000
 })
 
 void test('Docker is queried before taking the lock, and not while there is nothing to heal', async (context) => {
-  const lookAtDriver = context.mock.fn(async () => free)
+  const lookAtDriver = context.mock.fn(async (): Promise<HoldSight> => free)
   const rig = createRig({ lookAtDriver })
   for (let round = 0; round < 3; round += 1) await rig.guard.round()
   assert.equal(lookAtDriver.mock.callCount(), 1)
