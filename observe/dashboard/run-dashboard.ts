@@ -50,7 +50,7 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
       // Most dashboards are never scraped.
       const { renderWorldMetrics } = await import('../metrics/world-metrics.ts')
       await using opened = await openWorldOn(docker, world)
-      return renderWorldMetrics(opened, join(checkout, 'drills'))
+      return await renderWorldMetrics(opened, join(checkout, 'drills'))
     },
     own: () => ({ port, token }),
   })
