@@ -10,6 +10,7 @@ import { eventsReply, type TimelineEvent } from '#protocol/timeline.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { clockNs } from '#world/view/wan-calls.ts'
 import { plannedBefore } from '#runtime/arrivals.ts'
+import { CpuWaitReader } from './cpu-wait-reader.ts'
 import { EventReader } from './event-reader.ts'
 import type { DrillLines } from '#measure/record/drill-folder.ts'
 import { clientOf } from './load.ts'
@@ -27,6 +28,8 @@ const pollMs = 500
 const recordMs = 2000
 const sampleMs = 1000
 const clockMs = 10_000
+/** Processes keep their own history, so this period does not affect the resolution. */
+const cpuWaitMs = 10_000
 const exportTimeoutMs = 3000
 /** At the end, for whoever does not answer, or answers no more. */
 const patienceMs = { operations: 30_000, events: 10_000 }
@@ -42,6 +45,7 @@ export class Collector {
   readonly #operations: Operation[] = []
   readonly #samples: Sample[] = []
   readonly #machine = new MachineLoad()
+  readonly #cpuWait: CpuWaitReader
   /** Exports of earlier drills of the same world, `region/name`. */
   readonly #oldExports = new Set<string>()
   readonly #readers: ReadonlyMap<Area, OperationReader>
@@ -55,6 +59,7 @@ export class Collector {
 
   constructor(world: RunningWorld, areas: readonly Area[], files: DrillLines, patience = patienceMs) {
     this.#world = world
+    this.#cpuWait = new CpuWaitReader(world)
     this.#files = files
     this.#patienceMs = patience
     this.clock = new WorldClock(() => clockNs(world))
@@ -82,6 +87,7 @@ export class Collector {
         this.#oldExports.add(key)
         return Promise.resolve()
       }),
+      pollEvery(cpuWaitMs, () => this.#cpuWait.fetch(sinceNs), signal),
     ])
   }
 
@@ -104,6 +110,8 @@ export class Collector {
     const loads = end === null ? {} : await this.#finishLoad(end.plan, end.untilNs)
     this.#stopping.abort()
     await this.#running
+    await this.#cpuWait.fetch(this.#sinceNs)
+    await this.#sample()
     this.#machine.stop()
     const giveUpAtMs = performance.now() + this.#patienceMs.events
     const unheard = await Promise.all(
@@ -222,6 +230,7 @@ export class Collector {
   async #sample(): Promise<void> {
     const sample = await takeSample(this.#world, this.#machine)
     if (sample === null) return
+    sample.cpuWait = this.#cpuWait.take()
     this.#samples.push(sample)
     this.#files.sample(sample)
   }

@@ -92,7 +92,7 @@ export function patternRunOf(run: FinishedRun, journal: Journal | null): Pattern
       otherOutageMs: null,
       otherOutageResolutionMs: 0,
       failedElsewhere: null,
-      saturated: null,
+      cpuWaitRatio: null,
       unknown,
     }
   }
@@ -123,7 +123,7 @@ export function patternRunOf(run: FinishedRun, journal: Journal | null): Pattern
       (all) => Math.max(...all),
     ),
     failedElsewhere: over('failedElsewhere', 'requests.failed', elsewhere, withoutSuccess),
-    saturated: journal.machineLoad?.saturatedShare ?? null,
+    cpuWaitRatio: journal.machineLoad?.cpuWait?.ratio ?? null,
     unknown,
   }
 }

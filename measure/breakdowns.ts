@@ -1,15 +1,13 @@
 // Outages that neither a fault nor an order began: service was there, and broke down.
 import type { FaultRecord, IncidentCause } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
-import type { Cause, FaultEnd, FaultSpan } from './causes.ts'
+import { healAftermathMs, type Cause, type FaultEnd, type FaultSpan } from './causes.ts'
 import { measureIncident, type IncidentMeasured, type Scene } from './incidents.ts'
 import { decidedMs, type ClientOperation } from './history.ts'
 import { Service, windowMs, type Thresholds } from './service.ts'
 import { firstAbove } from './sorted.ts'
 import type { Span } from './span.ts'
 
-/** What comes back makes others wait for so long: containers start, replicas catch up. */
-export const healAftermathMs = 30_000
 /** Clients connect, and caches fill: service need not be there yet when the load has just begun. */
 const warmUpMs = 5000
 /** One operation that fails is no outage. */
@@ -127,9 +125,23 @@ export function endsInOutage({ services, load }: Scene, area: Area): boolean {
   return isOutage(service, bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
 }
 
+/** Whether CPU starvation explains an outage: most bad operations in `span`, and in each area so many that the rest is noise. */
+export function isOutageOfStarvation({ services, starvation }: Scene, { fromMs, toMs }: Span): boolean {
+  const bad = [...services.values()]
+    .flatMap((service) => service.bad())
+    .filter(({ intendedMs }) => intendedMs >= fromMs && intendedMs < toMs)
+  const unexplained = bad.filter((each) => !starvation.explains(each))
+  const isNoise = (rest: readonly ClientOperation[]): boolean =>
+    rest.filter(({ outcome }) => outcome !== 'ok').length < leastFailed &&
+    (rest.at(-1)?.intendedMs ?? 0) - (rest[0]?.intendedMs ?? 0) < windowMs
+  return (
+    unexplained.length < bad.length / 2 && [...Map.groupBy(unexplained, ({ area }) => area).values()].every(isNoise)
+  )
+}
+
 export interface Noise {
   readonly area: Area
-  /** Without what was slow or failed while the processors were saturated, it is none. */
+  /** The area would pass without the bad operations that CPU starvation explains. */
   readonly isOfMachine: boolean
   readonly all: number
   readonly failed: number
@@ -152,11 +164,12 @@ export function noisyAreas(scene: Scene, incidents: readonly IncidentMeasured[],
         return isWarm && end === undefined && during === undefined
       }),
     )
-    const { thresholds, disturbed, saturated } = scene
+    const { thresholds, disturbed, starvation } = scene
     const bad = undisturbed(new Service(quiet, thresholds).bad(), disturbed)
     const noise = noiseIn(quiet, bad, thresholds)
     if (noise === null) return []
-    const isOfMachine = noiseIn(undisturbed(quiet, saturated), undisturbed(bad, saturated), thresholds) === null
+    const unexplained = bad.filter((each) => !starvation.explains(each))
+    const isOfMachine = noiseIn(quiet, unexplained, thresholds) === null
     return [{ area, isOfMachine, ...noise }]
   })
 }

@@ -6,6 +6,9 @@ import { titleOf } from '#runbook/titles.ts'
 import { sinceMs } from './history.ts'
 import type { DrillRecord } from './record/record.ts'
 
+/** Recovery work continues for this long after a heal: containers start and replicas catch up. */
+export const healAftermathMs = 30_000
+
 export interface Cause {
   readonly id: string
   readonly kind: IncidentCause

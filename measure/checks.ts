@@ -3,13 +3,13 @@ import { servicesNamed } from '#protocol/fault-target.ts'
 import type { Check, FaultRecord, Journal } from '#protocol/journal.ts'
 import { type Layout, regionsWith, storesIn } from '#protocol/layout.ts'
 import { methodLeaves } from '#runbook/method.ts'
-import { endsInOutage, type Noise } from './breakdowns.ts'
+import { endsInOutage, isOutageOfStarvation, type Noise } from './breakdowns.ts'
 import { unplannedShare, type Account } from './collection.ts'
 import { checkOf, type Failure } from '#runtime/failure.ts'
 import { sinceMs } from './history.ts'
 import type { IncidentMeasured, Scene } from './incidents.ts'
 import { unreadWords } from './loss.ts'
-import { saturatedWords } from './machine.ts'
+import type { Span } from './span.ts'
 import { isUnproven, type Cause } from './causes.ts'
 import { formatMs, formatTiming } from '#runbook/objectives.ts'
 import { derivedStores, storeNames, stores } from '#protocol/stores.ts'
@@ -204,9 +204,9 @@ function storesRead(record: DrillRecord): Check | null {
   return { ...recorded, status: interruption === null ? 'fail' : 'unknown', reason: unread.join('; ') }
 }
 
-/** What an incident has against the service, with what else may have made it by then. */
-function withExcuse({ saturated, load }: Scene, { id, t0Ms }: Cause, words: string, untilMs = load.toMs): Failure {
-  const excuse = saturatedWords(saturated, { fromMs: t0Ms, toMs: Math.min(untilMs, load.toMs) })
+/** The failure that an incident causes; excused if CPU starvation explains the outage in `span`. */
+function withExcuse(scene: Scene, { id }: Cause, words: string, span: Span): Failure {
+  const excuse = isOutageOfStarvation(scene, span) ? scene.starvation.excuse(span, 0) : null
   return { reason: `${id}: ${words}${excuse === null ? '' : `, ${excuse}`}`, isExcused: excuse !== null }
 }
 
@@ -222,7 +222,10 @@ export function noUnexplainedOutage(
   const told = all.map(({ cause, restored, untilMs }) => {
     const words = `${cause.title} ${formatMs(sinceLoadMs(record, cause.t0Ns))} into the load, restored ${formatTiming(restored)}`
     // What kept service away after the next fault or order says nothing of why it broke down.
-    return withExcuse(scene, cause, words, Math.min(cause.t0Ms + restored.highMs, untilMs))
+    return withExcuse(scene, cause, words, {
+      fromMs: cause.t0Ms,
+      toMs: Math.min(cause.t0Ms + restored.highMs, untilMs),
+    })
   })
   const ofService = all.filter(({ restored }, index) => restored.unknown === null && told[index]?.isExcused === false)
   const status = ofService.length > allowed ? 'fail' : all.length > allowed ? 'unknown' : 'pass'
@@ -234,7 +237,7 @@ export function noUnexplainedOutage(
 export function steadyOtherwise(noisy: readonly Noise[], { p99Ms }: Thresholds): Check {
   const told = noisy.map(
     ({ area, isOfMachine, all, failed, slow }) =>
-      `${area}: ${failed} of ${all} operations failed and ${slow} took longer than ${formatMs(p99Ms)}${isOfMachine ? ", most of them while the machine's processors were saturated" : ''}`,
+      `${area}: ${failed} of ${all} operations failed and ${slow} took longer than ${formatMs(p99Ms)}${isOfMachine ? ', but CPU starvation can explain the excess' : ''}`,
   )
   return {
     name: 'steady outside of outages',
@@ -257,12 +260,13 @@ export function serviceIsBack(
   if (interruption !== null || lastHold?.step.expect?.acked !== undefined) return []
   const told = incidents.flatMap(({ cause, areas: measured, firstWrite }) => {
     if (cause.kind === 'outside') return []
+    const overdue = { fromMs: cause.t0Ms + (runbook.objectives.rto ?? 0), toMs: scene.load.toMs }
     const out = [...measured].filter(([, each]) => each.restored.stillOutMs !== null)
     const worst = worstOf(out.map(([, each]) => each.restored))
     if (worst !== null && out.some(([area]) => endsInOutage(scene, area)))
-      return [withExcuse(scene, cause, formatTiming(worst))]
+      return [withExcuse(scene, cause, formatTiming(worst), overdue)]
     const withoutMs = firstWrite.stillOutMs ?? 0
-    const failure = withExcuse(scene, cause, `no write was acked again for ${formatMs(withoutMs)}`)
+    const failure = withExcuse(scene, cause, `no write was acked again for ${formatMs(withoutMs)}`, overdue)
     // So short a time may be the end of an outage, or the beginning of a long one.
     return withoutMs === 0 ? [] : [{ ...failure, isExcused: failure.isExcused || withoutMs <= windowMs }]
   })

@@ -43,14 +43,14 @@ function holdSpan(record: DrillRecord, leaves: readonly Leaf[], leaf: Leaf): Hol
 }
 
 /** What hangs when the hold ends is waited for; what was well under way when the next fault struck is that one's. */
-function failedIn(operations: readonly ClientOperation[], span: HoldSpan, p99Ms: number): number {
+function failedIn(operations: readonly ClientOperation[], span: HoldSpan, p99Ms: number): readonly ClientOperation[] {
   return failuresIn(operations, { fromMs: span.sinceFaultMs, untilMs: span.toMs, nextMs: span.nextMs }, p99Ms)
 }
 
 /** An ack that was on its way when the fault struck is none of these: its write was sent before. */
-function ackedIn(operations: readonly ClientOperation[], span: HoldSpan): number {
+function ackedIn(operations: readonly ClientOperation[], span: HoldSpan): readonly ClientOperation[] {
   const inside = operations.filter((each) => each.sentMs >= span.fromMs && each.doneMs <= span.toMs)
-  return inside.filter((each) => each.kind === 'write' && each.outcome === 'ok').length
+  return inside.filter((each) => each.kind === 'write' && each.outcome === 'ok')
 }
 
 /**
@@ -70,7 +70,7 @@ export function judgeExpectations(
     const judged = (
       figure: 'failed' | 'acked',
       demanded: number | undefined,
-      count: (operations: readonly ClientOperation[], span: HoldSpan, p99Ms: number) => number,
+      select: typeof failedIn,
     ): readonly ObjectiveResult[] => {
       if (demanded === undefined) return []
       const isAsked = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
@@ -80,11 +80,15 @@ export function judgeExpectations(
         shed !== true &&
         (figure === 'failed' || kind === 'write') &&
         (outcome === 'ok' || !scene.stalled.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs))
-      const seen = span === null || !operations.some(isAsked) ? null : count(operations, span, p99Ms)
+      const selected = span === null ? [] : select(operations, span, p99Ms)
+      const seen = operations.some(isAsked) ? selected.length : null
       const holes = span === null ? [] : holesIn(account, { fromMs: span.sinceFaultMs - p99Ms, toMs: span.toMs })
       const missing = holes.length === 0 ? null : missingWords(account, holes)
       const looked = span === null ? null : { fromMs: span.sinceFaultMs, toMs: span.toMs }
-      const excuse = looked === null ? null : (disturbedBy(looked) ?? wanStill(looked))
+      const excuse =
+        looked === null
+          ? null
+          : (disturbedBy(looked) ?? wanStill(looked) ?? scene.starvation.excuseFailures(selected, demanded))
       const isMissed = seen !== null && seen > demanded
       const isDisturbed = isMissed && figure === 'failed' && excuse !== null
       const asked = figure === 'failed' ? 'operation' : 'write'

@@ -3,8 +3,8 @@ import { regionsWith } from '#protocol/layout.ts'
 import { type EpochSeen, type FaultRecord, type Journal } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, ofStores, type StoreName, storeNames } from '#protocol/stores.ts'
-import { breakdownIncidents, healAftermathMs, noisyAreas, type Noise } from './breakdowns.ts'
-import { causesOf, faultEnds, faultSpans, isUnproven, withOwnIds, type Cause } from './causes.ts'
+import { breakdownIncidents, noisyAreas, type Noise } from './breakdowns.ts'
+import { causesOf, faultEnds, faultSpans, healAftermathMs, isUnproven, withOwnIds, type Cause } from './causes.ts'
 import { outsideWords, unheardWords } from './checks.ts'
 import { account, holesIn, missingWords, type Account } from './collection.ts'
 import { duplicates } from './duplicates.ts'
@@ -21,8 +21,9 @@ import {
   type LossReport,
   type RegionalLossReport,
 } from './loss.ts'
-import { saturatedSpans, saturatedWords } from './machine.ts'
-import { type Counted, type DemandedIncident, type DemandedStore, formatMs } from '#runbook/objectives.ts'
+import { disqualifications } from './cleanup.ts'
+import { Starvation } from './starvation.ts'
+import { type Counted, type DemandedIncident, type DemandedStore, type Excuse, formatMs } from '#runbook/objectives.ts'
 import type { DrillRecord } from './record/record.ts'
 import { type Thresholds } from './service.ts'
 import { spanSince, type Span } from './span.ts'
@@ -135,11 +136,8 @@ export interface Figures {
   /** Areas that miss the hypothesis outside of all incidents. */
   readonly noisy: readonly Noise[]
   readonly losses: Losses
-  readonly longest: { readonly timing: Timing; readonly open: boolean; readonly disturbedBy: string | null }
-  /**
-   * What else than the service may have made what is missed in a span: what somebody else did to the world, or a machine without a free
-   * processor. Null: nothing.
-   */
+  readonly longest: { readonly timing: Timing; readonly open: boolean; readonly excuse: Excuse }
+  /** Describes the faults from outside the drill that affect a span; null if there are none. */
   readonly disturbedBy: (span: Span) => string | null
   /** That the WAN, or the machine, stood still in a span; null: it did not. */
   readonly wanStill: (span: Span) => string | null
@@ -211,7 +209,7 @@ export function computeFigures(record: DrillRecord): Figures {
       kind === 'epoch-taken' && epoch !== undefined ? [{ epoch, atMs: sinceMs(record.originNs, atNs) }] : [],
     ),
     stalls: record.stalls,
-    saturated: saturatedSpans(record).map((each) => spanSince(record.originNs, each)),
+    starvation: new Starvation(record),
     originNs: record.originNs,
   })
   const gap = longestGap(scene.writes, load.fromMs, load.toMs, true)
@@ -221,8 +219,8 @@ export function computeFigures(record: DrillRecord): Figures {
     faults: explainingFaults(record),
   })
   const missing = missingWords(accounted)
-  const doneFromOutside = outsideIn(record)
-  const disturbedBy = (span: Span): string | null => doneFromOutside(span) ?? saturatedWords(scene.saturated, span)
+  const disturbedBy = outsideIn(record)
+  const timing = gapTiming(scene, gap, load)
   return {
     account: accounted,
     operations,
@@ -234,9 +232,10 @@ export function computeFigures(record: DrillRecord): Figures {
     ...measureIncidents(record, scene),
     losses,
     longest: {
-      timing: gapTiming(scene, gap, scene.load),
+      timing,
       open: gap?.open ?? false,
-      disturbedBy: gap === null ? null : disturbedBy(gap),
+      excuse: (limitMs) =>
+        gap === null ? null : (disturbedBy(gap) ?? scene.starvation.excuse(gap, timing.lowMs - limitMs)),
     },
     disturbedBy,
     wanStill: wanStillIn(record),
@@ -260,15 +259,15 @@ export function countedWith(missing: string | null, found: number | null, otherw
 }
 
 /** Of an incident: what was under way when the next one began belongs to that. */
-export function failedIn(
-  { account: accounted, failures, scene }: Figures,
-  { cause, untilMs }: IncidentMeasured,
-): Counted {
-  const { p99Ms } = scene.thresholds
+function failuresOf({ failures, scene }: Figures, { cause, untilMs }: IncidentMeasured): readonly ClientOperation[] {
   const nextMs = untilMs < scene.load.toMs ? untilMs : Number.POSITIVE_INFINITY
-  const failed = failuresIn(failures, { fromMs: cause.t0Ms, untilMs, nextMs }, p99Ms)
-  const holes = holesIn(accounted, { fromMs: cause.t0Ms - p99Ms, toMs: untilMs })
-  return countedWith(holes.length === 0 ? null : missingWords(accounted, holes), failed)
+  return failuresIn(failures, { fromMs: cause.t0Ms, untilMs, nextMs }, scene.thresholds.p99Ms)
+}
+
+export function failedIn(figures: Figures, incident: IncidentMeasured): Counted {
+  const { account: accounted, scene } = figures
+  const holes = holesIn(accounted, { fromMs: incident.cause.t0Ms - scene.thresholds.p99Ms, toMs: incident.untilMs })
+  return countedWith(holes.length === 0 ? null : missingWords(accounted, holes), failuresOf(figures, incident).length)
 }
 
 function demandedStore({ loss }: LossReport, missing: string | null, acks: number): DemandedStore {
@@ -281,19 +280,34 @@ export function demandedStores({ losses, unsure, acks }: Figures): Readonly<Reco
   return ofStores(storeNames, (store) => demandedStore(losses[store], unsure[store], acks.length))
 }
 
-export function demandedIncident(figures: Figures, incident: IncidentMeasured): DemandedIncident {
-  const { cause, firstWrite, restored, gap } = incident
+export function demandedIncident(record: DrillRecord, figures: Figures, incident: IncidentMeasured): DemandedIncident {
+  const { cause, firstWrite, firstAck, gap, gapSpan, untilMs } = incident
+  const { scene, disturbedBy, wanStill } = figures
   const ofAreas = [...incident.areas.values()].map((each) => each.restored)
+  const restored = ofAreas.length === 0 ? [incident.restored] : ofAreas
+  const afterT0 = (ms: number): Span => ({ fromMs: cause.t0Ms, toMs: Math.min(cause.t0Ms + ms, scene.load.toMs) })
+  const timed =
+    ({ lowMs }: Timing, span: Span): Excuse =>
+    (limitMs) =>
+      disturbedBy(span) ?? scene.starvation.excuse(span, lowMs - limitMs)
+  const slowest = restored.reduce((left, right) => (right.lowMs > left.lowMs ? right : left))
   return {
     id: cause.id,
     cause: cause.kind,
     refused: cause.refused,
     firstWrite,
-    restored: ofAreas.length === 0 ? [restored] : ofAreas,
+    restored,
     gap,
     failed: failedIn(figures, incident),
-    disturbedBy: (lastedMs) =>
-      figures.disturbedBy({ fromMs: cause.t0Ms, toMs: Math.min(cause.t0Ms + lastedMs, figures.scene.load.toMs) }),
-    wanStill: figures.wanStill({ fromMs: cause.t0Ms, toMs: incident.untilMs }),
+    excuses: {
+      restored: timed(slowest, afterT0(slowest.ms ?? slowest.lowMs)),
+      firstWrite: timed(firstWrite, firstAck === null ? gapSpan : afterT0(firstAck.doneMs - cause.t0Ms)),
+      gap: timed(gap, gapSpan),
+      failed: (allowed) =>
+        disturbedBy(afterT0(Math.max(...restored.map(({ highMs }) => highMs)))) ??
+        wanStill({ fromMs: cause.t0Ms, toMs: untilMs }) ??
+        scene.starvation.excuseFailures(failuresOf(figures, incident), allowed),
+    },
+    disqualified: disqualifications(record, incident),
   }
 }

@@ -78,11 +78,11 @@ export function failuresIn(
   operations: readonly ClientOperation[],
   { fromMs, untilMs, nextMs }: { readonly fromMs: number; readonly untilMs: number; readonly nextMs: number },
   p99Ms: number,
-): number {
+): readonly ClientOperation[] {
   return operations.filter((each) => {
     const atMs = decidedMs(each, p99Ms)
     return each.outcome !== 'ok' && !each.shed && each.intendedMs < untilMs && atMs >= fromMs && atMs < nextMs
-  }).length
+  })
 }
 
 export function isAcked(operation: ClientOperation): operation is AckedWrite {

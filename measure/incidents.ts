@@ -4,7 +4,7 @@ import type { Area } from '#protocol/sites.ts'
 import type { Cause } from './causes.ts'
 import { holesIn, isLate, missingWords, type Account } from './collection.ts'
 import { firstWrite, type FirstWrite } from './first-write.ts'
-import { lessLoad } from './machine.ts'
+import { lessLoad, type Starvation } from './starvation.ts'
 import { longestGap, nothingWritten, writesOf, type Gap, type Writes } from './gaps.ts'
 import { isAcked, type AckedWrite, type ClientOperation } from './history.ts'
 import { restoredTiming, Service, windowMs, type Stretch, type Thresholds } from './service.ts'
@@ -43,8 +43,7 @@ export interface Scene {
   readonly stalled: readonly Span[]
   /** These, and in which a client was late. */
   readonly disturbed: readonly Span[]
-  /** In which the machine had no processor left, in order of time. */
-  readonly saturated: readonly Span[]
+  readonly starvation: Starvation
   /** Epochs above all before them, and from when on each was in force; in order of time. */
   readonly epochs: readonly { readonly epoch: number; readonly fromMs: number }[]
 }
@@ -81,7 +80,7 @@ export function sceneOf(
   served: readonly ClientOperation[],
   acks: readonly AckedWrite[],
   thresholds: Thresholds,
-  rest: Pick<Scene, 'load' | 'timeoutMs' | 'causes' | 'endsMs' | 'saturated'> & {
+  rest: Pick<Scene, 'load' | 'timeoutMs' | 'causes' | 'endsMs' | 'starvation'> & {
     readonly stalls: readonly Stall[]
     readonly originNs: bigint
     readonly epochBefore: number
@@ -157,6 +156,8 @@ export interface IncidentMeasured {
   readonly firstAck: AckedWrite | null
   readonly restored: Timing
   readonly gap: Timing
+  /** The span of the gap; empty if no write was intended. */
+  readonly gapSpan: Span
   /** No ack ended it: the true one is longer. */
   readonly isGapOpen: boolean
 }
@@ -183,6 +184,13 @@ function horizonsOf(scene: Scene, sight: Sight): readonly number[] {
 interface Disturbance {
   readonly unknown: string | null
   readonly ms: number
+  /** The machine or the WAN stalled, which can cause an outage of any length. */
+  readonly hasStall?: boolean
+}
+
+/** Makes a disturbed time unknown. Late clients add no more than their lateness, so the lower bound survives them. */
+function unlessDisturbed(timing: Timing, { unknown, hasStall }: Disturbance): Timing {
+  return unknown === null ? timing : { ...unknownTiming(unknown), lowMs: hasStall === true ? 0 : timing.lowMs }
 }
 
 /**
@@ -201,7 +209,7 @@ function disturbance(scene: Scene, { fromMs, toMs }: Span, what: string, latestM
   const seconds = (value: number): string => `${(value / 1000).toFixed(2)} s`
   const advice = stoodMs === 0 ? `: ${lessLoad}` : ''
   const words = `the machine or a client stood still or was late, or the WAN did not answer, for ${seconds(ms)} of the ${seconds(toMs - fromMs)} ${what}${advice}`
-  return { unknown: words, ms }
+  return { unknown: words, ms, hasStall: stoodMs > 0 }
 }
 
 interface Sight extends Pick<Cause, 't0Ms' | 'lastMs'> {
@@ -335,8 +343,8 @@ function missingIn(scene: Scene, span: Span, area?: Area): string | null {
 function sureGap(scene: Scene, { fromMs, toMs }: Gap, timing: Timing, area?: Area): Timing {
   const missing = missingIn(scene, { fromMs: fromMs - scene.timeoutMs, toMs }, area)
   if (missing !== null) return unknownTiming(missing)
-  const { unknown, ms } = disturbance(scene, { fromMs, toMs }, 'of a gap')
-  return unknown === null ? orLess(timing, ms) : unknownTiming(unknown)
+  const disturbed = disturbance(scene, { fromMs, toMs }, 'of a gap')
+  return unlessDisturbed(orLess(timing, disturbed.ms), disturbed)
 }
 
 export function gapTiming(scene: Scene, gap: Gap | null, span: Span): Timing {
@@ -403,8 +411,8 @@ export function measureIncident(scene: Scene, cause: Cause): IncidentMeasured {
     worst.unknown === null
       ? disturbance(scene, { fromMs: t0Ms, toMs: endMs }, until, latestMs)
       : { unknown: null, ms: 0 }
-  const { unknown, ms: byMs } = disturbed
-  const sure = (timing: Timing): Timing => (unknown === null ? timing : unknownTiming(unknown))
+  const byMs = disturbed.ms
+  const sure = (timing: Timing): Timing => unlessDisturbed(timing, disturbed)
   const restored = (timing: Timing): Timing => sure(moreOrLess(timing, byMs))
   const perArea = [...back].map(([area, { timing, horizonMs }]): readonly [Area, AreaMeasured] => {
     const own = {
@@ -426,6 +434,7 @@ export function measureIncident(scene: Scene, cause: Cause): IncidentMeasured {
     firstAck: found?.ack ?? null,
     restored: restored(worst),
     gap: sure(gapTiming(scene, gap, span)),
+    gapSpan: gap ?? { fromMs: t0Ms, toMs: t0Ms },
     isGapOpen: gap?.open === true,
   }
 }

@@ -75,9 +75,9 @@ function judgedObjectives(record: DrillRecord, figures: Figures): readonly Objec
   const fewest = Math.min(...[...accounted.areas.values()].map(({ planned }) => planned))
   const lastsMs = scene.load.toMs - scene.load.fromMs
   return judgeObjectives(record.runbook.objectives, {
-    incidents: incidents.map((each) => demandedIncident(figures, each)),
+    incidents: incidents.map((each) => demandedIncident(record, figures, each)),
     longestGap: figures.longest.timing,
-    longestGapDisturbedBy: figures.longest.disturbedBy,
+    longestGapExcuse: figures.longest.excuse,
     stores: ofStores(storesIn(record.runbook.topology, storeNames), (store) => stores[store]),
     interruption: record.interruption,
     hasOneRegion: record.runbook.topology.regions.length === 1,
@@ -352,7 +352,11 @@ function failbackOf(record: DrillRecord, figures: Figures, reasons: Reasons): Jo
 }
 
 /** The part of the journal that is for people and for reports. */
-function forPeople(record: DrillRecord, { losses, served, acks, incidents, missing }: Figures, reasons: Reasons) {
+function forPeople(
+  record: DrillRecord,
+  { losses, served, acks, incidents, missing, scene }: Figures,
+  reasons: Reasons,
+) {
   const headline = headlineOf(incidents) ?? incidents[0]
   return {
     drill: record.drill,
@@ -381,7 +385,7 @@ function forPeople(record: DrillRecord, { losses, served, acks, incidents, missi
     exports: thrownAway(record),
     command: record.command,
     environment: record.environment,
-    machineLoad: record.samples.length === 0 ? null : machineLoadOf(record),
+    machineLoad: record.samples.length === 0 ? null : machineLoadOf(record.samples, scene),
     interruption: record.interruption,
   }
 }

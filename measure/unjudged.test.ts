@@ -4,7 +4,14 @@ import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import { runbook as runbookShape } from '#protocol/runbook.ts'
-import { goodOperations, goodRecord, ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
+import {
+  goodOperations,
+  goodRecord,
+  ns,
+  recordOf,
+  regularOperations,
+  starvedSamples,
+} from '#test/fixtures/histories.ts'
 import type { ClientOperation } from './history.ts'
 import { measure } from './measure.ts'
 import { type DemandedIncident, judgeObjectives } from '#runbook/objectives.ts'
@@ -314,14 +321,6 @@ void test('blips in which the measuring itself stood still are held against nobo
   assert.deepEqual([check(record), check({ ...record, stalls })], ['fail', 'pass'])
 })
 
-/** One a second; from one time to the other the processors had nothing left. */
-function saturatedSamples(fromMs: number, toMs: number): DrillRecord['samples'] {
-  return Array.from({ length: 100 }, (_, second) => {
-    const isBusy = second * 1000 > fromMs && second * 1000 <= toMs
-    return { atNs: ns(second * 1000), nodes: {}, cut: [], machine: { busyShare: isBusy ? 0.99 : 0.5, lateMs: 3 } }
-  })
-}
-
 /** A region is lost for 5 s, and service for 10 s; or nothing explains these. */
 const outOf = (kind: 'fault' | 'nothing', objectives: Record<string, string>): DrillRecord => {
   const fault = { id: 'outage', kind: 'power-loss', target: 'region a' }
@@ -344,19 +343,17 @@ void test('what is missed on a machine without a free processor is neither the s
   for (const kind of ['fault', 'nothing'] as const)
     for (const objective of ['rto', 'rto-first-write', 'longest-gap'] as const) {
       const judged = (demanded: string, fromMs: number, toMs: number): string => {
-        const samples = saturatedSamples(fromMs, toMs)
+        const samples = starvedSamples(fromMs, toMs)
         const journal = measure({ ...outOf(kind, { [objective]: demanded }), samples })
         const result = journal.objectives.find(({ name }) => name === objective)
         assert.match(result?.measured ?? '', /^(9\.9|10\.[01])\d s/)
         assert.equal(journal.incidents[0]?.restoredMs, journal.rto.restoredMs)
         assert.ok((journal.rto.restoredMs ?? 0) > 9900)
-        const reason = /but the machine's processors were saturated for .* ask for less load/.test(
-          result?.measured ?? '',
-        )
+        const reason = /but gate\.b waited .* for a CPU .* ask for less load/.test(result?.measured ?? '')
         return `${result?.status}${reason ? ', told' : ''}`
       }
       assert.deepEqual(
-        [judged('8s', 20_000, 24_000), judged('8s', 22_000, 30_000), judged('12s', 22_000, 30_000)],
+        [judged('8s', 20_000, 22_000), judged('8s', 22_000, 30_000), judged('12s', 22_000, 30_000)],
         ['missed', 'unknown, told', 'met'],
         `${objective} of ${kind}`,
       )
@@ -365,8 +362,8 @@ void test('what is missed on a machine without a free processor is neither the s
 
 void test('an outage that nothing explains fails a drill, but for one of a machine without a free processor', () => {
   const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(measure({ ...outOf('nothing', {}), samples: saturatedSamples(fromMs, toMs) }), 'no unexplained outage')
-  assert.deepEqual([check(20_000, 24_000), check(22_000, 30_000)], ['fail', 'unknown'])
+    statusOf(measure({ ...outOf('nothing', {}), samples: starvedSamples(fromMs, toMs) }), 'no unexplained outage')
+  assert.deepEqual([check(20_000, 24_000), check(19_000, 30_000)], ['fail', 'unknown'])
 })
 
 void test('what broke down right before a fault is the machine’s if that was saturated then, whatever the fault did to service after it', () => {
@@ -380,30 +377,33 @@ void test('what broke down right before a fault is the machine’s if that was s
     operations,
   )
   const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(measure({ ...calm(record), samples: saturatedSamples(fromMs, toMs) }), 'no unexplained outage')
+    statusOf(measure({ ...calm(record), samples: starvedSamples(fromMs, toMs) }), 'no unexplained outage')
   assert.deepEqual([check(15_000, 20_000), check(20_000, 40_000)], ['unknown', 'fail'])
 })
 
 void test('what is still out in the end fails a drill, but for one of a machine without a free processor', () => {
   const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(
-      measure({ ...deadAfter('failback'), samples: saturatedSamples(fromMs, toMs) }),
-      'service is back in the end',
-    )
-  assert.deepEqual([check(0, 60_000), check(50_000, 90_000)], ['fail', 'unknown'])
+    statusOf(measure({ ...deadAfter('failback'), samples: starvedSamples(fromMs, toMs) }), 'service is back in the end')
+  assert.deepEqual([check(0, 60_000), check(47_000, 90_000)], ['fail', 'unknown'])
 })
 
 void test('an outage of which the length is known is told before one of which it is not, though neither is held against the service', () => {
   const none = { count: 0, atLeast: 0, unknown: null }
   const outage = (id: string, restored: Timing): DemandedIncident => {
     const rest = { cause: 'fault', refused: false, firstWrite: restored, gap: restored, failed: none } as const
-    return { ...rest, id, restored: [restored], disturbedBy: () => 'but the machine was busy', wanStill: null }
+    return {
+      ...rest,
+      id,
+      restored: [restored],
+      excuses: { restored: () => 'but the machine was busy' },
+      disqualified: {},
+    }
   }
   const store = { lostCount: 0, windowMs: 0, atLeast: 0, unknown: null }
   const [rto] = judgeObjectives(runbookShape.shape.objectives.parse({ rto: '8s' }), {
     incidents: [outage('short', unknownTiming('a client was late')), outage('long', measured(78_000))],
     longestGap: measured(0),
-    longestGapDisturbedBy: null,
+    longestGapExcuse: () => null,
     stores: { postgres: store, kafka: store, redis: store },
     interruption: null,
     hasOneRegion: false,
@@ -420,7 +420,7 @@ void test('a loss is missed on any machine', () => {
   const ids = new Set([...postgres.ids].slice(1))
   const runbook = { ...record.runbook, objectives: { rpo: 0 } }
   const lossy = { ...record, runbook, finalReads: { ...record.finalReads, postgres: { ...postgres, ids } } }
-  assert.equal(statusOf(measure({ ...lossy, samples: saturatedSamples(0, 100_000) }), 'rpo'), 'missed')
+  assert.equal(statusOf(measure({ ...lossy, samples: starvedSamples(0, 100_000) }), 'rpo'), 'missed')
 })
 
 void test('blips of a machine without a free processor say nothing of the service, and others do', () => {
@@ -429,6 +429,6 @@ void test('blips of a machine without a free processor say nothing of the servic
   )
   const record = calm(recordOf([[0, { hold: '100s' }]], operations))
   const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(measure({ ...record, samples: saturatedSamples(fromMs, toMs) }), 'steady outside of outages')
+    statusOf(measure({ ...record, samples: starvedSamples(fromMs, toMs) }), 'steady outside of outages')
   assert.deepEqual([check(0, 0), check(0, 40_000), check(0, 90_000)], ['fail', 'fail', 'unknown'])
 })

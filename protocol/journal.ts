@@ -129,14 +129,17 @@ export const environment = z.object({
 })
 export type Environment = z.infer<typeof environment>
 
+/** The process that waited longest for a CPU in some span (`gate.a`), and its total run-queue delay. */
+const cpuWait = z.object({ host: z.string(), ms: z.number() })
+export type CpuWait = z.infer<typeof cpuWait>
+
 /** How busy the machine was during the drill, from samples of about a second. */
 export const machineLoad = z.object({
   samples: z.number().int(),
   /** Mean share of the processors' time that was in use, 0..1. */
   busyShare: z.number().nullable(),
-  /** Share of samples in which less than 0.3 of a processor was free, and the spans of such samples that follow one another. */
-  saturatedShare: z.number().nullable(),
-  saturatedSpans: z.array(z.object({ fromNs: z.string(), toNs: z.string() })).default([]),
+  /** Over the whole load; `ratio` is the fraction of its duration, 0..1. Null if no process reported its delay. */
+  cpuWait: cpuWait.extend({ ratio: z.number() }).nullable().default(null),
   /** How late the harness's own loop was: in the median sample, and at worst. */
   medianLateMs: ms,
   worstLateMs: ms,

@@ -1,6 +1,7 @@
 // One line of samples.ndjson: how the world and the machine were, about once a second while a drill ran.
 import { z } from 'zod'
 import { nodeStates } from './agent.ts'
+import { cpuWaitIntervals } from './cpu-wait.ts'
 import { lsn } from './epoch.ts'
 import { signedNanoseconds } from './nanoseconds.ts'
 import { regionName, siteName } from './sites.ts'
@@ -23,6 +24,8 @@ export const sample = z.object({
   ),
   /** Directed pairs of sites between which no packet passes, `a>b`; null: the WAN did not answer. */
   cut: z.array(z.templateLiteral([siteName, '>', siteName])).nullable(),
+  /** Run-queue delay fetched since the previous sample, by host (`gate.a`). Each interval has its own times. */
+  cpuWait: z.record(z.string(), cpuWaitIntervals).optional(),
   machine: z.object({
     /** Share of the processors' time that was spent on anything since the last sample, 0..1. */
     busyShare: z.number().nullable(),

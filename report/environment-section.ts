@@ -11,8 +11,9 @@ function lateText(ms: number | null): string {
 
 function loadText({ machineLoad }: Journal): string {
   if (machineLoad === null) return 'unknown: the drill ended before the first look at it'
-  const { busyShare, saturatedShare, medianLateMs, worstLateMs, samples } = machineLoad
-  return `processors ${percent(busyShare)} busy on average, saturated in ${percent(saturatedShare)} of ${samples} samples; the harness's loop was late by ${lateText(medianLateMs)} (median) to ${lateText(worstLateMs)}`
+  const { busyShare, cpuWait, medianLateMs, worstLateMs, samples } = machineLoad
+  const wait = cpuWait === null ? 'not measured' : `${percent(cpuWait.ratio)} of the time (${cpuWait.host})`
+  return `CPUs ${percent(busyShare)} busy on average over ${samples} samples; highest CPU wait: ${wait}; the harness's loop was late by ${lateText(medianLateMs)} (median) to ${lateText(worstLateMs)}`
 }
 
 /** Images that several containers share are told once. */

@@ -1,7 +1,7 @@
 // Words and units that every kind of report shares.
 import type { Journal } from '#protocol/journal.ts'
 import { type PatternName, patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
-import { lessLoad } from '#measure/machine.ts'
+import { lessLoad } from '#measure/starvation.ts'
 
 export const phaseNames = ['detect', 'decide', 'fence', 'promote', 'steer', 'recover'] as const
 
@@ -33,16 +33,12 @@ export function bytesText(bytes: number): string {
 /** Null: nothing to warn of. One sentence for a machine whose own load may have moved the figures. */
 export function busyMachine({ machineLoad }: Journal): string | null {
   if (machineLoad === null) return null
-  const { saturatedShare, worstLateMs, busyShare } = machineLoad
-  const isSaturated = (saturatedShare ?? 0) >= 0.1
+  const { cpuWait, worstLateMs } = machineLoad
+  const isStarved = cpuWait !== null && cpuWait.ratio >= 0.2
   const isLate = (worstLateMs ?? 0) >= 250
-  if (!isSaturated && !isLate) return null
+  if (!isStarved && !isLate) return null
   const what = [
-    ...(isSaturated
-      ? [
-          `its processors were saturated for ${percent(saturatedShare)} of the time (${percent(busyShare)} busy on average)`,
-        ]
-      : []),
+    ...(isStarved ? [`${cpuWait.host} waited for a CPU ${percent(cpuWait.ratio)} of the time`] : []),
     ...(isLate ? [`the harness's own loop was late by up to ${Math.round(worstLateMs ?? 0)} ms`] : []),
   ]
   return `The machine was busy: ${what.join(', and ')}. Latency and recovery times are those of this machine; before you compare, ${lessLoad}.`

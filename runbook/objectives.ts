@@ -16,6 +16,11 @@ export interface DemandedStore extends StoreLoss {
   readonly unknown: string | null
 }
 
+/** Describes a cause other than the service that can explain why `limit` (ms, or a count) was exceeded; null if there is none. */
+export type Excuse = (limit: number) => string | null
+
+type TimeMetric = 'restored' | 'firstWrite' | 'gap'
+
 /** An incident as objectives see it. */
 export interface DemandedIncident {
   readonly id: string
@@ -27,18 +32,16 @@ export interface DemandedIncident {
   readonly restored: readonly Timing[]
   readonly gap: Timing
   readonly failed: Counted
-  /** What else than the service may have made a figure of it that is missed; null: nothing. @param lastedMs from its t0 */
-  readonly disturbedBy: (lastedMs: number) => string | null
-  /** That the WAN stood still in its span; null: it did not. */
-  readonly wanStill: string | null
+  readonly excuses: Readonly<Partial<Record<TimeMetric | 'failed', Excuse>>>
+  /** The reason why a time cannot meet an objective, however short it is. */
+  readonly disqualified: Readonly<Partial<Record<TimeMetric, string | null>>>
 }
 
 /** The figures that a runbook can demand something of. */
 export interface DemandedFigures {
   readonly incidents: readonly DemandedIncident[]
   readonly longestGap: Timing
-  /** As of an incident. */
-  readonly longestGapDisturbedBy: string | null
+  readonly longestGapExcuse: Excuse
   /** Those that the topology has. */
   readonly stores: Readonly<Partial<Record<StoreName, DemandedStore>> & { postgres: DemandedStore }>
   /** Why the drill ended early; null: it did not. */
@@ -118,12 +121,11 @@ function withoutRefused(
   return all.map(({ judging }) => ({ ...judging, status: 'unknown', text: 'unknown: the order was refused' }))
 }
 
-function judged(
-  { id, disturbedBy }: DemandedIncident,
-  timings: readonly Timing[],
-  demandedMs: number,
-  meanGapMs: number | null,
-): Judging {
+const timingsOf = (incident: DemandedIncident, metric: TimeMetric): readonly Timing[] => [incident[metric]].flat()
+
+function judged(incident: DemandedIncident, metric: TimeMetric, demandedMs: number, meanGapMs: number | null): Judging {
+  const { id, excuses, disqualified } = incident
+  const timings = timingsOf(incident, metric)
   const status = worstJudged(timings.map((each) => judgeTiming(each, demandedMs)))
   const ofStatus = timings.filter((each) => judgeTiming(each, demandedMs) === status)
   const worst = ofStatus.reduce((left, right) => (isWorse(right, left) ? right : left), ofStatus[0] as Timing)
@@ -133,8 +135,13 @@ function judged(
   const doubt = isDoubt
     ? `: too few operations to tell${rate === null ? '' : `, say a load.rate that makes ${rate}/s or more from each area`}`
     : ''
-  const text = `${formatTiming(worst)}${isOpen ? ', and no write was acked any more when the load ended' : doubt}`
-  return unlessExcused({ id, status, text, isExcused: false }, disturbedBy(worst.highMs))
+  const value =
+    status === 'missed' && worst.unknown !== null ? `at least ${formatMs(worst.lowMs)}` : formatTiming(worst)
+  const reason = worst.ms === null ? null : (disqualified[metric] ?? null)
+  const note = isOpen ? ', and no write was acked any more when the load ended' : doubt
+  const text = reason === null ? `${value}${note}` : `${value}, ${reason}`
+  if (reason !== null && status === 'met') return { id, status: 'unknown', text, isExcused: false }
+  return unlessExcused({ id, status, text, isExcused: false }, excuses[metric]?.(demandedMs) ?? null)
 }
 
 function headline(name: string, demanded: string, all: readonly Judging[], none: string): ObjectiveResult {
@@ -163,16 +170,17 @@ function timed(
   name: string,
   demandedMs: number | undefined,
   incidents: readonly DemandedIncident[],
-  of: (incident: DemandedIncident) => readonly Timing[],
+  metric: TimeMetric,
   { none, meanGapMs }: { readonly none: string; readonly meanGapMs: number | null },
 ): readonly ObjectiveResult[] {
   if (demandedMs === undefined) return []
   const worstOfId = new Map(
     incidents.map(
-      (each) => [each.id, of(each).reduce((left, right) => (isWorse(right, left) ? right : left))] as const,
+      (each) =>
+        [each.id, timingsOf(each, metric).reduce((left, right) => (isWorse(right, left) ? right : left))] as const,
     ),
   )
-  const all = withoutRefused(incidents, (each) => judged(each, of(each), demandedMs, meanGapMs))
+  const all = withoutRefused(incidents, (each) => judged(each, metric, demandedMs, meanGapMs))
   const sorted = worstFirst(all, (id) => worstOfId.get(id) as Timing)
   return [headline(name, `at most ${formatMs(demandedMs)}`, sorted, none)]
 }
@@ -197,10 +205,10 @@ function counted(
   const found = ({ failed }: DemandedIncident): number => failed.count ?? failed.atLeast
   const all = withoutRefused(
     incidents.toSorted((left, right) => found(right) - found(left)),
-    ({ id, failed, restored, disturbedBy, wanStill }) =>
+    ({ id, failed, excuses }) =>
       unlessExcused(
         { id, status: judgeCount(failed, most), text: countWords(failed), isExcused: false },
-        disturbedBy(Math.max(...restored.map(({ highMs }) => highMs))) ?? wanStill,
+        excuses.failed?.(most) ?? null,
       ),
   )
   return [headline(name, `at most ${most}`, all, none)]
@@ -275,15 +283,14 @@ const unneeded =
   (result: ObjectiveResult): ObjectiveResult => ({ ...result, measured: `none was needed: ${why}`, status: 'met' })
 
 export function judgeObjectives(objectives: Objectives, figures: DemandedFigures): readonly ObjectiveResult[] {
-  const { hasOneRegion, isSpared, incidents, interruption, meanGapMs, longestGap, longestGapDisturbedBy, stores } =
-    figures
+  const { hasOneRegion, isSpared, incidents, interruption, meanGapMs, longestGap, longestGapExcuse, stores } = figures
   const failbacks = incidents.filter(({ cause }) => cause === 'failback')
   const others = incidents.filter(({ cause }) => isOfDrill(cause))
   const noOther = { none: 'there was no fault, switchover or failover', meanGapMs }
   const isStruck = incidents.some(({ cause }) => cause !== 'unexplained' && cause !== 'outside')
   const ofMoves = [
-    ...timed('rto', objectives.rto, others, ({ restored }) => restored, noOther),
-    ...timed('rto-first-write', objectives['rto-first-write'], others, ({ firstWrite }) => [firstWrite], noOther),
+    ...timed('rto', objectives.rto, others, 'restored', noOther),
+    ...timed('rto-first-write', objectives['rto-first-write'], others, 'firstWrite', noOther),
   ]
   const noFailback = { none: 'there was no failback', meanGapMs }
   const whole: DemandedIncident[] = [
@@ -295,24 +302,22 @@ export function judgeObjectives(objectives: Objectives, figures: DemandedFigures
       restored: [longestGap],
       gap: longestGap,
       failed: { count: null, atLeast: 0, unknown: null },
-      disturbedBy: () => longestGapDisturbedBy,
-      wanStill: null,
+      excuses: { gap: longestGapExcuse },
+      disqualified: {},
     },
   ]
   const ofFailbacks = [
-    ...timed('failback-gap', objectives['failback-gap'], failbacks, ({ gap }) => [gap], noFailback),
+    ...timed('failback-gap', objectives['failback-gap'], failbacks, 'gap', noFailback),
     ...counted('failback-failed', objectives['failback-failed'], failbacks, noFailback.none),
   ]
   return [
     ...(isSpared.moves && others.length === 0 ? ofMoves.map(unneeded('no order was about this data set')) : ofMoves),
     ...rpo(objectives.rpo, stores),
     ...lostWrites(objectives['lost-writes'], stores.postgres, isStruck ? interruption : noOther.none),
-    ...timed('longest-gap', objectives['longest-gap'], whole, ({ gap }) => [gap], { none: '', meanGapMs }).map(
-      (each) => ({
-        ...each,
-        incidents: [],
-      }),
-    ),
+    ...timed('longest-gap', objectives['longest-gap'], whole, 'gap', { none: '', meanGapMs }).map((each) => ({
+      ...each,
+      incidents: [],
+    })),
     ...(hasOneRegion
       ? ofFailbacks.map(unneeded('the only region is home'))
       : isSpared.failbacks && failbacks.length === 0

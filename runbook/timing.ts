@@ -77,9 +77,8 @@ export function worstOf(timings: readonly Timing[]): Timing | null {
 
 export type Judged = 'met' | 'missed' | 'unknown'
 
-/** `unknown` where the demand lies within the doubt. */
+/** `unknown` where the demand lies within the doubt. An unknown time has no upper bound, but its lower bound can miss the limit. */
 export function judgeTiming(timing: Timing, demandedMs: number): Judged {
-  if (timing.unknown !== null) return 'unknown'
   if (timing.highMs <= demandedMs) return 'met'
   return timing.lowMs > demandedMs ? 'missed' : 'unknown'
 }

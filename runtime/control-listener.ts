@@ -1,10 +1,17 @@
 // Listeners for control calls: JSON, and a bearer token.
 import { timingSafeEqual } from 'node:crypto'
 import fastify, { type FastifyInstance } from 'fastify'
+import { z } from 'zod'
+import { signedNanoseconds } from '#protocol/nanoseconds.ts'
 import { hybridHeader } from '#protocol/hybrid-stamp.ts'
 import { kernelId, monotonicNs } from './clock.ts'
+import { CpuWaitRecorder } from './cpu-wait.ts'
 import { hybridClock } from './hybrid-clock.ts'
-import { Malformed } from './malformed.ts'
+import { expectShape, Malformed } from './malformed.ts'
+
+/** Shared by all listeners of the process. */
+const cpuWait = new CpuWaitRecorder()
+const cpuWaitQuery = z.object({ afterNs: signedNanoseconds })
 
 export interface ControlListenerOptions {
   /** Where the expected token is to be found, for the caller that is refused. */
@@ -16,7 +23,7 @@ export interface ControlListenerOptions {
 /**
  * A listener that answers 401 to any request without `authorization: Bearer <token>`, and every failure as `{ error, reason }`: 400 where
  * a route throws `Malformed`. Routes are the caller's, but for GET /clock, the process's own clocks (`clockReply`): what a skewed wall
- * clock is proven by.
+ * clock is proven by. GET /cpu-wait returns the run-queue delay of the process (`cpuWaitIntervals`).
  */
 export function createControlListener(token: string, options: ControlListenerOptions = {}): FastifyInstance {
   const { whichToken = 'the bearer token of this world', failed } = options
@@ -45,5 +52,6 @@ export function createControlListener(token: string, options: ControlListenerOpt
     await reply.code(404).send({ error: 'not-found', reason })
   })
   server.get('/clock', () => ({ monotonicNs: monotonicNs().toString(), wallMs: Date.now(), kernel }))
+  server.get('/cpu-wait', (request) => cpuWait.since(BigInt(expectShape(cpuWaitQuery, request.query).afterNs)))
   return server
 }

@@ -3,7 +3,7 @@ import type { Check } from '#protocol/journal.ts'
 
 export interface Failure {
   readonly reason: string
-  /** The service may have had no part in it: the world could not be reached, a store was full, or the machine was saturated. */
+  /** The service may have had no part in it: the world could not be reached, a store was full, or CPU starvation explains it. */
   readonly isExcused: boolean
 }
 

@@ -90,7 +90,7 @@ void test('a comparison that lacks a figure is refused: no outage is not the sam
   const drills = await mkdtemp(join(tmpdir(), 'comparisons-'))
   context.after(() => rm(drills, { recursive: true }))
   const file = join(await writeComparison(drills, stored), 'patterns.json')
-  for (const key of ['otherOutageMs', 'otherOutageResolutionMs', 'saturated', 'rate']) {
+  for (const key of ['otherOutageMs', 'otherOutageResolutionMs', 'cpuWaitRatio', 'rate']) {
     await writeFile(file, JSON.stringify(stored).replaceAll(`"${key}"`, '"older"'))
     await assert.rejects(allComparisons(drills), new RegExp(`${key}: .*remove its folder`))
   }

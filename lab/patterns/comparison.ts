@@ -23,8 +23,8 @@ const patternRun = finishedRun.extend({
   otherOutageResolutionMs: z.number(),
   /** Requests without success in the whole drill, of data sets that are at home in other regions. */
   failedElsewhere: z.number().nullable(),
-  /** The share of the drill in which the machine had no processor free, 0 to 1. */
-  saturated: z.number().nullable(),
+  /** The highest fraction of the load's duration that one process waited for a CPU, 0 to 1. */
+  cpuWaitRatio: z.number().nullable(),
 })
 export type PatternRun = z.infer<typeof patternRun>
 

@@ -1,13 +1,21 @@
 // Computes a drill's figures from its files, independently of the product, and compares them with its journal.
 // `node test/checker/check-record.ts DRILL_FOLDER`: exit code 0 if they are equal, 1 if they differ.
-import { readDrill, readFileOf } from './files.ts'
+import { linesOf, readDrill, readFileOf } from './files.ts'
 import { figuresOf, type Figures } from './figures.ts'
 import { differences, journalFile } from './journal-figures.ts'
+import { judgedJournal, sampleLine, unsupportedVerdicts } from './verdicts.ts'
 
 /** @throws Error if a file of the folder is missing or is not as it must be, or if the record has no load */
 export async function checkFolder(folder: string): Promise<{ figures: Figures; differences: readonly string[] }> {
-  const figures = figuresOf(await readDrill(folder))
-  return { figures, differences: differences(figures, await readFileOf(folder, 'journal.json', journalFile)) }
+  const files = await readDrill(folder)
+  const figures = figuresOf(files)
+  const different = differences(figures, await readFileOf(folder, 'journal.json', journalFile))
+  const unsupported = unsupportedVerdicts(
+    files,
+    await linesOf(folder, 'samples.ndjson', sampleLine),
+    await readFileOf(folder, 'journal.json', judgedJournal),
+  )
+  return { figures, differences: [...different, ...unsupported] }
 }
 
 async function main(folder: string | undefined): Promise<number> {

@@ -54,6 +54,7 @@ const recordFile = z.object({
         attachments: z.boolean().optional(),
       })
       .prefault({}),
+    objectives: z.record(text, z.number()).optional(),
     method: z.array(step),
     rollback: z.array(step).optional(),
     'steady-state-hypothesis': z.object({ 'success-rate': z.number(), p99: z.number() }),
@@ -66,7 +67,14 @@ const recordFile = z.object({
     .nullable(),
   epochBefore: z.object({ epoch: z.number() }).nullable(),
   faults: z.array(fault),
-  steps: z.array(z.object({ fromNs: monotonic, action: z.enum(['switchover', 'failover', 'failback']).nullable() })),
+  steps: z.array(
+    z.object({
+      at: text.optional(),
+      toNs: monotonic.optional(),
+      fromNs: monotonic,
+      action: z.enum(['switchover', 'failover', 'failback']).nullable(),
+    }),
+  ),
   stalls: z.array(z.object({ part: text, kind: text, fromNs: monotonic, toNs: monotonic, ms: z.number().optional() })),
 })
 export type RecordFile = z.infer<typeof recordFile>
@@ -167,7 +175,12 @@ export async function readFileOf<Value>(folder: string, name: string, schema: z.
   return shaped(name, schema, await readFile(join(folder, name), 'utf8'))
 }
 
-async function linesOf<Value>(folder: string, name: string, schema: z.ZodType<Value>): Promise<readonly Value[]> {
+/** @throws Error as `readFileOf` does */
+export async function linesOf<Value>(
+  folder: string,
+  name: string,
+  schema: z.ZodType<Value>,
+): Promise<readonly Value[]> {
   const all = (await readFile(join(folder, name), 'utf8')).split('\n')
   return all.flatMap((line, at) => (line.trim() === '' ? [] : [shaped(`${name}:${at + 1}`, schema, line)]))
 }

@@ -20,6 +20,7 @@ void test('the checker uses nothing of the product', () => {
     'incidents',
     'figures',
     'journal-figures',
+    'verdicts',
     'check-record',
   ]
   const allowed = /^(node:|\.\/|zod$)/

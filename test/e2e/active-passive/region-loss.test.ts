@@ -34,6 +34,7 @@ void test('region-loss fails over and back, loses nothing and has one primary at
   assert.equal(journal.splitBrain.count, 0)
   // Without it no miss would ever be the machine's.
   assert.equal(typeof journal.machineLoad?.busyShare, 'number')
+  assert.ok((journal.machineLoad?.cpuWait?.ms ?? 0) > 0, 'processes report their run-queue delay')
   assert.deepEqual(
     journal.epochs.map((each) => each.cause),
     ['before', 'fault', 'ordered'],

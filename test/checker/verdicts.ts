@@ -1,0 +1,73 @@
+// Audits the two verdicts that could hide a failure: an RTO reported as met, and a missed time attributed to CPU starvation.
+// These are necessary conditions from docs/measuring.md. They use the journal's times, which journal-figures.ts verifies.
+import { z } from 'zod'
+import type { Span } from './collected.ts'
+import { lookAt } from './figures.ts'
+import { nanoseconds, type DrillFiles } from './files.ts'
+import { longestGap } from './gaps.ts'
+
+const text = z.string()
+const ms = z.number().nullable()
+const result = z.object({ status: text, measured: text })
+
+export const sampleLine = z.object({
+  cpuWait: z.record(text, z.array(z.object({ fromNs: text, toNs: text, waitMs: z.number() }))).optional(),
+})
+type Samples = readonly z.infer<typeof sampleLine>[]
+
+export const judgedJournal = z.object({
+  objectives: z.array(result.extend({ name: text, incidents: z.array(result.extend({ id: text })) })),
+  outage: z.object({ longestMs: ms, resolutionMs: ms }),
+  incidents: z.array(z.object({ id: text, t0: z.object({ ns: text }), restoredMs: ms, resolutionMs: ms })),
+})
+
+/** An upper bound in ms: every interval that touches the span counts in full. */
+function waitOf(samples: Samples, host: string, span: Span, origin: bigint): number {
+  return samples
+    .flatMap(({ cpuWait }) => cpuWait?.[host] ?? [])
+    .filter(({ fromNs, toNs }) => nanoseconds(fromNs, origin) < span.to && nanoseconds(toNs, origin) > span.from)
+    .reduce((sum, { waitMs }) => sum + waitMs, 0)
+}
+
+/** Times at which a fault that was still active was healed after the method had ended. */
+function cleanupHeals({ steps, faults }: DrillFiles['record'], origin: bigint): readonly number[] {
+  const method = steps.filter(({ at }) => at?.startsWith('method') === true)
+  const end = Math.max(...method.map(({ fromNs, toNs = fromNs }) => nanoseconds(toNs, origin)))
+  return faults
+    .filter(({ outside, endedNs, backNs }) => outside !== true && (endedNs ?? backNs ?? null) === null)
+    .flatMap(({ healBeganNs }) => (healBeganNs === null ? [] : [nanoseconds(healBeganNs, origin)]))
+    .filter((at) => at >= end)
+}
+
+/** Returns one line for each `rto` or `longest-gap` verdict that the record does not support. */
+export function unsupportedVerdicts(
+  files: DrillFiles,
+  samples: Samples,
+  journal: z.infer<typeof judgedJournal>,
+): readonly string[] {
+  const { record } = files
+  const origin = BigInt(record.originNs)
+  const lines: string[] = []
+  const auditExcuse = (name: string, measured: string, span: Span, lowMs: number): void => {
+    const host = /(\S+) waited .* for a CPU/.exec(measured)?.[1]
+    const excessMs = lowMs - (record.runbook.objectives?.[name] ?? 0)
+    if (host !== undefined && waitOf(samples, host, span, origin) < excessMs)
+      lines.push(`${name}: the CPU wait of ${host} cannot explain the miss`)
+  }
+  const objective = (name: string) => journal.objectives.find((each) => each.name === name)
+  for (const { id, t0, restoredMs, resolutionMs } of journal.incidents) {
+    const rto = objective('rto')?.incidents.find((each) => each.id === id)
+    if (rto === undefined || restoredMs === null) continue
+    const from = nanoseconds(t0.ns, origin)
+    const lowMs = restoredMs - (resolutionMs ?? 0)
+    auditExcuse('rto', rto.measured, { from, to: from + restoredMs * 1e6 }, lowMs)
+    if (rto.status === 'met' && cleanupHeals(record, origin).some((at) => at > from && at < from + lowMs * 1e6))
+      lines.push(`rto: reported as met, but ${id} lasted until the cleanup`)
+  }
+  const { operations, load } = lookAt(files)
+  const gap = longestGap(operations, load, load.to)
+  const { longestMs, resolutionMs } = journal.outage
+  if (gap !== null && longestMs !== null)
+    auditExcuse('longest-gap', objective('longest-gap')?.measured ?? '', gap, longestMs - (resolutionMs ?? 0))
+  return lines
+}
