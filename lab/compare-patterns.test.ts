@@ -7,7 +7,7 @@ import type { DataSetFigures } from '#protocol/journal.ts'
 import { type PatternName, patternNames } from '#protocol/patterns/patterns.ts'
 import { runOf } from '#test/fixtures/comparisons.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { goodRecord } from '#test/fixtures/histories.ts'
+import { abandonedRecord, goodRecord } from '#test/fixtures/histories.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { measurePatterns, patternRunOf, regionLossIn } from './compare-patterns.ts'
 import type { PatternMeasured } from './patterns/comparison.ts'
@@ -99,4 +99,10 @@ void test('what was measured before a world failed to come up is given, with the
     given.map(({ pattern, use, runs }) => [pattern, use, runs.map(({ rpoMs }) => rpoMs)]),
     [['cold-standby', { unknown: 'broken' }, [null]]],
   )
+})
+
+void test('a recovery by the cleanup is not the RTO of a pattern', () => {
+  const { firstWriteMs, restoredMs, unknown } = patternRunOf(runOf(1), measure(abandonedRecord('60s', 17_000)))
+  assert.deepEqual([firstWriteMs, restoredMs], [null, null])
+  assert.match(unknown['restoredMs'] ?? '', /cleanup/)
 })

@@ -66,6 +66,12 @@ function outagesOf(
     .filter(({ cause }) => cause !== 'failback')
   const loss = outages.find(({ cause }) => cause === 'fault')
   const others = outages.filter((each) => each !== loss)
+  const isHealedByMethod = journal.steps.some(({ kind }) => kind === 'heal')
+  if (journal.interruption !== null && !isHealedByMethod) {
+    const reason = 'the drill ended early, so its cleanup may have restored service'
+    const unknown = { ...run.unknown, firstWriteMs: reason, restoredMs: reason, otherOutageMs: reason }
+    return { ...run, firstWriteMs: null, restoredMs: null, otherOutageMs: null, otherOutageResolutionMs: 0, unknown }
+  }
   if (loss === undefined || others.length === 0) return { ...run, otherOutageMs: 0, otherOutageResolutionMs: 0 }
   const { firstWriteMs: _, restoredMs: __, ...unknown } = run.unknown
   const tell = (key: keyof PatternRun, path: string): void => {

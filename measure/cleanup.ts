@@ -37,7 +37,7 @@ export function disqualifications(record: DrillRecord, incident: IncidentMeasure
   // A request that hangs until the heal is still good if it meets the latency bound, so service can seem restored before the heal.
   const backMs = hasFailedOver ? restored.lowMs : restored.highMs + record.runbook['steady-state-hypothesis'].p99
   const wasDown = restored.ms !== 0 && cause.t0Ms + backMs > cleanupMs
-  const wereWritesDown = firstAck === null ? wasDown && gapSpan.toMs >= cleanupMs : !hasFailedOver
+  const wereWritesDown = firstAck === null ? wasDown && gapSpan !== null && gapSpan.toMs >= cleanupMs : !hasFailedOver
   const reason = (isDown: boolean): string | null => {
     if (isDown)
       return `but service was still down when the rollback or cleanup intervened, after ${formatMs(cleanupMs - cause.t0Ms)}`

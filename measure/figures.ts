@@ -10,7 +10,7 @@ import { account, holesIn, missingWords, type Account } from './collection.ts'
 import { duplicates } from './duplicates.ts'
 import { epochsOf } from './epochs.ts'
 import { aftermathMs, type Explaining } from './explanations.ts'
-import { longestGap } from './gaps.ts'
+import { longestGap, type Gap } from './gaps.ts'
 import { ackedWrites, failuresIn, sinceMs, type AckedWrite, type ClientOperation } from './history.ts'
 import { gapTiming, measureIncident, sceneOf, type IncidentMeasured, type Scene } from './incidents.ts'
 import {
@@ -188,6 +188,18 @@ function countFalseFailovers(record: DrillRecord, epochs: readonly EpochSeen[], 
   return unknown === null ? { count: found, atLeast: found, unknown } : { count: null, atLeast: found, unknown }
 }
 
+/** Every gap above the limit needs its own excuse. Returns that of the longest. */
+function gapExcuse({ scene, disturbedBy }: Pick<Figures, 'scene' | 'disturbedBy'>, gap: Gap | null): Excuse {
+  const lengthOf = ({ fromMs, toMs }: Span): number => toMs - fromMs
+  return (limitMs) => {
+    const excuses = (gap?.waits ?? [])
+      .filter((span) => lengthOf(span) > limitMs)
+      .toSorted((left, right) => lengthOf(right) - lengthOf(left))
+      .map((span) => disturbedBy(span) ?? scene.starvation.excuse(span, lengthOf(span) - limitMs))
+    return excuses.includes(null) ? null : (excuses[0] ?? null)
+  }
+}
+
 export function computeFigures(record: DrillRecord): Figures {
   const accounted = account(record)
   const { operations } = accounted
@@ -220,7 +232,6 @@ export function computeFigures(record: DrillRecord): Figures {
   })
   const missing = missingWords(accounted)
   const disturbedBy = outsideIn(record)
-  const timing = gapTiming(scene, gap, load)
   return {
     account: accounted,
     operations,
@@ -232,10 +243,9 @@ export function computeFigures(record: DrillRecord): Figures {
     ...measureIncidents(record, scene),
     losses,
     longest: {
-      timing,
+      timing: gapTiming(scene, gap, load),
       open: gap?.open ?? false,
-      excuse: (limitMs) =>
-        gap === null ? null : (disturbedBy(gap) ?? scene.starvation.excuse(gap, timing.lowMs - limitMs)),
+      excuse: gapExcuse({ scene, disturbedBy }, gap),
     },
     disturbedBy,
     wanStill: wanStillIn(record),
@@ -301,8 +311,9 @@ export function demandedIncident(record: DrillRecord, figures: Figures, incident
     failed: failedIn(figures, incident),
     excuses: {
       restored: timed(slowest, afterT0(slowest.ms ?? slowest.lowMs)),
-      firstWrite: timed(firstWrite, firstAck === null ? gapSpan : afterT0(firstAck.doneMs - cause.t0Ms)),
-      gap: timed(gap, gapSpan),
+      firstWrite:
+        firstAck === null ? gapExcuse(figures, gapSpan) : timed(firstWrite, afterT0(firstAck.doneMs - cause.t0Ms)),
+      gap: gapExcuse(figures, gapSpan),
       failed: (allowed) =>
         disturbedBy(afterT0(Math.max(...restored.map(({ highMs }) => highMs)))) ??
         wanStill({ fromMs: cause.t0Ms, toMs: untilMs }) ??

@@ -1,6 +1,7 @@
 // The longest time in which no write was acknowledged.
 import type { ClientOperation } from './history.ts'
 import { firstAbove, firstAtOrAbove } from './sorted.ts'
+import type { Span } from './span.ts'
 import { measured, unknownTiming, type Timing } from '#runbook/timing.ts'
 
 /** Writes of all areas, prepared once. */
@@ -28,6 +29,8 @@ export interface Gap {
   readonly timing: Timing
   readonly fromMs: number
   readonly toMs: number
+  /** For every gap of the span, the part from its first intended write to its end. */
+  readonly waits: readonly Span[]
   /** No ack ended it. */
   readonly open: boolean
 }
@@ -44,19 +47,20 @@ export function longestGap(writes: Writes, fromMs: number, toMs: number, isEndOf
   const end = firstAbove(ackMs, toMs)
   const after = isEndOfLoad ? ackMs[end] : undefined
   const points = [ackMs[begin - 1] ?? fromMs, ...ackMs.slice(begin, end), Math.max(after ?? toMs, toMs)]
-  let longest: Omit<Gap, 'timing'> = { fromMs, toMs: fromMs, open: false }
-  let lowMs = 0
+  let longest: Omit<Gap, 'timing' | 'waits'> = { fromMs, toMs: fromMs, open: false }
+  const waits: Span[] = []
   let isOpen = false
   for (let index = 1; index < points.length; index += 1) {
     const [left = 0, right = 0] = [points[index - 1], points[index]]
     const firstWrite = intendedMs[firstAbove(intendedMs, left)]
     const isWaiting = firstWrite !== undefined && firstWrite < right
-    if (isWaiting) lowMs = Math.max(lowMs, right - firstWrite)
+    if (isWaiting) waits.push({ fromMs: firstWrite, toMs: right })
     isOpen = isWaiting && index === points.length - 1 && isEndOfLoad && after === undefined
     if (right - left > longest.toMs - longest.fromMs) longest = { fromMs: left, toMs: right, open: isOpen }
   }
   const ms = longest.toMs - longest.fromMs
-  return { ...longest, timing: measured(ms, Math.min(lowMs, ms), isOpen ? Number.POSITIVE_INFINITY : ms) }
+  const lowMs = waits.reduce((most, each) => Math.max(most, each.toMs - each.fromMs), 0)
+  return { ...longest, waits, timing: measured(ms, Math.min(lowMs, ms), isOpen ? Number.POSITIVE_INFINITY : ms) }
 }
 
 /** Where no write is recorded. @param missing why there may have been some all the same; null: there were none */

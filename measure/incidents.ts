@@ -156,8 +156,8 @@ export interface IncidentMeasured {
   readonly firstAck: AckedWrite | null
   readonly restored: Timing
   readonly gap: Timing
-  /** The span of the gap; empty if no write was intended. */
-  readonly gapSpan: Span
+  /** The span of the gap; null if no write was intended. */
+  readonly gapSpan: Gap | null
   /** No ack ended it: the true one is longer. */
   readonly isGapOpen: boolean
 }
@@ -434,7 +434,7 @@ export function measureIncident(scene: Scene, cause: Cause): IncidentMeasured {
     firstAck: found?.ack ?? null,
     restored: restored(worst),
     gap: sure(gapTiming(scene, gap, span)),
-    gapSpan: gap ?? { fromMs: t0Ms, toMs: t0Ms },
+    gapSpan: gap,
     isGapOpen: gap?.open === true,
   }
 }

@@ -51,6 +51,20 @@ void test('clients that are late for 2 s do not hide a 10 s outage', () => {
   assert.equal(gap(9000)?.status, 'unknown')
 })
 
+void test('delay in the longest gap does not excuse another gap above the limit', () => {
+  const operations = regularOperations({
+    everyMs: 100,
+    endMs: 30_000,
+    out: [
+      [6000, 16_000],
+      [20_000, 25_000],
+    ],
+  })
+  const record = recordOf([[0, { hold: '30s' }]], operations, { objectives: { 'longest-gap': '2s' } })
+  assert.deepEqual(statuses({ ...record, samples: starvedSamples(0, 16_000) }), ['missed'])
+  assert.deepEqual(statuses({ ...record, samples: starvedSamples(0, 25_000) }), ['unknown'])
+})
+
 const starved = { ...goodRecord(), samples: starvedSamples(0, 100_000, 100) }
 const waitMs = (record: DrillRecord, fromMs = 0, toMs = 100_000): number | undefined =>
   new Starvation(record).longestWait({ fromMs, toMs })?.ms
@@ -61,10 +75,10 @@ void test('partial intervals count proportionally, and missing ones not at all',
 })
 
 void test('the target of a fault is ignored until 30 s after the heal', () => {
-  const waits = ['app.b', 'app.b, gate.b', 'region b'].map((target) =>
+  const waits = ['app.b', 'app.b, gate.b', 'region b', 'gate.*'].map((target) =>
     waitMs({ ...starved, faults: starved.faults.map((each) => ({ ...each, target, background: true })) }),
   )
-  assert.deepEqual(waits, [10_000, 5400, 5400])
+  assert.deepEqual(waits, [10_000, 5400, 5400, 5400])
 })
 
 void test('a service with a CPU limit from the pattern is ignored', () => {

@@ -25,7 +25,11 @@ function excludedSpans(record: DrillRecord, host: string): readonly Span[] {
     return [{ fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY }]
   const ends = new Map(faultEnds(record).map(({ fault, toMs }) => [fault, toMs]))
   return record.faults
-    .filter(({ target }) => regionNamed(target) === site || servicesNamed(target).some(({ name }) => name === host))
+    .filter(
+      ({ target }) =>
+        regionNamed(target) === site ||
+        servicesNamed(target).some(({ name }) => name === host || name === `${service}.*`),
+    )
     .map((fault) => ({
       fromMs: sinceMs(record.originNs, fault.firstNs),
       toMs: (ends.get(fault) ?? Number.POSITIVE_INFINITY) + healAftermathMs,
