@@ -12,7 +12,7 @@ function lateText(ms: number | null): string {
 function loadText({ machineLoad }: Journal): string {
   if (machineLoad === null) return 'unknown: the drill ended before the first look at it'
   const { busyShare, cpuWait, medianLateMs, worstLateMs, samples } = machineLoad
-  const wait = cpuWait === null ? 'not measured' : `${percent(cpuWait.ratio)} of the time (${cpuWait.host})`
+  const wait = cpuWait === null ? 'no data' : `${percent(cpuWait.ratio)} of the time (${cpuWait.host})`
   return `CPUs ${percent(busyShare)} busy on average over ${samples} samples; highest CPU wait: ${wait}; the harness's loop was late by ${lateText(medianLateMs)} (median) to ${lateText(worstLateMs)}`
 }
 

@@ -79,7 +79,7 @@ export function patternNotes(measured: readonly PatternMeasured[], sheet: PriceS
     'Figures of drills are medians, with the least and the most below them.',
     smallWorldWords,
     'Other outage: service broke down or was too slow at another time, such as while the lost region came back. It is not in the RTO.',
-    'CPU wait: the highest percentage of a drill that one process waited for a CPU. Where it is high, the times are those of this machine.',
+    'CPU wait: the highest percentage of a drill that one process waited for a CPU. High values inflate the times.',
     'Failed elsewhere: requests that failed in the whole drill, of users whose home is not the lost region.',
     'Standbys: all regions but the lost one, also where they have users. etcd and a controller run in every region, in every pattern.',
     ...priceLines(sheet),
