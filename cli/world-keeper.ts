@@ -14,6 +14,7 @@ import { bringUp } from '#world/up.ts'
 import { ask, canAsk } from './ask.ts'
 import { drillProgress } from './drill-progress.ts'
 import { seeToGuard } from './guard.ts'
+import { sayDashboard } from './say-dashboard.ts'
 import { say } from './shared.ts'
 
 export interface RecreateOptions {
@@ -40,6 +41,8 @@ export interface KeeperOptions extends RecreateOptions {
   readonly name: string
   readonly signal: AbortSignal
   readonly lock: WorldLock
+  /** Start the world's dashboard too. */
+  readonly dashboard?: boolean
 }
 
 export class WorldKeeper implements AsyncDisposable {
@@ -60,7 +63,7 @@ export class WorldKeeper implements AsyncDisposable {
     const up = await bringUp({ engine, config, world: name, topology, say, signal, lock, mayGo: this.#mayGo(), guard })
     this.#made ||= up.made
     this.#world = up.world
-    await guard()
+    await Promise.all([guard(), sayDashboard(name, this.#options.dashboard === true)])
     return up.world
   }
 

@@ -9,7 +9,7 @@ method:
   - hold: 5s
   - fault: { id: outage, kind: power-loss, target: region a }
   - wait-for: { event: failover-complete, within: 30s }
-  - hold: 8s
+  - hold: 7s
   - heal: outage
   - wait-for: { event: resynced, within: 120s }
   - action: failback

@@ -239,14 +239,18 @@ export class Etcd {
         status,
         body: text,
         error,
-      } = await attempt(this.#dispatcher, {
-        origin: `http://${endpoint}`,
-        path,
-        method: 'POST',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify(body),
-        timeoutMs,
-      })
+      } = await attempt(
+        this.#dispatcher,
+        {
+          origin: `http://${endpoint}`,
+          path,
+          method: 'POST',
+          headers: { 'content-type': 'application/json' },
+          body: JSON.stringify(body),
+          timeoutMs,
+        },
+        Number.POSITIVE_INFINITY,
+      )
       if (sentNs === null && error !== 'timeout') throw new NotSent(endpoint, `cannot connect: ${error}`)
       if (text === null) throw new EtcdError(endpoint, `${path} failed: ${error}`)
       if (status !== 200) throw new EtcdError(endpoint, `${path} answered ${status}: ${text.trim()}`)

@@ -16,7 +16,6 @@ import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { sayDashboard } from '../say-dashboard.ts'
 import { duration, hostConfig, interruption, print, rateFrom, say, wholeNumber, worldOption } from '../shared.ts'
 import { addTopologyFile, collect, patternOption, statedBy, topologyFrom } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
@@ -82,10 +81,17 @@ async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
   const engine = await connectEngine(config, say)
   await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing: `bench ${kind}`, say })
   const signal = AbortSignal.any([interrupted, lock.lost])
-  await using keeper = new WorldKeeper({ ...options, engine, config, name: options.world, signal: interrupted, lock })
+  await using keeper = new WorldKeeper({
+    ...options,
+    engine,
+    config,
+    name: options.world,
+    signal: interrupted,
+    lock,
+    dashboard: kind === 'footprint',
+  })
   const stateFile = join(stateFolder, 'bench', `${kind}-${options.world}.json`)
   const world = await keeper.ready(topology, signal)
-  await sayDashboard(options.world, kind === 'footprint')
   // Its drills are processes of their own, and take the lock themselves.
   if (kind === 'guard') await lock.release()
   const result = await runBench({

@@ -38,7 +38,6 @@ import {
 } from '../shared.ts'
 import { addTopologyFile, collect, shortOptions } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
-import { sayDashboard } from '../say-dashboard.ts'
 
 interface RunOptions extends RecreateOptions {
   readonly world: string
@@ -108,7 +107,6 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
   if (options.all !== true && names.length === 1 && books[0] !== undefined) {
     const [loaded] = books
     const world = await keeper.ready(loaded.runbook.topology, ending.signal, loaded.runbook)
-    await sayDashboard(world.name, options.dashboard)
     return conclude(await drillIn(world, loaded, options, ending), options)
   }
   const outcomes = await runGameDay({
@@ -116,7 +114,6 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
     signal: ending.signal,
     drill: async (loaded) => {
       const world = await keeper.ready(loaded.runbook.topology, ending.signal, loaded.runbook)
-      await sayDashboard(world.name, options.dashboard)
       return drillIn(world, loaded, options, ending)
     },
     ended: ({ loaded, result, refused }) => {

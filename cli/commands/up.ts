@@ -7,7 +7,6 @@ import { connectEngine, reachEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { planUp } from '#world/up.ts'
 import { hostConfig, interruption, print, say, worldOption, worldWords } from '../shared.ts'
-import { sayDashboard } from '../say-dashboard.ts'
 import { addTopologyOptions, topologyFrom, type TopologyOptions } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
 
@@ -45,7 +44,6 @@ async function up(options: UpOptions): Promise<void> {
   await using keeper = new WorldKeeper({ ...options, engine, config, name: options.world, signal, lock })
   const world = await keeper.ready(topology, AbortSignal.any([signal, lock.lost]))
   if (signal.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is left up`)
-  await sayDashboard(world.name, options.dashboard)
   const where = worldWords(world.name)
   const first = topology.regions.length === 1 ? 'region-restart' : 'region-loss'
   print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill run ${first}${where}`)

@@ -17,6 +17,7 @@ import {
   type StreamStart,
 } from './core/replication-anticipation.ts'
 import { join, takeMessages, textOf } from './core/replication-framing.ts'
+import { StatusCoalescer } from './status-coalescer.ts'
 
 /**
  * Room for the WAL that comes ahead of the question: a segment, from whose beginning it always comes, and then some. Left in the
@@ -57,6 +58,9 @@ export class LinkedConnection {
   #isEnding = false
   #isClosed = false
   readonly #answerWithinMs: number
+  readonly #toSource = new StatusCoalescer((message) => {
+    if (!this.#source.write(message)) this.#local?.pause()
+  })
 
   /** @param source may still be connecting */
   constructor(source: Socket, known: Known, outcome: Outcome, answerWithinMs: number) {
@@ -111,6 +115,7 @@ export class LinkedConnection {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#held = []
+    this.#toSource.discard()
     this.#local?.destroy()
     this.#source.destroy()
     const { brought } = this.#state
@@ -181,7 +186,7 @@ export class LinkedConnection {
   #ask(messages: readonly Uint8Array[]): void {
     const [first, ...more] = messages
     if (first === undefined) return
-    if (!this.#source.write(more.reduce(join, first))) this.#local?.pause()
+    this.#toSource.push(more.reduce(join, first))
   }
 
   #settle(): void {
@@ -198,6 +203,7 @@ export class LinkedConnection {
 
   #end(other: Socket | null): void {
     this.#isEnding = true
+    this.#toSource.discard()
     other?.destroySoon()
   }
 

@@ -44,7 +44,6 @@ const wanTarget: Target = { site: null, service: 'wan' }
 /** The order in which a site's containers start, each with the port that shows that it is up. Kafka takes longest. */
 const startOrder: Readonly<Record<ServiceName, number | null>> = {
   wan: null,
-  kafka: ports.kafka,
   etcd: ports.etcd,
   postgres: ports.control,
   controller: ports.control,
@@ -57,6 +56,7 @@ const startOrder: Readonly<Record<ServiceName, number | null>> = {
   resolver: ports.dns,
   glb: ports.glb,
   client: ports.control,
+  kafka: ports.kafka,
 }
 /** Who does not listen by then is not waited for any longer. */
 export const listenTimeoutMs = 15_000
@@ -132,13 +132,16 @@ export class DockerWorld implements RunningWorld {
   async start(targets: readonly Target[], priority: StartPriority = 'spare'): Promise<void> {
     const ordered = Object.keys(startOrder).flatMap((service) => targets.filter((each) => each.service === service))
     const startSite = async (ofSite: readonly Target[]): Promise<void> => {
-      const booting: Promise<void>[] = []
+      const booting: Target[] = []
       try {
-        // One engine call at a time: the work of dockerd itself cannot be given a lower priority.
-        for (const target of ofSite)
-          if (await this.launch(target, priority)) booting.push(this.finishStart(target).catch(() => {}))
+        // One at a time: the work of dockerd and of the checks cannot be given a lower priority.
+        for (const target of ofSite) if (await this.launch(target, priority)) booting.push(target)
+        const deadlineMs = performance.now() + listenTimeoutMs
+        for (const target of booting) {
+          await this.untilListening(target, deadlineMs)
+          await this.setCpuShares(target, cpuShares[target.service])
+        }
       } finally {
-        await allDone(booting)
         // Covers a failure above, and an earlier start that was interrupted.
         await allDone(ofSite.map((target) => this.setCpuShares(target, cpuShares[target.service])))
       }
@@ -154,13 +157,6 @@ export class DockerWorld implements RunningWorld {
     return true
   }
 
-  /** Restores the priority as soon as the container serves. */
-  private async finishStart(target: Target): Promise<void> {
-    const port = startOrder[target.service]
-    if (port !== null) await this.untilListening(target, port)
-    await this.setCpuShares(target, cpuShares[target.service])
-  }
-
   private async isRunning(target: Target): Promise<boolean> {
     return (await this.on(target, (container) => container.inspect())).State.Running
   }
@@ -171,9 +167,10 @@ export class DockerWorld implements RunningWorld {
     })
   }
 
-  private async untilListening(target: Target, port: number): Promise<void> {
-    const deadline = performance.now() + listenTimeoutMs
-    while (performance.now() < deadline) {
+  private async untilListening(target: Target, deadlineMs: number): Promise<void> {
+    const port = startOrder[target.service]
+    if (port === null) return
+    while (performance.now() < deadlineMs) {
       try {
         ;(await this.gateway.connect(targetName(target), port)).destroy()
         return

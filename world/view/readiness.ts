@@ -10,10 +10,10 @@ import { messageOf } from '#runtime/message-of.ts'
 import { until } from '#runtime/wait.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { expectContract } from './app-contract.ts'
-import { missingForHealthy } from './conditions.ts'
+import { currentPrimary, missingForHealthy } from './conditions.ts'
 import { send } from './site-http.ts'
 import { stepHome } from './step-home.ts'
-import { viewWorld } from './view-world.ts'
+import { viewControllers, viewWorld } from './view-world.ts'
 
 const writeTimeoutMs = 2500
 /** For each region, of which there may be fewer than three. A slow machine needs half of it to start all containers. */
@@ -37,6 +37,8 @@ export async function untilReady(world: RunningWorld, options: ReadyOptions): Pr
 }
 
 async function missingForUse(world: RunningWorld, isNew: boolean): Promise<readonly string[]> {
+  // A full check is twenty requests, which would slow down the processes that are still starting.
+  if (currentPrimary(await viewControllers(world)) === null) return ['no epoch is active']
   const missing = isNew ? await stepHome(world) : missingForHealthy(await viewWorld(world))
   if (missing.length > 0) return missing
   const writes = await Promise.allSettled(areasOf(world.topology).map((area) => placeOrder(world, area)))

@@ -28,3 +28,13 @@ export function statusUpdate(lsn: bigint): Uint8Array {
   for (const offset of [1, 9, 17]) view.setBigUint64(frameBytes + offset, lsn)
   return reply
 }
+
+/** The flush LSN of a whole `CopyData` message with a status update; null for any other message, and for an update that requests a reply. */
+export function flushPositionIn(message: Uint8Array): bigint | null {
+  const isUpdate =
+    message.length === frameBytes + replyBytes &&
+    message[0] === messageTypes.copyData &&
+    message[frameBytes] === code('r')
+  if (!isUpdate || message.at(-1) !== 0) return null
+  return new DataView(message.buffer, message.byteOffset).getBigUint64(frameBytes + 9)
+}

@@ -233,7 +233,7 @@ describe('a world', () => {
   })
 
   test('starts the containers of a region one after another', async () => {
-    const services = ['kafka', 'etcd', 'redis', 'app'] as const
+    const services = ['etcd', 'redis', 'app', 'kafka'] as const
     const targets = services.map((service) => ({ site: c, service }) as const)
     await world.kill(targets)
     const beganMs = performance.now()
