@@ -14,6 +14,7 @@ const shared: readonly (keyof Ports)[] = [
   'heartbeat',
   'provisioner',
   'gateway',
+  'readiness',
 ]
 
 void test('each data set listens at ports that no other one has, but for what serves all of them', () => {
