@@ -823,9 +823,9 @@ services:
     command: [node, services/wan/main.ts]
     cpu_shares: 32768
     mem_limit: 512m
-    # Root for its tunnel, routes and addresses; DAC_OVERRIDE to fill the small disk of a Postgres (fault disk-full).
+    # Root for its tunnel, routes and addresses; DAC_OVERRIDE to fill the small disk of a Postgres (fault disk-full); NET_RAW for gratuitous ARP.
     user: root
-    cap_add: [DAC_OVERRIDE, NET_ADMIN]
+    cap_add: [DAC_OVERRIDE, NET_ADMIN, NET_RAW]
     devices: ['/dev/net/tun:/dev/net/tun']
     sysctls: { net.ipv4.ip_forward: '1', net.ipv4.conf.all.proxy_arp: '1' }
     environment: { <<: *environment }

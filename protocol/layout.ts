@@ -253,11 +253,3 @@ export function hostClass(layout: Layout, site: Site, host: number): LinkClass {
       return 'app'
   }
 }
-
-/**
- * The fixed, locally administered MAC address of a host in its site's network. Docker 28 would generate a new one at every start,
- * and peers would keep sending to the previous one until their ARP entries expire.
- */
-export function macAddressOf(layout: Layout, site: Site, host: number): string {
-  return `02:fd:00:00:00:${lastOctet(layout, site, host).toString(16).padStart(2, '0')}`
-}

@@ -12,7 +12,7 @@ void test('a second read is served in the same epoch and within the age, and Red
   let nowMs = 0
   mock.method(performance, 'now', () => nowMs)
   const keptForMs: unknown[] = []
-  const redis = { evalsha: (...given: unknown[]) => Promise.resolve(keptForMs.push(given.at(-1))) }
+  const redis = { eval: (...given: unknown[]) => Promise.resolve(keptForMs.push(given.at(-1))) }
   const cache = new Cache(redis as unknown as RedisPort)
   for (const path of ['/soon', '/next-epoch', '/late']) await cache.put(path, page, 1)
   nowMs = 45_000

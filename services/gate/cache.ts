@@ -1,17 +1,17 @@
 // What the region's app has answered to reads, kept in the region's Redis for as long as the app allows, and under one epoch only.
 import { z } from 'zod'
 import { redisKeys } from '#protocol/order.ts'
-import { luaScript, type RedisPort } from '#runtime/redis.ts'
+import type { RedisPort } from '#runtime/redis.ts'
 import type { Page } from './region-app.ts'
 
 // An entry is written under an epoch; the cache takes none of a lower epoch than the highest that wrote to it.
-const putScript = luaScript(`
+const putScript = `
 local highest = tonumber(redis.call('GET', KEYS[2]) or '0')
 local epoch = tonumber(ARGV[1])
 if epoch < highest then return 0 end
 if epoch > highest then redis.call('SET', KEYS[2], ARGV[1]) end
 redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
-return 1`)
+return 1`
 
 /** Answers that were read once lately wait in memory: so many, of so many bytes each. A longer one goes to Redis at once. */
 const mostSeen = 4000
@@ -67,8 +67,9 @@ export class Cache {
     this.#kept.set(path, true)
     const leftMs = Math.ceil(untilMs - performance.now())
     const text = JSON.stringify({ epoch, type, body } satisfies z.infer<typeof entry>)
-    const keys = [redisKeys.page(path), redisKeys.cacheEpoch]
-    await putScript(this.#redis, keys, [String(epoch), text, String(leftMs)]).catch(() => undefined)
+    await this.#redis
+      .eval(putScript, 2, redisKeys.page(path), redisKeys.cacheEpoch, String(epoch), text, String(leftMs))
+      .catch(() => undefined)
   }
 }
 

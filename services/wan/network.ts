@@ -2,8 +2,9 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import { addressOf, type AddressPlan, entriesOf, macAddressOf, sitesOf, tableOf } from '#protocol/layout.ts'
+import { addressOf, type AddressPlan, entriesOf, hostsOf, sitesOf, tableOf } from '#protocol/layout.ts'
 import { hostBits, siteHosts, type Site } from '#protocol/sites.ts'
+import { announceAddresses } from './arp.ts'
 
 const deviceName = 'fd0'
 /** Routing table of packets that come from a site. */
@@ -104,10 +105,6 @@ export function foreignBlocks(plan: AddressPlan): readonly { readonly site: Site
  */
 export function configureNetwork(plan: AddressPlan, { sites, outOfBand }: WanInterfaces): void {
   ip([
-    // Compose 1.29 cannot set a MAC address per network.
-    ...entriesOf(sites).map(
-      ([site, { name }]) => `link set ${name} address ${macAddressOf(plan, site, siteHosts.wan)}`,
-    ),
     `link set ${deviceName} addrgenmode none`,
     `link set ${deviceName} mtu 1500 txqueuelen 5000 up`,
     ...foreignBlocks(plan).flatMap(({ block }) => [
@@ -124,4 +121,10 @@ export function configureNetwork(plan: AddressPlan, { sites, outOfBand }: WanInt
       `ntable change name arp_cache dev ${name} proxy_delay 0`,
     ]),
   ])
+  for (const [site, { name, address }] of entriesOf(sites)) {
+    const remote = sitesOf(plan)
+      .filter((other) => other !== site)
+      .flatMap((other) => Object.values(hostsOf(plan, other)).map((host) => addressOf(plan, site, other, host)))
+    announceAddresses(name, [address, ...remote])
+  }
 }

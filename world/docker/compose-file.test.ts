@@ -156,7 +156,8 @@ test('the WAN is attached to every site and alone has a published port, on the l
 test('no container has a capability, a way to more of them, or a user that it does not need; each is bounded', () => {
   const agent = ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'KILL', 'NET_ADMIN', 'SETGID', 'SETUID']
   for (const [name, service] of Object.entries(file.services)) {
-    const added = name === 'wan' ? ['DAC_OVERRIDE', 'NET_ADMIN'] : name.startsWith('postgres-') ? agent : undefined
+    const added =
+      name === 'wan' ? ['DAC_OVERRIDE', 'NET_ADMIN', 'NET_RAW'] : name.startsWith('postgres-') ? agent : undefined
     assert.deepEqual(service.cap_add, added, name)
     assert.deepEqual(service.cap_drop, ['ALL'], name)
     assert.deepEqual(service.security_opt, ['no-new-privileges'], name)

@@ -11,7 +11,7 @@ import {
   hostsOf,
   isArea,
   type Layout,
-  macAddressOf,
+  lastOctet,
   sitesOf,
 } from '#protocol/layout.ts'
 import {
@@ -164,11 +164,14 @@ ${names.join('')}  - wan:${addressOf(plan, site, site, siteHosts.wan)}
 `
 }
 
-/** The CPU priority, host names and addresses of a container in a site. */
+/**
+ * The CPU priority, host names and addresses of a container in a site. The MAC address is fixed because Docker 28 would generate a new
+ * one at every start, and stale ARP entries must not add to an RTO.
+ */
 function hostSettings(layout: Layout, site: Site, service: ServiceName, host: number): string {
   return `cpu_shares: ${cpuShares[service]}
     extra_hosts: *hosts-${site}
-    mac_address: '${macAddressOf(layout, site, host)}'
+    mac_address: '02:fd:00:00:00:${lastOctet(layout, site, host).toString(16).padStart(2, '0')}'
     networks: { site-${site}: { ipv4_address: '${addressOf(planOf(layout), site, site, host)}' } }`
 }
 
@@ -348,9 +351,9 @@ function wan(layout: Topology): string {
     command: [node, services/wan/main.ts]
     cpu_shares: ${cpuShares.wan}
     mem_limit: ${memoryLimitWithDisk(layout, usualMemoryMiB)}
-    # Root for its tunnel, routes and addresses; DAC_OVERRIDE to fill the small disk of a Postgres (fault disk-full).
+    # Root for its tunnel, routes and addresses; DAC_OVERRIDE to fill the small disk of a Postgres (fault disk-full); NET_RAW for gratuitous ARP.
     user: root
-    cap_add: [DAC_OVERRIDE, NET_ADMIN]
+    cap_add: [DAC_OVERRIDE, NET_ADMIN, NET_RAW]
     devices: ['/dev/net/tun:/dev/net/tun']
     sysctls: { net.ipv4.ip_forward: '1', net.ipv4.conf.all.proxy_arp: '1' }
     environment: { <<: *environment }
