@@ -5,14 +5,14 @@ import { eventHeaders, orderEvent, ordersTopic, redisKeys } from '#protocol/orde
 import type { Region } from '#protocol/sites.ts'
 import { KafkaError, type FetchedPartition, type FetchedRecord, type OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'
-import { luaScript, type RedisPort } from '#runtime/redis.ts'
+import type { RedisPort } from '#runtime/redis.ts'
 
 const retryMs = 500
 /** Records per partition in one Lua call. */
 const batchSize = 100
 
 // KEYS: position. ARGV: topic id, number of partitions. Keeps the position if it is of this topic. Returns the offsets.
-const beginScript = luaScript(`
+const beginScript = `
 if redis.call('HGET', KEYS[1], 'topic') ~= ARGV[1] then
   redis.call('DEL', KEYS[1], KEYS[2])
   redis.call('HSET', KEYS[1], 'topic', ARGV[1])
@@ -22,14 +22,14 @@ for partition = 0, tonumber(ARGV[2]) - 1 do
   redis.call('HSETNX', KEYS[1], partition, 0)
   offsets[partition + 1] = tonumber(redis.call('HGET', KEYS[1], partition))
 end
-return offsets`)
+return offsets`
 
 // KEYS: position, epoch, seen, applied, counts. ARGV: topic id, and a JSON array with one entry per partition: number, expected offset,
 // next offset, records. A record is: event id, origin, `own` if the local relay wrote it, epoch, key of the projection, key of the cached
 // page, summary. Returns 0 and changes nothing if Redis is at another position.
 // A record that the local relay wrote under an epoch below one already seen in the partition comes from a deposed primary: the new
 // primary sends it again. Copies have already passed the bridge's fence.
-const applyScript = luaScript(`
+const applyScript = `
 if redis.call('HGET', KEYS[1], 'topic') ~= ARGV[1] then return 0 end
 local batch = cjson.decode(ARGV[2])
 for _, entry in ipairs(batch) do
@@ -60,7 +60,7 @@ for _, entry in ipairs(batch) do
   end
 end
 if applied > 0 then redis.call('INCRBY', KEYS[4], applied) end
-return 1`)
+return 1`
 const applyKeys = [redisKeys.position, redisKeys.epoch, redisKeys.seen, redisKeys.applied, redisKeys.counts]
 
 export interface ProjectionOptions {
@@ -135,11 +135,7 @@ export class Projection {
     await session.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
     const topic = await session.topic(ordersTopic)
     if (topic === null) throw new KafkaError('unknown-topic', `expected topic ${ordersTopic}, saw none`)
-    const offsets = await beginScript(
-      redis,
-      [redisKeys.position, redisKeys.epoch],
-      [topic.id, String(topic.partitions)],
-    )
+    const offsets = await redis.eval(beginScript, 2, redisKeys.position, redisKeys.epoch, topic.id, topic.partitions)
     const from = new Map((offsets as number[]).entries())
     for (const [partition, offset] of from) {
       const { first, end } = await session.offsets(ordersTopic, partition)
@@ -169,7 +165,16 @@ export class Projection {
         const events = records.slice(at, at + batchSize).map((record) => this.#scriptRecord(record))
         return [String(partition), String(expected), String(next), events.filter((event) => event !== null)]
       })
-      if ((await applyScript(this.#options.redis, applyKeys, [topicId, JSON.stringify(batch)])) !== 1) return false
+      if (
+        (await this.#options.redis.eval(
+          applyScript,
+          applyKeys.length,
+          ...applyKeys,
+          topicId,
+          JSON.stringify(batch),
+        )) !== 1
+      )
+        return false
     }
     return true
   }
