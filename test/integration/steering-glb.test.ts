@@ -41,7 +41,7 @@ void describe('the point of presence of eu', () => {
   }
   /** Every readiness change of a region that HAProxy has logged, in order. */
   const changesOf = async (region: Region): Promise<readonly string[]> =>
-    (await glb.log()).match(new RegExp(`(?<=^readiness of ${region}: ).*`, 'gm')) ?? []
+    (await glb.log()).match(new RegExp(`(?<=readiness of ${region}: ).*`, 'g')) ?? []
   const untilReadiness = (region: Region, expected: RegExp): Promise<unknown> =>
     eventually(`the readiness of ${region} is ${expected}`, async () =>
       expected.test((await changesOf(region)).at(-1) ?? ''),

@@ -31,11 +31,12 @@ export async function eventually<Value>(
   timeoutMs = 60_000,
 ): Promise<Value> {
   const deadline = performance.now() + timeoutMs
-  for (;;) {
+  // The interval grows, so that a long wait does not take CPU time from the containers that it waits for.
+  for (let intervalMs = 20; ; intervalMs = Math.min(200, intervalMs * 1.1)) {
     const value = await look()
     if (value !== null && value !== undefined && value !== false) return value
     assert.ok(performance.now() < deadline, `expected ${what} within ${timeoutMs} ms`)
-    await new Promise((resolve) => setTimeout(resolve, 20))
+    await new Promise((resolve) => setTimeout(resolve, intervalMs))
   }
 }
 

@@ -3,16 +3,19 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { assertRto, shortDrill } from '#test/rigs/short-drill.ts'
+import { assertRto, partitionAt, shortDrill } from '#test/rigs/short-drill.ts'
 import { leaveWorld, name as world, takeWorld } from '#test/rigs/take-world.ts'
 
-const settings = [...shortDrill, 'load.rate=15/s', 'method[7].hold=3s'].flatMap((each) => ['--set', each])
+const settings = [...shortDrill, partitionAt(1), 'load.rate=15/s', 'method[7].hold=3s'].flatMap((each) => [
+  '--set',
+  each,
+])
 
 before(() => takeWorld('--pattern', 'active-active'))
 after(leaveWorld)
 
 void test('losing region a moves orders and brings it home again; the other homes stay; none loses an acked write', async () => {
-  const argv = ['run', 'region-loss', '--world', world, '--seed', '1', '--json', ...settings]
+  const argv = ['run', 'region-loss', '--world', world, '--seed', '1', '--json', '--no-dashboard', ...settings]
   const { stdout, stderr } = await firedrill(...argv)
   assert.notEqual(stdout, '', stderr)
   const { dataSets = {}, drill, interruption } = journalShape.parse(JSON.parse(stdout))

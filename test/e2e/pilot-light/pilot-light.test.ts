@@ -4,15 +4,19 @@ import { after, before, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { docker, name as world } from '#test/rigs/take-world.ts'
-import { assertRto } from '#test/rigs/short-drill.ts'
+import { assertRto, partitionAt } from '#test/rigs/short-drill.ts'
 import { removeWorld } from '#world/down.ts'
 
 const app = `${world}-app`
 const downMs = 5000
 const holds = Object.entries({ 0: 4000, 4: downMs, 7: 5000, 11: 3000 }).map(([at, ms]) => `method[${at}].hold=${ms}ms`)
-const settings = [...holds, `topology.app=${app}`, 'load.rate=20/s', 'steady-state-hypothesis.p99=<= 2s'].flatMap(
-  (each) => ['--set', each],
-)
+const settings = [
+  ...holds,
+  partitionAt(2),
+  `topology.app=${app}`,
+  'load.rate=20/s',
+  'steady-state-hypothesis.p99=<= 2s',
+].flatMap((each) => ['--set', each])
 
 // The example shop as a custom image needs no build. The long suite tests an app in another language (two-regions.test.ts).
 before(async () => {

@@ -9,7 +9,7 @@ import { a, b, c } from '#test/fixtures/layouts.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { askGate } from '#test/rigs/ask-gate.ts'
-import { assertRto, shortDrill } from '#test/rigs/short-drill.ts'
+import { assertRto, partitionAt, shortDrill } from '#test/rigs/short-drill.ts'
 import { leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
 
 let world: DockerWorld
@@ -51,7 +51,10 @@ void test('an attachment is stored once, refused with a wrong checksum, and read
 void test('a standby takes over without data loss, and is scaled down again after the failback', async () => {
   // A standby has a tenth of a core per service.
   const light = ['load.rate=10/s', 'steady-state-hypothesis.p99=<= 3s', 'method[7].hold=3s']
-  const settings = [...shortDrill, ...light, 'topology.attachments=true'].flatMap((each) => ['--set', each])
+  const settings = [...shortDrill, partitionAt(1), ...light, 'topology.attachments=true'].flatMap((each) => [
+    '--set',
+    each,
+  ])
   const { stdout, stderr } = await firedrill(
     'run',
     'region-loss',
@@ -60,6 +63,7 @@ void test('a standby takes over without data loss, and is scaled down again afte
     '--seed',
     '1',
     '--json',
+    '--no-dashboard',
     ...settings,
   )
   assert.notEqual(stdout, '', stderr)

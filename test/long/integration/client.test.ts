@@ -7,8 +7,8 @@ import { areaHosts, regionHosts, type Region } from '#protocol/sites.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { arrivals, plannedBefore } from '#runtime/arrivals.ts'
 import { a, b, na } from '#test/fixtures/layouts.ts'
-import { eventually, type StartedRigContainer } from '../rigs/rig.ts'
-import { controlToken, type FakeApp, SteeringRig } from '../rigs/steering-rig.ts'
+import { eventually, type StartedRigContainer } from '#test/rigs/rig.ts'
+import { controlToken, type FakeApp, SteeringRig } from '#test/rigs/steering-rig.ts'
 
 const { regions } = standardLayout
 

@@ -12,9 +12,9 @@ import { takeHold } from '#world/holds/hold.ts'
 import { describeSelf } from '#world/holds/holder.ts'
 import { guardsWork, locateWan, readHolds } from '#world/holds/holds.ts'
 import { becomeMaker, endMaking } from '#world/holds/maker.ts'
-import { command, Driver, here, start } from '../rigs/drivers.ts'
-import { eventually, Rig } from '../rigs/rig.ts'
-import { WanWorld } from '../rigs/wan-world.ts'
+import { command, Driver, here, start } from '#test/rigs/drivers.ts'
+import { eventually, Rig } from '#test/rigs/rig.ts'
+import { WanWorld } from '#test/rigs/wan-world.ts'
 
 const docker = dockerOf(loadHostConfig())
 

@@ -17,8 +17,8 @@ import { connectRedis, type RedisPort } from '#runtime/redis.ts'
 import { Projection } from '#services/gate/projection.ts'
 import { Relay } from '#services/gate/relay.ts'
 import { a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
-import { eventOf, KafkaBox, PostgresBox, RedisBox } from '../rigs/bus-rig.ts'
-import { eventually } from '../rigs/rig.ts'
+import { eventOf, KafkaBox, PostgresBox, RedisBox } from '#test/rigs/bus-rig.ts'
+import { eventually } from '#test/rigs/rig.ts'
 
 const token = 'c'.repeat(32)
 const log = createLog('relay', 'fatal')

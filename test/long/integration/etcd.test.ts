@@ -9,7 +9,7 @@ import { EpochStore } from '#orchestrator/controller/epoch-store.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Etcd } from '#runtime/etcd.ts'
 import { a, b, c, layoutVariables } from '#test/fixtures/layouts.ts'
-import { eventually, Rig, type RigNetwork, type StartedRigContainer } from '../rigs/rig.ts'
+import { eventually, Rig, type RigNetwork, type StartedRigContainer } from '#test/rigs/rig.ts'
 
 const { regions } = standardLayout
 const pickPort = new RandomPortGenerator()
