@@ -88,6 +88,7 @@ x-container: &container
   stop_grace_period: 2s
   cap_drop: [ALL]
   security_opt: ['no-new-privileges']
+  cgroup_parent: '${FIREDRILL_CGROUP_PARENT:-}'
   pids_limit: 512
   mem_limit: 512m
   logging:
@@ -402,7 +403,7 @@ services:
       PGUSER: app
       PGDATABASE: firedrill
     labels: { <<: *labels-a, firedrill.service: app }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-a
     mac_address: '02:fd:00:00:00:01'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.1' } }
@@ -412,7 +413,7 @@ services:
     command: [node, --max-semi-space-size=4, services/gate/main.ts]
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: gate }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-a
     mac_address: '02:fd:00:00:00:09'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.9' } }
@@ -427,7 +428,7 @@ services:
     sysctls: *wal-sysctls
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: postgres }
-    cpu_shares: 8192
+    cpu_shares: 4096
     extra_hosts: *hosts-a
     mac_address: '02:fd:00:00:00:02'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.2' } }
@@ -438,7 +439,7 @@ services:
     image: firedrill-redis:${FIREDRILL_TAG:-latest}
     environment: { <<: [*environment-a, *late-clock] }
     labels: { <<: *labels-a, firedrill.service: redis }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-a
     mac_address: '02:fd:00:00:00:03'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.3' } }
@@ -461,7 +462,7 @@ services:
     image: firedrill-etcd:${FIREDRILL_TAG:-latest}
     environment: { <<: [*environment-a, *late-clock], FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
     labels: { <<: *labels-a, firedrill.service: etcd, failover_role: quorum-member }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-a
     mac_address: '02:fd:00:00:00:05'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.5' } }
@@ -472,7 +473,7 @@ services:
     command: [node, orchestrator/controller/main.ts]
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: controller, failover_role: arbiter }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-a
     mac_address: '02:fd:00:00:00:06'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.6' } }
@@ -493,7 +494,7 @@ services:
     sysctls: *low-ports
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: dns, failover_role: steering }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-a
     mac_address: '02:fd:00:00:00:08'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.8' } }
@@ -512,7 +513,7 @@ services:
       PGUSER: app
       PGDATABASE: firedrill
     labels: { <<: *labels-b, firedrill.service: app }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-b
     mac_address: '02:fd:00:00:00:11'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.17' } }
@@ -522,7 +523,7 @@ services:
     command: [node, --max-semi-space-size=4, services/gate/main.ts]
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: gate }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-b
     mac_address: '02:fd:00:00:00:19'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.25' } }
@@ -537,7 +538,7 @@ services:
     sysctls: *wal-sysctls
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: postgres }
-    cpu_shares: 8192
+    cpu_shares: 4096
     extra_hosts: *hosts-b
     mac_address: '02:fd:00:00:00:12'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.18' } }
@@ -548,7 +549,7 @@ services:
     image: firedrill-redis:${FIREDRILL_TAG:-latest}
     environment: { <<: [*environment-b, *late-clock] }
     labels: { <<: *labels-b, firedrill.service: redis }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-b
     mac_address: '02:fd:00:00:00:13'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.19' } }
@@ -571,7 +572,7 @@ services:
     image: firedrill-etcd:${FIREDRILL_TAG:-latest}
     environment: { <<: [*environment-b, *late-clock], FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
     labels: { <<: *labels-b, firedrill.service: etcd, failover_role: quorum-member }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-b
     mac_address: '02:fd:00:00:00:15'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.21' } }
@@ -582,7 +583,7 @@ services:
     command: [node, orchestrator/controller/main.ts]
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: controller, failover_role: arbiter }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-b
     mac_address: '02:fd:00:00:00:16'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.22' } }
@@ -603,7 +604,7 @@ services:
     sysctls: *low-ports
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: dns, failover_role: steering }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-b
     mac_address: '02:fd:00:00:00:18'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.24' } }
@@ -622,7 +623,7 @@ services:
       PGUSER: app
       PGDATABASE: firedrill
     labels: { <<: *labels-c, firedrill.service: app }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-c
     mac_address: '02:fd:00:00:00:21'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.33' } }
@@ -632,7 +633,7 @@ services:
     command: [node, --max-semi-space-size=4, services/gate/main.ts]
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: gate }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-c
     mac_address: '02:fd:00:00:00:29'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.41' } }
@@ -647,7 +648,7 @@ services:
     sysctls: *wal-sysctls
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: postgres }
-    cpu_shares: 8192
+    cpu_shares: 4096
     extra_hosts: *hosts-c
     mac_address: '02:fd:00:00:00:22'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.34' } }
@@ -658,7 +659,7 @@ services:
     image: firedrill-redis:${FIREDRILL_TAG:-latest}
     environment: { <<: [*environment-c, *late-clock] }
     labels: { <<: *labels-c, firedrill.service: redis }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-c
     mac_address: '02:fd:00:00:00:23'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.35' } }
@@ -681,7 +682,7 @@ services:
     image: firedrill-etcd:${FIREDRILL_TAG:-latest}
     environment: { <<: [*environment-c, *late-clock], FIREDRILL_ETCD: '${FIREDRILL_ETCD:-new}' }
     labels: { <<: *labels-c, firedrill.service: etcd, failover_role: quorum-member }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-c
     mac_address: '02:fd:00:00:00:25'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.37' } }
@@ -692,7 +693,7 @@ services:
     command: [node, orchestrator/controller/main.ts]
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: controller, failover_role: arbiter }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-c
     mac_address: '02:fd:00:00:00:26'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.38' } }
@@ -713,7 +714,7 @@ services:
     sysctls: *low-ports
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: dns, failover_role: steering }
-    cpu_shares: 4096
+    cpu_shares: 2048
     extra_hosts: *hosts-c
     mac_address: '02:fd:00:00:00:28'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.40' } }
@@ -725,7 +726,7 @@ services:
     mem_limit: 1g
     environment: { <<: *environment-na }
     labels: { <<: *labels-na, firedrill.service: client, failover_role: client }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-na
     mac_address: '02:fd:00:00:00:31'
     networks: { site-na: { ipv4_address: '${FIREDRILL_NET_NA:-198.18.3}.49' } }
@@ -736,7 +737,7 @@ services:
     sysctls: *low-ports
     environment: { <<: *environment-na }
     labels: { <<: *labels-na, firedrill.service: resolver }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-na
     mac_address: '02:fd:00:00:00:32'
     networks: { site-na: { ipv4_address: '${FIREDRILL_NET_NA:-198.18.3}.50' } }
@@ -746,7 +747,7 @@ services:
     image: firedrill-glb:${FIREDRILL_TAG:-latest}
     environment: { <<: *environment-na }
     labels: { <<: *labels-na, firedrill.service: glb }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-na
     mac_address: '02:fd:00:00:00:33'
     networks: { site-na: { ipv4_address: '${FIREDRILL_NET_NA:-198.18.3}.51' } }
@@ -758,7 +759,7 @@ services:
     mem_limit: 1g
     environment: { <<: *environment-eu }
     labels: { <<: *labels-eu, firedrill.service: client, failover_role: client }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-eu
     mac_address: '02:fd:00:00:00:41'
     networks: { site-eu: { ipv4_address: '${FIREDRILL_NET_EU:-198.18.4}.65' } }
@@ -769,7 +770,7 @@ services:
     sysctls: *low-ports
     environment: { <<: *environment-eu }
     labels: { <<: *labels-eu, firedrill.service: resolver }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-eu
     mac_address: '02:fd:00:00:00:42'
     networks: { site-eu: { ipv4_address: '${FIREDRILL_NET_EU:-198.18.4}.66' } }
@@ -779,7 +780,7 @@ services:
     image: firedrill-glb:${FIREDRILL_TAG:-latest}
     environment: { <<: *environment-eu }
     labels: { <<: *labels-eu, firedrill.service: glb }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-eu
     mac_address: '02:fd:00:00:00:43'
     networks: { site-eu: { ipv4_address: '${FIREDRILL_NET_EU:-198.18.4}.67' } }
@@ -791,7 +792,7 @@ services:
     mem_limit: 1g
     environment: { <<: *environment-ap }
     labels: { <<: *labels-ap, firedrill.service: client, failover_role: client }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-ap
     mac_address: '02:fd:00:00:00:51'
     networks: { site-ap: { ipv4_address: '${FIREDRILL_NET_AP:-198.18.5}.81' } }
@@ -802,7 +803,7 @@ services:
     sysctls: *low-ports
     environment: { <<: *environment-ap }
     labels: { <<: *labels-ap, firedrill.service: resolver }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-ap
     mac_address: '02:fd:00:00:00:52'
     networks: { site-ap: { ipv4_address: '${FIREDRILL_NET_AP:-198.18.5}.82' } }
@@ -812,7 +813,7 @@ services:
     image: firedrill-glb:${FIREDRILL_TAG:-latest}
     environment: { <<: *environment-ap }
     labels: { <<: *labels-ap, firedrill.service: glb }
-    cpu_shares: 16384
+    cpu_shares: 4096
     extra_hosts: *hosts-ap
     mac_address: '02:fd:00:00:00:53'
     networks: { site-ap: { ipv4_address: '${FIREDRILL_NET_AP:-198.18.5}.83' } }
@@ -821,7 +822,7 @@ services:
   wan:
     <<: *node
     command: [node, services/wan/main.ts]
-    cpu_shares: 32768
+    cpu_shares: 8192
     mem_limit: 512m
     # Root for its tunnel, routes and addresses; DAC_OVERRIDE to fill the small disk of a Postgres (fault disk-full); NET_RAW for gratuitous ARP.
     user: root

@@ -122,7 +122,7 @@ async function wake(world: RunningWorld, wanted: (each: ContainerFacts) => boole
   const paused = facts.filter((each) => each.state === 'paused')
   const dead = facts.filter((each) => ['exited', 'created', 'dead'].includes(each.state))
   if (paused.length > 0) await world.unpause(paused)
-  if (dead.length > 0) await world.start(dead)
+  if (dead.length > 0) await world.start(dead, 'normal')
   const names = [...paused, ...dead].map(nameOf)
   return names.length === 0 ? null : `${names.join(', ')} brought back`
 }

@@ -103,7 +103,7 @@ export interface EventStream {
   close(): void
 }
 
-/** `spare`: until it listens, a container gets only the CPU time that running ones leave. `normal` is for a failover's containers. */
+/** `spare`: until it listens, a container gets only the CPU time that running ones leave. `normal` is for containers that someone waits for. */
 export type StartPriority = 'spare' | 'normal'
 
 export interface RunningWorld extends AsyncDisposable {
@@ -120,7 +120,10 @@ export interface RunningWorld extends AsyncDisposable {
   /** All of these act on many containers side by side and resolve when `containers` reports the new state. */
   kill(targets: readonly Target[]): Promise<void>
   stop(targets: readonly Target[]): Promise<void>
-  /** Resolves when each container listens, has exited again, or has had 15 s. The default priority is `spare`. */
+  /**
+   * Resolves when each container listens, has exited again, or has had 15 s.
+   * @param priority by default `spare`, except in a world of one region, whose clients wait for these containers
+   */
   start(targets: readonly Target[], priority?: StartPriority): Promise<void>
   pause(targets: readonly Target[]): Promise<void>
   unpause(targets: readonly Target[]): Promise<void>

@@ -159,7 +159,7 @@ async function bringBack(options: UpOptions, images: BuiltImages, found: Existin
       const targets = (names: readonly string[]): readonly Target[] =>
         names.flatMap((each) => parseTarget(world.topology, each) ?? [])
       await world.unpause(targets(course.thaw))
-      await world.start(targets(course.start))
+      await world.start(targets(course.start), 'normal')
     }
     const mended = [...(woken === null ? [] : [woken]), ...(course.does === 'mend' ? mendWords(course) : [])]
     say(mended.length === 0 ? `world ${name} is up already` : `world ${name} is mended: ${mended.join(', ')}`)

@@ -59,9 +59,10 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     // A short fault must be complete before it expires, and a single region has no failover to protect.
     const remainingMs = Number(BigInt(entry.expiresNs) - frozenNs) / 1e6
     if (remainingMs > 3 * killDelayMs && world.topology.regions.length > 1) await world.sleep(killDelayMs)
-    const isInForce = (await readLedger(world)).some(({ id, healing }) => id === entry.id && healing !== true)
+    const isInForce = async (): Promise<boolean> =>
+      (await readLedger(world)).some(({ id, healing }) => id === entry.id && healing !== true)
     // One at a time: Docker 20.10 can deadlock when containers of one network end at once (moby/moby issue 46661).
-    if (isInForce) for (const target of targets) await world.kill([target])
+    for (const target of targets) if (await isInForce()) await world.kill([target])
     return { firstNs, lastNs: freezing.status === 'fulfilled' ? frozenNs : await clockNs(world) }
   },
 

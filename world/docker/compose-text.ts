@@ -100,6 +100,7 @@ x-container: &container
   stop_grace_period: 2s
   cap_drop: [ALL]
   security_opt: ['no-new-privileges']
+  cgroup_parent: '${v('CGROUP_PARENT', '')}'
   pids_limit: 512
   mem_limit: ${usualMemoryMiB}m
   logging:

@@ -7,6 +7,7 @@ import type { HostConfig } from '#runtime/config.ts'
 import { checkout, worldFolder } from '../host/checkout.ts'
 import { lastLines, run } from '../host/child-process.ts'
 import { composeText } from './compose-text.ts'
+import { cgroupParentFor } from './cpu-shares.ts'
 import { canInstallPackages, findProgram, installPackages } from './docker-set-up.ts'
 import type { Endpoint } from './docker-endpoint.ts'
 import type { Engine } from './docker-engine.ts'
@@ -122,7 +123,10 @@ export async function composeUp(options: {
   readonly onLine: (line: string) => void
   readonly signal: AbortSignal
 }): Promise<void> {
-  const environment = composeEnvironment(options.config.environment, options.engine.endpoint)
+  const environment = {
+    ...composeEnvironment(options.config.environment, options.engine.endpoint),
+    FIREDRILL_CGROUP_PARENT: cgroupParentFor(options.engine.cgroupDriver),
+  }
   const ended = await run(
     [
       ...options.compose.command,

@@ -1,9 +1,9 @@
-// CPU priorities of a world's containers, as Docker's `cpu_shares`. They take effect only while containers compete for a core.
+// CPU priorities of a world's containers, as Docker's `cpu_shares`. An ordinary process has 1024. They matter only while CPUs are contended.
 import type { ServiceName } from '../running-world.ts'
 
 /** A delay in these would be measured as network latency or detected as a failure. */
-const critical = 16_384
-const serving = 4096
+const critical = 4096
+const serving = 2048
 /** No client waits for these. */
 const background = 512
 
@@ -15,7 +15,7 @@ export const cpuShares: Readonly<Record<ServiceName, number>> = {
   controller: critical,
   etcd: critical,
   // For the agent, which runs Postgres and bulk copies at a lower priority inside the container.
-  postgres: critical / 2,
+  postgres: critical,
   gate: serving,
   app: serving,
   redis: serving,
@@ -25,5 +25,13 @@ export const cpuShares: Readonly<Record<ServiceName, number>> = {
   bridge: background,
 }
 
-/** For a container that is starting. This is close to the lowest weight of cgroup v2. */
-export const spareCpuShares = 32
+/** For a container that is starting. */
+export const spareCpuShares = 128
+
+/**
+ * The parent cgroup for a world's containers; empty for Docker's default. With the cgroupfs driver the default is one group, `/docker`,
+ * which gives all containers together the weight of a single process, whatever their own shares.
+ */
+export function cgroupParentFor(cgroupDriver: string): string {
+  return cgroupDriver === 'cgroupfs' ? '/' : ''
+}

@@ -22,6 +22,8 @@ export interface Engine {
   /** The name of the machine that runs the containers, and Docker's folder on it. */
   readonly machine: string
   readonly rootFolder: string
+  /** `cgroupfs`, `systemd` or `none`. */
+  readonly cgroupDriver: string
   readonly unsupportedFaults: readonly UnsupportedFault[]
 }
 
@@ -96,6 +98,7 @@ export async function probeEngine(config: HostConfig): Promise<EngineState> {
         processors: Number(info.NCPU),
         machine: info.Name ?? '',
         rootFolder: info.DockerRootDir ?? '',
+        cgroupDriver: info.CgroupDriver ?? 'none',
         unsupportedFaults: unsupportedFaults(info),
       },
     }

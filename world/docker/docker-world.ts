@@ -129,7 +129,10 @@ export class DockerWorld implements RunningWorld {
     await this.each(targets, async (container) => unlessAlready(container.stop(), 304))
   }
 
-  async start(targets: readonly Target[], priority: StartPriority = 'spare'): Promise<void> {
+  async start(
+    targets: readonly Target[],
+    priority: StartPriority = this.topology.regions.length > 1 ? 'spare' : 'normal',
+  ): Promise<void> {
     const ordered = Object.keys(startOrder).flatMap((service) => targets.filter((each) => each.service === service))
     const startSite = async (ofSite: readonly Target[]): Promise<void> => {
       const booting: Target[] = []

@@ -146,7 +146,7 @@ describe('faults that are watched in a world', () => {
     await world.pause([dns])
     await world.unpause([dns])
     await world.kill([redis])
-    await world.start([redis])
+    await world.start([redis], 'normal')
     await world.limit(dns, { processors: 1 })
     const injected = await firedrill('chaos', 'inject', 'container-pause', 'bridge.c', '--for', '1s', '--world', name)
     assert.equal(injected.exitCode, 0, injected.stderr)

@@ -52,7 +52,7 @@ void test('a random drill passes, Ctrl-C in the next one heals it, and the world
   if (unknown === undefined) assert.match(seen, /^run 1: pass in /m)
   else assertPassed(await readJournal(unknown))
   assert.match(seen, /SIGINT: healing what the run has broken/)
-  assert.match(seen, /^✔ Heal and end the load$/m)
+  assert.match(seen, /^✔ Heal and end the load /m)
   const counted = /^1 of 3 runs in .*: 0 with violations, (\d) unknown$/m.exec(seen)?.[1]
   assert.equal(counted, unknown === undefined ? '0' : '1', seen)
   assert.ok(!existsSync(join(checkout, '.firedrill', 'fuzz', name, 'latest', 'journal.json')), 'no drill is kept')
