@@ -36,21 +36,22 @@ async function withImages(unit: TestGroup, { integration, worlds, final }: TestP
   const interrupted = interruption('the tests end, and their worlds are removed')
   const unbuilt = new AbortController()
   const signal = AbortSignal.any([interrupted, unbuilt.signal])
-  const build = (backups: boolean) => (): Promise<unknown> =>
+  const build = (backups: boolean): Promise<unknown> =>
     buildImages(engine, config, { backups }, signal).catch((error: unknown) => unbuilt.abort(error))
   const removeWorlds = async (): Promise<void> => {
     for (const world of await listWorlds(engine.docker))
       if (new RegExp(`^test-.*-${run}[0-9a-z]{3}(-|$)`).test(world)) await removeWorld(engine.docker, world)
   }
+  const commonImages = build(false)
+  // Only worlds need the object store, which takes minutes to compile.
+  const buildRest = (): Promise<unknown> =>
+    integration.length > 0 && worlds.length > 0 ? commonImages.then(() => build(true)) : commonImages
+  // On a terminal, its progress display would overwrite the results of the unit tests.
+  const earlyBuild = process.stderr.isTTY ? null : buildRest()
   try {
     const groups = [
-      { ...unit, beside: build(false) },
-      // No integration test needs the object store, which takes minutes to compile.
-      {
-        files: integration,
-        concurrency: 3,
-        ...(integration.length > 0 && worlds.length > 0 ? { beside: build(true) } : {}),
-      },
+      { ...unit, beside: () => commonImages },
+      { files: integration, concurrency: 3, beside: () => earlyBuild ?? buildRest() },
       // Two worlds would saturate two cores and distort each other's drills.
       ...[...worlds, final].map((files) => ({ files, concurrency: 1 })),
     ]

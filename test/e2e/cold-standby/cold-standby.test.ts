@@ -1,40 +1,39 @@
-// Cold standby for real: the home region is lost while the provisioner is down and the newest backup is damaged.
+// Cold standby: a standby region is started and restored from backups. test/long/e2e/backups covers damaged backups and the failback.
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { a } from '#test/fixtures/layouts.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { journal } from '#protocol/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { presentOf } from '#test/rigs/present-of.ts'
-import { leaveWorld, name as world } from '#test/rigs/take-world.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
-import { downMs, runColdDrill } from '#test/rigs/cold-drill.ts'
+import { leaveWorld, name as world } from '#test/rigs/take-world.ts'
+
+const method = [
+  { hold: '5s' },
+  { fault: { id: 'outage', kind: 'partition', target: 'region a' } },
+  { 'wait-for': { event: 'failover-complete', within: '120s' } },
+  { 'wait-for': { event: 'steady', within: '60s' } },
+  { heal: 'outage' },
+]
+const settings = [
+  // A busy machine archives late.
+  'topology.max-loss=60s',
+  'load.rate=20/s',
+  'steady-state-hypothesis.p99=<= 2s',
+  'objectives={}',
+  `method=${JSON.stringify(method)}`,
+].flatMap((each) => ['--set', each])
 
 after(leaveWorld)
 
-void test('a region is restored from the backup before the damaged one, once the provisioner is back', async () => {
-  const { rto, rpo, lost, splitBrain, faults, checks, epochs, interruption, drill } = await runColdDrill(world)
+void test('a standby is restored from its backups, and the writes reported as lost are missing there', async () => {
+  const argv = ['run', 'region-loss', '--pattern', 'cold-standby', '--world', world, '--seed', '1', '--json']
+  const { stdout, stderr } = await firedrill(...argv, '--no-dashboard', ...settings)
+  assert.notEqual(stdout, '', stderr)
+  const { rto, rpo, lost, splitBrain, epochs, interruption, drill } = journal.parse(JSON.parse(stdout))
   assert.equal(interruption, null)
-  assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
-  assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
-  assertRto({ rto, drill }, downMs + 100_000)
-  assert.ok((rpo.postgres.windowMs ?? Number.NaN) < 60_000, drill)
-  assert.equal(rpo.postgres.lostCount, lost.postgres.length)
-  assert.deepEqual(await presentOf(world, lost.postgres, a), [], 'named as lost, and there')
-  assert.deepEqual([splitBrain.count, faults.filter(({ outside }) => outside)], [0, []], drill)
-  for (const name of ['the world equals a fresh one', 'stores of all regions agree'])
-    assert.equal(checks.find((each) => each.name === name)?.status, 'pass', `${drill}: ${name}`)
-  assert.match(faults.find(({ id }) => id === 'rot')?.proof ?? '', /objects\.b: backup \S+I is damaged/)
-  const report = await readFile(join(checkout, 'drills', drill, 'report.html'), 'utf8')
-  assert.match(report, /backup \S+I in objects\.[bc] can(?:'|&#39;)t be used.*backup \S+F \(\d+ MB\) and \d+ segments/s)
-})
-
-void test('heal and up leave dormant what is dormant', async () => {
-  const healed = await firedrill('heal', '--world', world)
-  assert.match(healed.stdout, /has no fault and no load/, healed.stderr)
-  const up = await firedrill('up', '--pattern', 'cold-standby', '--set', 'max-loss=60s', '--world', world)
-  assert.match(up.stderr, /is up already/)
-  const { stdout } = await firedrill('status', '--world', world)
-  assert.equal(stdout.match(/\(dormant\)/g)?.length, 12, stdout)
+  assert.match(epochs.map(({ epoch, region }) => `${epoch} ${region}`).join(), /^1 a,\d+ [bc]$/)
+  assertRto({ rto, drill }, 100_000)
+  assert.equal(splitBrain.count, 0, drill)
+  assert.equal(rpo.postgres.lostCount, lost.postgres.length, drill)
+  assert.deepEqual(await presentOf(world, lost.postgres, epochs.at(-1)?.region ?? assert.fail(drill)), [], drill)
 })

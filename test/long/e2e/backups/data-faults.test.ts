@@ -15,7 +15,7 @@ import { hasVolumes } from '#world/remake.ts'
 import { runColdDrill } from '#test/rigs/cold-drill.ts'
 
 before(async () => {
-  // These tests need the drill's orders and backups. In the full suite, cold-standby.test.ts has already run it.
+  // These tests need the drill's orders and backups. In a suite, bad-backup.test.ts has already run it.
   if (!(await hasVolumes(docker, world))) await runColdDrill(world)
 })
 after(leaveWorld)
