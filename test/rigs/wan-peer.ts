@@ -4,6 +4,8 @@ import { createServer, connect } from 'node:net'
 import koffi from 'koffi'
 
 export const peerPorts = { udpEcho: 7001, tcpEcho: 7002, tcpSink: 7003, closed: 7009 } as const
+/** `ports.app` and `ports.control`; importing them would slow down every command of this script. */
+const servicePorts = [8080, 9000]
 
 function serve(): void {
   const udp = createSocket('udp4')
@@ -19,6 +21,8 @@ function serve(): void {
     socket.on('data', (chunk) => (bytes += chunk.length))
     socket.on('end', () => socket.end(String(bytes)))
   }).listen(peerPorts.tcpSink)
+  // A heal waits until the container that it has started listens on its service's port.
+  for (const port of servicePorts) createServer((socket) => socket.on('error', () => {}).end()).listen(port)
   process.on('SIGTERM', () => process.exit(0))
 }
 

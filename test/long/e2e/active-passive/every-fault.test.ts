@@ -11,7 +11,7 @@ const elsewhere: ReadonlySet<FaultKind> = new Set([
   ...[...networkForms.map(([form]) => form), ...storeForms].map(({ kind }) => kind),
   // It needs a Postgres with a disk of its own: ../standalone/region-loss-lagging.test.ts has one.
   'disk-full',
-  // They need backups: the cold-standby tests have them.
+  // They need backups: see test/long/e2e/backups.
   'bad-delete',
   'bad-deploy',
   'bad-backup',
