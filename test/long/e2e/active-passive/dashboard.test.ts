@@ -144,6 +144,8 @@ void test('by key alone: a fault is refused at its field, injected, seen as a fa
   await page.locator('[data-region="a"][data-role="dark"]').waitFor({ timeout: slowMs })
   await page.locator('[data-link="a>b"][data-condition="down"]').waitFor({ state: 'attached', timeout: slowMs })
   await page.locator('[data-region][data-role="primary"]:not([data-region="a"])').waitFor({ timeout: slowMs })
+  // The modal dialog stays open until the region's containers are killed, which is after the failover.
+  await dialog.waitFor({ state: 'detached', timeout: slowMs })
   const heal = page.locator('[data-fault].active button')
   await heal.focus()
   await page.keyboard.press('Enter')
