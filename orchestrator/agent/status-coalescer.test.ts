@@ -24,7 +24,7 @@ void test('a new flush position is sent at once, and a repeated one within 100 m
 
 for (const [name, message] of [
   ['CopyDone', Uint8Array.of(99, 0, 0, 0, 4)],
-  ['a request for a reply', statusUpdate(1n).with(-1, 1)],
+  ['a request for a reply', statusUpdate(1n).fill(1, -1)],
 ] as const)
   void test(`${name} is sent at once and in order, as are the updates after it`, (context) => {
     const { coalescer, sent } = steadyStream(context)
