@@ -15,7 +15,7 @@ export const shortDrill: readonly string[] = [
 /** Makes step `index` cut the region off instead of powering it down, which saves the 20 s that its restart takes. */
 export const partitionAt = (index: number): string => `method[${index}].fault.kind=partition`
 
-/** Asserts that writes resumed within `limitMs` of the fault. Choose about ten times the usual RTO, so that a slow machine passes. */
+/** Asserts that writes resumed within `limitMs` of the fault. Choose about ten times the typical RTO, so that a slow machine passes. */
 export function assertRto({ rto, drill }: Pick<Journal, 'rto' | 'drill'>, limitMs: number): void {
   const { firstWriteMs } = rto
   assert.ok(

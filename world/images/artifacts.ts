@@ -96,7 +96,7 @@ async function bringCa(): Promise<void> {
   await replaceFolder('ca', 'any', (folder) => writeFile(join(folder, 'bundle.pem'), trustedBundle()))
 }
 
-/** What this machine trusts, as PEM: its own store, Node's and `NODE_EXTRA_CA_CERTS`. Where a proxy intercepts TLS, its CA is among it. */
+/** The trusted CA certificates as PEM: the system's, Node's and `NODE_EXTRA_CA_CERTS`. They include the CA of a TLS-intercepting proxy. */
 function trustedBundle(): string {
   return [...getCACertificates('system'), ...getCACertificates('default')].join('\n')
 }
