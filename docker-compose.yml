@@ -413,7 +413,7 @@ services:
     command: [node, --max-semi-space-size=4, services/gate/main.ts]
     environment: { <<: [*environment-a, *clock] }
     labels: { <<: *labels-a, firedrill.service: gate }
-    cpu_shares: 2048
+    cpu_shares: 8192
     extra_hosts: *hosts-a
     mac_address: '02:fd:00:00:00:09'
     networks: { site-a: { ipv4_address: '${FIREDRILL_NET_A:-198.18.0}.9' } }
@@ -523,7 +523,7 @@ services:
     command: [node, --max-semi-space-size=4, services/gate/main.ts]
     environment: { <<: [*environment-b, *clock] }
     labels: { <<: *labels-b, firedrill.service: gate }
-    cpu_shares: 2048
+    cpu_shares: 8192
     extra_hosts: *hosts-b
     mac_address: '02:fd:00:00:00:19'
     networks: { site-b: { ipv4_address: '${FIREDRILL_NET_B:-198.18.1}.25' } }
@@ -633,7 +633,7 @@ services:
     command: [node, --max-semi-space-size=4, services/gate/main.ts]
     environment: { <<: [*environment-c, *clock] }
     labels: { <<: *labels-c, firedrill.service: gate }
-    cpu_shares: 2048
+    cpu_shares: 8192
     extra_hosts: *hosts-c
     mac_address: '02:fd:00:00:00:29'
     networks: { site-c: { ipv4_address: '${FIREDRILL_NET_C:-198.18.2}.41' } }

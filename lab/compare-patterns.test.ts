@@ -25,8 +25,8 @@ void test('only a pattern that commits alone may lose writes, and it is loaded f
     patternNames.map(async (each) => (await regionLossIn(each, 20)).runbook.objectives.rpo),
   )
   assert.deepEqual(rpos, [5000, 0, 0, 0, 0])
-  assert.equal(await stepsOf('cold-standby'), '10 120 60 12 120 4')
-  assert.equal(await stepsOf('pilot-light'), '5 30 60 5 120 4')
+  assert.equal(await stepsOf('cold-standby'), '10 120 60 12 120 7')
+  assert.equal(await stepsOf('pilot-light'), '5 30 60 5 120 7')
 })
 
 void test('the load has the rate that is asked for', async () => {

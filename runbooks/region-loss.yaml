@@ -13,4 +13,4 @@ method:
   - heal: outage
   - wait-for: { event: resynced, within: 120s }
   - action: failback
-  - hold: 4s
+  - hold: 7s

@@ -28,7 +28,7 @@ void test('short holds keep every other step, and leave windows enough for resto
     runbook.method.filter((step) => step.hold === undefined),
   )
   const holdsMs = short.flatMap((step) => step.hold ?? [])
-  assert.deepEqual(holdsMs, [5000, 7000, 3000])
+  assert.deepEqual(holdsMs, [5000, 7000, 7000])
 })
 
 void test('a runbook that somebody brings is benched at its own rate', async () => {

@@ -17,15 +17,14 @@ import { resumeState, writeState, type FinishedRun } from './state.ts'
 const benchedRunbooks = ['region-loss', 'region-partition', 'region-freeze', 'postgres-crash', 'planned-switchover']
 
 const firstHoldMs = 5000
-/** Restored needs whole windows of 3 s after service is back. */
-const outageHoldMs = 7000
-const lastHoldMs = 3000
+/** Time to recover after a fault or a failback, plus the 3 s window that proves the recovery. */
+const recoveryHoldMs = 7000
 
 /** The same game day with short holds. */
 export function shorten(method: readonly Step[]): readonly Step[] {
   return method.map((step, index) => {
     if (step.hold === undefined) return step
-    const longest = index === 0 ? firstHoldMs : index === method.length - 1 ? lastHoldMs : outageHoldMs
+    const longest = index === 0 ? firstHoldMs : recoveryHoldMs
     return { ...step, hold: Math.min(step.hold, longest) }
   })
 }

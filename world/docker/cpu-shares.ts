@@ -16,7 +16,8 @@ export const cpuShares: Readonly<Record<ServiceName, number>> = {
   etcd: critical,
   // For the agent, which runs Postgres and bulk copies at a lower priority inside the container.
   postgres: critical,
-  gate: serving,
+  // Every write passes through one gate's single thread. With less, it cannot clear the backlog that a switchover leaves.
+  gate: 2 * critical,
   app: serving,
   redis: serving,
   dns: serving,
