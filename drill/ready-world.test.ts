@@ -6,7 +6,7 @@ import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { healthyView } from '#test/fixtures/fake-view.ts'
 import { bringHome, demandRoom } from './ready-world.ts'
 import { loadRunbook } from '#runbook/validate.ts'
-import { b } from '#test/fixtures/layouts.ts'
+import { a, b } from '#test/fixtures/layouts.ts'
 
 void test('home is brought back by an order that is given again if it was refused, and by none where it is primary', async () => {
   let primary: Region = b
@@ -39,4 +39,21 @@ void test('a drill for which not even a new world has room is refused', async ()
     demandRoom(createFakeWorld(), runbook, { roomLackedBy: () => Promise.resolve(lacking) }),
     /900 MB free, and 1100 MB are needed, also in a new world; free some room/,
   )
+})
+
+void test("the next drill waits until etcd's leader has left the primary's region", async () => {
+  const healthy = healthyView(a)
+  const controllers = Object.fromEntries(
+    Object.entries(healthy.controllers).map(([region, status]) => [
+      region,
+      status && { ...status, etcd: { reachable: true, leader: a } },
+    ]),
+  )
+  let polls = 0
+  const rig = {
+    view: () => Promise.resolve(++polls <= 2 ? { ...healthy, controllers } : healthy),
+    switchover: () => Promise.resolve(),
+  }
+  await bringHome(createFakeWorld(), () => {}, new AbortController().signal, rig)
+  assert.equal(polls, 3)
 })

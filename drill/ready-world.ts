@@ -16,6 +16,8 @@ import { lackingRoom } from '#runbook/room.ts'
 import { until } from '#runtime/wait.ts'
 
 const readyWithinMs = 120_000
+/** Controllers move etcd's leader at most every 5 s, and only to a region that has been up for 10 s. */
+const leaderMoveTimeoutMs = 15_000
 
 export interface ReadyOptions<World extends RunningWorld = RunningWorld> {
   /** A new world in the place of one that can't be made healthy any more. */
@@ -70,8 +72,15 @@ export async function bringHome(
     if (missing.length > 0) throw new Error(`not so within ${readyWithinMs / 1000} s: ${missing.join('; ')}`)
   }
   await demand(() => missingInEach(world, (seen) => stepHome(seen, rig)))
-  if (!hasStandbySize(world.topology)) return
   const { home } = world.topology
+  // After a failback etcd's leader is briefly in the primary's region, which would add an election to the next RTO.
+  // A timeout is not an error: some topologies have no other place for it.
+  const leaderProblems = async (): Promise<readonly string[]> => {
+    const { controllers } = await (rig === undefined ? viewControllers(world) : rig.view(world))
+    return controllers[home]?.etcd.leader === home ? [`etcd's leader is still in region ${home}`] : []
+  }
+  if (world.topology.regions.length > 1) await until(leaderProblems, leaderMoveTimeoutMs, signal, note)
+  if (!hasStandbySize(world.topology)) return
   const record = currentEpoch(await viewControllers(world))
   if (record?.primary === home)
     await scaleDown(world, { primary: home, epoch: record.epoch, hasClients: false }, signal)
