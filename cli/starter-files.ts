@@ -2,7 +2,7 @@
 
 const runbook = `# yaml-language-server: $schema=./runbook.schema.json
 # A first runbook of your own: a region is lost and comes back. Its page of prose is lose-a-region.md.
-# ./firedrill validate, run --dry-run, run: see README.md. All keys: docs/runbooks.md in firedrill's folder.
+# ./firedrill validate, run --dry-run, run: see README.md. All keys: docs/reference/runbooks.md in firedrill's folder.
 title: Lose region \${target}
 
 # Values that \${...} stands for below. Change one for a single run: run --set target=b. Between { and } they need quotes.

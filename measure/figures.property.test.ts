@@ -108,7 +108,7 @@ const operationsOf = (drawn: readonly { readonly at: number; readonly took: numb
     outcome: each.ok ? 'ok' : 'failed',
   }))
 
-/** As docs/measuring.md says it, word by word. */
+/** As docs/reference/measuring.md says it, word by word. */
 function windowAfter(
   operations: readonly ClientOperation[],
   afterMs: number,

@@ -1,4 +1,4 @@
-// From a drill's record to its journal. Pure: the same record gives the same journal. What each figure means is in docs/measuring.md.
+// From a drill's record to its journal. Pure: the same record gives the same journal. What each figure means is in docs/reference/measuring.md.
 import { storesIn } from '#protocol/layout.ts'
 import {
   exitCodes,

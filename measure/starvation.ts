@@ -1,4 +1,4 @@
-// Decides whether measured run-queue delay can explain a miss. The rules are in docs/measuring.md, "CPU starvation".
+// Decides whether measured run-queue delay can explain a miss. The rules are in docs/reference/measuring.md, "CPU starvation".
 import { regionNamed, servicesNamed } from '#protocol/fault-target.ts'
 import type { CpuWait } from '#protocol/journal.ts'
 import { patterns } from '#protocol/patterns/patterns.ts'

@@ -170,7 +170,7 @@ export const incidentCauses = [
 ] as const
 export type IncidentCause = (typeof incidentCauses)[number]
 
-/** What clients saw from one row of faults, one order, or one breakdown without either (docs/measuring.md). */
+/** What clients saw from one row of faults, one order, or one breakdown without either (docs/reference/measuring.md). */
 export const incident = z.object({
   /** Unique in the drill: fault ids joined by `+`, `failback`, `failback-2`, `unexplained-1`. */
   id: z.string(),

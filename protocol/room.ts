@@ -11,7 +11,7 @@ export type DiskRoom = z.infer<typeof diskRoom>
 
 /** `maxmemory` of services/redis/redis.conf. */
 export const redisLimitBytes = 256 * 2 ** 20
-/** What an order takes for good, rounded up from what docs/long-lived-worlds.md measured: in a region's Redis, and on the disk of the stores of three regions together. */
+/** What an order takes for good, rounded up from what docs/how-to/long-lived-worlds.md measured: in a region's Redis, and on the disk of the stores of three regions together. */
 export const orderBytes = { redis: 460, disk: 6144 } as const
 
 /** As people read it: `77 MB`. */

@@ -96,7 +96,7 @@ export const topology = z.strictObject({
     .default(null)
     .meta({
       description:
-        "The image of an app of your own, in place of the world's order service (docs/bring-your-own-app.md).",
+        "The image of an app of your own, in place of the world's order service (docs/how-to/bring-your-own-app.md).",
     }),
   /** `commit: async` only: the most replication lag, at the old primary's loss, above which the gate refuses to promote. */
   'max-loss': durationWithin(maxLossMs).default(5000).meta({

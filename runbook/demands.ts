@@ -1,5 +1,5 @@
 // What a runbook demands, against what its drill can show: a figure that can't exist, or that the load is too thin to carry, is
-// refused before anything starts (docs/measuring.md says what figures are made of).
+// refused before anything starts (docs/reference/measuring.md says what figures are made of).
 import type { Objectives, Runbook } from '#protocol/runbook.ts'
 import { longestDrillMs, mostPerSecond, mostPerSecondOfArea } from '#protocol/values.ts'
 import { takesQuorum } from './disks-taken.ts'

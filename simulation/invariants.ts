@@ -1,4 +1,4 @@
-// The safety invariants of docs/safety.md, each checked at the very step that could break it.
+// The safety invariants of docs/explanation/safety.md, each checked at the very step that could break it.
 import type { Effect } from '#orchestrator/controller/core/effects.ts'
 import type { Goal } from '#orchestrator/controller/core/state.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'

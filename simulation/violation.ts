@@ -1,4 +1,4 @@
-// What a schedule can show to be broken: the invariants by name. `docs/safety.md` says which step keeps each.
+// What a schedule can show to be broken: the invariants by name. `docs/explanation/safety.md` says which step keeps each.
 
 export const invariants = {
   'epoch-order': 'No write sent after the first ack of an epoch is acked under a lower epoch',

@@ -50,7 +50,7 @@ const view = (of: EpochRecord | null, agents: DataSetView['agents']): DataSetVie
 })
 
 test('the page lists the values of the code, and no others', () => {
-  const page = readFileSync(join(checkout, 'docs', 'failover-roles.md'), 'utf8')
+  const page = readFileSync(join(checkout, 'docs/reference/failover-roles.md'), 'utf8')
   const table = page.slice(page.indexOf('| value |'), page.indexOf('## What'))
   const listed = [...table.matchAll(/^\| `([\w-]+)` \|/gm)].map((match) => match[1])
   assert.deepEqual(listed, [...failoverRoles])

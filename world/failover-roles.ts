@@ -1,5 +1,5 @@
 // Label `failover_role`: the designed role of each container, network and volume of a world, and what contradicts it. Pure.
-// docs/failover-roles.md says what the values mean.
+// docs/reference/failover-roles.md says what the values mean.
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { isArea, isRegion, isSite, type Layout } from '#protocol/layout.ts'

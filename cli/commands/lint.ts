@@ -39,7 +39,7 @@ export function registerLint(program: Command): void {
     .addOption(worldOption())
     .addHelpText(
       'after',
-      '\nExit code: 0 clean, 1 findings, 3 usage or environment. The roles: docs/failover-roles.md.',
+      '\nExit code: 0 clean, 1 findings, 3 usage or environment. The roles: docs/reference/failover-roles.md.',
     )
     .action(async (file: string | undefined, options: LintOptions, command: Command) => {
       const isWorldAsked = command.getOptionValueSource('world') === 'cli'

@@ -6,7 +6,7 @@ import type { PriceSheet } from './price-sheet.ts'
 
 const amount = z.number().min(0)
 
-/** Of one region in steady state under load. docs/cost.md says how each is measured. */
+/** Of one region in steady state under load. docs/explanation/cost.md says how each is measured. */
 export const regionUse = z.object({
   region: regionName,
   isHome: z.boolean(),

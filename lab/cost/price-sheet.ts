@@ -1,4 +1,4 @@
-// What a cloud asks for each thing that a region uses, as `--prices` takes it (docs/cost.md).
+// What a cloud asks for each thing that a region uses, as `--prices` takes it (docs/explanation/cost.md).
 import { z } from 'zod'
 import { type OptionFile, parseChecked, readNamed } from '#runbook/option-file.ts'
 import { problemsOf } from '#runbook/problems.ts'

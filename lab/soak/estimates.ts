@@ -1,4 +1,4 @@
-// MTBF, MTTR and availability with their 95 % confidence intervals, for few failures too. Pure. docs/soak.md has the assumptions.
+// MTBF, MTTR and availability with their 95 % confidence intervals, for few failures too. Pure. docs/how-to/soak.md has the assumptions.
 import { gammaQuantile, gammaRatioQuantile } from './quantiles.ts'
 
 /** What lies beyond each end of an interval. */

@@ -1,4 +1,4 @@
-// The figures of a soak, from a drill's journal alone. Pure. Each is right, or unknown with the reason: docs/soak.md defines them.
+// The figures of a soak, from a drill's journal alone. Pure. Each is right, or unknown with the reason: docs/how-to/soak.md defines them.
 import { sinceMs } from '#measure/history.ts'
 import { type Journal, withoutSuccess } from '#protocol/journal.ts'
 import { reasonOf } from '#report/figures.ts'

@@ -79,7 +79,7 @@ export function renderSoak(soak: Soak): string {
       '',
     ]),
     `Service is down while any client area misses success >= ${shareText(successRate)}, p99 <= ${formatMs(p99Ms)}.`,
-    'The intervals assume independent, exponential up and down times (docs/soak.md).',
+    'The intervals assume independent, exponential up and down times (docs/how-to/soak.md).',
     '',
     ...soak.notes.map((each) => `note: ${each}`),
     ...soak.unknown.map((each) => `unknown: ${each}`),

@@ -14,7 +14,7 @@ import { createDrillMetrics, readPastDrills } from './drills.ts'
 import { mergeExpositions, type Source } from './exposition.ts'
 
 const timeoutMs = 2500
-/** Together with `timeoutMs` below the 5 s at which docs/metrics.md has Prometheus scrape. */
+/** Together with `timeoutMs` below the 5 s at which docs/reference/metrics.md has Prometheus scrape. */
 const dormantWithinMs = 2000
 
 /** A service with metrics of its own, and where it is. `site` is null for the WAN, which serves all data sets. */

@@ -1,4 +1,4 @@
-// What every pattern states (docs/adding-a-pattern.md).
+// What every pattern states (docs/how-to/adding-a-pattern.md).
 import type { Region, RegionHost } from '../sites.ts'
 
 /** How a region at its standby size differs from one at full size. Controller and etcd always run: every region votes. */

@@ -1,4 +1,4 @@
-// What an app's answer to a write means: rule 6 of docs/bring-your-own-app.md.
+// What an app's answer to a write means: rule 6 of docs/how-to/bring-your-own-app.md.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { servedFrom } from './region-app.ts'

@@ -1,4 +1,4 @@
-// The app of the gate's own region, over HTTP. What its answers mean is the contract of docs/bring-your-own-app.md.
+// The app of the gate's own region, over HTTP. What its answers mean is the contract of docs/how-to/bring-your-own-app.md.
 import type { IncomingHttpHeaders } from 'node:http'
 import { z } from 'zod'
 import { orderReply } from '#protocol/order.ts'
@@ -107,7 +107,7 @@ export function servedFrom(status: number, text: string): Served {
   if (status !== 200 && status !== 201) return { kind: 'unanswered', reason: reasonIn(text) }
   const reply = orderReply.safeParse(parsed(text))
   if (reply.success) return { kind: 'committed', status, reply: reply.data }
-  const expected = 'expected JSON with id, epoch and region (docs/bring-your-own-app.md, rule 3)'
+  const expected = 'expected JSON with id, epoch and region (docs/how-to/bring-your-own-app.md, rule 3)'
   return { kind: 'unanswered', reason: `the app answered ${status}: ${expected}, saw ${text.slice(0, 100)}` }
 }
 

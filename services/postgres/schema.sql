@@ -34,7 +34,7 @@ RETURN pg_advisory_lock(1718186597, 1);
 CREATE FUNCTION firedrill.release_writes() RETURNS boolean LANGUAGE sql
 RETURN pg_advisory_unlock(1718186597, 1);
 
--- Each transaction of the app that writes begins with it (docs/bring-your-own-app.md). It fails where the region may not write now. Else
+-- Each transaction of the app that writes begins with it (docs/how-to/bring-your-own-app.md). It fails where the region may not write now. Else
 -- it gives the epoch, by which answers are told apart, and makes COMMIT wait until the write is confirmed: also one that finds its work
 -- done by an earlier try, and one of a session that has other settings.
 CREATE FUNCTION firedrill.begin_write(OUT epoch bigint, OUT region text) LANGUAGE plpgsql AS $$

@@ -1,6 +1,6 @@
 // The order service: an ordinary web service with a database. Of regions it knows nothing, and of firedrill one function in SQL,
 // begin_write(), and one table, the outbox; among several data sets also whether a user is at home. Any program that keeps
-// docs/bring-your-own-app.md can take its place.
+// docs/how-to/bring-your-own-app.md can take its place.
 import fastify, { type FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { type Order, type OrderReply, orderRequest, type OrderRequest, type OrderTotal } from '#protocol/order.ts'

@@ -1,4 +1,4 @@
-// An app that keeps its contract (docs/bring-your-own-app.md), as services/shop/shop.ts does: one transaction for each write, answered after
+// An app that keeps its contract (docs/how-to/bring-your-own-app.md), as services/shop/shop.ts does: one transaction for each write, answered after
 // its COMMIT.
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'

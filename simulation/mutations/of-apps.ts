@@ -2,7 +2,7 @@
 import { type Mutation, quorumOfThree } from './mutation.ts'
 
 const async = { regionCount: 3, commit: 'async' } as const
-/** The environment's: an app is anybody's, and its contract says what it must not do (docs/bring-your-own-app.md). */
+/** The environment's: an app is anybody's, and its contract says what it must not do (docs/how-to/bring-your-own-app.md). */
 const shop = 'simulation/models/shop.ts'
 const beforeCommit = '    process.after(chance.between(0, longestPauseMs), () => transaction.commit(ended))\n'
 
@@ -10,7 +10,7 @@ export const appMutations: readonly Mutation[] = [
   {
     name: 'retry-sees-row',
     what: 'A retry is answered as soon as the row of its key is seen.',
-    breaks: 'docs/safety.md, step 8: a retry of an unknown write makes a quorum commit of its own',
+    breaks: 'docs/explanation/safety.md, step 8: a retry of an unknown write makes a quorum commit of its own',
     patches: [
       {
         file: shop,
@@ -29,7 +29,7 @@ ${beforeCommit}`,
   {
     name: 'retry-after-first-commit',
     what: "A retry is answered as soon as its row is seen and the epoch's first commit has its quorum.",
-    breaks: 'docs/safety.md, step 8: a retry of an unknown write makes a quorum commit of its own',
+    breaks: 'docs/explanation/safety.md, step 8: a retry of an unknown write makes a quorum commit of its own',
     patches: [
       {
         file: shop,
@@ -48,7 +48,7 @@ ${beforeCommit}`,
   {
     name: 'unconfirmed-acked',
     what: 'A commit whose wait for the standbys was cancelled is acknowledged.',
-    breaks: 'docs/safety.md, step 8: only a commit with its quorum is acked',
+    breaks: 'docs/explanation/safety.md, step 8: only a commit with its quorum is acked',
     patches: [{ file: shop, before: "end === 'confirmed'", after: "end !== 'broken'" }],
     namedBy: ['no-loss'],
     draw: quorumOfThree,
@@ -56,7 +56,7 @@ ${beforeCommit}`,
   {
     name: 'permit-across-machines',
     what: "A permit ends by the controller's clock, read on the app's machine.",
-    breaks: 'docs/safety.md, commit: async: no monotonic clocks of two machines are compared',
+    breaks: 'docs/explanation/safety.md, commit: async: no monotonic clocks of two machines are compared',
     patches: [
       {
         file: 'orchestrator/controller/core/holder.ts',
@@ -72,7 +72,7 @@ ${beforeCommit}`,
   {
     name: 'wall-clock',
     what: 'Permits and leases are measured by the wall clock, which can be set.',
-    breaks: "docs/safety.md, commit: async: a permit's time is monotonic",
+    breaks: "docs/explanation/safety.md, commit: async: a permit's time is monotonic",
     patches: [
       {
         file: 'simulation/clocks.ts',
@@ -87,7 +87,7 @@ ${beforeCommit}`,
   {
     name: 'steered-before-promoted',
     what: 'The write region is published before the node is promoted.',
-    breaks: 'docs/safety.md, step 7: nothing is steered before the first commit',
+    breaks: 'docs/explanation/safety.md, step 7: nothing is steered before the first commit',
     patches: [
       {
         file: 'orchestrator/controller/core/fencing.ts',
@@ -108,7 +108,7 @@ ${beforeCommit}`,
   {
     name: 'heard-alone',
     what: 'A controller judges a loss by what it has heard of the old primary itself, though others may have heard more.',
-    breaks: 'docs/safety.md, commit: async: a loss is measured by what any reachable controller has heard',
+    breaks: 'docs/explanation/safety.md, commit: async: a loss is measured by what any reachable controller has heard',
     patches: [{ file: 'orchestrator/controller/core/tell.ts', before: 'tellWal(state, now)', after: 'null' }],
     namedBy: ['loss-gate'],
     draw: async,
@@ -116,7 +116,7 @@ ${beforeCommit}`,
   {
     name: 'fence-says-yes',
     what: 'The fence device confirms a cut that it has not made.',
-    breaks: 'docs/safety.md, commit: async: only a confirmed fence counts',
+    breaks: 'docs/explanation/safety.md, commit: async: only a confirmed fence counts',
     patches: [
       {
         file: 'simulation/models/fence-device.ts',
@@ -130,7 +130,7 @@ ${beforeCommit}`,
   {
     name: 'outbox-local',
     what: 'A row of the outbox is done as soon as the local Kafka has its event.',
-    breaks: "docs/safety.md, step 9: a row is done once every region's bridge is past it",
+    breaks: "docs/explanation/safety.md, step 9: a row is done once every region's bridge is past it",
     patches: [
       {
         file: 'services/gate/core/confirmations.ts',
@@ -144,7 +144,7 @@ ${beforeCommit}`,
   {
     name: 'unconfirmed-sent',
     what: 'An event is sent as soon as its order can be seen, whether or not the quorum has it.',
-    breaks: 'docs/safety.md, step 9: no event is sent of a row without its quorum',
+    breaks: 'docs/explanation/safety.md, step 9: no event is sent of a row without its quorum',
     patches: [
       {
         file: 'services/gate/core/relay-steps.ts',
@@ -158,7 +158,7 @@ ${beforeCommit}`,
   {
     name: 'own-not-brought-back',
     what: 'A Kafka that was lost is filled with what was born in each other region, and not with what was born in its own.',
-    breaks: 'docs/safety.md, step 9: a lost Kafka is filled from the others',
+    breaks: 'docs/explanation/safety.md, step 9: a lost Kafka is filled from the others',
     patches: [
       {
         file: 'services/bridge/core/copy-rules.ts',
@@ -172,7 +172,7 @@ ${beforeCommit}`,
   {
     name: 'copies-not-refilled',
     what: "A lost Kafka is filled without the other regions' partitions of copies.",
-    breaks: 'docs/safety.md, step 9: a lost Kafka is filled from the others',
+    breaks: 'docs/explanation/safety.md, step 9: a lost Kafka is filled from the others',
     patches: [
       {
         file: 'services/bridge/core/copy-rules.ts',

@@ -23,7 +23,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'restored-as-own',
     what: 'An old primary that was restored from a backup counts as holding all that it wrote.',
-    breaks: 'docs/safety.md, restoring',
+    breaks: 'docs/explanation/safety.md, restoring',
     patches: [
       {
         file: 'orchestrator/controller/core/gate.ts',
@@ -37,7 +37,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'restored-wrong-history',
     what: "A restored node counts its backup's WAL to the epoch before that of the order, whichever wrote it.",
-    breaks: 'docs/safety.md, restoring',
+    breaks: 'docs/explanation/safety.md, restoring',
     patches: [
       {
         file: restoring,
@@ -51,7 +51,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'incomplete-not-restored',
     what: 'A node whose rewind was broken off counts as having data, and is never restored.',
-    breaks: 'docs/safety.md, restoring',
+    breaks: 'docs/explanation/safety.md, restoring',
     patches: [{ file: restoring, before: '!empty && incomplete === null', after: '!empty' }],
     namedBy: ['as-fresh', 'comes-back'],
     draw: cold,

@@ -7,7 +7,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'position-by-lsn',
     what: 'The node with the greatest LSN is promoted, whatever epoch its last record is of.',
-    breaks: 'docs/safety.md, step 4: positions are compared by epoch, then by LSN',
+    breaks: 'docs/explanation/safety.md, step 4: positions are compared by epoch, then by LSN',
     patches: [
       {
         file: history,
@@ -21,7 +21,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'position-by-timeline',
     what: 'A position has the epoch that the node follows in, though it may hold no record of it.',
-    breaks: 'docs/safety.md, step 4: positions are compared by epoch, then by LSN',
+    breaks: 'docs/explanation/safety.md, step 4: positions are compared by epoch, then by LSN',
     patches: [
       {
         file: history,
@@ -35,7 +35,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'follow-by-timeline',
     what: 'Histories are compared by the number of their timelines, not by epochs and where those began.',
-    breaks: 'docs/safety.md, step 6: a history is proven by epochs, not by timeline ids',
+    breaks: 'docs/explanation/safety.md, step 6: a history is proven by epochs, not by timeline ids',
     patches: [
       {
         file: history,
@@ -49,7 +49,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'promise-forgotten',
     what: 'A node that restarts knows nothing of what it promised.',
-    breaks: 'docs/safety.md, step 3: a promise outlasts the node that made it',
+    breaks: 'docs/explanation/safety.md, step 3: a promise outlasts the node that made it',
     patches: [
       {
         file: 'simulation/models/disk.ts',
@@ -63,7 +63,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'promise-unsaved',
     what: 'A promise is answered before it is on disk.',
-    breaks: 'docs/safety.md, step 3: a promise outlasts the node that made it',
+    breaks: 'docs/explanation/safety.md, step 3: a promise outlasts the node that made it',
     patches: [
       {
         file: steps,
@@ -78,7 +78,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'one-promise',
     what: 'A single promise is enough for a promotion.',
-    breaks: 'docs/safety.md, step 4: promises come from a majority',
+    breaks: 'docs/explanation/safety.md, step 4: promises come from a majority',
     patches: [
       {
         file: evidence,
@@ -92,7 +92,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'last-primary-alone',
     what: 'The node that began the highest epoch learned of is promoted, though others have not said what they began.',
-    breaks: 'docs/safety.md, step 4: the last primary alone is enough only once every node has promised',
+    breaks: 'docs/explanation/safety.md, step 4: the last primary alone is enough only once every node has promised',
     patches: [{ file: evidence, before: 'begun[region] ?? Number.POSITIVE_INFINITY', after: 'begun[region] ?? 0' }],
     namedBy: ['no-loss'],
     draw: quorumOfThree,
@@ -100,7 +100,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'standbys-only',
     what: "The old primary's promise never counts.",
-    breaks: "docs/safety.md, step 4: the old primary's own promise counts",
+    breaks: "docs/explanation/safety.md, step 4: the old primary's own promise counts",
     patches: [
       {
         file: 'orchestrator/controller/core/fencing.ts',
@@ -114,7 +114,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'promotion-unchecked',
     what: 'A node lets itself be promoted under an epoch below the one that it has promised.',
-    breaks: 'docs/safety.md, step 5: the node itself checks its promotion',
+    breaks: 'docs/explanation/safety.md, step 5: the node itself checks its promotion',
     patches: [
       {
         file: decisions,
@@ -129,7 +129,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'late-follow',
     what: 'A node accepts the order to follow of an epoch below the one that it has promised.',
-    breaks: 'docs/safety.md, step 6: an order below the promise is refused',
+    breaks: 'docs/explanation/safety.md, step 6: an order below the promise is refused',
     patches: [
       {
         file: decisions,
@@ -144,7 +144,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'follow-without-promise',
     what: 'A node follows in a higher epoch without raising its promise to it.',
-    breaks: 'docs/safety.md, step 6: a node that follows adopts the epoch first',
+    breaks: 'docs/explanation/safety.md, step 6: a node that follows adopts the epoch first',
     patches: [{ file: decisions, before: "  if (order.epoch > kept.promised) return { kind: 'adopt' }\n", after: '' }],
     // The promise that it should have made is missing for as long as it follows.
     namedBy: ['no-loss', 'below-promise', 'as-fresh'],
@@ -153,7 +153,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'epoch-resumed',
     what: 'A controller that restarted goes on in the epoch that its earlier run took.',
-    breaks: 'docs/safety.md, step 2: only the run that won an epoch acts under it',
+    breaks: 'docs/explanation/safety.md, step 2: only the run that won an epoch acts under it',
     patches: [
       {
         file: 'orchestrator/controller/core/step.ts',
@@ -192,7 +192,7 @@ import { beginFencing, askPromises, `,
   {
     name: 'removed-wal-awaited',
     what: 'A rewound node waits for WAL that its source has removed.',
-    breaks: 'docs/safety.md, step 6: a rewound node that can get no WAL is copied',
+    breaks: 'docs/explanation/safety.md, step 6: a rewound node that can get no WAL is copied',
     patches: [
       {
         file: decisions,
@@ -206,7 +206,7 @@ import { beginFencing, askPromises, `,
   {
     name: 'no-rewind',
     what: 'A node whose WAL has left that of the primary is attached as it is.',
-    breaks: 'docs/safety.md, step 6: what is no prefix is rewound or copied',
+    breaks: 'docs/explanation/safety.md, step 6: what is no prefix is rewound or copied',
     patches: [
       {
         file: decisions,
@@ -221,7 +221,7 @@ import { beginFencing, askPromises, `,
   {
     name: 'incomplete-counts',
     what: 'The promise of a node in the midst of a rewind counts in a majority.',
-    breaks: 'docs/safety.md, step 3: an incomplete copy has no weight',
+    breaks: 'docs/explanation/safety.md, step 3: an incomplete copy has no weight',
     patches: [
       {
         file: evidence,
@@ -236,7 +236,7 @@ import { beginFencing, askPromises, `,
   {
     name: 'sets-shrink',
     what: 'A primary stops naming its followers once they have confirmed nothing for a second.',
-    breaks: 'docs/safety.md, step 6: a primary names all nodes of its epoch, always',
+    breaks: 'docs/explanation/safety.md, step 6: a primary names all nodes of its epoch, always',
     patches: [
       {
         file: steps,
@@ -276,7 +276,7 @@ import { beginFencing, askPromises, `,
   {
     name: 'tail-not-exported',
     what: 'A rewind throws transactions away without a copy of them.',
-    breaks: 'docs/safety.md, step 6: what a rewind throws away is exported before',
+    breaks: 'docs/explanation/safety.md, step 6: what a rewind throws away is exported before',
     patches: [{ file: decisions, before: '    ...tail,\n', after: '' }],
     namedBy: ['exported'],
     draw: quorumOfThree,

@@ -1,4 +1,4 @@
-// Each definition of docs/measuring.md on a few operations whose figures can be told by hand. Times in ms.
+// Each definition of docs/reference/measuring.md on a few operations whose figures can be told by hand. Times in ms.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { causesOf } from './causes.ts'

@@ -1,4 +1,4 @@
-// All figures of a drill by their names, computed from its files by the definitions of docs/measuring.md and nothing else.
+// All figures of a drill by their names, computed from its files by the definitions of docs/reference/measuring.md and nothing else.
 import { causesOf } from './causes.ts'
 import { collectArea, collectUnplanned } from './collected.ts'
 import { isAck, nanoseconds, type Ack, type DrillFiles, type StepOfMethod } from './files.ts'

@@ -1,5 +1,5 @@
 // Audits the two verdicts that could hide a failure: an RTO reported as met, and a missed time attributed to CPU starvation.
-// These are necessary conditions from docs/measuring.md. They use the journal's times, which journal-figures.ts verifies.
+// These are necessary conditions from docs/reference/measuring.md. They use the journal's times, which journal-figures.ts verifies.
 import { z } from 'zod'
 import type { Span } from './collected.ts'
 import { lookAt } from './figures.ts'

@@ -1,4 +1,4 @@
-// The agent and real Postgres: each rule of docs/safety.md as far as it lives in the node, and two stories that were seen on
+// The agent and real Postgres: each rule of docs/explanation/safety.md as far as it lives in the node, and two stories that were seen on
 // real Postgres. The nodes are one set; each test leaves them streaming from a primary.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'

@@ -1,4 +1,4 @@
-// docs/metrics.md and the Grafana dashboard against the code: every metric is on the page, and the dashboard asks for no other.
+// docs/reference/metrics.md and the Grafana dashboard against the code: every metric is on the page, and the dashboard asks for no other.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -37,7 +37,7 @@ function metricOf(sample: string): string {
 }
 
 test('the page tells every metric, with its type, labels and meaning, and no other', () => {
-  const rows = [...readDoc('metrics.md').matchAll(/^\| `(\w+)` \| (\w+) \| (.*?) \| (.*) \|$/gm)]
+  const rows = [...readDoc('reference/metrics.md').matchAll(/^\| `(\w+)` \| (\w+) \| (.*?) \| (.*) \|$/gm)]
   const told = rows.map(([, name = '', type, labels = '', help]) => {
     return [name, { type, help, labels: [...labels.matchAll(/`(\w+)`/g)].map((label) => label[1]) }] as const
   })

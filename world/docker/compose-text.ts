@@ -128,7 +128,7 @@ x-node: &node
   image: firedrill-node:${v('TAG', 'latest')}
   volumes: [secrets:/run/firedrill:ro]
 
-# Labels: failover_role is the designed role of every container, network and volume (docs/failover-roles.md); \`./firedrill lint\`
+# Labels: failover_role is the designed role of every container, network and volume (docs/reference/failover-roles.md); \`./firedrill lint\`
 # checks it.
 x-labels: &labels
   firedrill.world: ${v('WORLD', 'default')}

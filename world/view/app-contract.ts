@@ -1,4 +1,4 @@
-// Whether an app of the user's own keeps its contract (docs/bring-your-own-app.md), tried out in a new world before anybody relies on it.
+// Whether an app of the user's own keeps its contract (docs/how-to/bring-your-own-app.md), tried out in a new world before anybody relies on it.
 import { randomUUID } from 'node:crypto'
 import { order, orderReply, type OrderReply } from '#protocol/order.ts'
 import { otherRegions } from '#protocol/layout.ts'
@@ -11,7 +11,7 @@ import { currentPrimary } from './conditions.ts'
 import { getFromSite, send } from './site-http.ts'
 import { viewWorld } from './view-world.ts'
 
-const page = 'docs/bring-your-own-app.md'
+const page = 'docs/how-to/bring-your-own-app.md'
 const listensWithinMs = 30_000
 /** A region needs a primary for a write, which takes most of a minute on a slow machine. */
 const writableWithinMs = 120_000

@@ -1,4 +1,4 @@
-// What an operator does with the backups of a data set: lists, takes and verifies them, and brings lost rows back (docs/backups.md).
+// What an operator does with the backups of a data set: lists, takes and verifies them, and brings lost rows back (docs/explanation/backups.md).
 import { z } from 'zod'
 import {
   backupReply,

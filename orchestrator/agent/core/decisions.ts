@@ -1,4 +1,4 @@
-// What a node may do when it is asked to promise, to be promoted or to follow: steps 3 to 6 of docs/safety.md, pure.
+// What a node may do when it is asked to promise, to be promoted or to follow: steps 3 to 6 of docs/explanation/safety.md, pure.
 // The adapter makes one decision at a time, under its lock, and keeps on disk what a decision says before it answers.
 import { compareLsns, lsnFromBigInt, lsnToBigInt, type History } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'

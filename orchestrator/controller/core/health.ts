@@ -48,7 +48,7 @@ export function suspectableMs(state: State, region: Region | null, now: number):
   return isSilent ? now - silence : now
 }
 
-/** What this controller suspects of the region that writes now, by the rules of docs/protocol.md; null if nothing. */
+/** What this controller suspects of the region that writes now, by the rules of docs/explanation/protocol.md; null if nothing. */
 export function suspect(state: State, now: number): Suspicion | null {
   const record = state.record?.record ?? null
   if (record === null || state.move !== null) return null

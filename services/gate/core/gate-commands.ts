@@ -17,7 +17,7 @@ export type HandedOver =
   | { readonly kind: 'refused' }
   | { readonly kind: 'lost' }
 
-/** What the region's app says of a write that it was given. What its answers mean: docs/bring-your-own-app.md. */
+/** What the region's app says of a write that it was given. What its answers mean: docs/how-to/bring-your-own-app.md. */
 export type Served =
   /** It has too many writes already, and was not given this one: another try would only make the queue longer. */
   | { readonly kind: 'full'; readonly reason: string }
