@@ -3,7 +3,7 @@
 # last octet 16j+h in every site's own /24 (protocol/layout.ts), and `extra_hosts` gives the names.
 # Written by `./firedrill compose`: change world/docker/compose-text.ts, not this file.
 
-# Every container has these, so any that is left tells how its world was made.
+# Every container has these settings, so the world's topology can be recovered from any one of them.
 x-settings: &settings
   FIREDRILL_WORLD: ${FIREDRILL_WORLD:-default}
   FIREDRILL_REGIONS: ${FIREDRILL_REGIONS:-a,b,c}
@@ -29,11 +29,11 @@ x-settings: &settings
   FIREDRILL_DISK_BYTES: ${FIREDRILL_DISK_BYTES:-0}
   FIREDRILL_NETS: ${FIREDRILL_NET_A:-198.18.0},${FIREDRILL_NET_B:-198.18.1},${FIREDRILL_NET_C:-198.18.2},${FIREDRILL_NET_NA:-198.18.3},${FIREDRILL_NET_EU:-198.18.4},${FIREDRILL_NET_AP:-198.18.5}
   FIREDRILL_LOG_LEVEL: ${FIREDRILL_LOG_LEVEL:-info}
-  # Compose hands containers the proxies of ~/.docker/config.json; a world talks to nobody outside.
+  # Compose passes the proxies in ~/.docker/config.json to containers, but all of a world's traffic is internal.
   NO_PROXY: '*'
   no_proxy: '*'
 
-# Not for an app of the user's own.
+# Not applied to a user-supplied app.
 x-environment: &environment
   <<: *settings
   # Many small processes: young generations of 1 MiB, one allocator arena, few helper threads.
@@ -41,8 +41,8 @@ x-environment: &environment
   UV_THREADPOOL_SIZE: '2'
   MALLOC_ARENA_MAX: '1'
 
-# The programs of a region have a wall clock that can be set (libfaketime, fault clock-skew): it shows the real time unless
-# the file says otherwise. The monotonic clock, by which they decide, stays the kernel's.
+# The clock-skew fault shifts a region's wall clock through libfaketime and this file. The monotonic clock, on which
+# all decisions are based, is not affected.
 x-clock: &clock
   LD_PRELOAD: /usr/$$LIB/faketime/libfaketime.so.1
   FAKETIME_TIMESTAMP_FILE: /var/lib/firedrill-clock
@@ -80,8 +80,8 @@ x-environment-ap: &environment-ap
   <<: *environment
   FIREDRILL_SITE: 'ap'
 
-# Every container: its own reaper as PID 1, no restart behind the control plane's back, bounded logs; no capability that is not added
-# back below with its reason, no way to more, and bounds that only a runaway meets.
+# Defaults for every container: an init process, no automatic restart, bounded logs, no capabilities except those added
+# below, no privilege escalation, and resource limits that only a runaway process reaches.
 x-container: &container
   init: true
   restart: 'no'
@@ -95,22 +95,22 @@ x-container: &container
     driver: json-file
     options: { max-size: 50m, max-file: '2' }
 
-# The agent is root: it starts and signals a Postgres of another user, to whom it gives a new volume, and reads and writes what that
-# user's is; NET_ADMIN is for the route (below).
+# The agent runs as root. It starts and signals Postgres, which runs as another user, and manages that user's files.
+# NET_ADMIN is needed to tune the route (see below).
 x-postgres-capabilities: &postgres-capabilities [CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID]
 
-# WAL over 80 ms: buffers for a whole segment from the start, and no new slow start after a pause. The agent widens the first
-# window of the route (NET_ADMIN).
+# Tuning for WAL streaming over 80 ms links: large initial buffers and no slow start after idle. The agent also raises
+# the route's initial congestion window.
 x-wal-sysctls: &wal-sysctls
   net.ipv4.tcp_slow_start_after_idle: '0'
   net.ipv4.tcp_no_metrics_save: '1'
   net.ipv4.tcp_rmem: 4096 4194304 8388608
   net.ipv4.tcp_wmem: 4096 1048576 8388608
 
-# Port 53 without root: Docker's own default, and not that of every other engine.
+# Allows binding port 53 without root. This is the default in Docker, but not in every engine.
 x-low-ports: &low-ports { net.ipv4.ip_unprivileged_port_start: '0' }
 
-# Node services share one image; the secrets that the WAN made at the world's first start are read-only to them.
+# Node services share one image. They have read-only access to the secrets that the WAN generates on its first start.
 x-node: &node
   <<: *container
   image: firedrill-node:${FIREDRILL_TAG:-latest}
@@ -120,7 +120,7 @@ x-node: &node
 # checks it.
 x-labels: &labels
   firedrill.world: ${FIREDRILL_WORLD:-default}
-  # Drawn for each world: tells it from an earlier one of its name.
+  # Random ID that distinguishes this world from earlier ones with the same name.
   firedrill.made: ${FIREDRILL_MADE:-by-compose}
 
 x-labels-a: &labels-a
@@ -842,11 +842,11 @@ services:
       site-eu: { ipv4_address: '${FIREDRILL_NET_EU:-198.18.4}.79' }
       site-ap: { ipv4_address: '${FIREDRILL_NET_AP:-198.18.5}.95' }
 
-# The machine itself gets no address in a site: its other users reach no Redis, etcd or Kafka (docs/decisions/003-no-address-in-a-site.md).
+# The host has no address on site networks, so its other users cannot reach Redis, etcd or Kafka (docs/decisions/003-no-address-in-a-site.md).
 x-unreached: &unreached { com.docker.network.bridge.inhibit_ipv4: 'true' }
 
 networks:
-  # Out of band: the WAN alone is here.
+  # Out-of-band network. Only the WAN is attached.
   oob:
     labels: { <<: *labels, failover_role: wan }
     ipam: { config: [{ subnet: '${FIREDRILL_NET_OOB:-198.18.6}.0/24' }] }

@@ -1,5 +1,5 @@
-// Adds to a package-lock.json the platform packages that the registry in use did not have when the lock was made; `npm ci` refuses a
-// lock without them, on every platform. Usage: node .ci/complete-lock.ts FILE...
+// Adds the platform packages that the registry lacked when a package-lock.json was generated. Without them, `npm ci`
+// rejects the lock file on every platform. Usage: node .ci/complete-lock.ts FILE...
 import { readFileSync, writeFileSync } from 'node:fs'
 
 interface LockEntry {
@@ -12,14 +12,14 @@ interface LockEntry {
   readonly libc?: readonly string[]
 }
 
-/** Platform packages are named for where they run: `binding-linux-x64-musl`, `darwin-arm64`. */
+/** Parses the platform from a package name such as `binding-linux-x64-musl` or `darwin-arm64`. */
 function platformOf(name: string): Pick<LockEntry, 'os' | 'cpu' | 'libc'> {
   const match =
     /(android|darwin|freebsd|linux|openbsd|openharmony|win32|wasm32)(?:[-_](arm64|arm|x64|ia32|ppc64|riscv64d?|loong64|s390x|wasi))?/.exec(
       name,
     )
   if (match === null)
-    throw new Error(`${name}: expected a name with a platform in it, such as linux-x64; add it to the lock by hand`)
+    throw new Error(`the package name ${name} contains no platform such as linux-x64; add it to the lock file manually`)
   const [, os = '', cpu = ''] = match
   if (os === 'wasm32') return { cpu: ['wasm32'] }
   const libc = os !== 'linux' ? [] : name.includes('musl') ? ['musl'] : name.includes('gnu') ? ['glibc'] : []

@@ -1,11 +1,10 @@
-// Examples of each kind of fault, mild enough that the world comes through them: what is tried on a real world, what the guard is
-// measured with, and what editors offer.
+// Examples of each fault kind that a world survives. Used by integration tests, the watchdog benchmark and editor completion.
 import { faultKinds, type FaultKind } from '#protocol/faults.ts'
 
-type Words = Readonly<Record<string, unknown>>
+type FaultOptions = Readonly<Record<string, unknown>>
 
-/** In a runbook's words: the plainest first, then other forms. A new kind does not compile without one. */
-export const faultExamples: { readonly [Kind in FaultKind]: readonly [Words, ...Words[]] } = {
+/** Options in runbook syntax for every fault kind. The simplest form comes first. */
+export const faultExamples: { readonly [Kind in FaultKind]: readonly [FaultOptions, ...FaultOptions[]] } = {
   'power-loss': [{ target: 'region b' }],
   partition: [{ target: 'region b' }],
   'link-degrade': [{ target: 'a <-> b', delay: '300ms', loss: 0.05 }],
@@ -47,9 +46,9 @@ export const faultExamples: { readonly [Kind in FaultKind]: readonly [Words, ...
 
 export interface FaultExample {
   readonly kind: FaultKind
-  readonly words: Words
+  readonly options: FaultOptions
 }
 
-export function everyExample(): readonly FaultExample[] {
-  return faultKinds.flatMap((kind) => faultExamples[kind].map((words) => ({ kind, words })))
+export function allFaultExamples(): readonly FaultExample[] {
+  return faultKinds.flatMap((kind) => faultExamples[kind].map((options) => ({ kind, options })))
 }

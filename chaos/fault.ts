@@ -1,147 +1,147 @@
-// What every fault is made of. A fault leaves all that healing needs in its ledger entry, so that a fresh process can heal it.
+// The fault handler interface. A fault stores everything needed to heal it in its ledger entry, so any process can heal it.
 import type { FaultKind, FaultSpec } from '#protocol/faults.ts'
 import type { Layout } from '#protocol/layout.ts'
 import type { LinkClass, Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import { ToldError } from '#runtime/told-error.ts'
+import { UserError } from '#runtime/user-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { Held, Hold } from './held.ts'
-import type { Judgement, Sight } from './proof/sight.ts'
+import type { ClaimOwners, Claim } from './claims.ts'
+import type { FaultStatus, FaultSnapshot } from './proof/snapshot.ts'
 import type { Link } from './proof/targets.ts'
 
-/** Thrown when a fault was ordered but could not be shown to have taken effect. */
-export class FaultUnproven extends ToldError {
+/** Thrown when a fault was injected but its effect could not be verified. */
+export class FaultUnproven extends UserError {
   override readonly name: string = 'FaultUnproven'
 }
 
-/** Thrown by `inject` where there is nothing that the fault could break. Nothing was done, so there is nothing to take back. */
+/** Thrown when the fault's target is absent or not running. Nothing was changed, so no cleanup is needed. */
 export class NothingToBreak extends FaultUnproven {
   override readonly name = 'NothingToBreak'
 }
 
-/** The span in which the fault took effect, monotonic ns of the WAN's kernel. t0 is the first. */
-export interface Effect {
+/** Interval in which the fault took effect, in monotonic ns on the WAN's kernel. `firstNs` is the incident's t0. */
+export interface FaultEffect {
   readonly firstNs: bigint
   readonly lastNs: bigint
 }
 
-/** Thrown where a fault broke off while it was injected. */
-export class FaultBroken extends ToldError {
-  override readonly name = 'FaultBroken'
-  /** In which it may have had an effect. */
-  readonly effect: Effect
-  /** Whether what had been done by then was taken back. */
+/** Thrown when an injection fails partway. */
+export class InjectionFailed extends UserError {
+  override readonly name = 'InjectionFailed'
+  /** Interval during which the fault may have had an effect. */
+  readonly effect: FaultEffect
+  /** Whether the partial injection was rolled back. */
   readonly isUndone: boolean
-  /** Still in the ledger unless it is undone. */
+  /** The ledger entry. It remains in the ledger if the rollback failed. */
   readonly entry: LedgerEntry
 
   constructor(
-    words: string,
-    { effect, isUndone, entry }: Pick<FaultBroken, 'effect' | 'isUndone' | 'entry'>,
+    message: string,
+    { effect, isUndone, entry }: Pick<InjectionFailed, 'effect' | 'isUndone' | 'entry'>,
     cause: unknown,
   ) {
-    super(words, { cause })
+    super(message, { cause })
     this.effect = effect
     this.isUndone = isUndone
     this.entry = entry
   }
 }
 
-/** Thrown where this machine or this world can't do the fault. Nothing was done. */
-export class FaultImpossible extends ToldError {
+/** Thrown when this machine or world does not support the fault. Nothing was changed. */
+export class FaultImpossible extends UserError {
   override readonly name = 'FaultImpossible'
 }
 
 type SpecOf<Kind extends FaultKind> = Extract<FaultSpec, { kind: Kind }>
 
-/** What is wrong with a fault's words in a world: `expected … found …`. */
-export interface Flaw {
-  /** Which of its words; null: how they go together. */
+/** A validation error in a fault's options, printed as `expected …, found …`. */
+export interface FaultOptionError {
+  /** The invalid option; null if the combination of options is invalid. */
   readonly key: string | null
   readonly expected: string
   readonly found: string
 }
 
 export interface FaultHandler<Kind extends FaultKind = FaultKind> {
-  /** One line for `chaos list`: what breaks. */
+  /** One-line description for `list faults`. */
   readonly summary: string
-  /** Who ends it when its time is over, though all else be dead: `the WAN`. Absent: the guard. */
+  /** Component that ends the fault on expiry, such as `the WAN`. Default: the watchdog. */
   readonly endsBy?: string
-  /** What a dry run says will be seen: one sentence. */
+  /** Describes the expected effect in one sentence, for dry runs. */
   expected(layout: Layout, spec: SpecOf<Kind>): string
-  /** Containers (`postgres.a`) and links (`a -> b`) that it touches. */
+  /** Affected containers (`postgres.a`) and links (`a -> b`). */
   touches(layout: Layout, spec: SpecOf<Kind>): readonly string[]
   /**
-   * What it holds and nothing else may change, as `verb:thing`: `paused:controller.a`, `cpu:app.b`. Two faults that hold one thing
-   * exclude each other, unless both have it paused, or both dead. What composes by itself (links), or is over at once, is no hold.
+   * Resources that the fault claims, such as `paused:controller.a` or `cpu:app.b`. Two faults that claim the same resource
+   * conflict, unless both pause it or both kill it. Link changes stack, so they need no claim; nor do instantaneous faults.
    */
-  holds(layout: Layout, target: string): readonly Hold[]
-  /** What is wrong with its words that the schema can't say. Absent: nothing. */
-  flaws?(layout: Layout, spec: SpecOf<Kind>): readonly Flaw[]
+  claims(layout: Layout, target: string): readonly Claim[]
+  /** Runs the option checks that the schema cannot express. */
+  validate?(layout: Layout, spec: SpecOf<Kind>): readonly FaultOptionError[]
   /**
-   * Regions that it makes unfit to be primary or to vote on who is, or that nobody reaches: it explains epochs that move the role away from
-   * there. Absent: none.
-   * @throws RangeError for a target that is not understood
+   * Regions that become unreachable, or unable to be primary or to vote. A failover away from one of them is attributed
+   * to this fault. Default: none.
+   * @throws RangeError if the target is invalid
    */
-  hits?(layout: Layout, target: string): readonly Region[]
-  /** Its target is a region, of which nothing is left while it lasts: all is dead, and starts anew, or stands still. */
+  affectedRegions?(layout: Layout, target: string): readonly Region[]
+  /** Set if the fault takes down a whole region, by killing (`dead`) or pausing (`frozen`) all its containers. */
   readonly takesRegion?: 'dead' | 'frozen'
-  /** It takes disks, and with them what a quorum has acknowledged. An operator's word brings back what no majority can. */
-  readonly takesDisks?: true
-  /** Its region must be one that follows: a primary has nothing that it could break. */
+  /** Set if the fault destroys disks. If a majority loses its data, recovery needs an operator command. */
+  readonly destroysDisks?: true
+  /** Set if the fault has an effect only on a standby region. */
   readonly needsFollower?: true
-  /** What a topology must have for it, and has not. Absent: any will do. */
-  lacks?(topology: Topology): Omit<Flaw, 'key'> | null
-  /** When it moves the primary role: never, or only away from a region that it leaves no majority. Absent: whenever it hits the primary. */
+  /** Returns the topology requirement that is not met, or null if the topology supports the fault. */
+  checkTopology?(topology: Topology): Omit<FaultOptionError, 'key'> | null
+  /** When the fault causes a failover: never, or only if the primary loses its majority. Default: whenever it affects the primary. */
   readonly movesRole?: 'never' | 'without-majority'
-  /** Links that only show it by what is sent on them. Absent: it is seen without. */
-  seenOn?(layout: Layout, target: string): readonly Link[]
-  /** Links that carry nothing of a class while it lasts. Absent: none. */
+  /** Links that must carry traffic for the fault to be verifiable. Default: none. */
+  verifiedOn?(layout: Layout, target: string): readonly Link[]
+  /** Links on which the fault blocks all traffic of the given class. Default: none. */
   cuts?(layout: Layout, spec: SpecOf<Kind>, linkClass: LinkClass): readonly Link[]
-  /** Containers (`postgres.a`) of which one must run for it to have an effect. Absent: that does not matter. */
-  strikes?(layout: Layout, spec: SpecOf<Kind>): readonly string[]
-  /** It is left out where there is nothing to break, and its heal is not waited for before others are healed. Absent: it is demanded. */
+  /** The fault has an effect only if at least one of these containers is running. Default: no requirement. */
+  requiredContainers?(layout: Layout, spec: SpecOf<Kind>): readonly string[]
+  /** An optional fault is skipped if its target is not running, and other heals do not wait for it. Default: false. */
   isOptional?(spec: SpecOf<Kind>): boolean
-  /** Why this world, or the machine that it runs on, can't do it; null if it can. Absent: any can. */
+  /** Returns the reason why this world or machine does not support the fault, or null if it does. */
   impossible?(world: RunningWorld, spec: SpecOf<Kind>): Promise<string | null>
-  /** What heal and isHealed need, from the runbook's words; written into the ledger before inject is called. */
+  /** Returns the data that `heal` and `isHealed` need. It is written to the ledger before `inject` is called. */
   detail(layout: Layout, spec: SpecOf<Kind>): Record<string, unknown>
   /**
-   * What is there before the fault and must be known to prove or to heal it; goes into the ledger beside `detail`. Changes nothing.
+   * Reads the pre-fault state needed to verify or heal the fault. The result is added to `detail` in the ledger.
    * @throws NothingToBreak, FaultImpossible
    */
   survey?(world: RunningWorld, spec: SpecOf<Kind>): Promise<Record<string, unknown>>
-  /** Injects, and resolves when Docker or the WAN has answered. */
-  inject(world: RunningWorld, entry: LedgerEntry): Promise<Effect>
+  /** Resolves when Docker or the WAN has applied the fault. */
+  inject(world: RunningWorld, entry: LedgerEntry): Promise<FaultEffect>
   /**
-   * Shows that the fault took effect.
-   * @returns a sentence that says what was seen
+   * Verifies that the fault took effect.
+   * @returns a description of the evidence
    * @throws FaultUnproven
    */
   prove(world: RunningWorld, entry: LedgerEntry): Promise<string>
   /**
-   * Whether it is in force as a whole, by what one look at the world shows of all faults. Pure. Absent, and no `lookCloser` either: it is
-   * over once it has happened.
+   * Decides from a snapshot of the world whether any part of the fault has ended. Pure. A fault with neither this method
+   * nor `probeEnded` is instantaneous.
    */
-  endedIn?(layout: Layout, entry: LedgerEntry, sight: Sight): Judgement
+  endedIn?(layout: Layout, entry: LedgerEntry, snapshot: FaultSnapshot): FaultStatus
   /**
-   * Why it is not in force as a whole any more, where that has to be asked for; null if it is. Changes nothing.
-   * @throws Error if nobody could tell
+   * Queries the target for state that snapshots omit. Returns why the fault has ended, or null if it is fully active.
+   * @throws Error if the state cannot be determined
    */
-  lookCloser?(world: RunningWorld, entry: LedgerEntry): Promise<string | null>
-  /** Prolongs what somebody beside the ledger and the WAN lets expire. What has ended stays so. */
+  probeEnded?(world: RunningWorld, entry: LedgerEntry): Promise<string | null>
+  /** Extends an expiry that is tracked outside the ledger and the WAN. Does not revive an expired fault. */
   renew?(world: RunningWorld, entry: LedgerEntry, expiresInMs: number): Promise<void>
   /**
-   * Idempotent, and right also for a fault that was only half injected. Leaves what others hold.
-   * @returns when it was gone, monotonic ns, where the very thing tells
+   * Removes the fault, even if it was only partly injected. Idempotent. Skips resources that other faults claim.
+   * @returns the time of removal in monotonic ns, if the target reports it
    */
-  heal(world: RunningWorld, entry: LedgerEntry, held?: Held): Promise<bigint | void>
-  /** A sentence that says what shows that it has gone, or who else holds what is left of it; null while it has not. */
-  isHealed(world: RunningWorld, entry: LedgerEntry, held?: Held): Promise<string | null>
+  heal(world: RunningWorld, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<bigint | void>
+  /** Returns evidence that the fault is gone, naming any resources that other faults still claim; null until then. */
+  isHealed(world: RunningWorld, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<string | null>
 }
 
-/** It is over once it has happened: there is no span to watch. */
+/** Whether the fault is instantaneous, and so has no duration to monitor. */
 export function isMomentary(handler: FaultHandler): boolean {
-  return handler.endedIn === undefined && handler.lookCloser === undefined
+  return handler.endedIn === undefined && handler.probeEnded === undefined
 }

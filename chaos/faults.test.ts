@@ -1,4 +1,4 @@
-// Faults against a world in memory: the ledger comes first and goes last, each heals from its entry alone, a silent failure is seen.
+// The fault life cycle in a fake world: ledger ordering, healing from the ledger entry, and detection of silent failures.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AgentStatus } from '#protocol/agent.ts'
@@ -21,16 +21,16 @@ const specs: readonly FaultSpec[] = [
 ]
 
 for (const spec of specs) {
-  const what = `${spec.kind} (${spec.id})`
+  const label = `${spec.kind} (${spec.id})`
 
-  void test(`${what}: in the ledger before anything else is done`, async () => {
+  void test(`${label}: writes the ledger entry before changing anything`, async () => {
     const world = createFakeWorld()
     await injectFault(world, 'drill', spec)
     const first = world.done.findIndex((each) => !each.startsWith('GET'))
     assert.equal(world.done[first], `PUT /ledger drill.${spec.id}`)
   })
 
-  void test(`${what}: proven, then healed from its ledger entry alone, and gone from the ledger last`, async () => {
+  void test(`${label}: is verified, heals from its ledger entry, and erases the entry last`, async () => {
     const world = createFakeWorld()
     await injectFault(world, 'drill', spec)
     const entry = world.ledger[0]
@@ -42,7 +42,7 @@ for (const spec of specs) {
     assert.equal(world.done.at(-1), `DELETE /ledger drill.${spec.id}`)
   })
 
-  void test(`${what}: a fresh process heals what a killed drill left, and twice is as good as once`, async () => {
+  void test(`${label}: another process can heal it, and healing is idempotent`, async () => {
     const world = createFakeWorld()
     await injectFault(world, 'drill', spec)
     const report = await healAll(world)
@@ -54,7 +54,7 @@ for (const spec of specs) {
   })
 }
 
-void test('every change of links that a fault makes carries an expiry for the WAN', async () => {
+void test('every link change has an expiry', async () => {
   for (const spec of specs) {
     const world = createFakeWorld()
     await injectFault(world, 'drill', spec)
@@ -73,7 +73,7 @@ void test('a region loses its links before its first container dies', async () =
   assert.ok(cut >= 0 && cut < kill)
 })
 
-void test('a pause that failed without a word is not taken for a freeze', async () => {
+void test('a freeze fails verification if a pause failed silently', async () => {
   const world = createFakeWorld()
   world.stuck.add('redis.b')
   const { entry } = await injectFault(
@@ -95,7 +95,7 @@ const crashed: LedgerEntry = {
   injectedNs: '1',
   expiresNs: '2',
 }
-const agentSays = (state: AgentStatus['state']): AgentStatus => ({
+const agentStatus = (state: AgentStatus['state']): AgentStatus => ({
   region: a,
   incarnation: 'one',
   state,
@@ -113,13 +113,13 @@ const agentSays = (state: AgentStatus['state']): AgentStatus => ({
   systemIdentifier: '1',
 })
 
-void test('an agent may take a moment to see that its Postgres has been killed', async () => {
+void test('postgres-crash waits for the agent to detect the crash', async () => {
   const world = createFakeWorld()
-  world.answers.set('postgres.a', [agentSays('primary'), agentSays('primary'), agentSays('crashed')])
-  assert.match(await proveFault(world, crashed), /the agent of region a lives and says crashed/)
+  world.responses.set('postgres.a', [agentStatus('primary'), agentStatus('primary'), agentStatus('crashed')])
+  assert.match(await proveFault(world, crashed), /the agent of region a is running and reports crashed/)
 })
 
-void test('a crash of a Postgres that does not run is no fault: nothing waits for it to heal, and the ledger is empty', async () => {
+void test('postgres-crash without a running postmaster throws and leaves the ledger empty', async () => {
   const world = createFakeWorld()
   const waits: string[] = []
   const without = {
@@ -137,30 +137,30 @@ void test('a crash of a Postgres that does not run is no fault: nothing waits fo
   assert.deepEqual(waits, ['3', '15'])
 })
 
-void test('a crash is over once the agent answers, though a node whose copying was broken off has no Postgres yet', async () => {
+void test('postgres-crash is healed once the agent responds, even if the node still needs a rebuild', async () => {
   const world = createFakeWorld()
-  world.answers.set('postgres.a', [agentSays('crashed'), { ...agentSays('stopped'), consistent: false }])
-  assert.match(await healFault(world, crashed), /its Postgres comes with a new copy/)
+  world.responses.set('postgres.a', [agentStatus('crashed'), { ...agentStatus('stopped'), consistent: false }])
+  assert.match(await healFault(world, crashed), /Postgres will start after it is rebuilt/)
 })
 
-void test('a fault that could not be injected whole is taken back at once: nobody else knows of it', async () => {
+void test('a partial injection is rolled back immediately', async () => {
   const world = createFakeWorld()
-  const refusing = { ...world, kill: () => Promise.reject(new Error('Docker is not well')) }
+  const refusing = { ...world, kill: () => Promise.reject(new Error('Docker failed')) }
   const spec = faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region a' })
-  await assert.rejects(injectFault(refusing, 'drill', spec), /Docker is not well/)
+  await assert.rejects(injectFault(refusing, 'drill', spec), /Docker failed/)
   assert.deepEqual([world.ledger, world.links], [[], []])
 })
 
-void test('a fault that could neither be injected nor be taken back stays in the ledger, for heal', async () => {
+void test('a fault stays in the ledger if both its injection and its rollback fail', async () => {
   const world = createFakeWorld()
-  const broken = (): Promise<never> => Promise.reject(new Error('Docker is not well'))
+  const broken = (): Promise<never> => Promise.reject(new Error('Docker failed'))
   const refusing = { ...world, kill: broken, start: broken }
   const spec = faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region a' })
-  await assert.rejects(injectFault(refusing, 'drill', spec), /it could not be taken back either .*firedrill heal/)
+  await assert.rejects(injectFault(refusing, 'drill', spec), /the rollback also failed .*firedrill heal/)
   assert.equal(world.ledger.length, 1)
 })
 
-void test('what was half done by a drill killed between ledger and fault is healed too', async () => {
+void test('a fault that was only partly injected before its drill was killed is healed', async () => {
   const world = createFakeWorld()
   const { entry } = await injectFault(
     world,
@@ -174,7 +174,7 @@ void test('what was half done by a drill killed between ledger and fault is heal
   assert.ok((await world.containers()).every((each) => each.state === 'running'))
 })
 
-void test('paused and dead containers that no ledger knows are brought back, the WAN first', async () => {
+void test('healAll restores paused and dead containers without a ledger entry, starting with the WAN', async () => {
   const world = createFakeWorld()
   world.setState('wan', 'exited')
   world.setState('kafka.c', 'paused')
@@ -183,7 +183,7 @@ void test('paused and dead containers that no ledger knows are brought back, the
   assert.equal(world.stateOf('kafka.c'), 'running')
 })
 
-void test('a fault that resists is named, and does not keep others from being healed', async () => {
+void test('a failed heal is reported and does not block other heals', async () => {
   const world = createFakeWorld()
   await injectFault(world, 'drill', faultSpec.parse({ id: 'cut', kind: 'partition', target: 'region a' }))
   world.ledger.push({ ...world.ledger[0]!, id: 'drill.odd', kind: 'no-such-kind' })
@@ -194,7 +194,7 @@ void test('a fault that resists is named, and does not keep others from being he
 })
 
 for (const byMs of [3_600_000, -3_600_000])
-  void test(`a wall clock that jumps by ${byMs / 1000} s while a fault heals changes nothing`, async (context) => {
+  void test(`a wall clock jump of ${byMs / 1000} s does not affect the heal timeout`, async (context) => {
     const world = createFakeWorld()
     const { entry } = await injectFault(
       world,
@@ -208,22 +208,22 @@ for (const byMs of [3_600_000, -3_600_000])
     const healing = healFault(world, entry, 400)
     offsetMs = byMs
     const beganMs = performance.now()
-    await assert.rejects(healing, /does not heal: waited 0\.4 s/)
+    await assert.rejects(healing, /could not heal .*: waited 0\.4 s/)
     const tookMs = performance.now() - beganMs
-    assert.ok(tookMs >= 300 && tookMs < 5000, `expected about 400 ms, saw ${tookMs}`)
+    assert.ok(tookMs >= 300 && tookMs < 5000, `took ${tookMs} ms instead of about 400 ms`)
   })
 
-void test('a power loss has Docker end one container at a time', async () => {
+void test('a power loss kills one container at a time', async () => {
   const world = createFakeWorld()
-  let [underWay, most] = [0, 0]
+  let [inFlight, maxConcurrent] = [0, 0]
   const kill: typeof world.kill = async (targets) => {
-    underWay += targets.length
-    most = Math.max(most, underWay)
+    inFlight += targets.length
+    maxConcurrent = Math.max(maxConcurrent, inFlight)
     await world.kill(targets)
-    underWay -= targets.length
+    inFlight -= targets.length
   }
   await injectFault({ ...world, kill }, 'drill', faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region c' }))
-  assert.equal(most, 1)
+  assert.equal(maxConcurrent, 1)
 })
 
 void test('power loss freezes the region at once and kills it only after the failover', async () => {

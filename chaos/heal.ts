@@ -1,24 +1,23 @@
-// Heals what is wrong with a world, from a fresh process: by the ledger, by its links, by its containers. Idempotent, also beside
-// another that heals the same at the same time.
+// Heals a world using only its ledger, links and containers, so any process can do it. Idempotent and safe to run concurrently.
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { ContainerFacts, RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { undoFault, type HealedFault } from './inject.ts'
 import { handlerOf } from './library.ts'
-import { nameOf } from './proof/targets.ts'
-import { dormantOf, isAmong } from '#world/view/sizes.ts'
-import { linkChanges, mendFenceDevice, readLedger, removeLinkChange } from '#world/view/wan-calls.ts'
+import { formatTargetName } from './proof/targets.ts'
+import { readDormantTargets, includesTarget } from '#world/view/sizes.ts'
+import { linkChanges, repairFenceDevice, readLedger, removeLinkChange } from '#world/view/wan-calls.ts'
 
-/** What was found and healed, one sentence each; empty if there was nothing. */
 export interface HealReport {
+  /** One message per repair. */
   readonly healed: readonly string[]
-  /** What could not be healed, and why. */
+  /** One error message per failed repair. */
   readonly left: readonly string[]
 }
 
 const healWithinMs = 60_000
 const retryMs = 500
-/** A fault may need a container that no ledger knows of to be brought back before it is healed. */
+/** Delay before all stopped containers are started, because a heal may depend on one that no ledger entry covers. */
 const wakeAfterMs = 5000
 
 class Report implements HealReport {
@@ -35,10 +34,10 @@ class Report implements HealReport {
   }
 }
 
-/** Never throws for a fault that resists: it heals the others and says what is left. */
+/** A failed heal does not throw or stop the others. It is listed in the report's `left`. */
 export async function healAll(world: RunningWorld): Promise<HealReport> {
   const report = new Report()
-  // The WAN first: without it neither the ledger can be read nor a link be healed.
+  // Start the WAN first, because it stores the ledger and controls the links.
   await report.attempt(() => wake(world, (each) => each.service === 'wan'))
   const entries = await readLedger(world).catch((error: unknown) => {
     report.left.push(`the ledger could not be read: ${messageOf(error)}`)
@@ -49,22 +48,22 @@ export async function healAll(world: RunningWorld): Promise<HealReport> {
   await Promise.race([healing, after(wakeAfterMs, timer.signal)])
   timer.abort()
   await report.attempt(() => removeLeftLinks(world))
-  await report.attempt(async () => ((await mendFenceDevice(world)) ? 'the fence device mended' : null))
+  await report.attempt(async () => ((await repairFenceDevice(world)) ? 'fence device repaired' : null))
   await report.attempt(() => wakeAll(world))
   await healing
-  // What one fault's heal had to wait for, another's may have brought back too late to be seen above.
+  // Check again, because the heals may have changed container states after the first pass.
   if (entries.length > 0) await report.attempt(() => wakeAll(world))
   return { healed: report.healed, left: report.left }
 }
 
-/** Heals these faults and nothing else. Never throws for one that resists. */
+/** Heals only the given faults. Failures are listed in the report instead of thrown. */
 export async function healEntries(world: RunningWorld, entries: readonly LedgerEntry[]): Promise<HealReport> {
   const report = new Report()
   await healEach(world, entries, report)
   return { healed: report.healed, left: report.left }
 }
 
-/** Side by side, since one may have to wait for another; begun with the latest, as they would be undone by hand. */
+/** Heals concurrently, because one heal may depend on another. The newest fault starts first. */
 async function healEach(world: RunningWorld, entries: readonly LedgerEntry[], report: Report): Promise<void> {
   await Promise.all(
     entries
@@ -72,15 +71,15 @@ async function healEach(world: RunningWorld, entries: readonly LedgerEntry[], re
       .map((entry) =>
         report.attempt(
           async () =>
-            `${entry.kind} of ${entry.target} (${entry.drill}): ${(await undoPersistently(world, entry)).proof}`,
+            `${entry.kind} of ${entry.target} (${entry.drill}): ${(await undoFaultWithRetry(world, entry)).proof}`,
         ),
       ),
   )
 }
 
-/** A heal that is refused is asked again: another fault may stand in its way, as a pause does in that of a start. @throws as undoFault */
-export async function undoPersistently(world: RunningWorld, entry: LedgerEntry): Promise<HealedFault> {
-  // What no file here knows how to heal will not be healed by asking again.
+/** Retries `undoFault` for up to a minute, because another fault can block it: a paused container cannot be started. */
+export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry): Promise<HealedFault> {
+  // Fail immediately on an unknown fault kind, since retrying cannot help.
   handlerOf(entry.kind)
   const deadline = performance.now() + healWithinMs
   for (;;) {
@@ -103,26 +102,26 @@ function after(waitMs: number, signal?: AbortSignal): Promise<void> {
   })
 }
 
-/** Changes of links that no ledger entry knows. */
+/** Removes all remaining link changes, including those without a ledger entry. */
 async function removeLeftLinks(world: RunningWorld): Promise<string | null> {
   const ids = new Set((await linkChanges(world)).map((change) => change.id))
   for (const id of ids) await removeLinkChange(world, id)
   return ids.size === 0 ? null : `link changes ${[...ids].join(', ')} removed`
 }
 
-/** But for what is dormant. */
+/** Resumes or starts all containers except those that the provisioner keeps dormant. */
 async function wakeAll(world: RunningWorld): Promise<string | null> {
-  const dormant = await dormantOf(world)
-  return wake(world, (each) => each.state === 'paused' || !isAmong(dormant, each))
+  const dormant = await readDormantTargets(world)
+  return wake(world, (each) => each.state === 'paused' || !includesTarget(dormant, each))
 }
 
-/** Paused containers go on, dead ones start. */
+/** Resumes the selected containers that are paused, and starts those that are stopped. */
 async function wake(world: RunningWorld, wanted: (each: ContainerFacts) => boolean): Promise<string | null> {
   const facts = (await world.containers()).filter(wanted)
   const paused = facts.filter((each) => each.state === 'paused')
   const dead = facts.filter((each) => ['exited', 'created', 'dead'].includes(each.state))
   if (paused.length > 0) await world.unpause(paused)
   if (dead.length > 0) await world.start(dead, 'normal')
-  const names = [...paused, ...dead].map(nameOf)
+  const names = [...paused, ...dead].map(formatTargetName)
   return names.length === 0 ? null : `${names.join(', ')} brought back`
 }

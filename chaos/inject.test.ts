@@ -1,17 +1,17 @@
-// One fault on a day on which the WAN, Docker or other people get in its way: what is said of it is what is so.
+// The ledger stays accurate when the WAN, Docker or another process interferes with an injection.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { faultSpec } from '#protocol/faults.ts'
 import { manualDrill } from '#protocol/wan.ts'
-import { DockerSilent } from '#world/docker/docker-client.ts'
+import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { FaultBroken } from './fault.ts'
+import { InjectionFailed } from './fault.ts'
 import { healEntries } from './heal.ts'
 import { injectFault, undoFault } from './inject.ts'
 
 const starve = (id: string, time = '1h') => faultSpec.parse({ id, kind: 'cpu-starvation', target: 'app.b', for: time })
 
-void test('a WAN that falls silent before the injection leaves no entry of a fault that there is not', async () => {
+void test('a WAN timeout before the injection leaves no ledger entry', async () => {
   const world = createFakeWorld()
   const wan = world.gateway.wan.bind(world.gateway)
   let isWritten = false
@@ -28,12 +28,12 @@ void test('a WAN that falls silent before the injection leaves no entry of a fau
   assert.equal(world.limits.size, 0)
 })
 
-void test('what Docker has not answered it may still do: the entry stays, for the guard', async () => {
+void test('a Docker timeout leaves the ledger entry for the watchdog, because the request may still execute', async () => {
   const world = createFakeWorld()
-  world.limit = () => Promise.reject(new DockerSilent('Docker did not answer POST /containers/x/update', 10_000))
+  world.limit = () => Promise.reject(new DockerTimeoutError('Docker did not answer POST /containers/x/update', 10_000))
   await assert.rejects(
     injectFault(world, 'd', starve('one')),
-    (error) => error instanceof FaultBroken && !error.isUndone,
+    (error) => error instanceof InjectionFailed && !error.isUndone,
   )
   assert.deepEqual(
     world.ledger.map(({ id }) => id),
@@ -41,20 +41,20 @@ void test('what Docker has not answered it may still do: the entry stays, for th
   )
 })
 
-void test('a fault that somebody has healed before is not healed once more: what is like it is another', async () => {
+void test('healing an already healed fault does not undo a newer fault on the same target', async () => {
   const world = createFakeWorld()
   const { entry } = await injectFault(world, 'd', starve('neighbor', '5s'))
   await healEntries(world, [entry])
   await injectFault(world, manualDrill, starve('mine'))
-  assert.equal((await undoFault(world, entry)).proof, 'it was healed before')
-  assert.ok((world.limits.get('app.b')?.processors ?? null) !== null)
+  assert.equal((await undoFault(world, entry)).proof, 'it was already healed')
+  assert.ok((world.limits.get('app.b')?.cpus ?? null) !== null)
 })
 
-void test('what is over is waited for until it is healed; what lasts refuses another of its kind at once', async () => {
+void test('an injection waits for an expired conflicting fault, but is refused immediately by an active one', async () => {
   const world = createFakeWorld()
   const { entry } = await injectFault(world, 'd', { ...starve('one'), for: 1 })
   const waiting = injectFault(world, 'd', starve('two'))
   await healEntries(world, [entry])
   await waiting
-  await assert.rejects(injectFault(world, 'd', starve('three')), /exclude each other/)
+  await assert.rejects(injectFault(world, 'd', starve('three')), /conflict: both set the CPU limit/)
 })

@@ -1,102 +1,102 @@
-// One fault from ledger to proof, and back: the ledger entry is written first and erased last.
+// The life cycle of a fault: inject, verify, renew and heal. The ledger entry is written first and erased last.
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import { DockerSilent } from '#world/docker/docker-client.ts'
+import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { standbysOf } from '#world/view/sizes.ts'
+import { readStandbyRegions } from '#world/view/sizes.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { FaultBroken, FaultImpossible, NothingToBreak, type Effect } from './fault.ts'
+import { InjectionFailed, FaultImpossible, NothingToBreak, type FaultEffect } from './fault.ts'
 import { handlerOf } from './library.ts'
-import { conflictIn, heldByOthers, heldByProvisioner, standbyConflict, type Holder } from './holds.ts'
-import { lastsMs, leaseMs } from './lease.ts'
+import { findConflict, claimsOfOtherFaults, provisionerClaims, standbyConflict, type Claimant } from './conflicts.ts'
+import { faultDurationMs, leaseMs } from './lease.ts'
 import {
   clockNs,
-  eraseLedger,
+  deleteLedgerEntry,
   markHealing,
   readLedger,
   readLedgerHistory,
-  renewLedger,
-  writeLedger,
+  renewLedgerEntry,
+  writeLedgerEntry,
 } from '#world/view/wan-calls.ts'
 
 export interface InjectedFault {
   readonly entry: LedgerEntry
-  readonly effect: Effect
+  readonly effect: FaultEffect
 }
 
-/** Why this world, or the machine that it runs on, can't do the fault; null if it can. */
-export async function impossibleHere(world: RunningWorld, spec: FaultSpec): Promise<string | null> {
+/** Returns the reason why this world or machine does not support the fault, or null if it does. */
+export async function unsupportedReason(world: RunningWorld, spec: FaultSpec): Promise<string | null> {
   const unsupported = (await world.unsupportedFaults()).find(({ kind }) => kind === spec.kind)
   return unsupported?.reason ?? (await handlerOf(spec.kind).impossible?.(world, spec)) ?? null
 }
 
-/** A fault whose time is over is healed within seconds. */
+/** How long to wait for an expired fault to be healed, which normally takes seconds. */
 const overWithinMs = 30_000
 const eraseWithinMs = 10_000
-const lookEveryMs = 250
+const pollIntervalMs = 250
 
-/** Why it can't be done beside what is in force. What is over, or is being healed, is waited for. */
-async function conflictNow(world: RunningWorld, wanted: Holder): Promise<string | null> {
+/** Returns a conflict with an active fault, or null. Waits for conflicting faults that have expired or are being healed. */
+async function conflictNow(world: RunningWorld, wanted: Claimant): Promise<string | null> {
   const deadline = performance.now() + overWithinMs
   for (;;) {
     const entries = await readLedger(world)
-    const conflict = conflictIn(world.topology, entries, wanted)
+    const conflict = findConflict(world.topology, entries, wanted)
     if (conflict === null) return null
     const nowNs = await clockNs(world)
     const lasting = entries.filter((each) => each.healing !== true && BigInt(each.expiresNs) > nowNs)
-    if (conflictIn(world.topology, lasting, wanted) !== null || performance.now() > deadline) return conflict
-    await new Promise((resolve) => setTimeout(resolve, lookEveryMs))
+    if (findConflict(world.topology, lasting, wanted) !== null || performance.now() > deadline) return conflict
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
   }
 }
 
-/** Of a fault that was not injected. @throws Error that names the entry if it stays, since others take it for a fault */
+/** Erases the entry of a fault that was never injected. @throws Error if that fails, since the entry would look like a fault */
 async function forget(world: RunningWorld, id: string): Promise<void> {
   const deadline = performance.now() + eraseWithinMs
   for (;;) {
     try {
-      return await eraseLedger(world, id)
+      return await deleteLedgerEntry(world, id)
     } catch (error) {
       if (performance.now() > deadline)
         throw new Error(
-          `${messageOf(error)}; ${id} was not injected and may stand in the ledger: ./firedrill heal ${id} --world ${world.name}`,
+          `${messageOf(error)}. Fault ${id} was not injected but may still be in the ledger. Remove it with ./firedrill heal ${id} --world ${world.name}`,
           { cause: error },
         )
     }
-    await new Promise((resolve) => setTimeout(resolve, lookEveryMs))
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
   }
 }
 
 /**
- * Writes the ledger, then injects. Proof is asked for separately, since it may take seconds. Without a planned end (`for`) it ends
- * after `leaseMs` unless it is renewed.
- * @throws NothingToBreak, FaultImpossible: nothing was done
- * @throws FaultBroken if it could not be injected; what had been done by then is taken back first
+ * Writes the ledger entry, then injects the fault. Call `proveFault` to verify it, which can take seconds. A fault without
+ * a duration (`for`) expires after `leaseMs` unless it is renewed.
+ * @throws NothingToBreak or FaultImpossible if nothing was changed
+ * @throws InjectionFailed if the injection failed partway, after attempting a rollback
  */
 export async function injectFault(world: RunningWorld, drill: string, spec: FaultSpec): Promise<InjectedFault> {
   const handler = handlerOf(spec.kind)
   const id = `${drill}.${spec.id}`
   const refuse = (reason: string | null): void => {
-    if (reason !== null) throw new FaultImpossible(`${spec.kind} of ${spec.target} can't be done: ${reason}`)
+    if (reason !== null) throw new FaultImpossible(`cannot inject ${spec.kind} of ${spec.target}: ${reason}`)
   }
-  refuse(await impossibleHere(world, spec))
-  refuse(standbyConflict(world.topology, await standbysOf(world), spec))
+  refuse(await unsupportedReason(world, spec))
+  refuse(standbyConflict(world.topology, await readStandbyRegions(world), spec))
   refuse(await conflictNow(world, { ...spec, id }))
-  const seen = (await handler.survey?.(world, spec)) ?? {}
+  const initialState = (await handler.survey?.(world, spec)) ?? {}
   const nowNs = await clockNs(world)
   const entry: LedgerEntry = {
     id,
     drill,
     kind: spec.kind,
     target: spec.target,
-    detail: { ...handler.detail(world.topology, spec), ...seen },
+    detail: { ...handler.detail(world.topology, spec), ...initialState },
     injectedNs: nowNs.toString(),
-    expiresNs: (nowNs + BigInt(Math.round(lastsMs(spec))) * 1_000_000n).toString(),
+    expiresNs: (nowNs + BigInt(Math.round(faultDurationMs(spec))) * 1_000_000n).toString(),
     ...(spec.for === undefined ? { leased: true } : {}),
   }
   try {
-    await writeLedger(world, entry)
-    // Another may have been written at the same time: then the later one yields.
-    refuse(conflictIn(world.topology, await entriesBefore(world, id), { ...spec, id }))
+    await writeLedgerEntry(world, entry)
+    // If a conflicting entry was written concurrently, the earlier one wins.
+    refuse(findConflict(world.topology, await entriesBefore(world, id), { ...spec, id }))
   } catch (error) {
     await forget(world, id)
     throw error
@@ -108,21 +108,24 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
       await forget(world, entry.id)
       throw error
     }
-    const left = await takeBack(world, entry, error)
+    const left = await rollBack(world, entry, error)
     const lastNs = await clockNs(world).catch(() => nowNs)
-    const help = `it could not be taken back either (${left}): ./firedrill heal --world ${world.name}`
-    const words = left === null ? messageOf(error) : `${messageOf(error)}; ${help}`
+    const help = `the rollback also failed (${left}). Run ./firedrill heal --world ${world.name}`
+    const message = left === null ? messageOf(error) : `${messageOf(error)}; ${help}`
     const isUndone = left === null
-    throw new FaultBroken(words, { effect: { firstNs: nowNs, lastNs }, isUndone, entry }, error)
+    throw new InjectionFailed(message, { effect: { firstNs: nowNs, lastNs }, isUndone, entry }, error)
   }
 }
 
-/** @returns what is left of it, null: nothing. What Docker has not answered it may still do: the entry stays, for the guard to heal it. */
-async function takeBack(world: RunningWorld, entry: LedgerEntry, error: unknown): Promise<string | null> {
-  if (error instanceof DockerSilent) return 'Docker may still do it'
+/**
+ * Returns why the rollback failed, or null on success. Docker may still execute a request that timed out, so in that case
+ * the ledger entry is left for the watchdog to heal.
+ */
+async function rollBack(world: RunningWorld, entry: LedgerEntry, error: unknown): Promise<string | null> {
+  if (error instanceof DockerTimeoutError) return 'Docker may still execute the request'
   return healFault(world, entry)
     .then(() => null)
-    .catch((resists: unknown) => messageOf(resists))
+    .catch((healError: unknown) => messageOf(healError))
 }
 
 async function entriesBefore(world: RunningWorld, id: string): Promise<readonly LedgerEntry[]> {
@@ -144,79 +147,78 @@ export function proveFault(world: RunningWorld, entry: LedgerEntry): Promise<str
 }
 
 /**
- * Prolongs a fault that has no planned end. One that has ended stays so, and so do flapping turns and the order of changes.
- * @returns false if the ledger does not have it any more
- * @throws Error if the WAN, or who else carries it out, does not answer
+ * Extends the lease of a fault without a duration. Does not revive an ended fault, restart flapping or reorder link changes.
+ * @returns false if the fault is no longer in the ledger
+ * @throws Error if the WAN or the service that applies the fault does not respond
  */
 export async function renewFault(world: RunningWorld, entry: LedgerEntry): Promise<boolean> {
-  const renewed = await renewLedger(world, entry.id, leaseMs)
+  const renewed = await renewLedgerEntry(world, entry.id, leaseMs)
   if (renewed) await handlerOf(entry.kind).renew?.(world, entry, leaseMs)
   return renewed
 }
 
 export interface HealedFault {
-  /** What shows that it has gone. */
+  /** Evidence that the fault is gone. */
   readonly proof: string
-  /** When it had gone: as the very thing says, else when it was seen. */
+  /** When the fault ended, in monotonic ns: as reported by its target, or else when the heal was verified. */
   readonly atNs: bigint
 }
 
-/** Null: the ledger never had it, or has it. What is like it by now is somebody else's fault. */
+/** Returns the earlier heal of this entry, or null. Healing it again could undo a newer fault on the same target. */
 async function healedByOthers(world: RunningWorld, { id, injectedNs }: LedgerEntry): Promise<HealedFault | null> {
   const { past } = await readLedgerHistory(world)
   const gone = past.findLast(({ entry }) => entry.id === id && entry.injectedNs === injectedNs)
-  return gone === undefined ? null : { proof: 'it was healed before', atNs: BigInt(gone.goneNs) }
+  return gone === undefined ? null : { proof: 'it was already healed', atNs: BigInt(gone.goneNs) }
 }
 
 /**
- * Heals, waits until that shows, and erases the ledger entry. Works from the entry alone. What other faults hold is left to them.
- * @throws Error if it does not show within `withinMs`; the entry then stays
+ * Heals a fault, waits until the heal is verified, and erases the ledger entry. Skips resources that other faults claim.
+ * @throws Error if the heal is not verified within `withinMs`; the entry then stays in the ledger
  */
 export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinMs = 60_000): Promise<HealedFault> {
   const deadline = performance.now() + withinMs
   const handler = handlerOf(entry.kind)
-  const resists = (why: string, cause?: unknown): Error =>
-    new Error(`fault ${entry.id} (${entry.kind} of ${entry.target}) does not heal: ${why}`, { cause })
+  const healError = (why: string, cause?: unknown): Error =>
+    new Error(`could not heal fault ${entry.id} (${entry.kind} of ${entry.target}): ${why}`, { cause })
   let healedMs = Number.NEGATIVE_INFINITY
   let goneNs: bigint | null = null
   for (;;) {
-    let unanswered = ''
-    // What has only just come back may not answer yet.
-    const answered = <Answer>(asking: Promise<Answer>): Promise<Answer | null> =>
-      asking.catch((error: unknown) => {
-        unanswered = `; the last answer: ${messageOf(error)}`
+    let lastError = ''
+    // A service that has just restarted may not respond yet.
+    const orNull = <Result>(request: Promise<Result>): Promise<Result | null> =>
+      request.catch((error: unknown) => {
+        lastError = `; last error: ${messageOf(error)}`
         return null
       })
-    const entries = await answered(markHealing(world, entry.id))
-    const by =
-      entries?.some(({ id }) => id === entry.id) === false ? await answered(healedByOthers(world, entry)) : null
+    const entries = await orNull(markHealing(world, entry.id))
+    const by = entries?.some(({ id }) => id === entry.id) === false ? await orNull(healedByOthers(world, entry)) : null
     if (by !== null) return by
-    const standbys = await answered(standbysOf(world))
+    const standbys = await orNull(readStandbyRegions(world))
     const isKnown = entries !== null && standbys !== null
-    const held = new Map([
-      ...heldByProvisioner(world.topology, standbys ?? []),
-      ...heldByOthers(world.topology, entries ?? [], entry.id),
+    const claimOwners = new Map([
+      ...provisionerClaims(world.topology, standbys ?? []),
+      ...claimsOfOtherFaults(world.topology, entries ?? [], entry.id),
     ])
-    // Again after a while: a container may have died only after heal had looked at it.
+    // Repeat the heal periodically, because a container may have exited after the previous attempt.
     if (isKnown && goneNs === null && performance.now() - healedMs > healAgainMs) {
-      const healed = await handler.heal(world, entry, held).catch((error: unknown) => {
-        throw resists(messageOf(error), error)
+      const healed = await handler.heal(world, entry, claimOwners).catch((error: unknown) => {
+        throw healError(messageOf(error), error)
       })
       goneNs = healed ?? null
       healedMs = performance.now()
     }
-    const proof = isKnown ? await answered(handler.isHealed(world, entry, held)) : null
+    const proof = isKnown ? await orNull(handler.isHealed(world, entry, claimOwners)) : null
     if (proof !== null) {
       const atNs = goneNs ?? (await clockNs(world))
-      await eraseLedger(world, entry.id)
+      await deleteLedgerEntry(world, entry.id)
       return { proof, atNs }
     }
-    if (performance.now() > deadline) throw resists(`waited ${withinMs / 1000} s${unanswered}`)
+    if (performance.now() > deadline) throw healError(`waited ${withinMs / 1000} s${lastError}`)
     await new Promise((resolve) => setTimeout(resolve, 200))
   }
 }
 
-/** As `undoFault`. @returns what shows that the fault has gone */
+/** Like `undoFault`, but returns only the evidence. */
 export async function healFault(world: RunningWorld, entry: LedgerEntry, withinMs?: number): Promise<string> {
   return (await undoFault(world, entry, withinMs)).proof
 }

@@ -1,12 +1,11 @@
-// How long a fault lasts: to its planned end, or as long as its drill renews it.
+// A fault lasts for its planned duration or, without one, for as long as its drill renews its lease.
 import type { FaultSpec } from '#protocol/faults.ts'
 
-/** A fault without a planned end outlives its drill by no more. */
+/** The longest time that a fault without a duration can outlive its drill. */
 export const leaseMs = 60_000
-/** Five renewals may fail. */
-export const renewEveryMs = 10_000
+/** Short enough for the lease to survive several failed renewals. */
+export const renewIntervalMs = 10_000
 
-/** Milliseconds for which it is injected. */
-export function lastsMs(spec: Pick<FaultSpec, 'for'>): number {
+export function faultDurationMs(spec: Pick<FaultSpec, 'for'>): number {
   return spec.for ?? leaseMs
 }

@@ -1,8 +1,8 @@
-// All kinds of faults, and the file that does each.
-import { presentKind, type FaultKind } from '#protocol/faults.ts'
+// The registry of fault handlers.
+import type { FaultKind } from '#protocol/faults.ts'
 import type { FaultHandler } from './fault.ts'
 import { backupsDeleted, badBackup } from './faults/backup-faults.ts'
-import { badDelete, badDeploy } from './faults/mishaps.ts'
+import { badDelete, badDeploy } from './faults/operator-errors.ts'
 import { clockSkew } from './faults/clock-skew.ts'
 import { cpuStarvation } from './faults/cpu-starvation.ts'
 import { diskFull } from './faults/disk-full.ts'
@@ -10,12 +10,12 @@ import { diskLoss } from './faults/disk-loss.ts'
 import { dnsFail } from './faults/dns-fail.ts'
 import { etcdLoss } from './faults/etcd-loss.ts'
 import { fenceBreak } from './faults/fence-break.ts'
-import { freeze } from './faults/region-freeze.ts'
+import { regionFreeze } from './faults/region-freeze.ts'
 import { kafkaLoss } from './faults/kafka-loss.ts'
 import { linkDegrade } from './faults/link-degrade.ts'
 import { memoryLimit } from './faults/memory-limit.ts'
 import { partition } from './faults/partition.ts'
-import { pause } from './faults/container-pause.ts'
+import { containerPause } from './faults/container-pause.ts'
 import { postgresCrash } from './faults/postgres-crash.ts'
 import { powerLoss } from './faults/power-loss.ts'
 import { processCrash } from './faults/process-crash.ts'
@@ -30,8 +30,8 @@ const handlers: { readonly [Kind in FaultKind]: FaultHandler<Kind> } = {
   partition,
   'link-degrade': linkDegrade,
   'replication-lag': replicationLag,
-  'region-freeze': freeze,
-  'container-pause': pause,
+  'region-freeze': regionFreeze,
+  'container-pause': containerPause,
   'container-kill': containerKill,
   'process-crash': processCrash,
   'postgres-crash': postgresCrash,
@@ -54,10 +54,10 @@ const handlers: { readonly [Kind in FaultKind]: FaultHandler<Kind> } = {
   'backups-deleted': backupsDeleted,
 }
 
-/** @throws RangeError for a kind that this version does not know */
+/** @throws RangeError if the kind is unknown */
 export function handlerOf(kind: string): FaultHandler {
-  const handler = (handlers as Readonly<Record<string, FaultHandler | undefined>>)[presentKind(kind)]
+  const handler = (handlers as Readonly<Record<string, FaultHandler | undefined>>)[kind]
   if (handler === undefined)
-    throw new RangeError(`expected a fault kind of ${Object.keys(handlers).join(', ')}, saw ${JSON.stringify(kind)}`)
+    throw new RangeError(`unknown fault kind ${JSON.stringify(kind)}. Use one of: ${Object.keys(handlers).join(', ')}`)
   return handler
 }

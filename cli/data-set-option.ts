@@ -1,24 +1,23 @@
-// `--data-set`: which of a world's data sets an order is for.
 import { Option } from 'commander'
-import { printable } from '#protocol/names.ts'
+import { toPrintable } from '#protocol/names.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { byDataSet } from '#world/view/by-data-set.ts'
+import { dataSetViews } from '#world/view/by-data-set.ts'
 
 export function dataSetOption(): Option {
-  return new Option('--data-set <name>', 'only this one (default: every data set that it would move)')
+  return new Option('--data-set <name>', 'move only this data set (default: all that need to move)')
 }
 
-/** @throws EnvironmentError if the world has no data set of that name */
-export function viewsCalled(
+/** Returns a view of the named data set, or of each if `name` is undefined. @throws EnvironmentError if it is unknown */
+export function selectDataSetViews(
   world: RunningWorld,
   name: string | undefined,
   option = '--data-set',
 ): readonly RunningWorld[] {
-  const views = byDataSet(world)
+  const views = dataSetViews(world)
   if (name === undefined) return views
   const named = views.filter(({ dataSet }) => dataSet.name === name)
   if (named.length > 0) return named
   const known = views.map(({ dataSet }) => dataSet.name).join(', ')
-  throw new EnvironmentError(`${option}: expected one of ${known}, saw ${printable(JSON.stringify(name))}`)
+  throw new EnvironmentError(`${option} must be one of ${known}, not ${toPrintable(JSON.stringify(name))}`)
 }

@@ -1,15 +1,17 @@
-// Shows a drill's steps on the error stream.
+// Shows the progress of a drill on standard error.
 import type { Progress } from '#drill/progress.ts'
 import { showSteps } from '#world/host/progress.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { showLiveLine } from './live-line.ts'
 
 export const drillProgress: Progress = {
-  async step(title, work) {
+  async step(title, work, readStatus) {
     let outcome: { readonly value: Awaited<ReturnType<typeof work>> } | undefined
     await showSteps([
       {
         title,
-        work: async (note) => {
+        work: async (note, rename) => {
+          using _line = process.stderr.isTTY ? showLiveLine(title, readStatus, rename) : null
           outcome = { value: await work(note) }
         },
       },
@@ -18,7 +20,7 @@ export const drillProgress: Progress = {
     return outcome.value
   },
 
-  /** On a terminal each branch has a line of its own, which tells its step; elsewhere lines follow each other as they come. */
+  /** On a terminal, each parallel branch gets its own line. Otherwise their output is interleaved. */
   async branches(branches) {
     if (!process.stderr.isTTY) {
       await Promise.all(branches.map((branch) => branch({ step: (title, work) => drillProgress.step(title, work) })))
@@ -29,8 +31,10 @@ export const drillProgress: Progress = {
         title: `branch ${index + 1}`,
         work: async (note, rename) => {
           await branch({
-            step: async (title, work) => {
-              rename(`branch ${index + 1}: ${title}`)
+            step: async (title, work, readStatus) => {
+              const label = `branch ${index + 1}: ${title}`
+              rename(label)
+              using _line = showLiveLine(label, readStatus, rename)
               try {
                 return await work(note)
               } catch (error) {

@@ -1,8 +1,8 @@
-// Faults for people: what `status`, `chaos status` and `chaos list` print.
-import type { FaultDescription, FaultParameter } from '#runbook/fault-words.ts'
+// Formats faults for `status`, `chaos status` and `list faults`.
+import type { FaultDescription, FaultParameter } from '#runbook/fault-descriptions.ts'
 import { manualDrill, type FenceState, type LedgerEntry, type LinkChange } from '#protocol/wan.ts'
 
-/** Columns as wide as their widest cell; the last one ends where its text does. */
+/** Pads each column to its widest cell. Returns one line per row, without trailing spaces. */
 export function textColumns(rows: readonly (readonly string[])[]): readonly string[] {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? '').length)))
   return rows.map((row) =>
@@ -13,23 +13,22 @@ export function textColumns(rows: readonly (readonly string[])[]): readonly stri
   )
 }
 
-/** Whole seconds, or minutes where seconds say nothing. */
-export function roughly(ms: number): string {
+export function formatRoundedDuration(ms: number): string {
   return ms < 180_000 ? `${Math.round(ms / 1000)} s` : `${Math.round(ms / 60_000)} min`
 }
 
-/** @param nowNs the WAN's clock; null if it could not be asked */
+/** @param nowNs current time on the WAN's clock; null if the WAN is unreachable */
 export function faultRow(entry: LedgerEntry, nowNs: string | null): readonly string[] {
   const msUntil = (ns: string): number => Number(BigInt(ns) - BigInt(nowNs ?? ns)) / 1e6
   const leftMs = msUntil(entry.expiresNs)
-  // Its drill moves its end on while it lives.
-  const left = entry.leased === true ? 'until it is healed' : `${roughly(leftMs)} left`
+  // A running drill keeps renewing a leased fault, so its expiry time would be misleading.
+  const left = entry.leased === true ? 'until it is healed' : `${formatRoundedDuration(leftMs)} left`
   return [
     entry.id,
     `${entry.kind} of ${entry.target}`,
-    nowNs === null ? '' : `since ${roughly(-msUntil(entry.injectedNs))}`,
-    nowNs === null ? '' : leftMs > 0 ? left : 'its time is over',
-    entry.drill === manualDrill ? 'by hand' : `drill ${entry.drill}`,
+    nowNs === null ? '' : `active for ${formatRoundedDuration(-msUntil(entry.injectedNs))}`,
+    nowNs === null ? '' : leftMs > 0 ? left : 'expired',
+    entry.drill === manualDrill ? 'manual' : `drill ${entry.drill}`,
   ]
 }
 
@@ -39,22 +38,17 @@ export function linkRow(change: LinkChange): readonly string[] {
     change.id,
     `${change.from.join(',')} -> ${change.to.join(',')}${change.class === undefined ? '' : ` (${change.class})`}`,
     settings.join(', '),
-    change.expiresInMs === undefined ? 'until it is healed' : `${roughly(change.expiresInMs)} left`,
+    change.expiresInMs === undefined ? 'until it is healed' : `${formatRoundedDuration(change.expiresInMs)} left`,
   ]
 }
 
 export function fenceLine({ broken, dataSets }: FenceState): string {
   const cut = dataSets.flatMap((each) => each.fenced.map((region) => `region ${region} (${each.dataSet})`))
-  const fenced = cut.length === 0 ? 'nobody is fenced' : `fenced: ${cut.join(', ')}`
-  return `fence device: ${broken === null ? 'works' : `broken (${broken})`}; ${fenced}`
+  const fenced = cut.length === 0 ? 'no region is fenced' : `fenced: ${cut.join(', ')}`
+  return `fence device: ${broken === null ? 'healthy' : `broken (${broken})`}; ${fenced}`
 }
 
-/** @param notOffered kinds that are not done, and why */
-export function faultListScreen(
-  faults: readonly FaultDescription[],
-  lasting: FaultParameter,
-  notOffered: Readonly<Record<string, string>>,
-): string {
+export function formatFaultDetails(faults: readonly FaultDescription[], lasting: FaultParameter): string {
   const blocks = faults.map(({ kind, summary, target, parameters, healedBy }) => {
     const rows = [
       ['target', target],
@@ -63,12 +57,9 @@ export function faultListScreen(
     ]
     return [`${kind}: ${summary}`, ...textColumns(rows).map((line) => `  ${line}`)].join('\n')
   })
-  const missing = Object.entries(notOffered).map(([kind, reason]) => `not offered: ${kind}: ${reason}`)
-  return [
-    ...blocks,
-    `each lasts at most --for (in a runbook: for), ${lasting.expected}${noteOf(lasting)}`,
-    ...missing,
-  ].join('\n\n')
+  return [...blocks, `maximum duration (--for, or "for" in a runbook): ${lasting.expected}${noteOf(lasting)}`].join(
+    '\n\n',
+  )
 }
 
 function noteOf(parameter: FaultParameter): string {

@@ -1,10 +1,10 @@
-// Whatever is typed behind any option of any command is taken, or refused in one line that is no stack trace: options are found by
-// asking the program, so a new one is tried without being named here. What needs no Docker and writes nothing is carried out.
+// Any option value must be accepted or rejected with a user error. Options are discovered from the program, so new ones
+// are covered automatically. Commands that need no Docker and write no files are also executed.
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
 import { type Command, CommanderError, type Option } from 'commander'
 import * as fc from 'fast-check'
-import { ToldError } from '#runtime/told-error.ts'
+import { UserError } from '#runtime/user-error.ts'
 import { createProgram } from './program.ts'
 
 const nasty = [
@@ -42,7 +42,7 @@ const nasty = [
   'http://[',
 ]
 
-/** Each command and what is below it, with the words that lead there. */
+/** Lists all subcommands recursively, each with its command path. */
 function commandsBelow(
   command: Command,
   words: readonly string[] = [],
@@ -55,13 +55,13 @@ function commandsBelow(
 
 const known = commandsBelow(await createProgram())
 
-/** @param carriesOut false: parses, and does nothing. @returns what was thrown, or null */
-async function refusalOf(argv: readonly string[], carriesOut = false): Promise<unknown> {
+/** @param execute false only parses the arguments @returns the thrown error, or null */
+async function captureError(argv: readonly string[], execute = false): Promise<unknown> {
   const program = await createProgram()
   for (const { command } of [{ command: program }, ...commandsBelow(program)])
     command.exitOverride().configureOutput({ writeOut: () => {}, writeErr: () => {}, outputError: () => {} })
   const ends = commandsBelow(program).filter(({ command }) => command.commands.length === 0)
-  if (!carriesOut) for (const { command } of ends) command.action(() => {})
+  if (!execute) for (const { command } of ends) command.action(() => {})
   try {
     await program.parseAsync(['node', 'firedrill', ...argv])
     return null
@@ -85,23 +85,23 @@ const typed = fc.constantFrom(...known).chain(({ command, words }) => {
   const some = options.length === 0 ? fc.constant([]) : fc.array(fc.oneof(...options), { maxLength: 3 })
   return fc
     .tuple(some, fc.array(anyText, { maxLength: 3 }))
-    .map(([given, rest]) => [...words, ...given.flat(), ...rest])
+    .map(([optionArgs, rest]) => [...words, ...optionArgs.flat(), ...rest])
 })
 
-test('every command is tried with options of its own', () => {
+test('discovers the commands and their options', () => {
   assert.ok(known.length >= 24)
   assert.ok(known.flatMap(({ command }) => command.options).length >= 60)
 })
 
-function assertTold(refused: unknown): void {
+function assertUserError(refused: unknown): void {
   if (refused === null || refused instanceof CommanderError) return
-  assert.ok(refused instanceof ToldError, String((refused as Error).stack))
-  assert.match(refused.message, /expected|must|no /)
+  assert.ok(refused instanceof UserError, String((refused as Error).stack))
+  assert.match(refused.message, /expected|must|no |not |invalid|unknown|specify|limit|too |more than/i)
 }
 
-test('no option of any command ends in a stack trace, whatever is typed', async () => {
+test('parsing arbitrary option values never causes an internal error', async () => {
   await fc.assert(
-    fc.asyncProperty(typed, async (argv) => assertTold(await refusalOf(argv))),
+    fc.asyncProperty(typed, async (argv) => assertUserError(await captureError(argv))),
     { numRuns: 500 },
   )
 })
@@ -121,7 +121,7 @@ const harmless = fc.oneof(
   fc.tuple(anyText, anyText).map((names) => ['compare', '--', ...names]),
 )
 
-test('nor does what is carried out with it', async (context) => {
+test('running commands with arbitrary values never causes an internal error', async (context) => {
   const { exitCode } = process
   const warnings: Error[] = []
   const onWarning = (warning: Error): unknown => warnings.push(warning)
@@ -131,12 +131,12 @@ test('nor does what is carried out with it', async (context) => {
     process.off('warning', onWarning)
     process.exitCode = exitCode
   })
-  // Commands print text; what the test runner is told of the tests is bytes.
+  // Suppress command output (strings), but pass on the test runner's own messages (bytes).
   const write = process.stdout.write.bind(process.stdout)
   mock.method(process.stdout, 'write', (chunk: string | Uint8Array) => typeof chunk === 'string' || write(chunk))
   await fc.assert(
-    fc.asyncProperty(harmless, async (argv) => assertTold(await refusalOf(argv, true))),
+    fc.asyncProperty(harmless, async (argv) => assertUserError(await captureError(argv, true))),
     { numRuns: 500 },
   )
-  assert.deepEqual(warnings, [], 'libraries print nothing of their own')
+  assert.deepEqual(warnings, [], 'libraries must not emit warnings')
 })

@@ -1,6 +1,6 @@
 import { CommanderError } from 'commander'
 import { environmentExitCode } from '#world/host/environment-error.ts'
-import { wordsOf } from './error-words.ts'
+import { formatError } from './format-error.ts'
 import { createProgram } from './program.ts'
 
 /** Runs one command line (without the program name). A failure prints one line and sets `process.exitCode`. */
@@ -14,9 +14,9 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
   }
 }
 
-/** 3 for what the user or the machine has to mend, in one line; whatever else is thrown is a bug of this tool, and so is told. */
+/** Prints the error, unless Commander already has, and returns the exit code. */
 function report(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : environmentExitCode
-  process.stderr.write(`firedrill: ${wordsOf(error)}\n`)
+  process.stderr.write(`firedrill: ${formatError(error)}\n`)
   return environmentExitCode
 }

@@ -1,38 +1,35 @@
-// What `soak` can't do is refused in one line, before Docker is asked.
+// `soak` rejects invalid options before it contacts Docker.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CommanderError } from 'commander'
-import { ToldError } from '#runtime/told-error.ts'
+import { UserError } from '#runtime/user-error.ts'
 import { createProgram } from './program.ts'
 
 const refusals: readonly (readonly [string, RegExp])[] = [
-  ['--dry-run --for 30', /^--for: expected a duration from 1s to 24h/],
-  ['--dry-run --for 25h', /^--for: expected a duration/],
-  ['--dry-run --mtbf 0s', /^--mtbf: expected a duration/],
-  ['--dry-run --mttr 10ms', /^--mttr: expected a duration/],
-  ['--dry-run --slo 100%', /^--slo: expected a share/],
-  ['--dry-run --slo 0.999', /^--slo: expected a share/],
-  ['--dry-run --for 1h --mtbf 5s', /^expected at most 150 faults on average, saw 240/],
-  ['--dry-run --for 1h --rate 1000', /expected at most \d+ writes/],
-  ['--dry-run --for 1h --rate 1000/s', /expected at most \d+ writes/],
-  ['--dry-run --rate 50/m', /^--rate: expected a whole number from 1 to 1000, saw "50\/m"/],
-  ['--dry-run --pattern pilot-light', /^expected a pattern whose regions all run/],
-  [
-    '--dry-run --pattern active-active --set pattern=pilot-light',
-    /^expected one pattern, saw --pattern active-active and --set/,
-  ],
-  ['--dry-run --for 1m --mtbf 10s --mttr 24h --seed 7', /^expected a soak of at most .*shorten --for or --mttr$/],
+  ['--dry-run --for 30', /^--for must be a duration from 1s to 24h/],
+  ['--dry-run --for 25h', /^--for must be a duration/],
+  ['--dry-run --mtbf 0s', /^--mtbf must be a duration/],
+  ['--dry-run --mttr 10ms', /^--mttr must be a duration/],
+  ['--dry-run --slo 100%', /^--slo must be a percentage/],
+  ['--dry-run --slo 0.999', /^--slo must be a percentage/],
+  ['--dry-run --for 1h --mtbf 5s', /^this soak would inject about 240 faults, but the limit is 150/],
+  ['--dry-run --for 1h --rate 1000', /makes \d+ writes, but Redis can hold only \d+/],
+  ['--dry-run --for 1h --rate 1000/s', /makes \d+ writes, but Redis can hold only \d+/],
+  ['--dry-run --rate 50/m', /^--rate must be an integer from 1 to 1000, not "50\/m"/],
+  ['--dry-run --pattern pilot-light', /^a soak cannot use pilot-light/],
+  ['--dry-run --pattern active-active --set pattern=pilot-light', /^--pattern active-active conflicts with --set/],
+  ['--dry-run --for 1m --mtbf 10s --mttr 24h --seed 7', /^with seed 7 this soak would last .*Shorten --for or --mttr$/],
   ['--dry-run --json', /cannot be used with/],
   ['--recompute latest --for 1m', /cannot be used with/],
-  ['--recompute no-such-soak', /^expected a drill with a journal\.json/],
+  ['--recompute no-such-soak', /^no drill with a journal\.json/],
 ]
 
-for (const [words, expected] of refusals)
-  void test(`soak ${words} is refused`, async () => {
+for (const [commandLine, expected] of refusals)
+  void test(`soak ${commandLine} is refused`, async () => {
     const program = await createProgram('soak')
     for (const command of program.commands) command.configureOutput({ outputError: () => {} })
-    await assert.rejects(program.parseAsync(['soak', ...words.split(' ')], { from: 'user' }), (error) => {
-      assert.ok(error instanceof ToldError || error instanceof CommanderError, String(error))
+    await assert.rejects(program.parseAsync(['soak', ...commandLine.split(' ')], { from: 'user' }), (error) => {
+      assert.ok(error instanceof UserError || error instanceof CommanderError, String(error))
       assert.match(error.message, expected)
       assert.doesNotMatch(error.message, /\n/)
       return true

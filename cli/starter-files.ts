@@ -1,38 +1,38 @@
-// What `init` writes: a game-day folder of one's own, to be changed.
+// Templates of the files that `init` creates.
 
 const runbook = `# yaml-language-server: $schema=./runbook.schema.json
-# A first runbook of your own: a region is lost and comes back. Its page of prose is lose-a-region.md.
-# ./firedrill validate, run --dry-run, run: see README.md. All keys: docs/reference/runbooks.md in firedrill's folder.
+# Starter runbook: a region fails and recovers. lose-a-region.md is the plan for the participants.
+# README.md lists the commands. All keys are described in firedrill's docs/reference/runbooks.md.
 title: Lose region \${target}
 
-# Values that \${...} stands for below. Change one for a single run: run --set target=b. Between { and } they need quotes.
+# Use a parameter as \${...}, quoted if it is inside { }. Override one with: run --set target=b
 parameters:
   target: { default: a, description: The region that is lost }
-  away: { default: 20s, description: How long it stays away }
+  away: { default: 20s, description: Duration of the outage }
 
-# Where: in the world that is up, else in one of three regions; a is primary when all is well. With commit: quorum no acked write can be lost.
+# The drill uses the running world, or creates one with three regions. With commit: quorum, no acknowledged write is lost.
 topology: { pattern: active-passive, steering: glb, commit: quorum, home: a }
 
-# What must hold for the drill to pass.
+# The drill passes only if it meets these objectives.
 objectives: { rto: 10s, rto-first-write: 5s, rpo: 0s }
 
-# What the clients do all the while, and what well means.
+# The client load, and the definition of normal service.
 load: { rate: 50/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 
-# Abort conditions: as soon as one of these is met, the drill ends, is rolled back and has failed.
+# If one of these conditions is met, the drill stops, rolls back and fails.
 abort-when: { no-acks-for: 60s, success-rate: '< 20% for 40s' }
 
 method:
   - hold: 15s
-    notes: Everybody has the report of the last game day at hand
+    notes: Have the report of the last game day ready
   - approve: Everybody ready to lose region \${target}?
   - fault: { id: outage, kind: power-loss, target: 'region \${target}' }
-  # What runs side by side: the drill waits for both.
+  # These steps run in parallel, and the drill waits for both.
   - parallel:
       - hold: \${away}
       - wait-for: { event: write-acked, within: 30s }
-        notes: Whoever is on call says when they notice, and by what
+        notes: The on-call engineer reports when and how they noticed the outage
   - heal: outage
   - wait-for: { event: resynced, within: 120s }
   - hold: 10s
@@ -46,25 +46,25 @@ rollback:
 
 const prose = `# lose-a-region: a region loses its network and its power
 
-**What happens.** What breaks, and how. Whom it would hit.
+**Scenario.** Describe the failure and the users it affects.
 
-**What should happen.** What the system does by itself, in which order. What people do by hand.
+**Expected behavior.** List the automatic and manual recovery steps in order.
 
-**Who.** Facilitator: … On call: … Watches the graphs: … Writes down what was seen: …
+**Who.** Facilitator: … On call: … Observer: … Note taker: …
 
 **Before.** [ ] Everybody knows the time and the channel. [ ] The last report is at hand. [ ] The dry run was read.
 
-**It is stopped** if … (\`abort-when\` says the same to the tool).
+**Abort** if … (keep this consistent with \`abort-when\`).
 
-**After.** [ ] The report is kept. [ ] What surprised us has an owner and a date.
+**After.** [ ] The report is archived. [ ] Every finding has an owner and a due date.
 `
 
 const readme = `# Our game days
 
-- \`./firedrill validate FOLDER/lose-a-region.yaml\` says what is wrong with it, by line and column.
-- \`./firedrill run FOLDER/lose-a-region.yaml --dry-run\` says what it would do, what it touches, and how long it takes.
-- \`./firedrill run FOLDER/lose-a-region.yaml\` does it; \`--yes\` in CI, where nobody is asked.
-- \`runbook.schema.json\` is what editors complete by; \`./firedrill validate --schema\` prints the newest.
+- \`./firedrill validate FOLDER/lose-a-region.yaml\` reports errors with line and column.
+- \`./firedrill run FOLDER/lose-a-region.yaml --dry-run\` prints the steps, their targets and the duration.
+- \`./firedrill run FOLDER/lose-a-region.yaml\` runs the drill. In CI, add \`--yes\` to skip approvals.
+- \`runbook.schema.json\` enables completion in editors; \`./firedrill validate --schema\` prints the current schema.
 `
 
 export interface StarterFile {
@@ -72,7 +72,7 @@ export interface StarterFile {
   readonly text: string
 }
 
-/** @param folder as it is to be typed @param schema the runbook's JSON Schema */
+/** @param folder path to show in the example commands @param schema JSON Schema for runbooks */
 export function starterFiles(folder: string, schema: string): readonly StarterFile[] {
   return [
     { name: 'lose-a-region.yaml', text: runbook },

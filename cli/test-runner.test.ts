@@ -1,11 +1,10 @@
-// Groups of test files run as one: every file's failures and totals are told, whichever group it was in.
 import assert from 'node:assert/strict'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { type Ended, run } from '#world/host/child-process.ts'
+import { type ProcessResult, runProcess } from '#world/host/child-process.ts'
 
 let folder = ''
 before(async () => {
@@ -28,12 +27,16 @@ test('never ends', () => new Promise((resolve) => setTimeout(resolve, 3_600_000)
 })
 after(() => rm(folder, { recursive: true }))
 
-/** In a process of its own: node's runner does nothing within a test. */
-async function runGroups(...groups: readonly (readonly string[])[]): Promise<Ended> {
+/** Uses a child process, because Node's test runner does not run recursively. */
+async function runGroups(...groups: readonly (readonly string[])[]): Promise<ProcessResult> {
   return runLimited(60_000, groups)
 }
 
-async function runLimited(limitMs: number, groups: readonly (readonly string[])[], batched = false): Promise<Ended> {
+async function runLimited(
+  limitMs: number,
+  groups: readonly (readonly string[])[],
+  batched = false,
+): Promise<ProcessResult> {
   const runner = pathToFileURL(join(import.meta.dirname, 'test-runner.ts')).href
   const wanted = groups.map((files) => ({ files, concurrency: 1, batched }))
   const program = join(folder, 'program.mjs')
@@ -42,10 +45,10 @@ async function runLimited(limitMs: number, groups: readonly (readonly string[])[
     `import { runTestGroups } from '${runner}'
 process.exitCode = (await runTestGroups(${JSON.stringify(wanted)}, '${folder}', { fileLimitMs: ${limitMs} })) ? 0 : 1`,
   )
-  return run(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])
+  return runProcess(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])
 }
 
-void test('totals are those of all groups', async () => {
+void test('sums the totals of all groups', async () => {
   const { exitCode, stdout } = await runGroups(['two.test.mjs'], [], ['two.test.mjs'])
   assert.equal(exitCode, 0, stdout)
   assert.match(stdout, /^ℹ slowest files:\nℹ +[\d.]+ s {2}two\.test\.mjs\nℹ tests /m)
@@ -53,39 +56,39 @@ void test('totals are those of all groups', async () => {
   assert.equal(stdout.match(/^ℹ tests /gm)?.length, 1)
 })
 
-void test('what failed is told once more before the totals, in a line with its reason', async () => {
+void test('repeats each failure and its message before the totals', async () => {
   const { stdout } = await runGroups(['bad.test.mjs'], ['two.test.mjs'])
   assert.match(stdout, /^ℹ failed: breaks \(bad\.test\.mjs\): broken on purpose\nℹ slowest files:$/m)
 })
 
-void test('of a long reason, the beginning and the end are told', async () => {
+void test('truncates the middle of a long failure message', async () => {
   const { stdout } = await runGroups(['long.test.mjs'])
   assert.match(stdout, /^ℹ failed: says much \(long\.test\.mjs\): first x{300,500} \[\.{3}\] x{300,500} last$/m)
 })
 
-void test('files are told since when the tests run, so that they find what others left', async () => {
+void test('passes the start time of the run to the test files', async () => {
   const { exitCode, stdout } = await runGroups(['two.test.mjs'], ['since.test.mjs'])
   assert.equal(exitCode, 0, stdout)
 })
 
 for (const bad of ['bad.test.mjs', 'dies.test.mjs'])
-  void test(`${bad} in the first group fails the whole, and the second group is run all the same`, async () => {
+  void test(`${bad} in the first group fails the run, and the second group still runs`, async () => {
     const { exitCode, stdout } = await runGroups([bad], ['two.test.mjs'])
     assert.equal(exitCode, 1, stdout)
     assert.match(stdout, /ℹ pass 1\nℹ fail 1/)
     assert.match(stdout, new RegExp(`✖ failing tests:[^]*${bad.replaceAll('.', String.raw`\.`)}`))
   })
 
-void test('a file that never ends fails after its time, says what it waits for, and the second group is run all the same', async () => {
+void test('a hanging file times out and lists its open resources, and the next group still runs', async () => {
   const { exitCode, stdout, stderr } = await runLimited(2000, [['hangs.test.mjs'], ['two.test.mjs']])
   assert.equal(exitCode, 1, stdout)
   assert.match(stdout, /✔ comes before/)
   assert.match(stdout, /✖ failing tests:[^]*hangs\.test\.mjs/)
-  assert.match(`${stdout}${stderr}`, /hangs\.test\.mjs did not end within 2 s; what is still open: .*Timeout/)
+  assert.match(`${stdout}${stderr}`, /hangs\.test\.mjs timed out after 2 s; open resources: .*Timeout/)
   assert.match(stdout, /ℹ pass 2\nℹ fail 1\n/)
 })
 
-void test('once interrupted, the files that run are ended, no other is begun, and the run fails', async () => {
+void test('an interrupt stops the running files, skips the rest and fails the run', async () => {
   const program = join(folder, 'interrupted.mjs')
   const runner = pathToFileURL(join(import.meta.dirname, 'test-runner.ts')).href
   const group = (name: string): unknown => ({ files: [join(folder, name)], concurrency: 1 })
@@ -97,13 +100,13 @@ setTimeout(() => stop.abort(), 3000)
 const passed = await runTestGroups(${JSON.stringify([group('hangs.test.mjs'), group('two.test.mjs')])}, '${folder}', { signal: stop.signal })
 process.exitCode = passed ? 0 : 1`,
   )
-  const { exitCode, stdout } = await run(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])
+  const { exitCode, stdout } = await runProcess(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])
   assert.equal(exitCode, 1, stdout)
   assert.match(stdout, /✔ comes before/)
   assert.doesNotMatch(stdout, /✔ one/)
 })
 
-void test('files run beside other work, are told after it, and the next group waits for both', async () => {
+void test('results and the next group wait for the concurrent task of a group', async () => {
   const program = join(folder, 'beside.mjs')
   const mark = join(folder, 'mark')
   const runner = pathToFileURL(join(import.meta.dirname, 'test-runner.ts')).href
@@ -122,11 +125,11 @@ const beside = async () => {
 }
 await runTestGroups([{ files: ['marks.test.mjs'], concurrency: 1, beside }, { files: ['two.test.mjs'], concurrency: 1 }], '${folder}')`,
   )
-  const { stdout } = await run(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])
+  const { stdout } = await runProcess(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])
   assert.match(stdout, /^work has ended\n✔ marks[^]*✔ one/)
 })
 
-async function runBatched(name: string, ...bodies: readonly string[]): Promise<Ended> {
+async function runBatched(name: string, ...bodies: readonly string[]): Promise<ProcessResult> {
   await mkdir(join(folder, name))
   const head = `import assert from 'node:assert/strict'\nimport { after, beforeEach, mock, test } from 'node:test'\n`
   const files = bodies.map(async (body, index) => {

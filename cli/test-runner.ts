@@ -1,4 +1,4 @@
-// Node's own test runner over several groups of files, one group after the other, told as one run by node's own reporter.
+// Runs groups of test files in sequence with Node's test runner, and reports them as a single run.
 import { once } from 'node:events'
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -11,7 +11,7 @@ import { messageOf } from '#runtime/message-of.ts'
 
 export interface TestGroup {
   readonly files: readonly string[]
-  /** So many files run at a time. */
+  /** Number of files that run concurrently. */
   readonly concurrency: number
   /** Run the files of each top-level folder in one process: loading modules costs more than most unit tests do. */
   readonly batched?: boolean
@@ -20,20 +20,20 @@ export interface TestGroup {
 }
 
 const shownSlowFiles = 10
-/** Of a longer reason, so many characters of its beginning and of its end: what a command says last tells why it ended. */
-const shownOfReason = 400
-/** Of a file of tests; the longest takes a third of it. One that hangs fails, and the others are run all the same. */
-const fileEndsWithinMs = 15 * 60_000
-/** What the runner says at the end of a group. */
+/** Characters kept at each end of a long failure message. The end matters because commands print their error last. */
+const reasonEdgeLength = 400
+/** Timeout per test file, about three times the duration of the slowest file. */
+const fileTimeoutMs = 15 * 60_000
+/** Matches the totals that the runner prints after each group. */
 const total = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/
 
 export interface RunnerOptions {
-  /** Ends the files that are run, and begins no other. */
+  /** Stops the running files and skips the rest. */
   readonly signal?: AbortSignal | undefined
   readonly fileLimitMs?: number
-  /** By which the worlds of these tests are known (test/rigs/world-name.ts). */
+  /** Run ID, included in the names of the test worlds (test/rigs/world-name.ts). */
   readonly run?: string
-  /** Removes what its files have handed on to each other. */
+  /** Cleans up the resources that the files of a group shared. */
   readonly afterGroup?: () => Promise<void>
 }
 
@@ -41,12 +41,14 @@ export interface RunnerOptions {
 export async function runTestGroups(
   groups: readonly TestGroup[],
   cwd: string,
-  { signal, fileLimitMs = fileEndsWithinMs, run = '0000', afterGroup = async () => {} }: RunnerOptions = {},
+  { signal, fileLimitMs = fileTimeoutMs, run = '0000', afterGroup = async () => {} }: RunnerOptions = {},
 ): Promise<boolean> {
   const outcome = { passed: true }
-  const told = Readable.from(eventsOf(groups, { cwd, signal, fileLimitMs, run, afterGroup }, outcome)).pipe(new spec())
-  told.pipe(process.stdout, { end: false })
-  await once(told, 'end')
+  const output = Readable.from(eventsOf(groups, { cwd, signal, fileLimitMs, run, afterGroup }, outcome)).pipe(
+    new spec(),
+  )
+  output.pipe(process.stdout, { end: false })
+  await once(output, 'end')
   return outcome.passed
 }
 
@@ -94,7 +96,7 @@ async function* eventsOf(
     }
     await afterGroup()
   }
-  // Near the totals, where somebody who sees the last lines alone finds it.
+  // Print failures next to the totals, so that they appear in the tail of a CI log.
   for (const each of [...failures, ...slowest(seconds)]) yield diagnostic(each)
   for (const [name, count] of totals) yield diagnostic(`${name} ${count}`)
 }
@@ -110,7 +112,7 @@ function writeBatches(files: readonly string[], target: string): Promise<readonl
   return Promise.all(batches)
 }
 
-/** One line: which test failed, and why; nothing for a suite, whose tests tell it. */
+/** Formats a test failure as one line. Skips suites, because their failed tests are reported individually. */
 function failure({ name, file, details }: Extract<TestEvent, { type: 'test:fail' }>['data'], cwd: string): string[] {
   const { cause, failureType } = details.error as Error & { failureType?: string }
   if (failureType === 'subtestsFailed') return []
@@ -119,8 +121,8 @@ function failure({ name, file, details }: Extract<TestEvent, { type: 'test:fail'
 }
 
 function shortened(reason: string): string {
-  if (reason.length <= 2 * shownOfReason) return reason
-  return `${reason.slice(0, shownOfReason)} [...] ${reason.slice(-shownOfReason)}`
+  if (reason.length <= 2 * reasonEdgeLength) return reason
+  return `${reason.slice(0, reasonEdgeLength)} [...] ${reason.slice(-reasonEdgeLength)}`
 }
 
 function slowest(seconds: ReadonlyMap<string, number>): readonly string[] {

@@ -1,11 +1,11 @@
-// The topology's options of `up`, as a runbook's `topology` block states them.
+// Command-line options that correspond to the `topology` block of a runbook.
 import { type Command, Option } from 'commander'
 import { patternNames } from '#protocol/patterns/patterns.ts'
 import { steeringNames } from '#protocol/steering.ts'
 import { commitModes, type Topology } from '#protocol/topology.ts'
-import { problemWords } from '#runbook/problems.ts'
-import { valueOf } from '#runbook/read-yaml.ts'
-import { checkTopology, loadTopology, type StatedTopology } from '#runbook/topology-file.ts'
+import { formatProblem } from '#runbook/problems.ts'
+import { parseValueOrText } from '#runbook/read-yaml.ts'
+import { checkTopology, loadTopology, type TopologySettings } from '#runbook/topology-file.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 
 export interface TopologyOptions {
@@ -22,49 +22,49 @@ const topologySetting = /^(?:topology\.)?([a-z-]+)=(.*)$/
 export function addTopologyOptions(command: Command): Command {
   return addTopologyFile(command)
     .addOption(patternOption())
-    .addOption(new Option('--commit <mode>', 'what confirms an acknowledged write').choices([...commitModes]))
-    .option('--home <region>', 'the region that is primary when all is well')
-    .addOption(new Option('--steering <way>', 'how clients find the write region').choices([...steeringNames]))
-    .option('--set <key=value>', 'any value of the topology, such as max-loss=2s (repeatable)', collect, [])
+    .addOption(new Option('--commit <mode>', 'commit mode').choices([...commitModes]))
+    .option('--home <region>', 'region that is normally primary')
+    .addOption(new Option('--steering <method>', 'how clients find the write region').choices([...steeringNames]))
+    .option('--set <key=value>', 'set a topology value, such as max-loss=2s (repeatable)', collectRepeatedOption, [])
 }
 
 export function patternOption(): Option {
-  return new Option('--pattern <name>', 'what standby regions run').choices(patternNames)
+  return new Option('--pattern <name>', 'disaster recovery pattern').choices(patternNames)
 }
 
 export function addTopologyFile(command: Command): Command {
-  return command.option('--topology <name>', 'the world: a shipped topology such as five-regions, or a YAML file')
+  return command.option('--topology <name>', 'built-in topology such as five-regions, or a YAML file')
 }
 
-export function collect(value: string, previous: readonly string[]): readonly string[] {
+export function collectRepeatedOption(value: string, previous: readonly string[]): readonly string[] {
   return [...previous, value]
 }
 
 /**
- * What the file states, then what the options do; not checked yet.
- * @throws EnvironmentError for a `--set` that is no setting
- * @throws RunbookInvalid for a file that can't be read, or is none
+ * Merges the topology file with the command-line options, which take precedence. Does not validate the result.
+ * @throws EnvironmentError if a `--set` is malformed
+ * @throws RunbookInvalid if the file cannot be read or parsed
  */
-export async function statedBy(options: TopologyOptions): Promise<StatedTopology> {
+export async function mergeTopologyOptions(options: TopologyOptions): Promise<TopologySettings> {
   const values: Record<string, unknown> =
     options.topology === undefined ? {} : { ...(await loadTopology(options.topology)) }
   for (const each of options.set) {
     const match = topologySetting.exec(each)
     if (match?.[1] === undefined)
       throw new EnvironmentError(
-        `--set: expected key=value with a key of the topology, such as max-loss=2s, saw ${JSON.stringify(each)}`,
+        `--set must be key=value with a topology key, such as max-loss=2s, not ${JSON.stringify(each)}`,
       )
-    values[match[1]] = valueOf(match[2] ?? '')
+    values[match[1]] = parseValueOrText(match[2] ?? '')
   }
   const { pattern, commit, home, steering } = options
-  return { ...values, ...Object.fromEntries(shortOptions({ pattern, commit, home, steering }, options.set)) }
+  return { ...values, ...Object.fromEntries(expandShorthandOptions({ pattern, commit, home, steering }, options.set)) }
 }
 
 /**
- * Those that are given of the options that are short for `--set topology.KEY=VALUE`.
- * @throws EnvironmentError where a `--set` gives the same key another value
+ * Returns [key, value] pairs for shorthand options such as `--commit`, which stand for `--set topology.KEY=VALUE`.
+ * @throws EnvironmentError if a `--set` assigns a different value to the same key
  */
-export function shortOptions(
+export function expandShorthandOptions(
   short: Readonly<Record<string, string | undefined>>,
   set: readonly string[],
 ): readonly (readonly [string, string])[] {
@@ -72,15 +72,15 @@ export function shortOptions(
     if (value === undefined) return []
     const other = set
       .map((each) => topologySetting.exec(each))
-      .find((match) => match?.[1] === key && valueOf(match[2] ?? '') !== value)
+      .find((match) => match?.[1] === key && parseValueOrText(match[2] ?? '') !== value)
     if (other === undefined) return [[key, value] as const]
-    throw new EnvironmentError(`expected one ${key}, saw --${key} ${value} and --set ${other?.[0]}: leave one out`)
+    throw new EnvironmentError(`--${key} ${value} conflicts with --set ${other?.[0]}; remove one of them`)
   })
 }
 
-/** @throws EnvironmentError that names the value, and what `statedBy` throws */
-export async function topologyFrom(options: TopologyOptions): Promise<Topology> {
-  const { topology, problems } = checkTopology(await statedBy(options))
-  if (topology === null) throw new EnvironmentError(problems.map(problemWords).join('; '))
+/** Builds and validates the topology. @throws EnvironmentError or RunbookInvalid if the options or file are invalid */
+export async function topologyFromOptions(options: TopologyOptions): Promise<Topology> {
+  const { topology, problems } = checkTopology(await mergeTopologyOptions(options))
+  if (topology === null) throw new EnvironmentError(problems.map(formatProblem).join('; '))
   return topology
 }

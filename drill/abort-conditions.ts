@@ -1,51 +1,51 @@
-// Abort conditions: whether a drill's clients see something that its runbook set a limit to. Pure.
+// Evaluates a runbook's abort conditions against the operations and events collected so far. Pure.
 import type { AbortConditions } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { toClientOperation, type ClientOperation } from '#measure/history.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { percentile } from '#measure/service.ts'
-import type { EndedSince, HangingIn } from './steadiness.ts'
+import type { CompletedOperationsQuery, PendingOperationCounter } from './steadiness.ts'
 
 export interface AbortView {
-  readonly endedSince: EndedSince
+  readonly endedSince: CompletedOperationsQuery
   readonly events: readonly TimelineEvent[]
-  /** Those whose operations are known. */
+  /** Client areas whose operations are up to date. */
   readonly areas: readonly Area[]
-  /** Whether these are all: else nobody can say that no write was acked. */
-  readonly isWhole: boolean
+  /** True if `areas` includes every area. `no-acks-for` cannot be evaluated otherwise. */
+  readonly isComplete: boolean
   /** When the load began. */
   readonly fromNs: bigint
-  /** All that had ended by then is known. */
+  /** Every operation that completed before this time has been collected. */
   readonly nowNs: bigint
   readonly epochBefore: number
-  /** What was sent so long ago has ended, or hangs. */
+  /** An operation that has not completed after this long counts as hanging. */
   readonly endsWithinMs: number
-  readonly hangingIn: HangingIn
+  readonly hangingIn: PendingOperationCounter
 }
 
-export interface Reached {
+export interface AbortTrigger {
   readonly condition: keyof AbortConditions
-  /** What was seen, and the limit. */
+  /** Describes the observed value and the limit. */
   readonly reason: string
 }
 
 /** @returns the first condition that is met, or null */
-export function reachedLimit(conditions: AbortConditions, view: AbortView): Reached | null {
+export function findAbortTrigger(conditions: AbortConditions, view: AbortView): AbortTrigger | null {
   const rate = conditions['success-rate']
   const { p99, epochs, 'no-acks-for': silenceMs } = conditions
   const reasons: readonly (readonly [keyof AbortConditions, string | null])[] = [
-    ['success-rate', rate === undefined ? null : lowRate(rate, view)],
-    ['p99', p99 === undefined ? null : slow(p99, view)],
-    ['no-acks-for', silenceMs === undefined ? null : silent(silenceMs, view)],
-    ['epochs', epochs === undefined ? null : manyEpochs(epochs, view)],
+    ['success-rate', rate === undefined ? null : checkSuccessRate(rate, view)],
+    ['p99', p99 === undefined ? null : checkLatency(p99, view)],
+    ['no-acks-for', silenceMs === undefined ? null : checkRecentAck(silenceMs, view)],
+    ['epochs', epochs === undefined ? null : checkEpochCount(epochs, view)],
   ]
   for (const [condition, reason] of reasons) if (reason !== null) return { condition, reason }
   return null
 }
 
-/** The conditions in words, as they stand in the runbook. */
-export function limitsOf(conditions: AbortConditions): readonly string[] {
+/** Formats each condition in runbook syntax. */
+export function describeAbortConditions(conditions: AbortConditions): readonly string[] {
   const { 'success-rate': rate, p99, epochs, 'no-acks-for': silenceMs } = conditions
   return [
     ...(rate === undefined ? [] : [`success-rate ${rate.text}`]),
@@ -55,23 +55,23 @@ export function limitsOf(conditions: AbortConditions): readonly string[] {
   ]
 }
 
-/** Times are in ms from now, so below 0. */
+/** Returns the operations that completed in the last `ms`. Their times are relative to now, and so negative. */
 function endedWithin({ endedSince, nowNs }: AbortView, ms: number): readonly ClientOperation[] {
   const sinceNs = nowNs - BigInt(Math.ceil(ms * 1e6))
   return endedSince(sinceNs).map((each) => toClientOperation(each, nowNs))
 }
 
-interface Recent {
+interface AreaWindow {
   readonly area: Area
-  /** Latencies of those that succeeded. */
+  /** Latencies of the successful operations. */
   readonly succeededMs: readonly number[]
-  /** Those that have ended, and those that hang. */
+  /** Number of operations, completed or hanging. */
   readonly all: number
   readonly hanging: number
 }
 
-/** The last whole span of `forMs` in which everything has taken `oldMs` or more, by area; none until the load has run for so long. */
-function recent(view: AbortView, forMs: number, oldMs: number): readonly Recent[] {
+/** Summarizes, per area, the window of `forMs` that ended `oldMs` ago. Empty until the load has run that long. */
+function recentWindows(view: AbortView, forMs: number, oldMs: number): readonly AreaWindow[] {
   const { nowNs, fromNs, areas } = view
   if (msSince(fromNs, nowNs) < forMs + oldMs) return []
   const before = (ms: number): bigint => nowNs - BigInt(Math.round(ms * 1e6))
@@ -89,47 +89,48 @@ function recent(view: AbortView, forMs: number, oldMs: number): readonly Recent[
   })
 }
 
-function hangingWords({ hanging }: Recent): string {
-  return hanging === 0 ? '' : `, ${hanging} have not ended`
+function describeHanging({ hanging }: AreaWindow): string {
+  return hanging === 0 ? '' : `, ${hanging} still pending`
 }
 
-function lowRate(
+function checkSuccessRate(
   { text, below, forMs }: { readonly text: string; readonly below: number; readonly forMs: number },
   view: AbortView,
 ): string | null {
-  for (const each of recent(view, forMs, view.endsWithinMs)) {
+  for (const each of recentWindows(view, forMs, view.endsWithinMs)) {
     const { area, succeededMs, all } = each
     if (all > 0 && succeededMs.length / all < below)
-      return `${area}: ${succeededMs.length} of ${all} operations succeeded in ${formatMs(forMs)}${hangingWords(each)} (limit ${text})`
+      return `${area}: ${succeededMs.length} of ${all} operations succeeded in ${formatMs(forMs)}${describeHanging(each)} (limit ${text})`
   }
   return null
 }
 
-function slow(
+function checkLatency(
   { text, aboveMs, forMs }: { readonly text: string; readonly aboveMs: number; readonly forMs: number },
   view: AbortView,
 ): string | null {
-  // What has not ended by then is slower than the limit.
-  for (const each of recent(view, forMs, Math.max(view.endsWithinMs, aboveMs))) {
+  // Use a window old enough that any pending operation has already exceeded the limit.
+  for (const each of recentWindows(view, forMs, Math.max(view.endsWithinMs, aboveMs))) {
     const { area, succeededMs, all, hanging } = each
     const hangingMs = Array.from({ length: hanging }, () => Number.POSITIVE_INFINITY)
     const p99 = percentile([...succeededMs, ...hangingMs], 0.99)
     if (all === 0 || (p99 !== null && p99 <= aboveMs)) continue
-    // Where nothing succeeded, nothing was fast enough.
-    const seen = succeededMs.length === 0 ? 'of nothing: no operation succeeded' : formatMs(p99)
-    const words = p99 === Number.POSITIVE_INFINITY && succeededMs.length > 0 ? `above ${formatMs(aboveMs)}` : seen
-    return `${area}: p99 ${words} in ${formatMs(forMs)}${hangingWords(each)} (limit ${text})`
+    // A window without a successful operation violates the limit.
+    const formattedP99 = succeededMs.length === 0 ? 'undefined (no operation succeeded)' : formatMs(p99)
+    const latency =
+      p99 === Number.POSITIVE_INFINITY && succeededMs.length > 0 ? `above ${formatMs(aboveMs)}` : formattedP99
+    return `${area}: p99 ${latency} in ${formatMs(forMs)}${describeHanging(each)} (limit ${text})`
   }
   return null
 }
 
-function silent(silenceMs: number, view: AbortView): string | null {
+function checkRecentAck(silenceMs: number, view: AbortView): string | null {
   const sinceLoadMs = msSince(view.fromNs, view.nowNs)
-  if (!view.isWhole || sinceLoadMs < silenceMs) return null
+  if (!view.isComplete || sinceLoadMs < silenceMs) return null
   if (endedWithin(view, silenceMs).some((each) => isAck(each) && each.doneMs > -silenceMs)) return null
-  // Only now is the last ack of matter, and so the whole list.
+  // Scan the full history only now, to report the time of the last ack.
   const sinceAckMs = endedWithin(view, sinceLoadMs).reduce(
-    (least, each) => (isAck(each) ? Math.min(least, -each.doneMs) : least),
+    (min, each) => (isAck(each) ? Math.min(min, -each.doneMs) : min),
     sinceLoadMs,
   )
   return `no write was acked for ${formatMs(sinceAckMs)} (limit ${formatMs(silenceMs)})`
@@ -139,13 +140,13 @@ function isAck({ kind, outcome }: ClientOperation): boolean {
   return kind === 'write' && outcome === 'ok'
 }
 
-function manyEpochs(most: number, view: AbortView): string | null {
+function checkEpochCount(maxEpochs: number, view: AbortView): string | null {
   const taken = new Set(
     view.events.flatMap(({ kind, epoch }) =>
       kind === 'epoch-taken' && epoch !== undefined && epoch > view.epochBefore ? [epoch] : [],
     ),
   )
-  return taken.size > most ? `${taken.size} epochs were taken (limit > ${most})` : null
+  return taken.size > maxEpochs ? `${taken.size} epochs were taken (limit > ${maxEpochs})` : null
 }
 
 function msSince(fromNs: bigint, nowNs: bigint): number {

@@ -1,34 +1,33 @@
-// Looks all the time, beside a runbook's steps, at its abort conditions and at whether its clients can be heard; ends the method once
-// one is met, or nothing can be measured any more.
+// Runs alongside a runbook's steps. Aborts the method when an abort condition is met or all clients stop responding.
 import timers from 'node:timers/promises'
 import type { Check } from '#protocol/journal.ts'
 import type { AbortConditions } from '#protocol/runbook.ts'
-import { limitsOf, reachedLimit, type AbortView, type Reached } from './abort-conditions.ts'
+import { describeAbortConditions, findAbortTrigger, type AbortView, type AbortTrigger } from './abort-conditions.ts'
 import { formatMs } from '#runbook/objectives.ts'
 
-const lookEveryMs = 500
-/** A watch that can't see says nothing; a pause as short as this says nothing. */
-const longestBlindMs = 10_000
-/** Looks in a row at which no client is heard. Counted, not timed: after a pause of this process all are heard again at once. */
-const mostDeafLooks = 20
+const pollIntervalMs = 500
+/** The check is `unknown` if the conditions could not be evaluated for longer than this. */
+const maxBlindMs = 10_000
+/** Limit on consecutive polls without a client response. A time limit would also fire when this process is paused. */
+const maxSilentPolls = 20
 
 export interface AbortWatchOptions {
-  /** Whose load it is, before a reason: ` of stock`; empty where there is one data set. */
+  /** Names the data set in messages, e.g. ` of stock`. Empty if there is only one. */
   readonly of?: string
   readonly conditions: AbortConditions | undefined
-  /** What is known now. @throws Error if the world can't be asked */
+  /** Returns the data collected so far. @throws Error if the world is unreachable */
   readonly view: () => Promise<AbortView>
-  /** Whether any client has told its operations lately. */
-  readonly hearsClients: () => boolean
-  /** Told once, before the method is ended. */
-  readonly reached: (reached: Reached) => Promise<unknown>
+  /** Whether any client has reported its operations recently. */
+  readonly hasResponsiveClient: () => boolean
+  /** Called once, before the method is aborted. */
+  readonly reached: (reached: AbortTrigger) => Promise<unknown>
 }
 
 export class AbortWatch {
   readonly #options: AbortWatchOptions
   readonly #aborting = new AbortController()
   readonly #stopping = new AbortController()
-  #reached: Reached | null = null
+  #reached: AbortTrigger | null = null
   #running: Promise<void> = Promise.resolve()
   #blindMs = 0
   #started = false
@@ -37,7 +36,7 @@ export class AbortWatch {
     this.#options = options
   }
 
-  /** Aborted with the reason once a condition is met, or no client is heard any more. */
+  /** Aborted when a condition is met or all clients have stopped responding. */
   get signal(): AbortSignal {
     return this.#aborting.signal
   }
@@ -52,39 +51,42 @@ export class AbortWatch {
     await this.#running
   }
 
-  /** None without conditions, and none of a method that never began. */
+  /** Returns no check if the runbook has no abort conditions or the method never started. */
   checks(): readonly Check[] {
     const { conditions } = this.#options
     if (conditions === undefined || !this.#started) return []
     const name = 'abort condition'
     if (this.#reached !== null)
       return [{ name, status: 'fail', reason: `${this.#reached.condition}: ${this.#reached.reason}` }]
-    if (this.#blindMs > longestBlindMs)
-      return [{ name, status: 'unknown', reason: `nobody could look for ${formatMs(this.#blindMs)}` }]
-    return [{ name, status: 'pass', reason: `none of these was met: ${limitsOf(conditions).join('; ')}` }]
+    if (this.#blindMs > maxBlindMs)
+      return [
+        { name, status: 'unknown', reason: `the conditions could not be evaluated for ${formatMs(this.#blindMs)}` },
+      ]
+    return [
+      { name, status: 'pass', reason: `none of these was met: ${describeAbortConditions(conditions).join('; ')}` },
+    ]
   }
 
   async #watch(): Promise<void> {
-    const { conditions, hearsClients } = this.#options
+    const { conditions, hasResponsiveClient } = this.#options
     const { signal } = this.#stopping
-    let sawAtMs = performance.now()
-    let deafLooks = 0
+    let evaluatedAtMs = performance.now()
+    let silentPolls = 0
     while (!signal.aborted) {
-      deafLooks = hearsClients() ? 0 : deafLooks + 1
-      if (deafLooks >= mostDeafLooks)
-        return this.#aborting.abort(new Error('no client answers any more: nothing can be measured'))
-      // Null: the world does not say.
+      silentPolls = hasResponsiveClient() ? 0 : silentPolls + 1
+      if (silentPolls >= maxSilentPolls)
+        return this.#aborting.abort(new Error('all clients stopped responding, so nothing can be measured'))
       const view = conditions === undefined ? null : await this.#options.view().catch(() => null)
-      const reached = conditions === undefined || view === null ? null : reachedLimit(conditions, view)
+      const reached = conditions === undefined || view === null ? null : findAbortTrigger(conditions, view)
       if (reached !== null) return this.#abort(reached)
-      // From one look to the next, too: this process may have stood still.
-      this.#blindMs = Math.max(this.#blindMs, performance.now() - sawAtMs)
-      if (view?.isWhole === true) sawAtMs = performance.now()
-      await timers.setTimeout(lookEveryMs, undefined, { signal }).catch(() => {})
+      // Include the time between polls, because this process may have been paused.
+      this.#blindMs = Math.max(this.#blindMs, performance.now() - evaluatedAtMs)
+      if (view?.isComplete === true) evaluatedAtMs = performance.now()
+      await timers.setTimeout(pollIntervalMs, undefined, { signal }).catch(() => {})
     }
   }
 
-  async #abort(reached: Reached): Promise<void> {
+  async #abort(reached: AbortTrigger): Promise<void> {
     if (this.#stopping.signal.aborted) return
     this.#reached = reached
     await this.#options.reached(reached).catch(() => {})

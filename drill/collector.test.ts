@@ -1,4 +1,4 @@
-// The collector over a world in memory: pollers and callers at once, a controller that is deaf, a load that ends, a gateway that goes.
+// Tests the collector against an in-memory world.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import http from 'node:http'
@@ -9,21 +9,21 @@ import type { Operation } from '#protocol/operation.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { plannedBefore } from '#runtime/arrivals.ts'
-import { connectionsBy } from '#runtime/http.ts'
+import { countArrivalsBefore } from '#runtime/arrivals.ts'
+import { createPoolWithConnector } from '#runtime/http.ts'
 import { Collector } from './collector.ts'
 import { FakeClient, fakePlan } from '#test/fixtures/fake-client.ts'
 
 interface Rig {
   readonly client: FakeClient
   readonly collector: Collector
-  /** As they stand in ops.ndjson, and in the timeline. */
+  /** Sequence numbers written to ops.ndjson. */
   readonly written: number[]
-  readonly told: string[]
+  readonly logged: string[]
   readonly world: RunningWorld
 }
 
-/** Every host but one controller answers. */
+/** Creates a world in which controller.b does not respond. */
 async function createRig(context: TestContext): Promise<Rig> {
   const client = new FakeClient()
   const answer = async ({ url = '' }: http.IncomingMessage, response: http.ServerResponse): Promise<void> => {
@@ -38,12 +38,12 @@ async function createRig(context: TestContext): Promise<Rig> {
   context.after(() => server.close())
   const { port } = server.address() as AddressInfo
   const fake = createFakeWorld()
-  for (const host of ['controller.a', 'controller.c', 'postgres.a']) fake.answers.set(host, [{ next: 0, events: [] }])
+  for (const host of ['controller.a', 'controller.c', 'postgres.a']) fake.responses.set(host, [{ next: 0, events: [] }])
   const world: RunningWorld = {
     ...fake,
     gateway: {
       ...fake.gateway,
-      tunnels: connectionsBy(() => Promise.resolve(connect(port, '127.0.0.1')), 4),
+      tunnels: createPoolWithConnector(() => Promise.resolve(connect(port, '127.0.0.1')), 4),
       control: async (host, call) => {
         if (host !== 'client.na') return fake.gateway.control(host, call)
         if (call.method === 'POST')
@@ -53,20 +53,20 @@ async function createRig(context: TestContext): Promise<Rig> {
     },
   }
   const written: number[] = []
-  const told: string[] = []
+  const logged: string[] = []
   const files = {
-    timeline: ({ kind, reason }: { kind: string; reason: string }) => void told.push(`${kind}: ${reason}`),
+    timeline: ({ kind, reason }: { kind: string; reason: string }) => void logged.push(`${kind}: ${reason}`),
     operations: (batch: readonly Operation[]) => void written.push(...batch.map(({ seq }) => seq)),
     sample: () => {},
   }
   const collector = new Collector(world, [na], files, { operations: 300, events: 300 })
-  return { client, collector, written, told, world }
+  return { client, collector, written, logged, world }
 }
 
 const untilNs = 2_000_000_000n
-const planned = plannedBefore(standardLayout, fakePlan, na, untilNs)
+const planned = countArrivalsBefore(standardLayout, fakePlan, na, untilNs)
 
-void test('pollers and steps that read at once: each operation is written once and held once', async (context) => {
+void test('records each operation once despite concurrent reads', async (context) => {
   const { client, collector, written } = await createRig(context)
   collector.start(0n)
   collector.loadBegins(fakePlan)
@@ -85,11 +85,11 @@ void test('pollers and steps that read at once: each operation is written once a
     written,
   )
   assert.equal(client.endedAtNs, untilNs)
-  assert.equal(client.mostAtOnce, 1)
+  assert.equal(client.maxConcurrentFetches, 1)
 })
 
-void test('a client that was restarted is told when it is seen, and what is missing at the end; a deaf controller too', async (context) => {
-  const { client, collector, told } = await createRig(context)
+void test('reports a restarted client, its missing operations and an unresponsive controller', async (context) => {
+  const { client, collector, logged } = await createRig(context)
   collector.start(0n)
   collector.loadBegins(fakePlan)
   client.end(0, 1, 2)
@@ -100,11 +100,13 @@ void test('a client that was restarted is told when it is seen, and what is miss
   const why = 'client.na was restarted 1.50 s into the load'
   const reason = `${why}: operations 3 to ${planned - 1} were never collected`
   assert.deepEqual(loads[na], { planned, sent: null, reason })
-  assert.deepEqual(told, [`client-lost: ${why}`])
-  assert.deepEqual(collector.unheard, ['controller.b does not answer (controller.b of the fake world does not answer)'])
+  assert.deepEqual(logged, [`client-lost: ${why}`])
+  assert.deepEqual(collector.unheard, [
+    'controller.b is not responding (controller.b of the fake world does not answer)',
+  ])
 })
 
-void test('without a gateway notes have the time of the harness, and say how far it may be off', async (context) => {
+void test('estimates event times with an error bound when the gateway is unreachable', async (context) => {
   const { collector, world } = await createRig(context)
   const beforeNs = await collector.note('first', 'while it answers')
   world.gateway.wan = () => Promise.reject(new Error('connect ECONNREFUSED'))

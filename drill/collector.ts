@@ -1,7 +1,7 @@
-// Gathers a drill's timeline, operations and samples while it runs: polls controllers, agents and clients, and keeps what the
-// harness says. In the end it says what it could not have.
+// Collects a drill's events, operations and samples by polling the controllers, agents and clients. Also records the
+// harness's own events, and reports any data that could not be collected.
 import { z } from 'zod'
-import { servicesCalled } from '#protocol/layout.ts'
+import { serviceInstances } from '#protocol/layout.ts'
 import { exportedTail, type ExportedTail } from '#protocol/agent.ts'
 import type { LoadPlan, Operation } from '#protocol/operation.ts'
 import type { Sample } from '#protocol/sample.ts'
@@ -9,13 +9,13 @@ import type { Area, Region } from '#protocol/sites.ts'
 import { eventsReply, type TimelineEvent } from '#protocol/timeline.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { clockNs } from '#world/view/wan-calls.ts'
-import { plannedBefore } from '#runtime/arrivals.ts'
+import { countArrivalsBefore } from '#runtime/arrivals.ts'
 import { CpuWaitReader } from './cpu-wait-reader.ts'
 import { EventReader } from './event-reader.ts'
 import type { DrillLines } from '#measure/record/drill-folder.ts'
 import { clientOf } from './load.ts'
 import { MachineLoad } from './machine-load.ts'
-import { inOrderOfTime } from '#measure/history.ts'
+import { sortByTime } from '#measure/history.ts'
 import type { AreaLoad } from '#measure/record/record.ts'
 import { OperationReader } from './operation-reader.ts'
 import { pollEvery } from '#runtime/poll.ts'
@@ -31,8 +31,8 @@ const clockMs = 10_000
 /** Processes keep their own history, so this period does not affect the resolution. */
 const cpuWaitMs = 10_000
 const exportTimeoutMs = 3000
-/** At the end, for whoever does not answer, or answers no more. */
-const patienceMs = { operations: 30_000, events: 10_000 }
+/** How long `finish` retries a host that does not respond. */
+const finishTimeoutsMs = { operations: 30_000, events: 10_000 }
 
 export type AreaLoads = Readonly<Record<Area, AreaLoad>>
 
@@ -40,7 +40,7 @@ export class Collector {
   readonly clock: WorldClock
   readonly #world: RunningWorld
   readonly #files: DrillLines
-  readonly #patienceMs: typeof patienceMs
+  readonly #patienceMs: typeof finishTimeoutsMs
   readonly #events = new Map<string, TimelineEvent>()
   readonly #operations: Operation[] = []
   readonly #samples: Sample[] = []
@@ -57,7 +57,7 @@ export class Collector {
   #running: Promise<unknown> = Promise.resolve()
   #others: readonly Collector[] = []
 
-  constructor(world: RunningWorld, areas: readonly Area[], files: DrillLines, patience = patienceMs) {
+  constructor(world: RunningWorld, areas: readonly Area[], files: DrillLines, patience = finishTimeoutsMs) {
     this.#world = world
     this.#cpuWait = new CpuWaitReader(world)
     this.#files = files
@@ -72,8 +72,8 @@ export class Collector {
    */
   start(sinceNs: bigint, hasAbortConditions = false): void {
     this.#sinceNs = sinceNs
-    const telling = servicesCalled(this.#world.topology, ['controller', 'postgres'])
-    const hosts = telling.map(({ service, site }) => `${service}.${site}`)
+    const eventSources = serviceInstances(this.#world.topology, ['controller', 'postgres'])
+    const hosts = eventSources.map(({ service, site }) => `${service}.${site}`)
     this.#eventReaders = new Map(hosts.map((host) => [host, this.#eventReaderOf(host)]))
     this.#machine.start()
     const { signal } = this.#stopping
@@ -81,7 +81,7 @@ export class Collector {
     for (const reader of this.#eventReaders.values()) void pollEvery(pollMs, () => reader.poll(), signal)
     this.#running = Promise.all([
       ...[...this.#readers.values()].map(({ read }) => pollEvery(hasAbortConditions ? pollMs : recordMs, read, signal)),
-      pollEvery(clockMs, () => this.clock.ask(), signal),
+      pollEvery(clockMs, () => this.clock.query(), signal),
       pollEvery(sampleMs, () => this.#sample(), signal),
       this.#eachExport((key) => {
         this.#oldExports.add(key)
@@ -91,20 +91,20 @@ export class Collector {
     ])
   }
 
-  /** What the harness itself does is told to these as well: they collect for other data sets of the same drill. */
-  tellAlso(others: readonly Collector[]): void {
+  /** Copies harness events to the collectors of the drill's other data sets. */
+  shareEventsWith(others: readonly Collector[]): void {
     this.#others = others
   }
 
-  /** From now on the clients' operations of this load are taken. */
+  /** Starts collecting the operations of `plan`. */
   loadBegins(plan: LoadPlan): void {
     for (const reader of this.#readers.values()) reader.begin(plan)
   }
 
   /**
-   * Ends the load, if there is one, so that no arrival intended at `untilNs` or later belongs to it; takes what is left to be read, and
-   * ends the polling. Whoever does not answer is asked again for a while.
-   * @returns what the load of each area was to be, and why its operations could not all be had
+   * Stops the load, if any, at `untilNs` (exclusive), reads the remaining data and stops polling. Unresponsive hosts
+   * are retried until a timeout.
+   * @returns per area, the planned and sent operation counts, and the reason if any operations are missing
    */
   async finish(end: { readonly plan: LoadPlan; readonly untilNs: bigint } | null): Promise<AreaLoads> {
     const loads = end === null ? {} : await this.#finishLoad(end.plan, end.untilNs)
@@ -128,23 +128,26 @@ export class Collector {
     const giveUpAtMs = performance.now() + plan.timeoutMs + this.#patienceMs.operations
     const loads = await Promise.all(
       [...this.#readers].map(async ([area, reader]) => {
-        const planned = (): number => plannedBefore(this.#world.topology, plan, area, untilNs)
+        const planned = (): number => countArrivalsBefore(this.#world.topology, plan, area, untilNs)
         return [area, await reader.finish({ untilNs, planned, giveUpAtMs })] as const
       }),
     )
     for (const [area, reader] of this.#readers)
       if (reader.repeated > 0)
-        await this.#say('repeated', `client.${area} gave ${reader.repeated} operations twice; each was taken once`)
+        await this.#tryNote(
+          'repeated',
+          `client.${area} reported ${reader.repeated} operations twice; the duplicates were ignored`,
+        )
     return Object.fromEntries(loads)
   }
 
-  /** Takes all that clients, controllers and agents have seen before the call. */
+  /** Fetches everything that clients, controllers and agents recorded before this call. */
   async catchUp(): Promise<void> {
     const readers = [...this.#readers.values(), ...this.#eventReaders.values()]
     await Promise.all(readers.map((reader) => reader.read().catch(() => {})))
   }
 
-  /** What the harness itself did. Without a WAN the time is the harness's own, and says so. */
+  /** Records a harness event. If the WAN's clock is unreachable, the time is an estimate with an error bound. */
   async note(kind: string, reason: string, detail: Record<string, unknown> = {}, atNs?: bigint): Promise<bigint> {
     const { atNs: whenNs, errorNs } = atNs === undefined ? await this.clock.now() : { atNs, errorNs: 0n }
     const about = errorNs === 0n ? {} : { giveOrTakeMs: Number(errorNs) / 1e6 }
@@ -160,8 +163,8 @@ export class Collector {
     return whenNs
   }
 
-  async #say(kind: string, reason: string): Promise<void> {
-    // Without any clock there is no place for it in the timeline.
+  async #tryNote(kind: string, reason: string): Promise<void> {
+    // The event is dropped if no timestamp is available.
     await this.note(kind, reason).catch(() => {})
   }
 
@@ -169,34 +172,34 @@ export class Collector {
     return this.#operations
   }
 
-  /** Those that ended at `ns` or later, area by area. */
+  /** Returns the operations that completed at or after `ns`, ordered by area. */
   endedSince(ns: bigint): readonly Operation[] {
     return [...this.#readers.values()].flatMap((reader) => reader.endedSince(ns))
   }
 
-  /** How many operations of an area hang that were intended in a span. */
+  /** Counts an area's hanging operations that were scheduled in the given interval. */
   hangingIn(area: Area, fromNs: bigint, untilNs: bigint): number {
     return this.#readers.get(area)?.hangingIn(fromNs, untilNs) ?? 0
   }
 
-  /** Since when the operations of these areas may have ended and not be taken yet, ms ago. */
+  /** Time since the least recently read of `areas` was last up to date. */
   readAgoMs(areas: readonly Area[]): number {
     const nowMs = performance.now()
     return Math.max(0, ...areas.map((area) => nowMs - (this.#readers.get(area)?.readAtMs ?? nowMs)))
   }
 
-  /** The areas all of whose operations are taken that had ended so long ago. */
+  /** Returns the areas that were up to date within the last `agoMs`. */
   areasRead(agoMs: number): readonly Area[] {
     const sinceMs = performance.now() - agoMs
     return [...this.#readers].flatMap(([area, { readAtMs }]) => (readAtMs >= sinceMs ? [area] : []))
   }
 
   get events(): readonly TimelineEvent[] {
-    this.#inOrder ??= inOrderOfTime([...this.#events.values()])
+    this.#inOrder ??= sortByTime([...this.#events.values()])
     return this.#inOrder
   }
 
-  /** Controllers whose events could not be read to the end, and why. Known after `finish`. */
+  /** One message for each controller whose events are incomplete. Set by `finish`. */
   get unheard(): readonly string[] {
     return this.#unheard
   }
@@ -205,7 +208,7 @@ export class Collector {
     return this.#samples
   }
 
-  /** What rewinds have thrown away since the drill began, from every agent that answers. */
+  /** Returns the WAL tails that rewinds have discarded during this drill. Skips unresponsive agents. */
   async exports(): Promise<readonly ExportedTail[]> {
     const tails: ExportedTail[] = []
     await this.#eachExport(async (key, region, name) => {
@@ -217,14 +220,14 @@ export class Collector {
     return tails.toSorted((left, right) => (left.name < right.name ? -1 : 1))
   }
 
-  async #eachExport(look: (key: string, region: Region, name: string) => Promise<void>): Promise<void> {
+  async #eachExport(visit: (key: string, region: Region, name: string) => Promise<void>): Promise<void> {
     const reply = z.object({ exports: z.array(z.string()) })
     const call = { method: 'GET', path: '/exports', reply, timeoutMs: exportTimeoutMs } as const
-    const ofRegion = async (region: Region): Promise<void> => {
+    const visitRegion = async (region: Region): Promise<void> => {
       const { exports } = await this.#world.gateway.control(`postgres.${region}`, call)
-      for (const name of exports) await look(`${region}/${name}`, region, name)
+      for (const name of exports) await visit(`${region}/${name}`, region, name)
     }
-    await Promise.all(this.#world.dataSet.replicas.map((region) => ofRegion(region).catch(() => {})))
+    await Promise.all(this.#world.dataSet.replicas.map((region) => visitRegion(region).catch(() => {})))
   }
 
   async #sample(): Promise<void> {
@@ -240,12 +243,12 @@ export class Collector {
       layout: this.#world.topology,
       area,
       client: clientOf(this.#world, area),
-      gateway: () => this.clock.ask(),
+      gateway: () => this.clock.query(),
       keep: (batch) => {
         for (const each of batch) this.#operations.push(each)
         this.#files.operations(batch)
       },
-      lost: (why) => void this.#say('client-lost', why),
+      lost: (why) => void this.#tryNote('client-lost', why),
     })
   }
 

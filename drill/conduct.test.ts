@@ -1,4 +1,4 @@
-// A drill's part under load on a world in memory: however the method ends, the rollback runs, faults are healed, the load ends.
+// Tests, on an in-memory world, that rollback and cleanup run however the method ends.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
@@ -10,16 +10,16 @@ import { na } from '#test/fixtures/layouts.ts'
 import { clockNs } from '#world/view/wan-calls.ts'
 import { liveFolder } from '#world/host/world-files.ts'
 import { Collector } from './collector.ts'
-import { conduct, type Conduct } from './conduct.ts'
+import { executeDrill, type ExecutionResult } from './conduct.ts'
 import { LiveDrillFile } from './live-drill.ts'
-import { Steps } from './steps.ts'
+import { StepRunner } from './steps.ts'
 import { AbortWatch } from './abort-watch.ts'
 
 const name = `test-conduct-${randomBytes(3).toString('hex')}`
 after(() => rm(liveFolder(name), { recursive: true, force: true }))
 
-/** Keeps nothing but what the harness says itself. */
-class DeafCollector extends Collector {
+/** Records only harness events. */
+class StubCollector extends Collector {
   readonly received: TimelineEvent[] = []
 
   ended: Parameters<Collector['finish']>[0] = null
@@ -28,10 +28,10 @@ class DeafCollector extends Collector {
     return Promise.resolve()
   }
 
-  override async finish(end: DeafCollector['ended']): ReturnType<Collector['finish']> {
+  override async finish(end: StubCollector['ended']): ReturnType<Collector['finish']> {
     this.ended = end
     return {
-      [na]: { planned: 7, sent: null, reason: 'client.na does not answer: operations 1 to 6 were never collected' },
+      [na]: { planned: 7, sent: null, reason: 'client.na is not responding: operations 1 to 6 were never collected' },
     }
   }
 
@@ -41,63 +41,63 @@ class DeafCollector extends Collector {
   }
 }
 
-interface Ended extends Conduct {
-  readonly load: Conduct['loads'][number]
+interface Ended extends ExecutionResult {
+  readonly load: ExecutionResult['loads'][number]
   readonly world: FakeWorld
-  readonly steps: Steps
-  readonly told: DeafCollector['ended']
+  readonly steps: StepRunner
+  readonly loadEnd: StubCollector['ended']
   readonly received: readonly string[]
 }
 
 async function run(
-  words: Record<string, unknown>,
+  fields: Record<string, unknown>,
   signal = new AbortController().signal,
   spoil: (world: FakeWorld) => void = () => {},
   lost?: AbortSignal,
 ): Promise<Ended> {
-  const book = runbook.parse({
+  const testRunbook = runbook.parse({
     title: 'A drill',
     load: { rate: '10/s', from: ['na'] },
     'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },
-    ...words,
+    ...fields,
   })
   const fake = createFakeWorld()
   spoil(fake)
-  fake.answers.set('client.na', [{ running: true, planned: 0, inFlight: 0, done: 0 }])
+  fake.responses.set('client.na', [{ running: true, planned: 0, inFlight: 0, done: 0 }])
   const world = fake
-  const collector = new DeafCollector(world, [na], { timeline: () => {}, operations: () => {}, sample: () => {} })
+  const collector = new StubCollector(world, [na], { timeline: () => {}, operations: () => {}, sample: () => {} })
   const live = new LiveDrillFile({
     world: name,
     drill: 'drill',
     folder: '/drills/drill',
     runbookName: 'a-drill',
-    runbook: book,
+    runbook: testRunbook,
     startedAt: '2026-01-01T00:00:00.000Z',
   })
   await live.open()
   const load = { beganNs: 0n }
   const abortWatch = new AbortWatch({
-    conditions: book['abort-when'],
+    conditions: testRunbook['abort-when'],
     view: async () => ({
       endedSince: () => [],
       events: [],
-      areas: book.load.from,
-      isWhole: true,
+      areas: testRunbook.load.from,
+      isComplete: true,
       fromNs: 0n,
       nowNs: await clockNs(world),
       epochBefore: 0,
       endsWithinMs: 1000,
       hangingIn: () => 0,
     }),
-    hearsClients: () => true,
+    hasResponsiveClient: () => true,
     reached: ({ reason }) => collector.note('aborted', reason),
   })
   const progress = {
     step: <Result>(_title: string, work: (note: (text: string) => void) => Promise<Result>) => work(() => {}),
   }
-  const steps = new Steps({
+  const steps = new StepRunner({
     world,
-    runbook: book,
+    runbook: testRunbook,
     drill: 'drill',
     epochBefore: 0,
     others: [],
@@ -107,9 +107,9 @@ async function run(
     signal: AbortSignal.any([signal, abortWatch.signal]),
     watcher: live,
   })
-  const options = { loaded: { runbook: book }, progress, seed: 1, lost }
-  const lane = { world, runbook: book, collector, abortWatch, load }
-  const ended = await conduct({ options, drill: 'drill', lanes: [lane], steps, live })
+  const options = { loaded: { runbook: testRunbook }, progress, seed: 1, lost }
+  const lane = { world, runbook: testRunbook, collector, abortWatch, load }
+  const ended = await executeDrill({ options, drill: 'drill', lanes: [lane], steps, live })
   await live.close(null, ended.interruption)
   return {
     ...ended,
@@ -117,29 +117,29 @@ async function run(
     checks: [...(ended.abortChecks[0] ?? []), ...ended.checks],
     world: fake,
     steps,
-    told: collector.ended,
+    loadEnd: collector.ended,
     received: collector.received.map(({ kind, reason }) => `${kind}: ${reason}`),
   }
 }
 
 const rollback = [{ hold: '1ms' }]
-const rolledBack = { name: 'rollback', status: 'pass', reason: 'all 1 steps were done' }
-const watched = { name: 'nothing from outside', status: 'pass', reason: 'nobody else did anything to the world' }
+const rolledBack = { name: 'rollback', status: 'pass', reason: 'all 1 steps completed' }
+const watched = { name: 'nothing from outside', status: 'pass', reason: 'no external interference was detected' }
 
-void test('after success the rollback runs, and nothing is told that was not', async () => {
-  const { interruption, checks, steps, load, told } = await run({ method: [{ hold: '1ms' }], rollback })
+void test('runs the rollback after a successful method and reports no interruption', async () => {
+  const { interruption, checks, steps, load, loadEnd } = await run({ method: [{ hold: '1ms' }], rollback })
   assert.equal(interruption, null)
   assert.deepEqual(checks, [rolledBack, watched])
   assert.deepEqual(
     steps.taken.map(({ at }) => at),
     ['method[0]', 'rollback[0]'],
   )
-  assert.equal(load?.fromNs, BigInt(told?.plan.startNs ?? 0))
-  assert.equal(load.toNs, told?.untilNs)
+  assert.equal(load?.fromNs, BigInt(loadEnd?.plan.startNs ?? 0))
+  assert.equal(load.toNs, loadEnd?.untilNs)
   assert.equal(load.areas[na]?.planned, 7)
 })
 
-void test('an abort condition ends a hold, is named in the timeline, and is a failed check; the rollback runs', async () => {
+void test('an abort condition interrupts a hold, is recorded, fails its check and triggers the rollback', async () => {
   const { interruption, checks, received, steps } = await run({
     method: [{ hold: '60s' }, { hold: '1ms' }],
     'abort-when': { 'no-acks-for': '1s' },
@@ -164,7 +164,7 @@ void test('an abort condition ends a hold, is named in the timeline, and is a fa
   )
 })
 
-void test('after Ctrl-C and after a no the rollback runs too; its own failure is a failed check', async () => {
+void test('runs the rollback after Ctrl-C or a denied approval, and reports its failure as a check', async () => {
   const interrupting = new AbortController()
   setTimeout(() => interrupting.abort(new Error('interrupted by SIGINT')), 20)
   const interrupted = await run({ method: [{ hold: '60s' }], rollback }, interrupting.signal)
@@ -179,42 +179,42 @@ void test('after Ctrl-C and after a no the rollback runs too; its own failure is
   assert.equal(refused.steps.taken.at(-1)?.at, 'rollback[1]')
 })
 
-/** It says when the load and the first step begin, and nothing after. */
+/** Makes the WAN stop responding once the first step has started. */
 function silenceTheWan({ gateway }: FakeWorld): void {
-  const asked = { ...gateway }
+  const original = { ...gateway }
   let answers = Number.NEGATIVE_INFINITY
   gateway.control = (...call) => {
     answers = 0
-    return asked.control(...call)
+    return original.control(...call)
   }
-  gateway.wan = (call) => ((answers += 1) > 1 ? Promise.reject(new Error('connect ECONNREFUSED')) : asked.wan(call))
+  gateway.wan = (call) => ((answers += 1) > 1 ? Promise.reject(new Error('connect ECONNREFUSED')) : original.wan(call))
 }
 
-void test('a load that outlives the WAN ends when it ended, by the clock of the harness, and the timeline says so', async () => {
+void test("times the end of the load by the harness's clock if the WAN is lost, and records that", async () => {
   const { load, received } = await run({ method: [{ hold: '60ms' }] }, undefined, silenceTheWan)
   // The load begins 300 ms after the first answer, and ends 500 ms after the hold.
   assert.ok(load !== null && load.toNs - load.fromNs > 255_000_000n, `${load?.fromNs} to ${load?.toNs}`)
-  assert.match(received.join('\n'), /clock-lost: the gateway is gone/)
+  assert.match(received.join('\n'), /clock-lost: the gateway is unreachable/)
 })
 
-void test('a rollback that fails while the WAN is silent says nothing of the world: unknown', async () => {
+void test('the rollback check is unknown if it fails while the WAN is unreachable', async () => {
   const unmet = [{ 'wait-for': { event: 'home-primary', within: '1ms' } }]
   const { checks } = await run({ method: [{ hold: '60ms' }], rollback: unmet }, undefined, silenceTheWan)
   assert.equal(checks[0]?.status, 'unknown')
-  assert.match(checks[0].reason, /home-primary: .* \(the WAN did not answer either\)$/)
+  assert.match(checks[0].reason, /home-primary: .* \(the WAN did not respond either\)$/)
 })
 
-void test('of a world that somebody else has by now nothing is rolled back, and no load is ended', async () => {
+void test('neither rolls back nor stops the load after losing the lock', async () => {
   const lost = new AbortController()
-  const { interruption, checks, steps, told, load } = await run(
+  const { interruption, checks, steps, loadEnd, load } = await run(
     { method: [{ hold: '60s' }], rollback },
     lost.signal,
     (world) => {
-      const asked = { ...world.gateway }
+      const original = { ...world.gateway }
       world.gateway.control = (...call) => {
-        // Once the load has been begun.
+        // The first control call starts the load.
         setTimeout(() => lost.abort(new Error('world default was taken over by somebody')), 20)
-        return asked.control(...call)
+        return original.control(...call)
       }
     },
     lost.signal,
@@ -225,7 +225,7 @@ void test('of a world that somebody else has by now nothing is rolled back, and 
     steps.taken.map(({ at }) => at),
     ['method[0]'],
   )
-  assert.equal(told, null)
-  assert.equal(load?.areas[na]?.reason, 'somebody else has the world')
-  assert.notEqual((await run({ method: [{ hold: '1ms' }] })).told, null)
+  assert.equal(loadEnd, null)
+  assert.equal(load?.areas[na]?.reason, 'another command has locked the world')
+  assert.notEqual((await run({ method: [{ hold: '1ms' }] })).loadEnd, null)
 })

@@ -1,6 +1,6 @@
 // Fetches the run-queue delay that the processes on the request and failover paths have recorded.
 import { cpuWaitIntervals, type CpuWaitInterval } from '#protocol/cpu-wait.ts'
-import { servicesCalled } from '#protocol/layout.ts'
+import { serviceInstances } from '#protocol/layout.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 
 /** `postgres` is the agent. Bridges and object stores are omitted: they run at low priority by design. */
@@ -21,7 +21,7 @@ export class CpuWaitReader {
   async fetch(sinceNs: bigint): Promise<void> {
     const { topology, gateway } = this.#world
     await Promise.allSettled(
-      servicesCalled(topology, services).map(async ({ service, site }) => {
+      serviceInstances(topology, services).map(async ({ service, site }) => {
         const host = `${service}.${site}`
         const path = `/cpu-wait?afterNs=${this.#cursors.get(host) ?? sinceNs}`
         const intervals = await gateway.control(host, { method: 'GET', path, reply: cpuWaitIntervals, timeoutMs })

@@ -1,4 +1,3 @@
-// Events of a host that is restarted, cut off, or has too many: what was received, and whether it was all.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { TimelineEvent } from '#protocol/timeline.ts'
@@ -25,7 +24,7 @@ function createRig(keep = 1000) {
   return { state, received, reader, happen, finish: () => reader.finish(performance.now() + 50) }
 }
 
-void test('a host that was restarted is read from its new beginning', async () => {
+void test('reads a restarted host from the start of its new log', async () => {
   const { state, received, reader, happen, finish } = createRig()
   happen(110, 120)
   await reader.read()
@@ -36,16 +35,16 @@ void test('a host that was restarted is read from its new beginning', async () =
   assert.deepEqual(received, ['110', '120', '130'])
 })
 
-void test('a host that does not answer at the end is told; what it said before is kept', async () => {
+void test('reports a host that is unresponsive at the end, and keeps its earlier events', async () => {
   const { state, received, reader, happen, finish } = createRig()
   happen(110)
   await reader.read()
   state.failure = 'connection refused'
-  assert.equal(await finish(), 'controller.b does not answer (connection refused)')
+  assert.equal(await finish(), 'controller.b is not responding (connection refused)')
   assert.deepEqual(received, ['110'])
 })
 
-void test('events that were dropped before they were fetched are told, those of before the drill or received before are not', async () => {
+void test('reports dropped events unless they predate the drill or were already received', async () => {
   const old = createRig(2)
   old.happen(10, 20, 30, 110)
   assert.equal(await old.finish(), null)

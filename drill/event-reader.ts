@@ -1,4 +1,4 @@
-// The one reader of a host's events: takes each, follows a host that was restarted, and says in the end whether it received all.
+// Reads one host's events, across restarts of the host, and reports whether any were missed.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { z } from 'zod'
 import type { eventsReply, TimelineEvent } from '#protocol/timeline.ts'
@@ -12,9 +12,9 @@ export interface EventReaderOptions {
   readonly host: string
   /** The host waits up to `waitMs` for a new event. Rejects if it does not respond. */
   readonly fetch: (from: number, waitMs: number) => Promise<z.infer<typeof eventsReply>>
-  /** May be given an event again. */
+  /** May be called more than once for the same event. */
   readonly keep: (event: TimelineEvent) => void
-  /** Older events are of no matter. */
+  /** Missing events are ignored if they are older than this. */
   readonly sinceNs: bigint
 }
 
@@ -24,7 +24,7 @@ export class EventReader {
   #receivedUpToNs: bigint
   #dropped = false
   #isFinishing = false
-  /** Takes all that were there before the call. Rejects if the host does not answer. */
+  /** Fetches all events recorded before the call. Rejects if the host does not respond. */
   readonly read: () => Promise<void>
 
   constructor(options: EventReaderOptions) {
@@ -38,7 +38,7 @@ export class EventReader {
     return this.#fetch(longPollMs)
   }
 
-  /** Reads to the end once more; tries again until `giveUpAtMs` (by `performance.now()`). @returns why events are missing, or null */
+  /** Reads the remaining events, retrying until `giveUpAtMs` (`performance.now()`). @returns why any are missing, or null */
   async finish(giveUpAtMs: number): Promise<string | null> {
     const { host } = this.#options
     this.#isFinishing = true
@@ -48,7 +48,7 @@ export class EventReader {
         (error: unknown) => messageOf(error),
       )
       if (failure === null) return this.#dropped ? `${host} had dropped events before they could be fetched` : null
-      if (performance.now() >= giveUpAtMs) return `${host} does not answer (${failure})`
+      if (performance.now() >= giveUpAtMs) return `${host} is not responding (${failure})`
       await sleep(retryMs)
     }
   }
@@ -68,10 +68,10 @@ export class EventReader {
     }
   }
 
-  /** @param isCut the host does not keep all any more that were asked for; what was received before is no loss */
-  #take(events: readonly TimelineEvent[], isCut: boolean): void {
+  /** @param isTruncated the host has dropped some requested events. They are lost unless they were received earlier. */
+  #take(events: readonly TimelineEvent[], isTruncated: boolean): void {
     const [oldest] = events
-    if (isCut && (oldest === undefined || BigInt(oldest.atNs) > this.#receivedUpToNs)) this.#dropped = true
+    if (isTruncated && (oldest === undefined || BigInt(oldest.atNs) > this.#receivedUpToNs)) this.#dropped = true
     for (const event of events) {
       const atNs = BigInt(event.atNs)
       if (atNs > this.#receivedUpToNs) this.#receivedUpToNs = atNs

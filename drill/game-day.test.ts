@@ -1,4 +1,3 @@
-// Several runbooks in one go: their order, what becomes of the others when one is refused or Ctrl-C comes, and the common JUnit file.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { groupByTopology, renderGameDayJunit, renderSummary, runGameDay, worstExitCode } from './game-day.ts'
@@ -10,22 +9,22 @@ import type { DrillResult } from './run-drill.ts'
 import { loadRunbook, parseRunbook, type LoadedRunbook } from '#runbook/validate.ts'
 
 const load = (name: string): Promise<LoadedRunbook> => loadRunbook(name, { set: [], canApprove: false })
-const books = await Promise.all(['region-loss', 'region-loss-lagging', 'region-freeze'].map(load))
+const runbooks = await Promise.all(['region-loss', 'region-loss-lagging', 'region-freeze'].map(load))
 
 const journal = measure(goodRecord())
 const passed: DrillResult = { journal, folder: '/drills/one' }
 const failed: DrillResult = { journal: { ...journal, verdict: 'fail', exitCode: 1 }, folder: '/drills/two' }
 
-void test('runbooks of one topology follow each other', () => {
+void test('groups runbooks by topology', () => {
   assert.deepEqual(
-    groupByTopology(books).map(({ name }) => name),
+    groupByTopology(runbooks).map(({ name }) => name),
     ['region-loss', 'region-freeze', 'region-loss-lagging'],
   )
 })
 
-void test('a refused drill is told and the others go on; it is a failure in the JUnit file, and the worst of all', async () => {
+void test('continues after a refused drill, and reports it as a JUnit failure with the worst exit code', async () => {
   const outcomes = await runGameDay({
-    books,
+    runbooks,
     drill: ({ name }) => {
       if (name === 'region-loss-lagging') return Promise.reject(new Error('no <world>'))
       return Promise.resolve(name === 'region-loss' ? passed : failed)
@@ -49,10 +48,10 @@ void test('a refused drill is told and the others go on; it is a failure in the 
   assert.match(screen, /^ {2}region-loss-lagging: no <world>$/m)
 })
 
-void test('after Ctrl-C no other drill begins, and none is left out of the account', async () => {
+void test('starts no further drill after Ctrl-C, but reports each one', async () => {
   const interrupting = new AbortController()
   const outcomes = await runGameDay({
-    books,
+    runbooks,
     drill: () => {
       interrupting.abort()
       return Promise.resolve(passed)
@@ -62,11 +61,11 @@ void test('after Ctrl-C no other drill begins, and none is left out of the accou
   })
   assert.deepEqual(
     outcomes.map(({ refused }) => refused),
-    [null, 'not begun: the game day was interrupted', 'not begun: the game day was interrupted'],
+    [null, 'not started: the game day was interrupted', 'not started: the game day was interrupted'],
   )
 })
 
-void test('a plan adds up: branches last as long as the longest, questions wait for people', () => {
+void test('the planned duration uses the longest parallel branch and excludes approvals', () => {
   const runbook = parseRunbook(
     'book.yaml',
     `title: A drill
@@ -82,11 +81,11 @@ rollback:
 `,
     { set: [], canApprove: true },
   )
-  const { leastMs, mostMs } = durationOf(runbook)
-  assert.equal(leastMs, 10_000 + 11_000 + 1000)
-  assert.equal(mostMs - (10_000 + 40_000 + 1000), 150_000)
+  const { minMs, maxMs } = durationOf(runbook)
+  assert.equal(minMs, 10_000 + 11_000 + 1000)
+  assert.equal(maxMs - (10_000 + 40_000 + 1000), 150_000)
   const plan = renderPlan({ name: 'book', file: 'book.yaml', runbook })
-  assert.match(plan, /stops when +no-acks-for 30\.00 s/)
-  assert.match(plan, / 3\. Side by side:\n +1\.1\) Hold for 5\.00 s\n +1\.2\) Hold for 6\.00 s\n +2\) Wait for steady/)
-  assert.match(plan, /takes +at least 22 s, at most 3 min 21 s, and as long as people take to answer a question/)
+  assert.match(plan, /aborts when +no-acks-for 30\.00 s/)
+  assert.match(plan, / 3\. In parallel:\n +1\.1\) Hold for 5\.00 s\n +1\.2\) Hold for 6\.00 s\n +2\) Wait for steady/)
+  assert.match(plan, /duration +at least 22 s, at most 3 min 21 s, plus the time to answer a question/)
 })

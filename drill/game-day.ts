@@ -1,15 +1,15 @@
-// Several runbooks, one after another: those of one topology follow each other in one world. Each is a drill of its own.
+// Runs several runbooks in sequence, one drill each. Runbooks with the same topology share a world.
 import { exitCodes } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { renderTable } from '#report/distribution.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { renderSuites, suiteOf, type Suite } from '#report/junit.ts'
-import { figureOf, lostOf, restoredOf } from '#report/figures.ts'
+import { formatMetric, formatLostWrites, formatRestored } from '#report/format-metrics.ts'
 import type { DrillResult } from './run-drill.ts'
 import type { LoadedRunbook } from '#runbook/validate.ts'
 
-/** What became of one runbook. Without a journal, the reason says why there was no drill. */
-export interface Outcome {
+/** Outcome of one runbook. If `result` is null, `refused` explains why the drill did not run. */
+export interface GameDayOutcome {
   readonly loaded: LoadedRunbook
   readonly startedAt: string
   readonly tookMs: number
@@ -18,50 +18,50 @@ export interface Outcome {
 }
 
 export interface GameDay {
-  /** In the order in which they are to be run. */
-  readonly books: readonly LoadedRunbook[]
-  /** One drill, in a world of the runbook's topology that is healthy. @throws Error if there can't be one */
+  /** In execution order. */
+  readonly runbooks: readonly LoadedRunbook[]
+  /** Runs one drill in a healthy world with the runbook's topology. @throws Error if the drill cannot start */
   readonly drill: (loaded: LoadedRunbook) => Promise<DrillResult>
-  /** Ctrl-C: the drill that runs ends by itself; no other begins. */
+  /** Once aborted, no further drill starts. The running drill handles the interruption itself. */
   readonly signal: AbortSignal
-  readonly ended: (outcome: Outcome) => void
+  readonly ended: (outcome: GameDayOutcome) => void
 }
 
-/** Runbooks of one topology follow each other, so that a world is recreated as seldom as can be; else the order is kept. */
-export function groupByTopology(books: readonly LoadedRunbook[]): readonly LoadedRunbook[] {
+/** Groups runbooks by topology to minimize how often the world is recreated. Otherwise preserves their order. */
+export function groupByTopology(runbooks: readonly LoadedRunbook[]): readonly LoadedRunbook[] {
   const keyOf = (each: LoadedRunbook): string => JSON.stringify(each.runbook.topology)
-  return [...Map.groupBy(books, keyOf).values()].flat()
+  return [...Map.groupBy(runbooks, keyOf).values()].flat()
 }
 
-export async function runGameDay({ books, drill, signal, ended }: GameDay): Promise<readonly Outcome[]> {
-  const outcomes: Outcome[] = []
-  for (const loaded of books) {
-    const begunMs = performance.now()
+export async function runGameDay({ runbooks, drill, signal, ended }: GameDay): Promise<readonly GameDayOutcome[]> {
+  const outcomes: GameDayOutcome[] = []
+  for (const loaded of runbooks) {
+    const startedMs = performance.now()
     const startedAt = new Date().toISOString()
     const done = signal.aborted
-      ? { result: null, refused: 'not begun: the game day was interrupted' }
+      ? { result: null, refused: 'not started: the game day was interrupted' }
       : await drill(loaded)
           .then((result) => ({ result, refused: null }))
           .catch((error: unknown) => ({
             result: null,
             refused: messageOf(error),
           }))
-    const outcome: Outcome = { loaded, startedAt, tookMs: performance.now() - begunMs, ...done }
+    const outcome: GameDayOutcome = { loaded, startedAt, tookMs: performance.now() - startedMs, ...done }
     outcomes.push(outcome)
     ended(outcome)
   }
   return outcomes
 }
 
-/** From good to bad: what could not be run at all says least of the system, and is worst of all for who relies on it. */
+/** Exit codes from best to worst. A drill that could not run (3) is worst, because it tested nothing. */
 const bySeverity = [exitCodes.pass, exitCodes.unknown, exitCodes.fail, 3]
 
-export function worstExitCode(outcomes: readonly Outcome[]): number {
+export function worstExitCode(outcomes: readonly GameDayOutcome[]): number {
   const codes = outcomes.map((each) => each.result?.journal.exitCode ?? 3)
   return codes.reduce((worst, each) => (bySeverity.indexOf(each) > bySeverity.indexOf(worst) ? each : worst), 0)
 }
 
-export function renderSummary(outcomes: readonly Outcome[]): string {
+export function renderSummary(outcomes: readonly GameDayOutcome[]): string {
   const rows = outcomes.map(({ loaded, tookMs, result }) => {
     const journal = result?.journal
     return [
@@ -70,9 +70,9 @@ export function renderSummary(outcomes: readonly Outcome[]): string {
       ...(journal === undefined
         ? ['not measured', 'not measured', 'not measured']
         : [
-            figureOf(journal, 'rto.firstWriteMs', journal.rto.firstWriteMs, formatMs).text,
-            restoredOf(journal, 'rto', journal.rto, true).text,
-            lostOf(journal, 'rpo', journal.rpo).text,
+            formatMetric(journal, 'rto.firstWriteMs', journal.rto.firstWriteMs, formatMs).text,
+            formatRestored(journal, 'rto', journal.rto, true).text,
+            formatLostWrites(journal, 'rpo', journal.rpo).text,
           ]),
       formatMs(tookMs),
     ]
@@ -87,8 +87,8 @@ export function renderSummary(outcomes: readonly Outcome[]): string {
   return [table, '', ...folders, '', `${outcomes.length} runbooks in ${formatMs(totalMs)}`].join('\n')
 }
 
-/** One suite for each; a drill that was refused has one failed case, so that no CI takes its absence for success. */
-export function renderGameDayJunit(outcomes: readonly Outcome[]): string {
+/** Renders one suite per runbook. A refused drill gets a failed test case, so that CI does not report success. */
+export function renderGameDayJunit(outcomes: readonly GameDayOutcome[]): string {
   return renderSuites(
     outcomes.map((each): Suite =>
       each.result === null

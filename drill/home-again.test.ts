@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runbook } from '#protocol/runbook.ts'
-import { isHomeExpected } from './home-again.ts'
-import type { StepTaken } from '#measure/record/record.ts'
+import { expectsHomePrimary } from './home-again.ts'
+import type { ExecutedStep } from '#measure/record/record.ts'
 
 const outage = { fault: { id: 'outage', kind: 'power-loss', target: 'region a' } }
 const loaded = runbook.parse({
@@ -13,7 +13,7 @@ const loaded = runbook.parse({
   method: [{ action: 'failback' }, outage, { action: 'failback' }, { hold: '5s' }],
 })
 
-function taken(...failed: readonly (string | null)[]): StepTaken[] {
+function taken(...failed: readonly (string | null)[]): ExecutedStep[] {
   return failed.map((why, index) => ({
     at: `method[${index}]`,
     title: '',
@@ -25,14 +25,14 @@ function taken(...failed: readonly (string | null)[]): StepTaken[] {
   }))
 }
 
-void test('home is expected after a failback that was done, and not once a later fault may have moved the write region', () => {
-  assert.equal(isHomeExpected(loaded, []), false)
-  assert.equal(isHomeExpected(loaded, taken(null)), true)
-  assert.equal(isHomeExpected(loaded, taken(null, null)), false)
-  assert.equal(isHomeExpected(loaded, taken(null, null, null, null)), true)
+void test('expects the home region after a successful failback, unless a fault follows', () => {
+  assert.equal(expectsHomePrimary(loaded, []), false)
+  assert.equal(expectsHomePrimary(loaded, taken(null)), true)
+  assert.equal(expectsHomePrimary(loaded, taken(null, null)), false)
+  assert.equal(expectsHomePrimary(loaded, taken(null, null, null, null)), true)
 })
 
-void test('nobody waits for home after a failback that was refused', () => {
-  assert.equal(isHomeExpected(loaded, taken('the controllers refused')), false)
-  assert.equal(isHomeExpected(loaded, taken(null, null, 'the controllers refused')), false)
+void test('does not expect the home region after a rejected failback', () => {
+  assert.equal(expectsHomePrimary(loaded, taken('the controllers refused')), false)
+  assert.equal(expectsHomePrimary(loaded, taken(null, null, 'the controllers refused')), false)
 })

@@ -1,19 +1,19 @@
-// Whether a drill left the write region to be at home in the end. Pure.
+// Determines whether the primary should be in the home region at the end of a drill. Pure.
 import type { Runbook } from '#protocol/runbook.ts'
-import type { StepTaken } from '#measure/record/record.ts'
+import type { ExecutedStep } from '#measure/record/record.ts'
 import { allLeaves } from '#runbook/method.ts'
 
 /**
- * Home is expected after a failback that was waited for and done, if nothing came later that may move the write region again.
- * One that isn't waited for may be refused, and others may come after it.
- * @param taken in the order in which they began
+ * True if the last step that can move the primary was a successful failback that the drill waited for. A failback
+ * without `wait` does not count, because it may have been refused.
+ * @param taken the executed steps, ordered by start time
  */
-export function isHomeExpected(runbook: Runbook, taken: readonly StepTaken[]): boolean {
+export function expectsHomePrimary(runbook: Runbook, taken: readonly ExecutedStep[]): boolean {
   const steps = new Map(allLeaves(runbook).map(({ at, step }) => [at, step]))
   const last = taken.findLast(({ at }) => {
     const step = steps.get(at)
     return step?.action !== undefined || step?.fault?.background === false
   })
-  const order = last === undefined ? undefined : steps.get(last.at)?.action
-  return last?.failed === null && order?.kind === 'failback' && order.wait
+  const command = last === undefined ? undefined : steps.get(last.at)?.action
+  return last?.failed === null && command?.kind === 'failback' && command.wait
 }

@@ -1,4 +1,3 @@
-// The live drill's file: what it shows, whose answer counts, and how it ends.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { readFile, rm, writeFile } from 'node:fs/promises'
@@ -15,7 +14,7 @@ const world = `test-live-${randomBytes(3).toString('hex')}`
 const folder = liveFolder(world)
 after(() => rm(folder, { recursive: true, force: true }))
 
-const book = runbook.parse({
+const testRunbook = runbook.parse({
   title: 'A drill',
   load: { rate: '10/s' },
   'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },
@@ -29,38 +28,38 @@ async function open(): Promise<LiveDrillFile> {
     drill: 'drill-1',
     folder: '/drills/drill-1',
     runbookName: 'a-drill',
-    runbook: book,
+    runbook: testRunbook,
     startedAt: '2026-01-01T00:00:00.000Z',
   })
   await live.open()
   return live
 }
 
-/** Reads until it is so: writes are under way beside. */
-async function shown(wanted: (drill: LiveDrill) => boolean): Promise<LiveDrill> {
+/** Polls the file until it matches, because writes are asynchronous. */
+async function waitForState(wanted: (drill: LiveDrill) => boolean): Promise<LiveDrill> {
   for (let attempt = 0; attempt < 500; attempt += 1) {
     const drill = liveDrill.parse(JSON.parse(await readFile(join(folder, 'drill.json'), 'utf8')))
     if (wanted(drill)) return drill
     await sleep(10)
   }
-  throw new Error('expected the file to show it within 5 s')
+  throw new Error('the file did not reach the expected state within 5 s')
 }
 
 const answer = (id: string, approved: boolean): Promise<void> =>
   writeFile(join(folder, 'approval.json'), JSON.stringify({ id, approved, from: 'dashboard' }))
 
-const nobody = (_question: string, signal: AbortSignal): Promise<boolean> =>
+const neverAnswer = (_question: string, signal: AbortSignal): Promise<boolean> =>
   new Promise((_resolve, reject) => {
     signal.addEventListener('abort', () => reject(new Error('not asked any more')))
   })
 
-void test('every step is shown as it goes, branches and rollback too, and the verdict at the end', async () => {
+void test('publishes the progress of all steps, including branches and rollback, and the verdict', async () => {
   const live = await open()
   live.began('method[0]')
   live.ended('method[0]', null)
   live.began('method[1].parallel[1][0]')
   live.noted('method[1].parallel[1][0]', 'half way')
-  const running = await shown(({ steps }) => steps[2]?.note === 'half way')
+  const running = await waitForState(({ steps }) => steps[2]?.note === 'half way')
   assert.deepEqual(
     running.steps.map(({ title, state, note }) => [title, state, note]),
     [
@@ -74,62 +73,62 @@ void test('every step is shown as it goes, branches and rollback too, and the ve
   live.rollingBack()
   live.began('rollback[0]')
   assert.deepEqual(
-    (await shown(({ steps }) => steps[3]?.state === 'running')).steps.map(({ state }) => state),
+    (await waitForState(({ steps }) => steps[3]?.state === 'running')).steps.map(({ state }) => state),
     ['done', 'skipped', 'failed', 'running'],
   )
   live.ended('rollback[0]', null)
   await live.close('fail', 'abort condition')
-  const { state, verdict, interruption, pid } = await shown((drill) => drill.state === 'ended')
+  const { state, verdict, interruption, pid } = await waitForState((drill) => drill.state === 'ended')
   assert.deepEqual([state, verdict, interruption, pid], ['ended', 'fail', 'abort condition', process.pid])
 })
 
-void test('an answer from the file counts, if it is to this question; the terminal is asked no more', async () => {
+void test('accepts an answer from the file only for the current question, and cancels the terminal prompt', async () => {
   const live = await open()
   let endedHere = false
-  const asked = live.ask(
+  const pendingAnswer = live.confirmPrompt(
     'Really?',
-    (question, signal) => nobody(question, signal).finally(() => (endedHere = true)),
+    (question, signal) => neverAnswer(question, signal).finally(() => (endedHere = true)),
     new AbortController().signal,
   )
-  const { approval } = await shown((drill) => drill.approval !== null)
+  const { approval } = await waitForState((drill) => drill.approval !== null)
   assert.equal(approval?.question, 'Really?')
   await answer('an-older-question', true)
-  // Longer than a look takes: the old answer is read, and does not count.
-  assert.equal(await Promise.race([asked, sleep(500, 'still waiting')]), 'still waiting')
+  // Wait longer than the poll interval, so that the stale answer is read.
+  assert.equal(await Promise.race([pendingAnswer, sleep(500, 'still waiting')]), 'still waiting')
   await answer(approval?.id ?? '', false)
-  assert.deepEqual(await asked, { approved: false, from: 'dashboard' })
+  assert.deepEqual(await pendingAnswer, { approved: false, from: 'dashboard' })
   assert.ok(endedHere)
-  assert.equal((await shown((drill) => drill.approval === null)).approval, null)
+  assert.equal((await waitForState((drill) => drill.approval === null)).approval, null)
   assert.ok(!existsSync(join(folder, 'approval.json')))
   await live.close('pass', null)
 })
 
-void test('the answer at the terminal counts too, and questions wait for each other', async () => {
+void test('accepts answers from the terminal and queues concurrent questions', async () => {
   const live = await open()
   const { signal } = new AbortController()
-  const asked: string[] = []
+  const questions: string[] = []
   const yes = async (question: string): Promise<boolean> => {
-    asked.push(`asked ${question}`)
+    questions.push(`asked ${question}`)
     await sleep(20)
-    asked.push(`answered ${question}`)
+    questions.push(`answered ${question}`)
     return true
   }
-  const both = await Promise.all([live.ask('one?', yes, signal), live.ask('two?', yes, signal)])
+  const both = await Promise.all([live.confirmPrompt('one?', yes, signal), live.confirmPrompt('two?', yes, signal)])
   assert.deepEqual(both, [
     { approved: true, from: 'terminal' },
     { approved: true, from: 'terminal' },
   ])
-  assert.deepEqual(asked, ['asked one?', 'answered one?', 'asked two?', 'answered two?'])
+  assert.deepEqual(questions, ['asked one?', 'answered one?', 'asked two?', 'answered two?'])
   await live.close('pass', null)
 })
 
-void test('a question that the drill does not wait for any more is taken back', async () => {
+void test('withdraws the question when the drill is aborted', async () => {
   const live = await open()
   const ending = new AbortController()
-  const asked = assert.rejects(live.ask('Really?', nobody, ending.signal))
-  await shown((drill) => drill.approval !== null)
+  const rejection = assert.rejects(live.confirmPrompt('Really?', neverAnswer, ending.signal))
+  await waitForState((drill) => drill.approval !== null)
   ending.abort(new Error('abort condition'))
-  await asked
-  assert.equal((await shown((drill) => drill.approval === null)).approval, null)
+  await rejection
+  assert.equal((await waitForState((drill) => drill.approval === null)).approval, null)
   await live.close(null, 'abort condition')
 })

@@ -1,4 +1,4 @@
-// Shows a running drill to whoever looks (protocol/live-drill.ts), and takes the answer to its question from there too.
+// Publishes a running drill's state in a file (see protocol/live-drill.ts) and reads approvals from another file.
 import { randomUUID } from 'node:crypto'
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -24,8 +24,8 @@ export interface LiveOptions {
 
 type LiveStep = LiveDrill['steps'][number]
 
-/** Asks at the terminal; rejects once the signal is aborted. */
-export type Ask = (question: string, signal: AbortSignal) => Promise<boolean>
+/** Prompts for confirmation at the terminal. Rejects when the signal is aborted. */
+export type ConfirmPrompt = (question: string, signal: AbortSignal) => Promise<boolean>
 
 export class LiveDrillFile {
   readonly #folder: string
@@ -63,9 +63,9 @@ export class LiveDrillFile {
     }
   }
 
-  /** An answer that lies there is one to another drill's question. */
+  /** Publishes the initial state and removes any approval left by an earlier drill. */
   async open(): Promise<void> {
-    // That nobody can look must not end a drill.
+    // A failure to publish the state must not abort the drill.
     await mkdir(this.#folder, { recursive: true }).catch(() => {})
     await rm(this.#approvalFile, { force: true }).catch(() => {})
     this.#publish({})
@@ -88,7 +88,7 @@ export class LiveDrillFile {
     })
   }
 
-  /** What the method has not come to by now is skipped. */
+  /** Marks the method steps that have not started as skipped. */
   rollingBack(): void {
     this.#publish({
       state: 'rolling-back',
@@ -104,7 +104,7 @@ export class LiveDrillFile {
     this.#publish({ state: 'checking' })
   }
 
-  /** The last word; the file stays, so that the verdict can be read. */
+  /** Publishes the final state. The file is kept so that the verdict remains readable. */
   async close(verdict: Verdict | null, interruption: string | null, results: LiveDrill['results'] = []): Promise<void> {
     const steps = this.#drill.steps.map((step): LiveStep =>
       step.state === 'waiting' ? { ...step, state: 'skipped' } : step,
@@ -114,26 +114,33 @@ export class LiveDrillFile {
     await rm(this.#approvalFile, { force: true }).catch(() => {})
   }
 
-  /** One question at a time: parallel branches wait for each other. The first answer counts, wherever it comes from. @throws what `ask` throws once the signal is aborted */
-  async ask(question: string, ask: Ask, signal: AbortSignal): Promise<Omit<ApprovalAnswer, 'id'>> {
+  /**
+   * Requests approval at the terminal and through the approval file; the first answer wins. Questions from parallel
+   * branches are queued. Rejects when the signal is aborted.
+   */
+  async confirmPrompt(question: string, ask: ConfirmPrompt, signal: AbortSignal): Promise<Omit<ApprovalAnswer, 'id'>> {
     const turn = this.#asking.catch(() => {}).then(() => this.#askNow(question, ask, signal))
     this.#asking = turn
     return turn
   }
 
-  async #askNow(question: string, ask: Ask, signal: AbortSignal): Promise<Omit<ApprovalAnswer, 'id'>> {
+  async #askNow(
+    question: string,
+    confirmPrompt: ConfirmPrompt,
+    signal: AbortSignal,
+  ): Promise<Omit<ApprovalAnswer, 'id'>> {
     const id = randomUUID()
     const answered = new AbortController()
     const either = AbortSignal.any([signal, answered.signal])
     this.#publish({ approval: { id, question } })
-    const here = ask(question, either).then((approved) => ({ approved, from: 'terminal' as const }))
-    const there = this.#answerFromFile(id, either)
+    const fromTerminal = confirmPrompt(question, either).then((approved) => ({ approved, from: 'terminal' as const }))
+    const fromFile = this.#answerFromFile(id, either)
     try {
-      return await Promise.race([here, there])
+      return await Promise.race([fromTerminal, fromFile])
     } finally {
       answered.abort(new Error('answered elsewhere'))
-      // The loser ends by itself, with nothing to say.
-      await Promise.allSettled([here, there])
+      // The source that did not answer rejects because of the abort.
+      await Promise.allSettled([fromTerminal, fromFile])
       this.#publish({ approval: null })
       await rm(this.#approvalFile, { force: true }).catch(() => {})
     }
@@ -152,7 +159,7 @@ export class LiveDrillFile {
     try {
       return approvalAnswer.parse(JSON.parse(await readFile(this.#approvalFile, 'utf8')))
     } catch {
-      // None yet, or half of one.
+      // The file is missing or only partly written.
       return null
     }
   }
@@ -166,7 +173,7 @@ export class LiveDrillFile {
     this.#publish({ steps: this.#drill.steps.map((step, each) => (each === index ? { ...step, ...change } : step)) })
   }
 
-  /** The newest state is written, one write at a time; that nobody can look must not end a drill. */
+  /** Writes the latest state, one write at a time. Write errors are ignored so that they cannot abort the drill. */
   #publish(change: Partial<LiveDrill>): void {
     this.#drill = { ...this.#drill, ...change }
     if (this.#pending) return
@@ -188,7 +195,7 @@ export class LiveDrillFile {
   }
 }
 
-/** What the last drill of a world showed of itself; null: none was ever begun in it. */
+/** Returns the published state of the world's latest drill, or null if there is none. */
 export async function readLiveDrill(world: string): Promise<LiveDrill | null> {
   try {
     return liveDrill.parse(JSON.parse(await readFile(liveDrillFile(world), 'utf8')))

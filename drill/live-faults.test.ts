@@ -1,4 +1,3 @@
-// The faults of a drill as its journal tells them: renewed while it lives, watched, ended early or never whole.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
@@ -6,7 +5,7 @@ import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven } from '#chaos/fault.ts'
 import { LiveFaults } from './live-faults.ts'
 
-const spec = (words: object): FaultSpec => faultSpec.parse({ id: 'x', ...words })
+const spec = (fields: object): FaultSpec => faultSpec.parse({ id: 'x', ...fields })
 const cut = { kind: 'partition', target: 'region a' }
 
 interface Rig {
@@ -33,21 +32,21 @@ const noteIn =
   (text: string): unknown =>
     notes.push(text)
 
-async function injected(words: object): Promise<Rig> {
+async function injected(fields: object): Promise<Rig> {
   const rig = createRig()
-  await rig.faults.inject(spec(words), noteIn(rig))
+  await rig.faults.inject(spec(fields), noteIn(rig))
   return rig
 }
 
-/** Lets what is under way come to its end, with timers that stand still. */
+/** Flushes pending promises without advancing the mocked timers. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 200; turn += 1) await Promise.resolve()
 }
 
-/** With other faults that begin every five seconds. */
-async function renewalsWithin(context: TestContext, words: object, seconds: number): Promise<number> {
+/** Counts one fault's renewals while other faults are injected every five seconds. */
+async function renewalsWithin(context: TestContext, fields: object, seconds: number): Promise<number> {
   context.mock.timers.enable({ apis: ['setTimeout'] })
-  const rig = await injected(words)
+  const rig = await injected(fields)
   for (let second = 1; second <= seconds; second += 1) {
     if (second % 5 === 0)
       await rig.faults.inject(spec({ kind: 'container-pause', target: 'app.b', id: `y${second}` }), noteIn(rig))
@@ -57,7 +56,7 @@ async function renewalsWithin(context: TestContext, words: object, seconds: numb
   return rig.world.done.filter((each) => each === 'POST /ledger d.x renew').length
 }
 
-void test('a fault without a planned end is renewed every 10 s while its drill lives', async (context) => {
+void test('renews an open-ended fault every 10 s', async (context) => {
   assert.equal(await renewalsWithin(context, { kind: 'region-freeze', target: 'region a' }, 35), 3)
 })
 
@@ -65,12 +64,12 @@ void test('a fault with a planned end is not renewed', async (context) => {
   assert.equal(await renewalsWithin(context, { kind: 'region-freeze', target: 'region a', for: '10m' }, 35), 0)
 })
 
-void test('a lease is a minute, a planned end is what the runbook says', async () => {
-  for (const [words, lastsMs, leased] of [
+void test('a fault expires after a one-minute lease, or after its planned duration', async () => {
+  for (const [fields, lastsMs, leased] of [
     [cut, 60_000, true],
     [{ ...cut, for: '15s' }, 15_000, undefined],
   ] as const) {
-    const { world } = await injected(words)
+    const { world } = await injected(fields)
     const [entry] = world.ledger
     assert.equal(Number(BigInt(entry?.expiresNs ?? 0) - BigInt(entry?.injectedNs ?? 0)) / 1e6, lastsMs)
     assert.equal(entry?.leased, leased)
@@ -78,7 +77,7 @@ void test('a lease is a minute, a planned end is what the runbook says', async (
   }
 })
 
-void test('a cut that ended by its time is told with that time, at its heal too', async () => {
+void test('records when a partition expired, and mentions it when healing', async () => {
   const rig = await injected({ ...cut, for: '15s' })
   const firstNs = BigInt(rig.faults.records[0]?.firstNs ?? 0)
   const endedNs = `${firstNs + 15_000_000_000n}`
@@ -86,15 +85,15 @@ void test('a cut that ended by its time is told with that time, at its heal too'
   rig.world.ended.push({ id: 'd.x', why: 'expired', atNs: endedNs })
   await rig.faults.heal('x', noteIn(rig))
   const [record] = rig.faults.records
-  assert.deepEqual([record?.endedNs, record?.endedBy], [endedNs, 'its time was over (for: 15s)'])
-  assert.match(rig.notes[1] ?? '', /^it had ended 15\.00? s after it began: its time was over \(for: 15s\)$/)
-  assert.ok(rig.events.some((each) => each.startsWith('fault-ended: partition of region a ended before its heal')))
+  assert.deepEqual([record?.endedNs, record?.endedBy], [endedNs, 'it expired (for: 15s)'])
+  assert.match(rig.notes[1] ?? '', /^the fault had already ended 15\.00? s after it began: it expired \(for: 15s\)$/)
+  assert.ok(rig.events.some((each) => each.startsWith('fault-ended: partition of region a ended before it was healed')))
   assert.ok(record?.healBeganNs != null && record.healedNs != null)
   assert.ok(BigInt(record.healBeganNs) <= BigInt(record.healedNs))
   assert.deepEqual(rig.world.ledger, [])
 })
 
-void test('a cut that lasted until its heal has no end of its own, and was healed when the WAN took it back', async () => {
+void test('a partition that lasts until healed has no early end, and takes its heal time from the WAN', async () => {
   const rig = await injected(cut)
   await rig.faults.heal('x', noteIn(rig))
   const [record] = rig.faults.records
@@ -104,7 +103,7 @@ void test('a cut that lasted until its heal has no end of its own, and was heale
   assert.equal(rig.notes.length, 2)
 })
 
-void test('a fault that was never whole does not pass as one that was in force', async () => {
+void test('records a fault that fails verification with a duration of zero', async () => {
   const rig = createRig()
   rig.world.stuck.add('redis.b')
   await assert.rejects(
@@ -113,19 +112,19 @@ void test('a fault that was never whole does not pass as one that was in force',
   )
   const [record] = rig.faults.records
   assert.equal(record?.endedNs, record?.firstNs)
-  assert.match(record?.endedBy ?? '', /^it was not shown to be whole: .*redis\.b not paused$/)
+  assert.match(record?.endedBy ?? '', /^it could not be fully verified: .*not paused: redis\.b$/)
   rig.world.stuck.clear()
   assert.deepEqual(await rig.faults.healRest(() => {}), [])
 })
 
-void test('what only happens is momentary', async () => {
+void test('records a one-off fault as momentary', async () => {
   const rig = createRig()
   rig.world.onExec = (_container, argv) => (argv.includes('GET') ? 'd.x 7' : '7')
   await rig.faults.inject(spec({ kind: 'redis-empty', target: 'redis.b' }), noteIn(rig))
   assert.equal(rig.faults.records[0]?.momentary, true)
 })
 
-void test('what died is noted as back once it is, long before anybody heals it', { timeout: 20_000 }, async () => {
+void test('records when a killed process restarts, without waiting for the heal', { timeout: 20_000 }, async () => {
   const rig = createRig()
   let isKilled = false
   let started = 40
@@ -142,7 +141,7 @@ void test('what died is noted as back once it is, long before anybody heals it',
   assert.ok(BigInt(backNs() ?? 0) > BigInt(rig.faults.records[0]?.lastNs ?? 0))
 })
 
-void test('a heal that fails leaves the fault to be healed at the end', async () => {
+void test('retries a failed heal at the end', async () => {
   const rig = await injected({ kind: 'container-pause', target: 'app.b' })
   const unpause = rig.world.unpause.bind(rig.world)
   rig.world.unpause = () => Promise.reject(new Error('Docker is not well'))

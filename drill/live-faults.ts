@@ -1,27 +1,27 @@
-// The faults of one drill while it lives: injects, watches, renews and heals them, and keeps of each what the journal tells; and of
-// those that others cause beside it.
+// Injects, monitors, renews and heals a drill's faults, and records them for the journal. Also records external faults
+// that occur during the drill.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { FaultBroken, isMomentary, NothingToBreak, type Effect } from '#chaos/fault.ts'
-import { undoPersistently } from '#chaos/heal.ts'
+import { InjectionFailed, isMomentary, NothingToBreak, type FaultEffect } from '#chaos/fault.ts'
+import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
-import { renewEveryMs } from '#chaos/lease.ts'
+import { renewIntervalMs } from '#chaos/lease.ts'
 import { handlerOf } from '#chaos/library.ts'
-import { Outside } from '#chaos/guard/outside.ts'
+import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
 import { clockNs } from '#world/view/wan-calls.ts'
-import { FaultWatch } from '#chaos/guard/watch.ts'
+import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Collector } from './collector.ts'
-import { watchedForOutside } from '#measure/checks.ts'
+import { checkExternalFaultMonitoring } from '#measure/checks.ts'
 import { formatMs } from '#runbook/objectives.ts'
 
 interface LiveFault {
   readonly entry: LedgerEntry
   record: FaultRecord
-  /** Other faults may have to be healed before this one is: its heal is under way beside the next steps, once it is set. */
+  /** The heal in progress, if any. It may overlap later steps, because it can depend on other faults being healed. */
   healing: Promise<string> | null
   readonly healsInBackground: boolean
 }
@@ -39,74 +39,74 @@ export interface LiveFaultsContext {
 export class LiveFaults {
   readonly #context: LiveFaultsContext
   readonly #faults: LiveFault[] = []
-  /** Those that broke off while they were injected: what they had done by then explains what clients saw. */
+  /** Faults whose injection failed partway. Their partial effect may explain client errors. */
   readonly #broken: FaultRecord[] = []
-  readonly #watch: FaultWatch
-  readonly #outside: Outside
+  readonly #watch: FaultMonitor
+  readonly #outside: InterferenceDetector
   #renewing: NodeJS.Timeout | undefined
   #stopped = false
 
   constructor(context: LiveFaultsContext) {
     this.#context = context
-    this.#outside = new Outside(context.world.topology, context.drill, {
-      onDied: (name, atNs) => this.#tell('container-died', `container ${name} ended by itself`, atNs),
+    this.#outside = new InterferenceDetector(context.world.topology, context.drill, {
+      onDied: (name, atNs) => this.#recordEvent('container-died', `container ${name} exited unexpectedly`, atNs),
       onFound: ({ id, kind, target, firstNs }) =>
-        this.#tell('fault-outside', `${kind} of ${target}, not by this drill (${id})`, BigInt(firstNs)),
+        this.#recordEvent('fault-outside', `${kind} of ${target}, not caused by this drill (${id})`, BigInt(firstNs)),
     })
-    this.#watch = new FaultWatch(context.world, {
+    this.#watch = new FaultMonitor(context.world, {
       nowMs: () => performance.now(),
       onEnded: (id, { atNs, why }) => {
         const fault = this.#faults.find((each) => each.entry.id === id)
-        const reason = `${fault?.record.kind} of ${fault?.record.target} ended before its heal: ${why}`
-        this.#tell('fault-ended', reason, atNs, { id: fault?.record.id })
+        const reason = `${fault?.record.kind} of ${fault?.record.target} ended before it was healed: ${why}`
+        this.#recordEvent('fault-ended', reason, atNs, { id: fault?.record.id })
       },
-      onSight: (sight) => this.#outside.see(sight),
+      onSnapshot: (snapshot) => this.#outside.observe(snapshot),
     })
   }
 
-  /** As it is known now; whole once the fault is healed. */
+  /** The current records. A record is complete once its fault is healed. */
   get records(): readonly FaultRecord[] {
-    return [...this.#faults.map((fault) => this.#told(fault)), ...this.#broken, ...this.#outside.faults]
+    return [...this.#faults.map((fault) => this.#currentRecord(fault)), ...this.#broken, ...this.#outside.faults]
   }
 
-  /** What is done to the world beside the drill is seen from now on. */
+  /** Starts monitoring the world, including for external faults. */
   start(): Promise<void> {
     return this.#watch.start()
   }
 
-  /** One more look, the last. Whether anything was done from outside is known from `records`; here, whether that was seen. */
+  /** Polls a last time and returns a check of whether monitoring had gaps. External faults are listed in `records`. */
   async stop(): Promise<Check> {
     this.#stopped = true
     clearTimeout(this.#renewing)
-    await this.#watch.look()
+    await this.#watch.poll()
     this.#watch.stop()
     this.#outside.finish()
-    return watchedForOutside(this.#outside.blindMs)
+    return checkExternalFaultMonitoring(this.#outside.blindMs)
   }
 
-  #tell(kind: string, reason: string, atNs: bigint, detail: Readonly<Record<string, unknown>> = {}): void {
+  #recordEvent(kind: string, reason: string, atNs: bigint, detail: Readonly<Record<string, unknown>> = {}): void {
     this.#context.collector.note(kind, reason, detail, atNs).catch(() => {})
   }
 
   /**
-   * @returns when it took effect; null: it was left out
-   * @throws Error if it could not be injected, or not be shown to be in force as a whole
+   * @returns when the fault took effect, or null if an optional fault was skipped
+   * @throws Error if the fault could not be injected or fully verified
    */
-  async inject(spec: FaultSpec, note: Note): Promise<Effect | null> {
+  async inject(spec: FaultSpec, note: Note): Promise<FaultEffect | null> {
     const { world, drill, collector } = this.#context
     await this.#watch.start()
     const isOptional = handlerOf(spec.kind).isOptional?.(spec) ?? false
     const injected = await injectFault(world, drill, spec).catch((error: unknown) => {
       if (error instanceof NothingToBreak && isOptional) return error
-      if (error instanceof FaultBroken) this.#keepBroken(spec, error)
+      if (error instanceof InjectionFailed) this.#keepBroken(spec, error)
       throw error
     })
     if (injected instanceof NothingToBreak) {
-      note(`left out: ${injected.message}`)
+      note(`skipped: ${injected.message}`)
       return null
     }
     const { entry, effect } = injected
-    this.#outside.own(entry)
+    this.#outside.registerOwnFault(entry)
     const { id, kind, target } = spec
     const fault: LiveFault = { entry, record: newRecord(spec, effect), healing: null, healsInBackground: isOptional }
     this.#faults.push(fault)
@@ -114,13 +114,13 @@ export class LiveFaults {
     this.#keepRenewing()
     await collector.note('fault', `${kind} of ${target}`, { id }, effect.firstNs)
     note(await this.#prove(fault))
-    // Not before: a process that is still dying looks as if it were back.
+    // Start this after verification, because a process that has not exited yet would appear to have restarted.
     if (isMomentary(handlerOf(spec.kind))) void this.#noteReturn(fault)
     return effect
   }
 
-  /** What could not be taken back is healed as any other. */
-  #keepBroken(spec: FaultSpec, error: FaultBroken): void {
+  /** Records a failed injection. If it could not be undone, it is healed later like any other fault. */
+  #keepBroken(spec: FaultSpec, error: InjectionFailed): void {
     const record = brokenRecord(spec, error)
     if (error.isUndone) this.#broken.push(record)
     else {
@@ -129,7 +129,7 @@ export class LiveFaults {
     }
   }
 
-  /** What died comes back by itself as a rule, long before anybody heals it: from then on the fault explains nothing. Never rejects. */
+  /** Records when a killed process has restarted. Later errors are not attributed to the fault. Never rejects. */
   async #noteReturn(fault: LiveFault): Promise<void> {
     const { world } = this.#context
     const { entry } = fault
@@ -140,14 +140,14 @@ export class LiveFaults {
         .then((proof) => proof !== null)
         .catch(() => false)
       const nowNs = isBack ? await clockNs(world).catch(() => null) : null
-      // Its heal may have begun meanwhile: then that ends it.
+      // If a heal has started in the meantime, the heal determines the end time.
       if (nowNs === null || fault.healing !== null) continue
       fault.record = { ...fault.record, backNs: nowNs.toString() }
       return
     }
   }
 
-  /** What was never in force as a whole ended as it began. */
+  /** Verifies that the fault is active. A fault that fails verification is recorded with a duration of zero. */
   async #prove(fault: LiveFault): Promise<string> {
     try {
       const proof = await proveFault(this.#context.world, fault.entry)
@@ -160,19 +160,19 @@ export class LiveFaults {
         ...fault.record,
         proof: `none: ${why}`,
         endedNs: firstNs,
-        endedBy: `it was not shown to be whole: ${why}`,
+        endedBy: `it could not be fully verified: ${why}`,
       }
       throw error
     }
   }
 
-  /** Nothing is done for one that was not injected, or is healed already. */
+  /** Does nothing if the fault was not injected or is already healed. */
   async heal(id: string, note: Note): Promise<void> {
     const fault = this.#faults.find((each) => each.record.id === id)
     if (fault === undefined || fault.record.healedNs !== null) return
     fault.healing ??= this.#heal(fault, note)
     if (!fault.healsInBackground) note(await fault.healing)
-    // Whether it ends well is asked at the end of the method.
+    // `healRest` checks the result at the end of the method.
     else fault.healing.catch(() => {})
   }
 
@@ -180,28 +180,30 @@ export class LiveFaults {
     return this.#faults.some((each) => each.record.id === id)
   }
 
-  /** Heals whatever is not healed yet, side by side, since one may have to wait for another; begun with the latest. @returns what resists */
+  /** Heals all remaining faults, newest first but concurrently, as one may wait for another. @returns error messages */
   async healRest(note: Note): Promise<readonly string[]> {
     const left = this.#faults.filter(({ record }) => record.healedNs === null).toReversed()
-    const resisting: string[] = []
+    const errors: string[] = []
     await Promise.all(
       left.map(async (fault) => {
         note(`healing ${fault.record.id}`)
-        await (fault.healing ?? this.#heal(fault, note, undoPersistently)).catch((error: unknown) => {
-          resisting.push(messageOf(error))
+        await (fault.healing ?? this.#heal(fault, note, undoFaultWithRetry)).catch((error: unknown) => {
+          errors.push(messageOf(error))
         })
       }),
     )
-    return resisting
+    return errors
   }
 
-  async #heal(fault: LiveFault, note: Note, undo: typeof undoPersistently = undoFault): Promise<string> {
+  async #heal(fault: LiveFault, note: Note, undo: typeof undoFaultWithRetry = undoFault): Promise<string> {
     const { world, collector } = this.#context
     await this.#watch.end(fault.entry.id)
-    const { endedNs, endedBy, firstNs, id } = this.#told(fault)
+    const { endedNs, endedBy, firstNs, id } = this.#currentRecord(fault)
     if (endedNs !== null)
-      note(`it had ended ${formatMs(Number(BigInt(endedNs) - BigInt(firstNs)) / 1e6)} after it began: ${endedBy}`)
-    // A heal that failed may be tried again: it began with the first attempt.
+      note(
+        `the fault had already ended ${formatMs(Number(BigInt(endedNs) - BigInt(firstNs)) / 1e6)} after it began: ${endedBy}`,
+      )
+    // If the heal is retried, keep the start time of the first attempt.
     const beganNs = fault.record.healBeganNs ?? (await clockNs(world).catch(() => null))?.toString() ?? null
     fault.record = { ...fault.record, healBeganNs: beganNs }
     try {
@@ -215,15 +217,15 @@ export class LiveFaults {
     }
   }
 
-  #told({ entry, record }: LiveFault): FaultRecord {
+  #currentRecord({ entry, record }: LiveFault): FaultRecord {
     const { momentary, ended, blindMs } = this.#watch.observed(entry.id)
     if (record.endedNs !== null || ended === null) return { ...record, momentary, blindMs }
     return { ...record, momentary, blindMs, endedNs: ended.atNs.toString(), endedBy: ended.why }
   }
 
-  /** Of those without a planned end, also while they are being healed: nobody else has to. */
+  /** Renews the leases of open-ended faults until their heal completes, so that the watchdog does not intervene. */
   #keepRenewing(): void {
-    this.#renewing ??= setTimeout(() => void this.#renew(), renewEveryMs).unref()
+    this.#renewing ??= setTimeout(() => void this.#renew(), renewIntervalMs).unref()
   }
 
   async #renew(): Promise<void> {
@@ -234,7 +236,7 @@ export class LiveFaults {
   }
 }
 
-function newRecord({ id, kind, target, background }: FaultSpec, { firstNs, lastNs }: Effect): FaultRecord {
+function newRecord({ id, kind, target, background }: FaultSpec, { firstNs, lastNs }: FaultEffect): FaultRecord {
   return {
     id,
     kind,
@@ -255,14 +257,14 @@ function newRecord({ id, kind, target, background }: FaultSpec, { firstNs, lastN
   }
 }
 
-function brokenRecord(spec: FaultSpec, { message, effect, isUndone }: FaultBroken): FaultRecord {
+function brokenRecord(spec: FaultSpec, { message, effect, isUndone }: InjectionFailed): FaultRecord {
   return {
     ...newRecord(spec, effect),
     proof: `none: ${message}`,
     healedNs: isUndone ? effect.lastNs.toString() : null,
-    healProof: isUndone ? 'what had been done was taken back' : null,
+    healProof: isUndone ? 'the partial injection was undone' : null,
     healBeganNs: isUndone ? effect.lastNs.toString() : null,
     endedNs: effect.firstNs.toString(),
-    endedBy: `it broke off while it was injected: ${message}`,
+    endedBy: `the injection failed partway: ${message}`,
   }
 }

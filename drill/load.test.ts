@@ -1,4 +1,4 @@
-// What a client's answers are taken for, by a listener that stands in for one; and how its load is begun and ended.
+// Tests the load client API against a stub HTTP server.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import http from 'node:http'
@@ -6,12 +6,12 @@ import { connect, type AddressInfo } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import type { LoadStatus } from '#protocol/operation.ts'
 import { runbook } from '#protocol/runbook.ts'
-import { connectionsBy } from '#runtime/http.ts'
+import { createPoolWithConnector } from '#runtime/http.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { fetchOperations, stopLoad } from './load.ts'
-import { planFor } from '#runbook/load-plan.ts'
+import { createLoadPlan } from '#runbook/load-plan.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
 
 async function worldWith(context: TestContext, answer: http.RequestListener): Promise<RunningWorld> {
@@ -23,14 +23,14 @@ async function worldWith(context: TestContext, answer: http.RequestListener): Pr
   })
   const { port } = server.address() as AddressInfo
   const fake = createFakeWorld()
-  const tunnels = connectionsBy(() => Promise.resolve(connect(port, '127.0.0.1')), 4)
+  const tunnels = createPoolWithConnector(() => Promise.resolve(connect(port, '127.0.0.1')), 4)
   return { ...fake, gateway: { ...fake.gateway, tunnels } }
 }
 
 const headers = { 'x-run': 'run-1', 'x-first': '3', 'x-next': '7', 'x-end': '9' }
 const lines = [5, 6].map((seq) => `${JSON.stringify(toOperation(write(seq, seq + 1, 1), seq))}\n`)
 
-void test('a page of operations, and what is gone from a log or not there any more', async (context) => {
+void test('fetches a page of operations, and handles indexes before and after the log', async (context) => {
   const world = await worldWith(context, (request, response) => {
     const from = Number(new URL(request.url ?? '', 'http://client').searchParams.get('from'))
     response.writeHead(from < 3 ? 410 : from > 9 ? 400 : 200, headers).end(from === 5 ? lines.join('') : '')
@@ -57,32 +57,32 @@ void test('a page of operations, and what is gone from a log or not there any mo
   })
 })
 
-void test('an answer that was cut off, or that lacks lines, is none', async (context) => {
+void test('rejects a truncated or incomplete response', async (context) => {
   const cut = await worldWith(context, (_request, response) => {
     response.writeHead(200, { ...headers, 'content-length': '100000' })
     response.write(lines[0], () => response.destroy())
   })
   await assert.rejects(fetchOperations(cut, na, 5))
   const short = await worldWith(context, (_request, response) => response.writeHead(200, headers).end(lines[0]))
-  await assert.rejects(fetchOperations(short, na, 5), /expected operations 5 to 6, saw 1 lines/)
+  await assert.rejects(fetchOperations(short, na, 5), /returned 1 lines for operations 5 to 6/)
   const other = await worldWith(context, (_request, response) => response.writeHead(502).end('bad gateway'))
-  await assert.rejects(fetchOperations(other, na, 5), /client\.na answered 502: bad gateway/)
+  await assert.rejects(fetchOperations(other, na, 5), /client\.na returned 502: bad gateway/)
 })
 
-void test('a service that hangs makes no client shed: so many may be under way as come within the timeout, and more', () => {
+void test('the in-flight limit exceeds rate times timeout, so a hung service causes no load shedding', () => {
   const limit = (rate: string, timeout: string): number => {
-    const book = runbook.parse({
+    const testRunbook = runbook.parse({
       title: 'A drill',
       load: { rate, timeout, from: ['na'] },
       'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },
       method: [{ hold: '1ms' }],
     })
-    return planFor(book, 'drill', 1, 0n).maxInFlight
+    return createLoadPlan(testRunbook, 'drill', 1, 0n).maxInFlight
   }
   assert.deepEqual([limit('30/s', '3s'), limit('1000/s', '3s'), limit('300/s', '30s')], [1000, 4500, 13_500])
 })
 
-void test('the end of a load is waited for as long as its own timeout needs', async () => {
+void test('waits for the load to stop for as long as its timeout allows', async () => {
   const status = (running: boolean): LoadStatus => ({
     running,
     planned: 3,
@@ -95,7 +95,7 @@ void test('the end of a load is waited for as long as its own timeout needs', as
   })
   const fake = createFakeWorld()
   const answers = [status(true), status(true), status(true), status(false)]
-  fake.answers.set('client.na', answers)
+  fake.responses.set('client.na', answers)
   await stopLoad(fake, [na])
   assert.equal(answers.length, 1)
 })

@@ -1,4 +1,4 @@
-// The load of a drill: a plan for each client area, and what its client is asked about it.
+// Starts, stops and queries the load clients.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { areasOf } from '#protocol/layout.ts'
 import { loadStatus, operation, type LoadPlan, type LoadStatus, type Operation } from '#protocol/operation.ts'
@@ -8,10 +8,10 @@ import { getFromSite } from '#world/view/site-http.ts'
 
 const statusTimeoutMs = 3000
 const pollMs = 100
-/** A client's own time limits end what is in flight; this is for its answers. */
+/** Added to the client's operation timeout to allow for slow status responses. */
 const graceMs = 5000
 
-/** @throws Error of a client that did not begin, once all have answered */
+/** @throws the first client's error if any fails to start, after all requests have settled */
 export async function startLoad(world: RunningWorld, from: readonly Area[], plan: LoadPlan): Promise<void> {
   const call = { method: 'POST', path: '/load', body: plan, reply: loadStatus, timeoutMs: 5000 } as const
   const answers = await Promise.allSettled(from.map((area) => world.gateway.control(`client.${area}`, call)))
@@ -20,8 +20,8 @@ export async function startLoad(world: RunningWorld, from: readonly Area[], plan
 }
 
 /**
- * Ends the arrivals at once and waits for what is in flight, whoever's load it is. No error if there is no load.
- * @throws Error if a client does not answer, or does not come to an end within its plan's own time limit
+ * Stops the load of any drill and waits for operations in flight. Does nothing if there is no load.
+ * @throws Error if a client does not respond or does not finish within its plan's timeout
  */
 export async function stopLoad(world: RunningWorld, from: readonly Area[]): Promise<void> {
   await Promise.all(from.map((area) => stopIn(world, area)))
@@ -35,37 +35,37 @@ async function stopIn(world: RunningWorld, area: Area): Promise<void> {
   while (status.running) {
     if (performance.now() > deadline)
       throw new Error(
-        `client.${area}: expected its load to end within ${withinMs} ms, saw ${status.inFlight} operations`,
+        `client.${area} did not stop its load within ${withinMs} ms: ${status.inFlight} operations are still in flight`,
       )
     await sleep(pollMs)
     status = await world.gateway.control(`client.${area}`, { method: 'GET', ...call })
   }
 }
 
-/** Areas whose client makes load now: somebody else's drill. */
+/** Returns the areas whose client is generating load. */
 export async function loadedAreas(
   world: RunningWorld,
   among: readonly Area[] = areasOf(world.topology),
 ): Promise<readonly Area[]> {
-  const seen = await Promise.all(
+  const statuses = await Promise.all(
     among.map(async (area) => ({ area, running: (await clientOf(world, area).status()).running })),
   )
-  return seen.filter((each) => each.running).map((each) => each.area)
+  return statuses.filter((each) => each.running).map((each) => each.area)
 }
 
-/** Operations that ended, in the order in which they did. */
+/** Completed operations, in order of completion. */
 export interface OperationsPage {
-  /** Names the log they are from. */
+  /** ID of the client's operation log. */
   readonly run: string
   readonly operations: readonly Operation[]
-  /** Index after the last of them, and after the last that there is. */
+  /** `next` is the index after this page; `end` is the index after the whole log. */
   readonly next: number
   readonly end: number
-  /** What was asked for is not kept any more: `next` is the oldest that is. */
+  /** True if the client has dropped the requested operations. `next` is then the oldest available index. */
   readonly dropped: boolean
 }
 
-/** One client, as a drill asks it. All reject if it does not answer. */
+/** API of one load client. Every method rejects if the client does not respond. */
 export interface ClientAccess {
   operations(from: number): Promise<OperationsPage>
   status(): Promise<LoadStatus>
@@ -85,21 +85,21 @@ export function clientOf(world: RunningWorld, area: Area): ClientAccess {
   }
 }
 
-/** Some of the operations that ended from index `from` on; no error where the client's log begins later, or ends before. */
+/** Fetches a page of completed operations from index `from`. The page is empty if `from` is outside the log. */
 export async function fetchOperations(world: RunningWorld, area: Area, from: number): Promise<OperationsPage> {
-  const answer = await getFromSite(world, `client.${area}`, 'control', `/operations?from=${from}`, 5000)
-  const { status, headers, body } = answer
+  const response = await getFromSite(world, `client.${area}`, 'control', `/operations?from=${from}`, 5000)
+  const { status, headers, body } = response
   const run = headers['x-run']
   const [first, next, end] = ['x-first', 'x-next', 'x-end'].map((name) => Number(headers[name] ?? Number.NaN))
   if (typeof run !== 'string' || first === undefined || next === undefined || end === undefined || Number.isNaN(end))
-    throw new Error(`client.${area} answered ${status}: ${body.slice(0, 200)}`)
+    throw new Error(`client.${area} returned ${status}: ${body.slice(0, 200)}`)
   const nothing = { run, operations: [], end }
   if (status === 410) return { ...nothing, next: first, dropped: true }
-  // Only a client that was restarted, or was given another plan, has fewer than it had.
+  // The log is shorter than before, so the client was restarted or received a new plan.
   if (status === 400) return { ...nothing, next: 0, dropped: false }
-  if (status !== 200) throw new Error(`client.${area} answered ${status}: ${body.slice(0, 200)}`)
+  if (status !== 200) throw new Error(`client.${area} returned ${status}: ${body.slice(0, 200)}`)
   const lines = body.split('\n').filter((line) => line !== '')
   if (lines.length !== next - from)
-    throw new Error(`client.${area}: expected operations ${from} to ${next - 1}, saw ${lines.length} lines`)
+    throw new Error(`client.${area} returned ${lines.length} lines for operations ${from} to ${next - 1}`)
   return { run, operations: lines.map((line) => operation.parse(JSON.parse(line))), next, end, dropped: false }
 }

@@ -1,9 +1,8 @@
-// The processors' share between two readings of the machine that carries the containers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MachineLoad } from './machine-load.ts'
 
-test('a share is of the time since the last reading, and unknown without one', () => {
+test('CPU utilization covers the time since the last reading, and is null without one', () => {
   const load = new MachineLoad()
   const readings = [
     { all: 1000, idle: 900 },

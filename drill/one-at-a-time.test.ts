@@ -1,10 +1,9 @@
-// Who gets the next run when several ask.
 import assert from 'node:assert/strict'
 import { setImmediate as turn } from 'node:timers/promises'
 import { test } from 'node:test'
 import { oneAtATime } from './one-at-a-time.ts'
 
-void test('who came while the work was under way is not kept waiting by a poller that asks again at once', async () => {
+void test('a polling caller does not starve a waiting caller', async () => {
   let runs = 0
   const work = oneAtATime(async () => {
     runs += 1
@@ -15,12 +14,12 @@ void test('who came while the work was under way is not kept waiting by a poller
   }
   const polling = poll()
   await work()
-  // The one under way, the next, and what the poller asked for meanwhile.
+  // The current run, the queued one, and the poller's next one.
   assert.ok(runs <= 3, `${runs} runs`)
   await polling
 })
 
-void test('all that come while a run is under way share the next one, also when the first fails', async () => {
+void test('calls made during a run share the next run, even if the first one fails', async () => {
   let runs = 0
   const work = oneAtATime(async () => {
     runs += 1

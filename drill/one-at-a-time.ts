@@ -1,9 +1,9 @@
-// Work that must not run twice at once, asked for by several callers.
+// Serializes and coalesces concurrent calls to an asynchronous function.
 
 /**
- * A caller that comes while the work is under way gets the next run, which begins after its call; so do all that come until then. That
- * run begins as the one before it ends, ahead of whoever asks again just then: a poller could keep the others waiting for good.
- * @returns a function that does the work, and rejects as the run that it waited for does
+ * All calls made while `work` is running share the next run. That run starts as soon as the current one ends, so a
+ * polling caller cannot starve the others.
+ * @returns a function that settles with the result of the first run to start after it is called
  */
 export function oneAtATime(work: () => Promise<void>): () => Promise<void> {
   let isRunning = false
@@ -14,9 +14,9 @@ export function oneAtATime(work: () => Promise<void>): () => Promise<void> {
       await work()
     } finally {
       isRunning = false
-      const asked = next
+      const queued = next
       next = null
-      asked?.resolve(begin())
+      queued?.resolve(begin())
     }
   }
   return () => {

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
 import { topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { timesOfOneClock } from './one-clock.ts'
+import { checkSharedClock } from './one-clock.ts'
 
-/** @param kernels by host, where it is not that of all others; null: it does not answer */
+/** @param kernels per-host overrides of the kernel ID; null makes the host unresponsive */
 function worldOf(
   kernels: Readonly<Record<string, string | null>>,
   layout = standardLayout,
@@ -19,14 +19,14 @@ function worldOf(
   return { gateway: gateway as unknown as RunningWorld['gateway'], topology: topologyWith(layout) }
 }
 
-void test('times are of one clock where one kernel gives them all', async () => {
-  assert.match((await timesOfOneClock(worldOf({}))).reason, /^13 processes read/)
-  assert.match((await timesOfOneClock(worldOf({}, wideLayout))).reason, /^20 processes read/)
+void test('passes if all processes run on the same kernel', async () => {
+  assert.match((await checkSharedClock(worldOf({}))).reason, /^13 processes read/)
+  assert.match((await checkSharedClock(worldOf({}, wideLayout))).reason, /^20 processes read/)
 })
 
-void test('a process on another machine, or one that can’t be asked, leaves the error of the times unknown, by name', async () => {
-  const { status, reason } = await timesOfOneClock(worldOf({ 'gate.b': 'two', 'client.na': null }))
+void test('is unknown, and names the processes, if any is on another kernel or unreachable', async () => {
+  const { status, reason } = await checkSharedClock(worldOf({ 'gate.b': 'two', 'client.na': null }))
   assert.equal(status, 'unknown')
-  assert.match(reason, / of gate\.b, client\.na:/)
-  assert.match((await timesOfOneClock(worldOf({ wan: null }))).reason, / of wan:/)
+  assert.match(reason, / of gate\.b, client\.na is unknown$/)
+  assert.match((await checkSharedClock(worldOf({ wan: null }))).reason, / of wan is unknown$/)
 })

@@ -1,15 +1,15 @@
-// The one reader of a client area's operations: takes each number once, fetches again what a cut connection kept back, and says in the
-// end which numbers it never got, and why.
+// Reads one client area's operations. Deduplicates them by sequence number, resumes after connection failures, and
+// finally reports which operations are missing and why.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Layout } from '#protocol/layout.ts'
 import type { LoadPlan, LoadStatus, Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
-import { Schedule } from '#runtime/arrivals.ts'
+import { ArrivalSchedule } from '#runtime/arrivals.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { ClientAccess } from './load.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import type { AreaLoad } from '#measure/record/record.ts'
-import { missingInWords } from './missing-words.ts'
+import { describeMissingOperations } from './missing-operations.ts'
 import { oneAtATime } from './one-at-a-time.ts'
 
 const retryMs = 100
@@ -18,23 +18,23 @@ export interface OperationReaderOptions {
   readonly layout: Layout
   readonly area: Area
   readonly client: ClientAccess
-  /** Rejects if the gateway does not answer: then it is not the client that doesn't. */
+  /** Rejects if the gateway is unreachable. Used to distinguish a gateway failure from a client failure. */
   readonly gateway: () => Promise<unknown>
-  /** Given each operation once, as it comes. */
+  /** Receives each operation exactly once. */
   readonly keep: (batch: readonly Operation[]) => void
-  /** Told once, with the reason, when nothing more can come before the load has ended. */
+  /** Called once if the client loses this drill's log before the load ends, e.g. by restarting. */
   readonly lost: (why: string) => void
 }
 
 export interface ReaderEnd {
   readonly untilNs: bigint
-  /** How many arrivals are intended before it: asked last, since counting them takes its time and the client is to learn of the end. */
+  /** Counts the operations scheduled before `untilNs`. Lazy, because counting must not delay the stop request. */
   readonly planned: () => number
-  /** By `performance.now()`. */
+  /** Deadline on the `performance.now()` clock. */
   readonly giveUpAtMs: number
 }
 
-/** Where a reader's operations come from: one plan, in one process of the client. */
+/** Identifies the log of one load plan in one client process. */
 interface Source {
   readonly run: string
   readonly processSinceNs: string
@@ -43,19 +43,19 @@ interface Source {
 export class OperationReader {
   readonly #options: OperationReaderOptions
   readonly #numbers = new Set<number>()
-  /** In the order in which they ended. */
+  /** In order of completion. */
   readonly #ended: Operation[] = []
   #drill: string | null = null
   #fromNs = 0n
-  #schedule: Schedule | null = null
+  #schedule: ArrivalSchedule | null = null
   #source: Source | null = null
   #next = 0
   #dropped = false
   #repeated = 0
-  /** Why nothing more can come; null: it can. */
+  /** The reason why the client's log was lost, or null while it is available. */
   #lost: string | null = null
   #readAtMs = Number.NEGATIVE_INFINITY
-  /** Takes all that has ended before the call. Rejects if the client does not answer. */
+  /** Fetches all operations that completed before the call. Rejects if the client does not respond. */
   readonly read: () => Promise<void>
 
   constructor(options: OperationReaderOptions) {
@@ -63,14 +63,14 @@ export class OperationReader {
     this.read = oneAtATime(() => this.#fetchToEnd())
   }
 
-  /** From now on the client's operations of this load are taken. */
+  /** Starts collecting the operations of `plan`. */
   begin(plan: LoadPlan): void {
     this.#drill = plan.drill
     this.#fromNs = BigInt(plan.startNs)
-    this.#schedule = new Schedule(this.#options.layout, plan, this.#options.area)
+    this.#schedule = new ArrivalSchedule(this.#options.layout, plan, this.#options.area)
   }
 
-  /** How many operations that were intended in a span have not ended, as far as is known. */
+  /** Counts the operations scheduled in the interval whose completion has not been reported. */
   hangingIn(fromNs: bigint, untilNs: bigint): number {
     const until = this.#schedule?.before(untilNs) ?? 0
     let count = 0
@@ -78,17 +78,17 @@ export class OperationReader {
     return count
   }
 
-  /** By `performance.now()`: all that had ended by then is taken. */
+  /** All operations that completed before this `performance.now()` time have been fetched. */
   get readAtMs(): number {
     return this.#readAtMs
   }
 
-  /** Operations that came more than once, and were left out. */
+  /** Number of duplicates that were ignored. */
   get repeated(): number {
     return this.#repeated
   }
 
-  /** Those that ended at `ns` or later. */
+  /** Returns the operations that completed at or after `ns`. */
   endedSince(ns: bigint): readonly Operation[] {
     let [low, high] = [0, this.#ended.length]
     while (low < high) {
@@ -99,7 +99,7 @@ export class OperationReader {
     return this.#ended.slice(low)
   }
 
-  /** Ends the load, waits for what is in flight and reads the client's log to its end; tries again until `giveUpAtMs`. Never rejects. */
+  /** Stops the load, waits for operations in flight and reads the rest. Retries until `giveUpAtMs`. Never rejects. */
   async finish(end: ReaderEnd): Promise<AreaLoad> {
     const { sent, failed } = await this.#endAndRead(end)
     const planned = end.planned()
@@ -107,13 +107,13 @@ export class OperationReader {
     for (let number = 0; number < planned; number += 1) if (!this.#numbers.has(number)) missing.push(number)
     if (missing.length === 0) return { planned, sent, reason: null }
     const why = failed ?? this.#whyMissing(sent ?? 0, planned)
-    return { planned, sent, reason: `${why}: ${missingInWords(missing)}` }
+    return { planned, sent, reason: `${why}: ${describeMissingOperations(missing)}` }
   }
 
-  /** `failed`: why the log could not be read to its end. */
+  /** `failed` is the reason why the log could not be read to the end, or null. */
   async #endAndRead(end: ReaderEnd): Promise<{ readonly sent: number | null; readonly failed: string | null }> {
     const { client, area } = this.#options
-    let isTold = false
+    let isStopSent = false
     let status: LoadStatus | null = null
     for (;;) {
       if (this.#lost !== null) return { sent: null, failed: this.#lost }
@@ -122,10 +122,10 @@ export class OperationReader {
         status = await client.status()
         this.#recognize(status)
         if (this.#source === null)
-          return { sent: null, failed: this.#lost ?? `client.${area} knows no load of this drill` }
-        if (!isTold) {
+          return { sent: null, failed: this.#lost ?? `client.${area} has no load for this drill` }
+        if (!isStopSent) {
           await client.endAt(this.#drill ?? '', end.untilNs)
-          isTold = true
+          isStopSent = true
           continue
         }
         await this.read()
@@ -134,7 +134,7 @@ export class OperationReader {
         failure = error
       }
       if (performance.now() >= end.giveUpAtMs) {
-        const failed = failure === null ? `client.${area} has not ended its load` : await this.#unanswered(failure)
+        const failed = failure === null ? `client.${area} has not stopped its load` : await this.#unanswered(failure)
         return { sent: failure === null ? (status?.planned ?? null) : null, failed }
       }
       await sleep(retryMs)
@@ -144,20 +144,20 @@ export class OperationReader {
   #whyMissing(sent: number, planned: number): string {
     const { area } = this.#options
     if (this.#dropped) return `client.${area} had dropped its oldest operations before they could be fetched`
-    if (sent < planned) return `client.${area} was made to end its load before the drill did`
-    return `client.${area} did not tell what became of them`
+    if (sent < planned) return `the load of client.${area} was stopped before the drill ended`
+    return `client.${area} did not report every outcome`
   }
 
   async #unanswered(failure: unknown): Promise<string> {
-    const reached = await this.#options.gateway().then(
+    const gatewayError = await this.#options.gateway().then(
       () => null,
       (error: unknown) => messageOf(error),
     )
-    if (reached !== null) return `the gateway is gone (${reached})`
-    return `client.${this.#options.area} does not answer (${messageOf(failure)})`
+    if (gatewayError !== null) return `the gateway is unreachable (${gatewayError})`
+    return `client.${this.#options.area} is not responding (${messageOf(failure)})`
   }
 
-  /** Finds out which log is this drill's, and whether the client still has it. */
+  /** Identifies this drill's log, and detects when the client no longer has it. */
   #recognize({ run, drill, processSinceNs }: LoadStatus): void {
     if (this.#lost !== null) return
     if (this.#source === null) {
@@ -170,7 +170,7 @@ export class OperationReader {
     const isOtherProcess = processSinceNs !== this.#source.processSinceNs
     this.#lost = isOtherProcess
       ? `client.${area} was restarted ${at} into the load`
-      : `client.${area} was given another load`
+      : `client.${area} received a different load plan`
     this.#source = null
     this.#options.lost(this.#lost)
   }

@@ -1,15 +1,20 @@
-// How a drill tells people where it is. The terminal's side is in cli/.
+// Interface through which a drill reports progress. The terminal implementation is in cli/.
+import type { StepStatus } from './step-status.ts'
 
 export interface Progress {
-  /** Runs `work` as one visible step; a note replaces the step's second line. */
-  step<Result>(title: string, work: (note: (text: string) => void) => Promise<Result>): Promise<Result>
-  /** Runs branches side by side, each with a place of its own to show its steps at. They never reject. Absent: all share one. */
+  /** Runs `work` as one visible step; a note replaces the step's second line. A terminal polls `readStatus`. */
+  step<Result>(
+    title: string,
+    work: (note: (text: string) => void) => Promise<Result>,
+    readStatus?: () => StepStatus,
+  ): Promise<Result>
+  /** Runs branches in parallel, each with its own display. Branches never reject. If omitted, they share one display. */
   branches?(branches: readonly Branch[]): Promise<void>
 }
 
 export type Branch = (progress: Progress) => Promise<void>
 
-export async function inBranches(progress: Progress, branches: readonly Branch[]): Promise<void> {
+export async function runBranches(progress: Progress, branches: readonly Branch[]): Promise<void> {
   if (progress.branches !== undefined) await progress.branches(branches)
   else await Promise.all(branches.map((branch) => branch(progress)))
 }

@@ -1,43 +1,42 @@
-// Home becomes primary again, though an order may be refused for a reason that passes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Region } from '#protocol/sites.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { healthyView } from '#test/fixtures/fake-view.ts'
-import { bringHome, demandRoom } from './ready-world.ts'
+import { restoreHomePrimary, requireCapacity } from './ready-world.ts'
 import { loadRunbook } from '#runbook/validate.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 
-void test('home is brought back by an order that is given again if it was refused, and by none where it is primary', async () => {
+void test('retries a rejected failback, and sends none if the home region is primary', async () => {
   let primary: Region = b
-  let orders = 0
+  let commands = 0
   const notes: string[] = []
   const rig = {
     view: () => Promise.resolve(healthyView(primary)),
     switchover: (_world: unknown, to: Region): Promise<void> => {
-      orders += 1
-      if (orders < 2) return Promise.reject(new Error('the outcome of the compare-and-swap is unknown'))
+      commands += 1
+      if (commands < 2) return Promise.reject(new Error('the outcome of the compare-and-swap is unknown'))
       primary = to
       return Promise.resolve()
     },
   }
-  const bring = (): Promise<void> =>
-    bringHome(createFakeWorld(), (text) => notes.push(text), new AbortController().signal, rig)
-  await bring()
+  const restorePrimary = (): Promise<void> =>
+    restoreHomePrimary(createFakeWorld(), (text) => notes.push(text), new AbortController().signal, rig)
+  await restorePrimary()
   assert.equal(primary, 'a')
-  assert.equal(orders, 2)
+  assert.equal(commands, 2)
   assert.deepEqual(notes, ['the outcome of the compare-and-swap is unknown'])
-  await bring()
-  assert.equal(orders, 2)
+  await restorePrimary()
+  assert.equal(commands, 2)
 })
 
-void test('a drill for which not even a new world has room is refused', async () => {
+void test('refuses a drill if even a new world lacks capacity', async () => {
   const { runbook } = await loadRunbook('region-loss', { set: [], canApprove: true })
-  const lacking = ['the disk has 900 MB free, and 1100 MB are needed']
-  await demandRoom(createFakeWorld(), runbook, { roomLackedBy: () => Promise.resolve([]) })
+  const shortfalls = ['the disk has 900 MB free, and 1100 MB are needed']
+  await requireCapacity(createFakeWorld(), runbook, { findCapacityShortfalls: () => Promise.resolve([]) })
   await assert.rejects(
-    demandRoom(createFakeWorld(), runbook, { roomLackedBy: () => Promise.resolve(lacking) }),
-    /900 MB free, and 1100 MB are needed, also in a new world; free some room/,
+    requireCapacity(createFakeWorld(), runbook, { findCapacityShortfalls: () => Promise.resolve(shortfalls) }),
+    /900 MB free, and 1100 MB are needed, even in a new world\. Free some disk space/,
   )
 })
 
@@ -54,6 +53,6 @@ void test("the next drill waits until etcd's leader has left the primary's regio
     view: () => Promise.resolve(++polls <= 2 ? { ...healthy, controllers } : healthy),
     switchover: () => Promise.resolve(),
   }
-  await bringHome(createFakeWorld(), () => {}, new AbortController().signal, rig)
+  await restoreHomePrimary(createFakeWorld(), () => {}, new AbortController().signal, rig)
   assert.equal(polls, 3)
 })

@@ -1,88 +1,97 @@
-// Between the drills of one world: each begins as all others do, healthy and with home as primary.
-import { type HomeRig, stepHome } from '#world/view/step-home.ts'
+// Resets a world between drills, so that each drill starts healthy with the primary in the home region.
+import { type FailbackPorts, tryFailback } from '#world/view/step-home.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { currentEpoch, missingForFresh } from '#world/view/conditions.ts'
+import { currentEpoch, unmetFreshWorldConditions } from '#world/view/conditions.ts'
 import { scaleDown } from '#world/view/scaling.ts'
 import { hasStandbySize } from '#world/view/sizes.ts'
-import { viewControllers, viewWorld } from '#world/view/view-world.ts'
-import { roomOf } from '#world/view/room.ts'
+import { readControllersView, readWorldView } from '#world/view/view-world.ts'
+import { readWorldCapacity } from '#world/view/capacity.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { healWorld } from './heal-world.ts'
 import type { Progress } from './progress.ts'
-import { missingInEach } from '#world/view/by-data-set.ts'
-import { lackingRoom } from '#runbook/room.ts'
-import { until } from '#runtime/wait.ts'
+import { unmetConditionsAcrossDataSets } from '#world/view/by-data-set.ts'
+import { describeCapacityShortages } from '#runbook/capacity.ts'
+import { waitUntil } from '#runtime/wait.ts'
 
 const readyWithinMs = 120_000
 /** Controllers move etcd's leader at most every 5 s, and only to a region that has been up for 10 s. */
 const leaderMoveTimeoutMs = 15_000
 
 export interface ReadyOptions<World extends RunningWorld = RunningWorld> {
-  /** A new world in the place of one that can't be made healthy any more. */
-  readonly remake: (why: string) => Promise<World>
-  /** The drill that comes next, for whose writes there must be room. */
+  /** Replaces a world that cannot be repaired. */
+  readonly recreate: (why: string) => Promise<World>
+  /** The next runbook. The world must have capacity for its writes. */
   readonly runbook?: Runbook
   readonly progress: Progress
   readonly signal: AbortSignal
 }
 
-/** A failed run may leave faults, or another region in charge, or a world beyond repair: the next one begins as all others do. */
-export async function readyWorld<World extends RunningWorld>(
+/** Heals leftover faults and fails back. Recreates the world if that fails or it lacks capacity for the next drill. */
+export async function prepareWorld<World extends RunningWorld>(
   world: World,
   options: ReadyOptions<World>,
 ): Promise<World> {
-  const { progress, signal, remake, runbook } = options
+  const { progress, signal, recreate, runbook } = options
   const { left } = await healWorld(world)
   const failed = await progress
-    .step('World is healthy, and home is primary', (note) => bringHome(world, note, signal))
-    .then(async () => [...left, ...(runbook === undefined ? [] : await roomLackedBy(world, runbook))].join('; '))
+    .step('Wait for a healthy world with the home region as primary', (note) => restoreHomePrimary(world, note, signal))
+    .then(async () =>
+      [...left, ...(runbook === undefined ? [] : await findCapacityShortfalls(world, runbook))].join('; '),
+    )
     .catch((error: unknown) => messageOf(error))
   if (failed === '' || signal.aborted) return world
-  const recreated = await remake(failed)
+  const recreated = await recreate(failed)
   // A new world begins at full size.
   if (hasStandbySize(recreated.topology))
-    await progress.step('Standbys are scaled down', (note) => bringHome(recreated, note, signal))
-  if (runbook !== undefined) await demandRoom(recreated, runbook)
+    await progress.step('Scale down the standby regions', (note) => restoreHomePrimary(recreated, note, signal))
+  if (runbook !== undefined) await requireCapacity(recreated, runbook)
   return recreated
 }
 
-/** @throws EnvironmentError if not even a new world has room */
-export async function demandRoom(world: RunningWorld, runbook: Runbook, rig = { roomLackedBy }): Promise<void> {
-  const lacking = await rig.roomLackedBy(world, runbook)
-  if (lacking.length > 0)
-    throw new EnvironmentError(`${lacking.join('; ')}, also in a new world; free some room, see: docker system df`)
+/** @throws EnvironmentError if `world`, which must be newly created, lacks capacity for the runbook's writes */
+export async function requireCapacity(
+  world: RunningWorld,
+  runbook: Runbook,
+  rig = { findCapacityShortfalls },
+): Promise<void> {
+  const shortfalls = await rig.findCapacityShortfalls(world, runbook)
+  if (shortfalls.length > 0)
+    throw new EnvironmentError(
+      `${shortfalls.join('; ')}, even in a new world. Free some disk space (see docker system df)`,
+    )
 }
 
-/** What of a running world has no room for the writes of a runbook. */
-export async function roomLackedBy(world: RunningWorld, runbook: Runbook): Promise<readonly string[]> {
-  return lackingRoom(await roomOf(world), runbook)
+/** Returns one message for each resource that lacks capacity for the runbook's writes. */
+export async function findCapacityShortfalls(world: RunningWorld, runbook: Runbook): Promise<readonly string[]> {
+  return describeCapacityShortages(await readWorldCapacity(world), runbook)
 }
 
-/** @throws Error if the world is not healthy in time with home as primary, and the other regions at their standby size */
-export async function bringHome(
+/** Fails back, scales the other regions to standby size and waits for a healthy world. @throws Error on timeout */
+export async function restoreHomePrimary(
   world: RunningWorld,
   note: (text: string) => void,
   signal: AbortSignal,
-  rig?: HomeRig,
+  rig?: FailbackPorts,
 ): Promise<void> {
-  const demand = async (look: () => Promise<readonly string[]>): Promise<void> => {
-    const missing = await until(look, readyWithinMs, signal, note)
-    if (missing.length > 0) throw new Error(`not so within ${readyWithinMs / 1000} s: ${missing.join('; ')}`)
+  const waitFor = async (poll: () => Promise<readonly string[]>): Promise<void> => {
+    const missing = await waitUntil(poll, readyWithinMs, signal, note)
+    if (missing.length > 0)
+      throw new Error(`the world was not ready within ${readyWithinMs / 1000} s: ${missing.join('; ')}`)
   }
-  await demand(() => missingInEach(world, (seen) => stepHome(seen, rig)))
+  await waitFor(() => unmetConditionsAcrossDataSets(world, (view) => tryFailback(view, rig)))
   const { home } = world.topology
   // After a failback etcd's leader is briefly in the primary's region, which would add an election to the next RTO.
   // A timeout is not an error: some topologies have no other place for it.
   const leaderProblems = async (): Promise<readonly string[]> => {
-    const { controllers } = await (rig === undefined ? viewControllers(world) : rig.view(world))
+    const { controllers } = await (rig === undefined ? readControllersView(world) : rig.view(world))
     return controllers[home]?.etcd.leader === home ? [`etcd's leader is still in region ${home}`] : []
   }
-  if (world.topology.regions.length > 1) await until(leaderProblems, leaderMoveTimeoutMs, signal, note)
+  if (world.topology.regions.length > 1) await waitUntil(leaderProblems, leaderMoveTimeoutMs, signal, note)
   if (!hasStandbySize(world.topology)) return
-  const record = currentEpoch(await viewControllers(world))
+  const record = currentEpoch(await readControllersView(world))
   if (record?.primary === home)
     await scaleDown(world, { primary: home, epoch: record.epoch, hasClients: false }, signal)
-  await demand(async () => missingForFresh(await viewWorld(world), home))
+  await waitFor(async () => unmetFreshWorldConditions(await readWorldView(world), home))
 }

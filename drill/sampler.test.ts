@@ -1,11 +1,10 @@
-// A sample without its clock.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { MachineLoad } from './machine-load.ts'
 import { takeSample } from './sampler.ts'
 
-void test('while the WAN is silent there is no sample, and what the machine did is left for the next', async (context) => {
+void test('takes no sample and defers the machine reading while the WAN is unreachable', async (context) => {
   const world = createFakeWorld()
   const machine = new MachineLoad()
   const read = context.mock.method(machine, 'read')

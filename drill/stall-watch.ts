@@ -1,22 +1,22 @@
-// Reads the harness's clocks and the WAN's while a drill runs, and tells where the measuring stood still.
+// Polls the harness's and the WAN's clocks during a drill to detect stalls of the measurement itself.
 import { uptime } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Stall } from '#protocol/journal.ts'
 import { monotonicNs } from '#runtime/clock.ts'
-import { Stalls } from './stalls.ts'
+import { StallTracker } from './stalls.ts'
 import type { WorldClock } from './world-clock.ts'
 
 const readEveryMs = 100
-const lookEveryMs = 500
-/** Linux tells its uptime in hundredths of a second, other systems in seconds. */
+const wanPollMs = 500
+/** Linux reports uptime in hundredths of a second, other systems in seconds. */
 const bootResolutionMs = process.platform === 'linux' ? 10 : 1000
 
 export class StallWatch {
   readonly #clock: WorldClock
-  readonly #stalls = new Stalls(bootResolutionMs)
+  readonly #stalls = new StallTracker(bootResolutionMs)
   readonly #stopping = new AbortController()
   #ticker: NodeJS.Timeout | undefined
-  #looking: Promise<void> = Promise.resolve()
+  #polling: Promise<void> = Promise.resolve()
 
   constructor(clock: WorldClock) {
     this.#clock = clock
@@ -25,29 +25,29 @@ export class StallWatch {
   start(): void {
     this.#read()
     this.#ticker = setInterval(() => this.#read(), readEveryMs)
-    this.#looking = this.#lookOnAndOn()
+    this.#polling = this.#pollWan()
   }
 
-  /** Idempotent. @returns what was seen, on the WAN's clock; none if the WAN never answered */
+  /** Idempotent. @returns the stalls in WAN time, or none if the WAN never responded */
   async stop(): Promise<readonly Stall[]> {
     clearInterval(this.#ticker)
     this.#stopping.abort()
-    await this.#looking
+    await this.#polling
     return this.#stalls.spans()
   }
 
   #read(): void {
-    // What was moved between two of these three calls is seen by the next reading.
+    // A clock jump between these three calls shows up in the next reading.
     this.#stalls.read({ monotonicNs: monotonicNs(), bootMs: uptime() * 1000, wallMs: Date.now() })
   }
 
-  async #lookOnAndOn(): Promise<void> {
+  async #pollWan(): Promise<void> {
     const { signal } = this.#stopping
     while (!signal.aborted) {
       const askedNs = monotonicNs()
-      const wanNs = await this.#clock.ask().catch(() => null)
-      this.#stalls.look({ askedNs, answeredNs: monotonicNs(), wanNs })
-      await sleep(lookEveryMs, undefined, { signal }).catch(() => {})
+      const wanNs = await this.#clock.query().catch(() => null)
+      this.#stalls.recordProbe({ askedNs, answeredNs: monotonicNs(), wanNs })
+      await sleep(wanPollMs, undefined, { signal }).catch(() => {})
     }
   }
 }

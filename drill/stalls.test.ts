@@ -1,33 +1,33 @@
-// Planted readings: a quiet series tells nothing, and each kind of stall is found once, with its span on the WAN's clock.
+// Tests stall detection on synthetic clock readings.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Stall } from '#protocol/journal.ts'
-import { Stalls } from './stalls.ts'
+import { StallTracker } from './stalls.ts'
 
 const ns = (ms: number): bigint => BigInt(Math.round(ms * 1e6))
-/** The WAN's clock is so far ahead of the harness's. */
+/** Offset of the WAN's clock from the harness's. */
 const aheadMs = 1_000_000
 
-/** What happens to the clocks at a time of the harness's (ms): each is moved on by so much beyond what the others are. */
+/** A clock anomaly at harness time `atMs`. */
 interface Event {
   readonly atMs: number
   readonly stallMs?: number
   readonly suspendMs?: number
   readonly stepMs?: number
-  /** The VM with the WAN does not run, nor does its clock. */
+  /** The WAN's virtual machine is paused, including its clock. */
   readonly pauseWanMs?: number
-  /** The WAN answers nothing; its clock goes on. */
+  /** The WAN does not respond, but its clock advances. */
   readonly silentMs?: number
-  /** The harness's machine does not run, and says nothing of it. */
+  /** The harness's machine is paused without any effect on its own clocks. */
   readonly unseenMs?: number
 }
 
-/** Readings every 100 ms and looks every 500 ms for 20 s, with the events planted. */
-function watched(events: readonly Event[], lookTakesMs = 2, bootResolutionMs = 10): readonly Stall[] {
-  const stalls = new Stalls(bootResolutionMs)
+/** Simulates 20 s with a clock reading every 100 ms and a WAN probe every 500 ms. */
+function simulate(events: readonly Event[], probeTakesMs = 2, bootResolutionMs = 10): readonly Stall[] {
+  const stalls = new StallTracker(bootResolutionMs)
   let [mono, boot, wall, wan] = [5000, 70_000, 1.7e12, 5000 + aheadMs]
   let silentUntil = 0
-  let lookDue = mono
+  let probeDue = mono
   const pending = [...events]
   for (const end = mono + 20_000; mono < end;) {
     const event = pending[0] !== undefined && mono - 5000 >= pending[0].atMs ? pending.shift() : undefined
@@ -42,13 +42,13 @@ function watched(events: readonly Event[], lookTakesMs = 2, bootResolutionMs = 1
       bootMs: Math.floor(boot / bootResolutionMs) * bootResolutionMs,
       wallMs: Math.round(wall),
     })
-    if (mono < lookDue) continue
-    lookDue = mono + 500
+    if (mono < probeDue) continue
+    probeDue = mono + 500
     const isSilent = mono < silentUntil
-    stalls.look({
-      askedNs: ns(mono - lookTakesMs),
+    stalls.recordProbe({
+      askedNs: ns(mono - probeTakesMs),
       answeredNs: ns(mono),
-      wanNs: isSilent ? null : ns(wan - lookTakesMs / 2),
+      wanNs: isSilent ? null : ns(wan - probeTakesMs / 2),
     })
   }
   return stalls.spans()
@@ -57,27 +57,27 @@ function watched(events: readonly Event[], lookTakesMs = 2, bootResolutionMs = 1
 const fromMs = ({ fromNs }: Stall): number => Number(BigInt(fromNs)) / 1e6 - aheadMs - 5000
 const toMs = ({ toNs }: Stall): number => Number(BigInt(toNs)) / 1e6 - aheadMs - 5000
 
-void test('a quiet series tells nothing, not even where answers are slow and uptime comes in whole seconds', () => {
-  assert.deepEqual(watched([]), [])
-  assert.deepEqual(watched([], 450), [])
-  assert.deepEqual(watched([], 2, 1000), [])
+void test('reports nothing without anomalies, even with slow responses or coarse uptime', () => {
+  assert.deepEqual(simulate([]), [])
+  assert.deepEqual(simulate([], 450), [])
+  assert.deepEqual(simulate([], 2, 1000), [])
 })
 
-void test('the loop of the harness stood still: once, with its span', () => {
-  const [found, ...more] = watched([{ atMs: 3000, stallMs: 1500 }])
+void test('reports an event loop stall once, with its interval', () => {
+  const [found, ...more] = simulate([{ atMs: 3000, stallMs: 1500 }])
   assert.ok(found)
   assert.deepEqual([found.part, found.kind, found.ms, more.length], ['harness', 'stall', 1600, 0])
   assert.ok(Math.abs(fromMs(found) - 3000) < 5, `began at ${fromMs(found)}`)
   assert.ok(Math.abs(toMs(found) - 4600) < 5, `ended at ${toMs(found)}`)
 })
 
-void test('a gap of 450 ms is no stall', () => {
-  assert.deepEqual(watched([{ atMs: 3000, stallMs: 350 }]), [])
+void test('a gap of 450 ms is not a stall', () => {
+  assert.deepEqual(simulate([{ atMs: 3000, stallMs: 350 }]), [])
 })
 
-void test('the machine slept for a minute: once, and no clock step', () => {
+void test('reports a machine suspension once, and not as a clock step', () => {
   for (const resolutionMs of [10, 1000]) {
-    const found = watched([{ atMs: 3000, suspendMs: 60_000 }], 2, resolutionMs)
+    const found = simulate([{ atMs: 3000, suspendMs: 60_000 }], 2, resolutionMs)
     assert.deepEqual(
       found.map(({ part, kind }) => `${part} ${kind}`),
       ['machine suspend'],
@@ -86,81 +86,81 @@ void test('the machine slept for a minute: once, and no clock step', () => {
   }
 })
 
-void test('the wall clock moved by an hour either way: once, by how much, and nothing else', () => {
+void test('reports a wall clock step in either direction once, with its size', () => {
   for (const stepMs of [3_600_000, -3_600_000]) {
-    const [found, ...more] = watched([{ atMs: 3000, stepMs }])
+    const [found, ...more] = simulate([{ atMs: 3000, stepMs }])
     assert.ok(found)
     assert.deepEqual([found.part, found.kind, more.length], ['machine', 'clock-step', 0])
     assert.ok(Math.abs(found.ms - stepMs) <= 10, `${found.ms} ms`)
-    assert.ok(toMs(found) - fromMs(found) < 200, 'its span is that between two readings')
+    assert.ok(toMs(found) - fromMs(found) < 200, 'the interval lies between two consecutive readings')
   }
 })
 
-void test("the VM with the WAN was paused: its clock fell behind, and that is the WAN's", () => {
-  const [found, ...more] = watched([{ atMs: 3000, pauseWanMs: 4000 }])
+void test('reports a paused WAN virtual machine as a WAN suspension', () => {
+  const [found, ...more] = simulate([{ atMs: 3000, pauseWanMs: 4000 }])
   assert.ok(found)
   assert.deepEqual([found.part, found.kind, more.length], ['wan', 'suspend', 0])
   assert.ok(Math.abs(found.ms - 4000) < 10, `${found.ms} ms`)
 })
 
-void test('the WAN answered nothing for 3 s: once, with its span; and one that is silent to the end', () => {
-  const [found, ...more] = watched([{ atMs: 3000, silentMs: 3000 }])
+void test('reports an unresponsive WAN once, whether or not it recovers', () => {
+  const [found, ...more] = simulate([{ atMs: 3000, silentMs: 3000 }])
   assert.ok(found)
   assert.deepEqual([found.part, found.kind, more.length], ['wan', 'stall', 0])
   assert.ok(Math.abs(found.ms - 3000) <= 600, `${found.ms} ms`)
-  const [open, ...others] = watched([{ atMs: 15_000, silentMs: 60_000 }])
+  const [open, ...others] = simulate([{ atMs: 15_000, silentMs: 60_000 }])
   assert.ok(open)
   assert.deepEqual([open.part, open.kind, others.length], ['wan', 'stall', 0])
   assert.ok(Math.abs(open.ms - 4500) <= 600, `${open.ms} ms`)
 })
 
-void test('the harness was paused without its own clocks saying so: the WAN is ahead', () => {
-  const [found, ...more] = watched([{ atMs: 3000, unseenMs: 4000 }])
+void test('detects a harness pause from the WAN clock alone', () => {
+  const [found, ...more] = simulate([{ atMs: 3000, unseenMs: 4000 }])
   assert.ok(found)
   assert.deepEqual([found.part, found.kind, more.length], ['harness', 'suspend', 0])
 })
 
-void test('the machine slept, and the WAN elsewhere did not: told once', () => {
-  const found = watched([{ atMs: 3000, suspendMs: 4000, unseenMs: 4000 }])
+void test('reports a machine suspension once if a remote WAN kept running', () => {
+  const found = simulate([{ atMs: 3000, suspendMs: 4000, unseenMs: 4000 }])
   assert.deepEqual(
     found.map(({ part, kind }) => `${part} ${kind}`),
     ['machine suspend'],
   )
 })
 
-void test("an answer that the harness's own stall held up is no silence of the WAN", () => {
-  const stalls = new Stalls()
+void test('a response delayed by a harness stall is not reported as a WAN stall', () => {
+  const stalls = new StallTracker()
   const read = (ms: number): void => stalls.read({ monotonicNs: ns(ms), bootMs: ms, wallMs: ms })
-  const look = (askedMs: number, answeredMs: number): void =>
-    stalls.look({ askedNs: ns(askedMs), answeredNs: ns(answeredMs), wanNs: ns(askedMs + 1) })
+  const probe = (askedMs: number, answeredMs: number): void =>
+    stalls.recordProbe({ askedNs: ns(askedMs), answeredNs: ns(answeredMs), wanNs: ns(askedMs + 1) })
   read(0)
-  look(0, 2)
+  probe(0, 2)
   read(100)
-  // The answer is taken up before the ticker is.
-  look(110, 3100)
+  // The response is handled before the next timer tick.
+  probe(110, 3100)
   read(3101)
-  look(3600, 3602)
+  probe(3600, 3602)
   assert.deepEqual(
     stalls.spans().map(({ part, kind, ms }) => ({ part, kind, ms })),
     [{ part: 'harness', kind: 'stall', ms: 3001 }],
   )
 })
 
-void test('a pause of the VM in the midst of a look is told once, as the pause', () => {
-  const stalls = new Stalls()
-  const look = (askedMs: number, answeredMs: number, wanMs: number): void =>
-    stalls.look({ askedNs: ns(askedMs), answeredNs: ns(answeredMs), wanNs: ns(wanMs) })
-  look(0, 2, 1)
-  look(500, 10_500, 501)
-  look(11_000, 11_002, 1001)
+void test('reports a VM pause during a probe only as a suspension', () => {
+  const stalls = new StallTracker()
+  const probe = (askedMs: number, answeredMs: number, wanMs: number): void =>
+    stalls.recordProbe({ askedNs: ns(askedMs), answeredNs: ns(answeredMs), wanNs: ns(wanMs) })
+  probe(0, 2, 1)
+  probe(500, 10_500, 501)
+  probe(11_000, 11_002, 1001)
   assert.deepEqual(
     stalls.spans().map(({ part, kind }) => `${part} ${kind}`),
     ['wan suspend'],
   )
 })
 
-void test('several at different times are told in order', () => {
-  const found = watched([
+void test('reports several anomalies in chronological order', () => {
+  const found = simulate([
     { atMs: 2000, stallMs: 900 },
     { atMs: 6000, stepMs: -5000 },
     { atMs: 9000, suspendMs: 7000 },
@@ -171,8 +171,8 @@ void test('several at different times are told in order', () => {
   )
 })
 
-void test('without a single answer of the WAN there is no clock to tell spans on', () => {
-  const stalls = new Stalls()
+void test("reports nothing if the WAN's clock was never read", () => {
+  const stalls = new StallTracker()
   stalls.read({ monotonicNs: 0n, bootMs: 0, wallMs: 0 })
   stalls.read({ monotonicNs: ns(9000), bootMs: 9000, wallMs: 9000 })
   assert.deepEqual(stalls.spans(), [])

@@ -1,53 +1,53 @@
-// Where the measuring itself stood still or its clocks were moved: found in readings of the harness's clocks and of the WAN's. Pure.
+// Detects stalls, suspensions and clock steps by comparing readings of the harness's and the WAN's clocks. Pure.
 import type { Stall } from '#protocol/journal.ts'
 
-/** One moment by the harness's own clocks. */
+/** Simultaneous readings of the harness's clocks. */
 export interface ClockReading {
-  /** CLOCK_MONOTONIC: stands still while the machine is suspended. */
+  /** CLOCK_MONOTONIC, which does not advance while the machine is suspended. */
   readonly monotonicNs: bigint
   /** Since boot, suspended time included. */
   readonly bootMs: number
   readonly wallMs: number
 }
 
-/** One question for the WAN's clock. Both times are the harness's CLOCK_MONOTONIC; `wanNs` null: no answer came until then. */
-export interface WanLook {
+/** One query of the WAN's clock, timed with the harness's CLOCK_MONOTONIC. `wanNs` is null if the query failed. */
+export interface WanClockProbe {
   readonly askedNs: bigint
   readonly answeredNs: bigint
   readonly wanNs: bigint | null
 }
 
-type AnsweredLook = WanLook & { readonly wanNs: bigint }
+type SuccessfulProbe = WanClockProbe & { readonly wanNs: bigint }
 
-const leastMs = 500
-/** The WAN's answers may be late on a busy machine while packets go on. */
+const minStallMs = 500
+/** Higher threshold for the WAN, which may respond late on a busy machine while it still forwards packets. */
 const silentFromMs = 1000
-/** So much the two clocks may differ between two looks by the way of the answer alone. */
+/** Changes in the clock offset up to this size are attributed to request latency. */
 const sameOffsetMs = 50
 
-/** A span on the harness's clock; `wan`: the same on the WAN's, where it was read. */
-interface Found extends Pick<Stall, 'part' | 'kind' | 'ms'> {
+/** An interval in harness time. `wan` is the same interval in WAN time, if known. */
+interface DetectedStall extends Pick<Stall, 'part' | 'kind' | 'ms'> {
   readonly fromNs: bigint
   readonly toNs: bigint
   readonly wan: { readonly fromNs: bigint; readonly toNs: bigint } | null
 }
 
-export class Stalls {
+export class StallTracker {
   readonly #toleranceMs: number
-  readonly #found: Found[] = []
-  /** WAN's clock minus the harness's, from a time of the harness on. */
+  readonly #found: DetectedStall[] = []
+  /** WAN time minus harness time. Each entry applies from the harness time `fromNs`. */
   readonly #offsets: { readonly fromNs: bigint; readonly offsetNs: bigint }[] = []
   #reading: ClockReading | null = null
-  #narrow: AnsweredLook | null = null
+  #lastFastProbe: SuccessfulProbe | null = null
   #silentSinceNs: bigint | null = null
-  #lastLookNs = 0n
+  #lastProbeNs = 0n
 
-  /** @param bootResolutionMs in which steps `bootMs` grows */
+  /** @param bootResolutionMs resolution of `ClockReading.bootMs` */
   constructor(bootResolutionMs = 10) {
-    this.#toleranceMs = leastMs + bootResolutionMs
+    this.#toleranceMs = minStallMs + bootResolutionMs
   }
 
-  /** To be given about every 100 ms. */
+  /** Call about every 100 ms. */
   read(now: ClockReading): void {
     const before = this.#reading
     this.#reading = now
@@ -56,37 +56,37 @@ export class Stalls {
     const bootMs = now.bootMs - before.bootMs
     const steppedMs = now.wallMs - before.wallMs - bootMs
     const span = { fromNs: before.monotonicNs, toNs: now.monotonicNs, wan: null }
-    if (ranMs > leastMs) this.#found.push({ part: 'harness', kind: 'stall', ms: ranMs, ...span })
+    if (ranMs > minStallMs) this.#found.push({ part: 'harness', kind: 'stall', ms: ranMs, ...span })
     if (bootMs - ranMs > this.#toleranceMs)
       this.#found.push({ part: 'machine', kind: 'suspend', ms: bootMs - ranMs, ...span })
     if (Math.abs(steppedMs) > this.#toleranceMs)
       this.#found.push({ part: 'machine', kind: 'clock-step', ms: steppedMs, ...span })
   }
 
-  look({ askedNs, answeredNs, wanNs }: WanLook): void {
-    this.#lastLookNs = answeredNs
+  recordProbe({ askedNs, answeredNs, wanNs }: WanClockProbe): void {
+    this.#lastProbeNs = answeredNs
     this.#silentSinceNs ??= askedNs
     if (wanNs === null) return
     this.#silence(this.#silentSinceNs, answeredNs)
     this.#silentSinceNs = null
-    const look = { askedNs, answeredNs, wanNs }
-    // An answer that took long says little of when the clock was read.
-    if (this.#offsets.length > 0 && msBetween(askedNs, answeredNs) > leastMs) return
-    if (this.#narrow !== null) this.#drift(this.#narrow, look)
-    this.#narrow = look
+    const probe = { askedNs, answeredNs, wanNs }
+    // A slow response gives an imprecise offset.
+    if (this.#offsets.length > 0 && msBetween(askedNs, answeredNs) > minStallMs) return
+    if (this.#lastFastProbe !== null) this.#drift(this.#lastFastProbe, probe)
+    this.#lastFastProbe = probe
     const offsetNs = wanNs - (askedNs + answeredNs) / 2n
     const known = this.#offsets.at(-1)
     if (known === undefined || Math.abs(msBetween(known.offsetNs, offsetNs)) > sameOffsetMs)
       this.#offsets.push({ fromNs: askedNs, offsetNs })
   }
 
-  /** In order of time, on the WAN's clock; none if that was never read. */
+  /** Returns the stalls in chronological order and in WAN time. Empty if the WAN's clock was never read. */
   spans(): readonly Stall[] {
     if (this.#offsets.length === 0) return []
-    const open = this.#silentSinceNs === null ? [] : silenceOf(this.#silentSinceNs, this.#lastLookNs)
+    const open = this.#silentSinceNs === null ? [] : silenceOf(this.#silentSinceNs, this.#lastProbeNs)
     return [...this.#found, ...open]
-      .flatMap((each) => this.#withoutWhatIsToldAlready(each))
-      .map((each) => this.#onTheWansClock(each))
+      .flatMap((each) => this.#withoutDuplicate(each))
+      .map((each) => this.#toWanTime(each))
       .toSorted((left, right) => (BigInt(left.fromNs) < BigInt(right.fromNs) ? -1 : 1))
   }
 
@@ -94,40 +94,43 @@ export class Stalls {
     this.#found.push(...silenceOf(sinceNs, untilNs))
   }
 
-  /** What one clock is certainly behind the other, whenever between question and answer it was read. */
-  #drift(before: AnsweredLook, now: AnsweredLook): void {
-    const atMostMs = msBetween(before.wanNs, now.wanNs) - msBetween(before.answeredNs, now.askedNs)
-    const atLeastMs = msBetween(before.wanNs, now.wanNs) - msBetween(before.askedNs, now.answeredNs)
+  /** Records a suspension if the clocks drifted apart by more than request latency can explain. */
+  #drift(before: SuccessfulProbe, now: SuccessfulProbe): void {
+    const maxDriftMs = msBetween(before.wanNs, now.wanNs) - msBetween(before.answeredNs, now.askedNs)
+    const minDriftMs = msBetween(before.wanNs, now.wanNs) - msBetween(before.askedNs, now.answeredNs)
     const span = {
       kind: 'suspend',
       fromNs: before.answeredNs,
       toNs: now.answeredNs,
       wan: { fromNs: before.wanNs, toNs: now.wanNs },
     } as const
-    if (atMostMs < -leastMs) this.#found.push({ part: 'wan', ms: -atMostMs, ...span })
-    if (atLeastMs > leastMs) this.#found.push({ part: 'harness', ms: atLeastMs, ...span })
+    if (maxDriftMs < -minStallMs) this.#found.push({ part: 'wan', ms: -maxDriftMs, ...span })
+    if (minDriftMs > minStallMs) this.#found.push({ part: 'harness', ms: minDriftMs, ...span })
   }
 
-  /** A silence of the WAN may be the harness's own stall or the WAN's suspension; the harness behind the WAN, the machine's. */
-  #withoutWhatIsToldAlready(each: Found): readonly Found[] {
+  /**
+   * Avoids reporting one event twice. A harness stall or WAN suspension also appears as an unresponsive WAN, and a
+   * machine suspension also appears as the harness's clock falling behind.
+   */
+  #withoutDuplicate(each: DetectedStall): readonly DetectedStall[] {
     if (each.part === 'wan' && each.kind === 'stall') {
       if (this.#sum(each, 'wan', 'suspend') > 0) return []
       const ms = each.ms - this.#sum(each, 'harness', 'stall')
       return ms > silentFromMs ? [{ ...each, ms }] : []
     }
     if (each.part === 'harness' && each.kind === 'suspend')
-      return each.ms - this.#sum(each, 'machine', 'suspend') > leastMs ? [each] : []
+      return each.ms - this.#sum(each, 'machine', 'suspend') > minStallMs ? [each] : []
     return [each]
   }
 
-  #sum(span: Found, part: Stall['part'], kind: Stall['kind']): number {
+  #sum(span: DetectedStall, part: Stall['part'], kind: Stall['kind']): number {
     return this.#found
       .filter((each) => each.part === part && each.kind === kind)
       .filter((each) => each.fromNs < span.toNs && each.toNs > span.fromNs)
       .reduce((sum, { ms }) => sum + ms, 0)
   }
 
-  #onTheWansClock({ part, kind, ms, fromNs, toNs, wan }: Found): Stall {
+  #toWanTime({ part, kind, ms, fromNs, toNs, wan }: DetectedStall): Stall {
     const offsetNs = this.#offsetAt(fromNs)
     const { fromNs: from, toNs: to } = wan ?? { fromNs: fromNs + offsetNs, toNs: toNs + offsetNs }
     return { part, kind, fromNs: `${from}`, toNs: `${to}`, ms: Math.round(ms) }
@@ -139,7 +142,7 @@ export class Stalls {
   }
 }
 
-function silenceOf(sinceNs: bigint, untilNs: bigint): readonly Found[] {
+function silenceOf(sinceNs: bigint, untilNs: bigint): readonly DetectedStall[] {
   const ms = msBetween(sinceNs, untilNs)
   return ms > silentFromMs ? [{ part: 'wan', kind: 'stall', ms, fromNs: sinceNs, toNs: untilNs, wan: null }] : []
 }

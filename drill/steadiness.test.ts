@@ -1,10 +1,9 @@
-// What `steady` looks at: whole seconds since the last fault or order, and what hangs as well.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Operation } from '#protocol/operation.ts'
 import { runbook as runbookShape } from '#protocol/runbook.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
-import { missingForSteady } from './steadiness.ts'
+import { unmetSteadyStateConditions } from './steadiness.ts'
 
 const runbookWith = (p99: string, commit: string) =>
   runbookShape.parse({
@@ -18,11 +17,11 @@ const all = Array.from({ length: 100 }, (_, index) => toOperation(write(index * 
 const originNs = BigInt(all[0]?.intendedNs ?? 0)
 const at = (ms: number): bigint => originNs + BigInt(ms) * 1_000_000n
 
-/** Looked at 9 s after the first operation. */
+/** Evaluates the steady state 9 s after the first operation. */
 function missing(operations: readonly Operation[], disturbedMs = 0, p99 = '<= 500ms', commit = 'quorum'): string {
   const endedSince = (ns: bigint): readonly Operation[] => operations.filter((each) => BigInt(each.doneNs) >= ns)
   const known = new Set(operations.map(({ seq }) => seq))
-  return missingForSteady({
+  return unmetSteadyStateConditions({
     endedSince,
     hangingIn: (_, fromNs, untilNs) =>
       all.filter(
@@ -34,14 +33,14 @@ function missing(operations: readonly Operation[], disturbedMs = 0, p99 = '<= 50
   }).join()
 }
 
-void test('a service that answers all is steady, once 3 s have passed since the last fault or order', () => {
+void test('a healthy service is steady once the 3 s window starts after the last disturbance', () => {
   const until = all.filter((each) => BigInt(each.doneNs) <= at(9000))
   assert.equal(missing(until), '')
   assert.equal(missing(until, 4900), '')
-  assert.match(missing(until, 5100), /3 s of operations since the last fault or order/)
+  assert.match(missing(until, 5100), /3 s of operations since the last fault or operator command/)
 })
 
-void test('where latency is nearly free, what is under way may still succeed, and no more time is waited for', () => {
+void test('with a high latency limit, pending operations neither count as failed nor delay the result', () => {
   const until = all.filter((each) => BigInt(each.doneNs) <= at(9000))
   assert.equal(missing(until, 0, '<= 1m'), '')
   assert.equal(
@@ -54,14 +53,14 @@ void test('where latency is nearly free, what is under way may still succeed, an
   )
 })
 
-void test('operations that hang are no success: every second one, or all since a moment', () => {
+void test('hanging operations count as failed', () => {
   const until = all.filter((each) => BigInt(each.doneNs) <= at(9000))
   assert.match(missing(until.filter(({ seq }) => seq < 50 || seq % 2 === 0)), /^na: 15 of 30 operations succeeded/)
   assert.match(missing(until.filter(({ seq }) => seq < 75)), /^na: 25 of 30 operations succeeded/)
   assert.match(missing([]), /^na: 0 of \d+ operations succeeded, p99 none/)
 })
 
-void test('with commit: async an order that is not found was lost, and does not keep a world from being steady', () => {
+void test('with commit: async, reads of lost orders do not prevent a steady state', () => {
   const withReads = (status: number): readonly Operation[] =>
     all.map((each) => (each.seq % 2 === 0 ? each : { ...each, kind: 'read', outcome: 'failed', status }))
   assert.equal(missing(withReads(404), 0, '<= 500ms', 'async'), '')

@@ -3,58 +3,60 @@ import type { Operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import { toClientOperation } from '#measure/history.ts'
-import { meets, percentile } from '#measure/service.ts'
-import { steadyLook } from '#runbook/spans.ts'
+import { meetsThresholds, percentile } from '#measure/service.ts'
+import { steadyWindow } from '#runbook/spans.ts'
 
-const { longMs: lookedAtMs, underWayMs } = steadyLook
+const { lengthMs: windowMs, inFlightMs } = steadyWindow
 
-/** Operations, by when they ended: the whole list of a long drill is not to be looked at again and again. */
-export type EndedSince = (ns: bigint) => readonly Operation[]
+/** Returns the operations that completed at or after `ns`, without scanning the whole history. */
+export type CompletedOperationsQuery = (ns: bigint) => readonly Operation[]
 
-/** How many operations of an area that were intended in a span have not ended. */
-export type HangingIn = (area: Area, fromNs: bigint, untilNs: bigint) => number
+/** Counts an area's operations that were scheduled in the interval and have not completed. */
+export type PendingOperationCounter = (area: Area, fromNs: bigint, untilNs: bigint) => number
 
-/** What was sent so long ago has ended, or hangs. */
-export function endsWithinMs({ 'steady-state-hypothesis': { p99 } }: Pick<Runbook, 'steady-state-hypothesis'>): number {
-  return Math.max(underWayMs, p99)
+/** Time after which a pending operation counts as hanging. */
+export function hangThresholdMs({
+  'steady-state-hypothesis': { p99 },
+}: Pick<Runbook, 'steady-state-hypothesis'>): number {
+  return Math.max(inFlightMs, p99)
 }
 
-export interface SteadyQuestion {
-  readonly endedSince: EndedSince
-  readonly hangingIn: HangingIn
+export interface SteadyStateInput {
+  readonly endedSince: CompletedOperationsQuery
+  readonly hangingIn: PendingOperationCounter
   readonly runbook: Runbook
   readonly nowNs: bigint
-  /** The last fault or order: what was sent before says nothing of it. */
+  /** Time of the last fault or operator command. The evaluated window must start after it. */
   readonly disturbedNs: bigint | null
 }
 
-/** @returns what is missing, one sentence for each area that is not steady */
-export function missingForSteady({
+/** @returns one message for each area that is not in steady state */
+export function unmetSteadyStateConditions({
   endedSince,
   hangingIn,
   runbook,
   nowNs,
   disturbedNs,
-}: SteadyQuestion): readonly string[] {
+}: SteadyStateInput): readonly string[] {
   const { load, topology, 'steady-state-hypothesis': hypothesis } = runbook
-  const untilMs = -underWayMs
-  const fromMs = untilMs - lookedAtMs
+  const untilMs = -inFlightMs
+  const fromMs = untilMs - windowMs
   const atNs = (ms: number): bigint => nowNs + BigInt(ms) * 1_000_000n
   if (disturbedNs !== null && disturbedNs > atNs(fromMs))
-    return [`${lookedAtMs / 1000} s of operations since the last fault or order`]
-  // Clients go on asking for orders that a failover has lost. The final reads count those, once.
-  const isOfLoss = ({ kind, status }: Operation): boolean =>
+    return [`${windowMs / 1000} s of operations since the last fault or operator command`]
+  // Clients keep reading orders that were lost in a failover. The final reads count each such loss once.
+  const readsLostOrder = ({ kind, status }: Operation): boolean =>
     topology.commit === 'async' && kind === 'read' && status === 404
-  const ended = endedSince(atNs(fromMs)).filter((each) => !isOfLoss(each))
+  const ended = endedSince(atNs(fromMs)).filter((each) => !readsLostOrder(each))
   return load.from.flatMap((area) => {
     const since = ended.filter((each) => each.area === area && BigInt(each.intendedNs) >= atNs(fromMs))
     const recent = since.filter((each) => BigInt(each.intendedNs) < atNs(untilMs))
-    const hanging = hangingIn(area, atNs(fromMs), atNs(-endsWithinMs(runbook)))
+    const hanging = hangingIn(area, atNs(fromMs), atNs(-hangThresholdMs(runbook)))
     const operations = recent.map((each) => toClientOperation(each, nowNs))
     const succeeded = operations.filter((each) => each.outcome === 'ok')
     const all = operations.length + hanging
     const thresholds = { successRate: hypothesis['success-rate'], p99Ms: hypothesis.p99 }
-    if (meets(operations, thresholds) && succeeded.length >= thresholds.successRate * all) return []
+    if (meetsThresholds(operations, thresholds) && succeeded.length >= thresholds.successRate * all) return []
     const p99 = percentile(
       succeeded.map((each) => each.doneMs - each.intendedMs),
       0.99,

@@ -1,10 +1,17 @@
-// Performs the steps of a runbook's method, one by one or side by side, then its rollback, and keeps when each began and ended.
+// Executes a runbook's method and rollback, and records the start and end time of each step.
 import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { concernedBy, goalOf, isDoneBefore, type Move, moveEach, type MoveWatcher } from '#world/view/moves.ts'
+import {
+  selectDataSetsToMove,
+  moveDestination,
+  isMoveRedundant,
+  type Move,
+  movePrimaries,
+  type MoveWatcher,
+} from '#world/view/moves.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Collector } from './collector.ts'
@@ -12,33 +19,41 @@ import {
   currentPrimary,
   failoverComplete,
   highestEpoch,
-  missingForHealthy,
-  takesWrites,
+  unmetHealthConditions,
+  acceptsWrites,
   type ControllersView,
 } from '#world/view/conditions.ts'
 import { LiveFaults } from './live-faults.ts'
 import { formatMs } from '#runbook/objectives.ts'
-import type { StepTaken } from '#measure/record/record.ts'
+import type { ExecutedStep } from '#measure/record/record.ts'
 import type { Failure } from '#runtime/failure.ts'
-import { branchesOf, methodLeaves, rollbackLeaves, type Leaf } from '#runbook/method.ts'
-import { inBranches, type Progress } from './progress.ts'
-import { missingForSteady, type HangingIn } from './steadiness.ts'
+import { branchesOf, methodLeaves, rollbackLeaves, type LeafStep } from '#runbook/method.ts'
+import { runBranches, type Progress } from './progress.ts'
+import { trackStepStatus } from './step-status.ts'
+import { unmetSteadyStateConditions, type PendingOperationCounter } from './steadiness.ts'
 import { kindOf, titleOf } from '#runbook/titles.ts'
-import { missingInEach } from '#world/view/by-data-set.ts'
-import { viewControllers, viewWorld } from '#world/view/view-world.ts'
-import { Interrupted, interruptedBy, pause, throwIfInterrupted, until, untilAnswered } from '#runtime/wait.ts'
+import { unmetConditionsAcrossDataSets } from '#world/view/by-data-set.ts'
+import { readControllersView, readWorldView } from '#world/view/view-world.ts'
+import {
+  Interrupted,
+  toInterruptedError,
+  pause,
+  throwIfInterrupted,
+  waitUntil,
+  retryUntilSuccess,
+} from '#runtime/wait.ts'
 
-/** An order that the method did not wait for: which step it was, and how and when it was answered. */
-interface OrderGiven {
+/** An operator command that the method did not wait for. `at` is the step's path in the runbook. */
+interface PendingCommand {
   readonly at: string
   readonly answered: Promise<{ readonly failed: string | null; readonly atNs: bigint }>
 }
 
-/** When an order was given for one data set, when it was answered, and why it was not done; null: not yet, or it was. */
-type OrderSeen = { fromNs: string | null; toNs: string | null; failed: string | null }
-const notAnswered: OrderSeen = { fromNs: null, toNs: null, failed: null }
+/** Start time, end time and error of an operator command for one data set. Each is null until it occurs. */
+type CommandProgress = { fromNs: string | null; toNs: string | null; failed: string | null }
+const notStarted: CommandProgress = { fromNs: null, toNs: null, failed: null }
 
-/** The runbook can't go on: what is left of it is skipped, then the drill heals and reports. */
+/** Skips the remaining method steps. The drill still rolls back, heals and reports. */
 export class StepFailed extends Error {
   override readonly name = 'StepFailed'
 }
@@ -46,49 +61,51 @@ export class StepFailed extends Error {
 /** A health check makes seven requests per region, and competes with the region that is starting. */
 const resyncPollMs = 750
 const steadyWithinMs = 30_000
-/** What comes only if something was done. */
-const followsFromOne: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
-/** A WAN that was restarted beside the drill is back by then. */
+/** Events that require an earlier fault or operator command. */
+const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
+/** Long enough for the WAN to recover from an external restart. */
 const answersWithinMs = 30_000
 type Note = (text: string) => void
 
-/** Told of each step, by its place. */
+/** Receives step progress. `at` is the step's path, e.g. `method[2]`. */
 export interface StepsWatcher {
   began(at: string): void
   noted(at: string, note: string): void
   ended(at: string, failed: string | null): void
 }
 
-/** What one branch knows of what was done before: its waits are for what followed from that. */
+/** State of one sequence of steps. `wait-for` considers only events after the branch's latest disturbance. */
 interface Branch {
   readonly progress: Progress
   readonly signal: AbortSignal
-  /** A rollback only takes back: it orders no move to where the role is already. */
+  /** During a rollback, a command is skipped if its target region is already primary. */
   readonly rollingBack: boolean
-  /** Epoch of each data set, and time, before the latest row of faults, or the latest order: what the first of a row causes may be there before the last is. */
+  /**
+   * Each data set's epoch, and the time, before the latest operator command or run of consecutive faults. The first
+   * fault of a run can trigger a failover before the last one is injected.
+   */
   before: { readonly epochs: readonly number[]; readonly atNs: bigint }
-  /** The latest fault or order itself. */
+  /** Time of the latest fault or operator command. */
   disturbedNs: bigint
-  /** The step before was a fault. */
-  inRow: boolean
+  /** True if the previous step was a fault. */
+  followsFault: boolean
 }
 
-/** A data set of the world, and what is collected of it. */
-export interface Followed {
+export interface MonitoredDataSet {
   readonly world: RunningWorld
-  /** With its share of the load. */
+  /** The runbook with only this data set's part of the load. */
   readonly runbook: Runbook
   readonly collector: Collector
-  /** In force when the drill began; 0: unknown. */
+  /** Epoch at the start of the drill, or 0 if unknown. */
   readonly epochBefore: number
 }
 
-/** Of the world's first data set, whose collector hears of whatever is done. */
-export interface StepsContext extends Followed {
-  readonly others: readonly Followed[]
+/** The inherited fields describe the first data set, whose collector records all harness events. */
+export interface StepsContext extends MonitoredDataSet {
+  readonly others: readonly MonitoredDataSet[]
   readonly drill: string
   readonly progress: Progress
-  /** Resolves with the answer, and with words that say where it came from. */
+  /** `from` describes the source of the answer, e.g. "from the dashboard". */
   readonly approve: (
     question: string,
     signal: AbortSignal,
@@ -97,16 +114,15 @@ export interface StepsContext extends Followed {
   readonly watcher: StepsWatcher
 }
 
-export class Steps {
+export class StepRunner {
   readonly #context: StepsContext
-  readonly #taken = new Map<string, StepTaken>()
+  readonly #taken = new Map<string, ExecutedStep>()
   readonly #faults: LiveFaults
-  /** Orders that the method did not wait for. */
-  readonly #orders: OrderGiven[] = []
-  /** What became of a step's order for each data set that it was given for, by its place. */
-  readonly #ordered = new Map<string, ReadonlyMap<string, OrderSeen>>()
+  readonly #pendingCommands: PendingCommand[] = []
+  /** Progress of each operator command, by step path and then by data set. */
+  readonly #commandProgress = new Map<string, ReadonlyMap<string, CommandProgress>>()
   #disturbed = false
-  /** Of the method's own row of steps, and then of the rollback: what it waits for is what followed from the method. */
+  /** State of the method's main branch. The rollback inherits it, so that it can wait for effects of the method. */
   #last: Pick<Branch, 'before' | 'disturbedNs'>
 
   constructor(context: StepsContext) {
@@ -119,27 +135,27 @@ export class Steps {
     return this.#faults.records
   }
 
-  get #all(): readonly Followed[] {
+  get #all(): readonly MonitoredDataSet[] {
     return [this.#context, ...this.#context.others]
   }
 
-  /** In the order in which they began. */
-  get taken(): readonly StepTaken[] {
+  /** The executed steps, ordered by start time. */
+  get taken(): readonly ExecutedStep[] {
     return this.takenFor(this.#context.world.dataSet.name)
   }
 
-  /** The same as one data set saw them: an order that was not about it is none. */
-  takenFor(dataSet: string): readonly StepTaken[] {
+  /** The executed steps for one data set. A command that did not apply to it has `action: null`. */
+  takenFor(dataSet: string): readonly ExecutedStep[] {
     return [...this.#taken.values()]
       .map((each) => this.#takenBy(each, dataSet))
       .toSorted((left, right) => (BigInt(left.fromNs) < BigInt(right.fromNs) ? -1 : 1))
   }
 
-  #takenBy(step: StepTaken, dataSet: string): StepTaken {
-    const ordered = this.#ordered.get(step.at)
+  #takenBy(step: ExecutedStep, dataSet: string): ExecutedStep {
+    const ordered = this.#commandProgress.get(step.at)
     if (ordered === undefined || this.#context.others.length === 0) return step
     const own = ordered.get(dataSet)
-    // Whatever became of it was another one's.
+    // The command and any failure concern other data sets.
     if (own === undefined) return { ...step, action: null, failed: null }
     const { fromNs, toNs, failed } = own
     return { ...step, fromNs: fromNs ?? step.fromNs, toNs: toNs ?? step.toNs, failed }
@@ -148,44 +164,47 @@ export class Steps {
   /** @throws StepFailed, Interrupted */
   async method(): Promise<void> {
     const { runbook, progress, signal } = this.#context
-    const main: Branch = { progress, signal, rollingBack: false, inRow: false, ...this.#last }
+    const main: Branch = { progress, signal, rollingBack: false, followsFault: false, ...this.#last }
     this.#last = main
     const leaves = methodLeaves(runbook)
     for (const [index, step] of runbook.method.entries()) {
       const branches = branchesOf(step, ['method', index])
       const leaf = leaves.find((each) => each.at === `method[${index}]`)
-      if (branches.length > 0) await this.#sideBySide(branches, main)
+      if (branches.length > 0) await this.#runParallel(branches, main)
       else if (leaf !== undefined) await this.#perform(leaf, main)
     }
     throwIfInterrupted(signal)
   }
 
   /**
-   * Each step is tried, whatever became of those before it and of the method; Ctrl-C ends none of them.
-   * @param lost the world is somebody else's from then on
+   * Attempts every rollback step, regardless of earlier failures and of Ctrl-C.
+   * @param lost aborted when the world lock is lost
    */
   async rollback(lost: AbortSignal = new AbortController().signal): Promise<readonly Failure[]> {
     const { runbook, progress, collector } = this.#context
     const { before, disturbedNs } = this.#last
-    const branch: Branch = { progress, signal: lost, rollingBack: true, inRow: false, before, disturbedNs }
+    const branch: Branch = { progress, signal: lost, rollingBack: true, followsFault: false, before, disturbedNs }
     const failures: Failure[] = []
     for (const leaf of rollbackLeaves(runbook))
       await this.#perform(leaf, branch).catch(async (error: unknown) => {
-        // Nothing but the loss of the world interrupts a rollback.
+        // Only the loss of the world lock interrupts a rollback.
         const isLost = error instanceof Interrupted
         failures.push(isLost ? { reason: error.message, isExcused: true } : await collector.clock.failureOf(error))
       })
     return failures
   }
 
-  /** A branch that fails lets the others go on to their end, as they may be on their way to mend what it broke; a no, Ctrl-C and an abort condition end all. */
-  async #sideBySide(branches: readonly (readonly Leaf[])[], main: Branch): Promise<void> {
+  /**
+   * If a branch fails, the others continue, because they may repair what it broke. A denied approval, Ctrl-C or an
+   * abort condition stops all branches.
+   */
+  async #runParallel(branches: readonly (readonly LeafStep[])[], main: Branch): Promise<void> {
     throwIfInterrupted(main.signal)
     const failures: unknown[] = []
     const stopping = new AbortController()
     const signal = AbortSignal.any([main.signal, stopping.signal])
     const copies = branches.map((): Branch => ({ ...main, signal }))
-    await inBranches(
+    await runBranches(
       main.progress,
       branches.map((leaves, index) => async (progress) => {
         const own = Object.assign(copies[index] ?? { ...main, signal }, { progress })
@@ -201,7 +220,7 @@ export class Steps {
     const [first] = disturbed.toSorted((left, right) => (left.before.atNs < right.before.atNs ? -1 : 1))
     if (first !== undefined) main.before = first.before
     for (const { disturbedNs } of disturbed) if (disturbedNs > main.disturbedNs) main.disturbedNs = disturbedNs
-    main.inRow = copies.every((each) => each.inRow)
+    main.followsFault = copies.every((each) => each.followsFault)
     const interrupted = failures.find((each) => each instanceof Interrupted)
     if (interrupted !== undefined) throw interrupted
     if (failures.length > 0)
@@ -209,7 +228,7 @@ export class Steps {
   }
 
   /** @throws StepFailed, Interrupted */
-  async #perform({ at, step }: Leaf, branch: Branch): Promise<void> {
+  async #perform({ at, step }: LeafStep, branch: Branch): Promise<void> {
     const { watcher, collector } = this.#context
     throwIfInterrupted(branch.signal)
     const title = branch.rollingBack ? `Rollback: ${titleOf(step)}` : titleOf(step)
@@ -217,17 +236,23 @@ export class Steps {
     let failed: string | null = null
     let action = step.action?.kind ?? null
     watcher.began(at)
+    // A changing status line would overwrite the approval prompt.
+    const readStatus = step.approve === undefined ? trackStepStatus(step, collector) : undefined
     try {
-      await branch.progress.step(title, async (note) => {
-        const noteBoth: Note = (text) => {
-          note(text)
-          watcher.noted(at, text)
-        }
-        if (step.notes !== undefined) note(step.notes)
-        if (await this.#isThereAlready(step, branch, noteBoth)) action = null
-        else await this.#do({ at, step }, branch, noteBoth)
-      })
-      branch.inRow = step.fault !== undefined
+      await branch.progress.step(
+        title,
+        async (note) => {
+          const noteBoth: Note = (text) => {
+            note(text)
+            watcher.noted(at, text)
+          }
+          if (step.notes !== undefined) note(step.notes)
+          if (await this.#isRedundant(step, branch, noteBoth)) action = null
+          else await this.#do({ at, step }, branch, noteBoth)
+        },
+        readStatus,
+      )
+      branch.followsFault = step.fault !== undefined
     } catch (error) {
       failed = messageOf(error)
       throw error instanceof Interrupted ? error : new StepFailed(`${title}: ${failed}`)
@@ -237,7 +262,7 @@ export class Steps {
         at,
         title,
         kind: kindOf(step),
-        // An order is given once the world was steady and looked at, which takes seconds.
+        // Use the time at which the command was sent. The steady-state check before it takes seconds.
         fromNs: (action !== null && branch.disturbedNs > fromNs ? branch.disturbedNs : fromNs).toString(),
         toNs: toNs.toString(),
         failed,
@@ -247,16 +272,18 @@ export class Steps {
     }
   }
 
-  /** Whether an order would move the role to where it is: that of a rollback, or a failback where there is but one region. */
-  async #isThereAlready(step: SingleStep, branch: Branch, note: Note): Promise<boolean> {
+  /** Whether to skip a command whose target is already primary. Applies to rollbacks and single-region failbacks. */
+  async #isRedundant(step: SingleStep, branch: Branch, note: Note): Promise<boolean> {
     const { action } = step
     if (action === undefined) return false
     const hasOneRegion = this.#context.runbook.topology.regions.length === 1
     if (!branch.rollingBack && !(action.kind === 'failback' && hasOneRegion)) return false
     const worlds = this.#worldsOf(action)
     const move = moveOf(action)
-    if (!(await isDoneBefore(worlds, move))) return false
-    note(`left out: region ${[...new Set(worlds.map((world) => goalOf(move, world)))].join(', ')} is primary already`)
+    if (!(await isMoveRedundant(worlds, move))) return false
+    note(
+      `skipped: region ${[...new Set(worlds.map((world) => moveDestination(move, world)))].join(', ')} is already primary`,
+    )
     return true
   }
 
@@ -264,115 +291,120 @@ export class Steps {
     return this.#all.map(({ world }) => world).filter(({ dataSet }) => dataSet.name === (named ?? dataSet.name))
   }
 
-  /** Waits until every order that was not waited for is answered: its step lasted until then, and it explains epochs until then. */
-  async ordersAnswered(): Promise<void> {
-    for (const { at, answered } of this.#orders) {
+  /** Waits for all commands with `wait: false`, and extends their steps so that new epochs are attributed to them. */
+  async waitForCommands(): Promise<void> {
+    for (const { at, answered } of this.#pendingCommands) {
       const { failed, atNs } = await answered
       const step = this.#taken.get(at)
       if (step !== undefined) this.#taken.set(at, { ...step, failed, toNs: atNs.toString() })
     }
   }
 
-  /** Whatever is done to the world beside the drill is seen from now on. */
+  /** Starts monitoring the world for external faults. */
   startWatching(): Promise<void> {
     return this.#faults.start()
   }
 
-  /** @returns whether all of that could be seen */
+  /** @returns a check of whether monitoring had gaps */
   stopWatching(): Promise<Check> {
     return this.#faults.stop()
   }
 
-  /** Heals whatever of this drill is not healed yet, the latest first. @returns what resists */
+  /** Heals this drill's remaining faults, newest first. @returns one message per failure */
   healRest(note: Note): Promise<readonly string[]> {
     return this.#faults.healRest(note)
   }
 
-  async #do({ at, step }: Pick<Leaf, 'at' | 'step'>, branch: Branch, note: Note): Promise<void> {
+  async #do({ at, step }: Pick<LeafStep, 'at' | 'step'>, branch: Branch, note: Note): Promise<void> {
     if (step.hold !== undefined) await pause(step.hold, branch.signal)
     if (step.fault !== undefined) await this.#inject(step.fault, branch, note)
     if (step['wait-for'] !== undefined)
       await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
     if (step.approve !== undefined) await this.#approve(step.approve, branch)
-    if (step.action?.wait === true) await this.#order(at, step.action, branch, note)
-    if (step.action?.wait === false) await this.#orderOnly(at, step.action, branch, note)
+    if (step.action?.wait === true) await this.#runCommand(at, step.action, branch, note)
+    if (step.action?.wait === false) await this.#startCommand(at, step.action, branch, note)
     if (step.heal !== undefined) {
       await this.#faults.heal(step.heal, note)
-      if (branch.rollingBack && !this.#faults.isKnown(step.heal)) note('left out: it was not injected')
+      if (branch.rollingBack && !this.#faults.isKnown(step.heal)) note('skipped: the fault was not injected')
     }
   }
 
   async #approve(question: string, { signal }: Branch): Promise<void> {
     const { approve, collector } = this.#context
     const answer = await approve(question, signal).catch((error: unknown) => {
-      throw signal.aborted ? interruptedBy(signal) : error
+      throw signal.aborted ? toInterruptedError(signal) : error
     })
     throwIfInterrupted(signal)
     await collector.note('approval', `${question} ${answer.approved ? 'Yes' : 'No'}, ${answer.from}`)
     if (!answer.approved) throw new Interrupted(`not approved (${answer.from})`)
   }
 
-  /** Nothing is injected into, or ordered of, a world that isn't steady: the figures would not be the fault's. */
-  async #beforeDisturbance(branch: Branch, joinsRow: boolean, note: Note): Promise<void> {
+  /** Waits for steady state before the first fault or command, so that results reflect it alone. Records the epochs. */
+  async #beforeDisturbance(branch: Branch, followsFault: boolean, note: Note): Promise<void> {
     const { runbook, collector } = this.#context
     if (!this.#disturbed && !branch.rollingBack) {
-      const missing = await until(() => this.#missingForSteady(null), steadyWithinMs, branch.signal, note)
+      const missing = await waitUntil(() => this.#unmetSteadyStateConditions(null), steadyWithinMs, branch.signal, note)
       if (missing.length > 0) throw new StepFailed(`no steady state before the first fault: ${missing.join('; ')}`)
       this.#disturbed = true
     }
-    // In a world with a dead region a look takes seconds, so none is taken without need.
-    const isEpochAsked = methodLeaves(runbook).some(({ step }) => step['wait-for']?.event === 'failover-complete')
-    // Where no controller answers at this look, what they have told before counts.
+    // Query the controllers only if needed, because it takes seconds when a region is down.
+    const needsEpochs = methodLeaves(runbook).some(({ step }) => step['wait-for']?.event === 'failover-complete')
+    // Fall back on collected events if no controller responds.
     const known = this.#all.map((each, index) => highestTaken(each.collector, branch.before.epochs[index] ?? 0))
     const epochs =
-      isEpochAsked && !joinsRow
+      needsEpochs && !followsFault
         ? await Promise.all(
             this.#all.map(async ({ world }, index) => {
-              const view = (): Promise<ControllersView> => viewControllers(world)
-              return highestEpoch(await untilAnswered(view, answersWithinMs, branch.signal, note), known[index] ?? 0)
+              const view = (): Promise<ControllersView> => readControllersView(world)
+              return highestEpoch(
+                await retryUntilSuccess(view, answersWithinMs, branch.signal, note),
+                known[index] ?? 0,
+              )
             }),
           )
         : known
     branch.disturbedNs = (await collector.clock.now()).atNs
-    if (!joinsRow) branch.before = { epochs, atNs: branch.disturbedNs }
+    if (!followsFault) branch.before = { epochs, atNs: branch.disturbedNs }
   }
 
-  async #missingForSteady(disturbedNs: bigint | null): Promise<readonly string[]> {
+  async #unmetSteadyStateConditions(disturbedNs: bigint | null): Promise<readonly string[]> {
     const missing = await Promise.all(this.#all.map((each) => this.#unsteadyIn(each, disturbedNs)))
     return missing.flat()
   }
 
-  async #unsteadyIn({ collector, runbook }: Followed, disturbedNs: bigint | null): Promise<readonly string[]> {
-    // Before: to catch up takes seconds where hosts are dead, and what ended meanwhile is not in hand.
+  async #unsteadyIn({ collector, runbook }: MonitoredDataSet, disturbedNs: bigint | null): Promise<readonly string[]> {
+    // Read the time first. Catching up takes seconds when hosts are down, and misses operations completed meanwhile.
     const { atNs: nowNs } = await collector.clock.now()
     await collector.catchUp()
     const endedSince = (ns: bigint): readonly Operation[] => collector.endedSince(ns)
-    const hangingIn: HangingIn = (...span) => collector.hangingIn(...span)
-    return missingForSteady({ endedSince, hangingIn, runbook, nowNs, disturbedNs })
+    const hangingIn: PendingOperationCounter = (...span) => collector.hangingIn(...span)
+    return unmetSteadyStateConditions({ endedSince, hangingIn, runbook, nowNs, disturbedNs })
   }
 
   async #inject(spec: FaultSpec, branch: Branch, note: Note): Promise<void> {
-    await this.#beforeDisturbance(branch, branch.inRow, note)
+    await this.#beforeDisturbance(branch, branch.followsFault, note)
     const effect = await this.#faults.inject(spec, note)
-    // What was acked while it was injected followed from nothing.
+    // Writes acked during the injection do not show recovery.
     if (effect !== null) branch.disturbedNs = effect.lastNs
   }
 
   async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {
     const { world, collector } = this.#context
-    if (branch.rollingBack && branch.disturbedNs === 0n && followsFromOne.has(event))
-      return note('left out: there was no fault and no order that could bring it')
-    const looks: Readonly<Record<AwaitedEvent, () => Promise<readonly string[]>>> = {
+    if (branch.rollingBack && branch.disturbedNs === 0n && requiresDisturbance.has(event))
+      return note('skipped: no fault or operator command could have caused this event')
+    const checks: Readonly<Record<AwaitedEvent, () => Promise<readonly string[]>>> = {
       'failover-complete': async () => {
-        const views = await Promise.all(this.#all.map((each) => viewControllers(each.world)))
+        const views = await Promise.all(this.#all.map((each) => readControllersView(each.world)))
         const { epochs } = branch.before
         if (!views.some((view, index) => failoverComplete(view, epochs[index] ?? 0)))
           return [`no epoch above ${epochs.join(', ')} is active`]
         if (views.length === 1) return []
-        // The others may have been hit as well, and be on their way.
-        const writable = await Promise.all(this.#all.map(async (each) => takesWrites(await viewWorld(each.world))))
+        // Other data sets may also be affected and still be failing over.
+        const writable = await Promise.all(
+          this.#all.map(async (each) => acceptsWrites(await readWorldView(each.world))),
+        )
         const idle = this.#all.filter((_, index) => writable[index] === false)
-        return idle.map((each) => `no region takes writes of ${each.world.dataSet.name}`)
+        return idle.map((each) => `no region accepts writes for ${each.world.dataSet.name}`)
       },
       suspected: async () => {
         await this.#catchUp()
@@ -385,71 +417,86 @@ export class Steps {
         await this.#catchUp()
         return this.#all.every((each) => wasAckedSince(each.collector, branch.disturbedNs))
           ? []
-          : ['no write that was sent since is acked']
+          : ['no new write has been acked']
       },
-      'home-primary': () => missingInEach(world, missingForHome),
-      resynced: () => missingInEach(world, async (view) => missingForHealthy(await viewWorld(view))),
-      steady: () => this.#missingForSteady(branch.disturbedNs),
+      'home-primary': () => unmetConditionsAcrossDataSets(world, missingForHome),
+      resynced: () =>
+        unmetConditionsAcrossDataSets(world, async (view) => unmetHealthConditions(await readWorldView(view))),
+      steady: () => this.#unmetSteadyStateConditions(branch.disturbedNs),
     }
-    // Who does not answer now may do so before the time is over.
-    const look = async (): Promise<readonly string[]> =>
-      looks[event]().catch((error: unknown) => {
+    // Keep polling after an error, because the host may recover before the timeout.
+    const poll = async (): Promise<readonly string[]> =>
+      checks[event]().catch((error: unknown) => {
         if (error instanceof Interrupted) throw error
         return [messageOf(error)]
       })
-    const missing = await until(look, withinMs, branch.signal, note, event === 'resynced' ? resyncPollMs : undefined)
-    if (missing.length > 0) throw new StepFailed(`not within ${formatMs(withinMs)}: ${missing.join('; ')}`)
-    await collector.note(event, `${event} as the harness sees it`)
+    const missing = await waitUntil(
+      poll,
+      withinMs,
+      branch.signal,
+      note,
+      event === 'resynced' ? resyncPollMs : undefined,
+    )
+    if (missing.length > 0) throw new StepFailed(`timed out after ${formatMs(withinMs)}: ${missing.join('; ')}`)
+    await collector.note(event, `the harness observed ${event}`)
   }
 
   async #catchUp(): Promise<void> {
     await Promise.all(this.#all.map(({ collector }) => collector.catchUp()))
   }
 
-  async #orderOnly(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
+  async #startCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
     const { collector } = this.#context
     await this.#beforeDisturbance(branch, false, note)
-    const given = Promise.withResolvers<void>()
+    const commandSent = Promise.withResolvers<void>()
     const answer = async (): Promise<{ readonly failed: string | null; readonly atNs: bigint }> => {
-      const failed = await this.#give(at, action, branch, note, given.resolve)
+      const failed = await this.#sendCommand(at, action, branch, note, commandSent.resolve)
         .then(() => null)
         .catch((error: unknown) => messageOf(error))
-      given.resolve()
-      const atNs = await collector.note('answered', failed ?? `the ${action.kind} is done`)
+      commandSent.resolve()
+      const atNs = await collector.note('answered', failed ?? `the ${action.kind} completed`)
       return { failed, atNs }
     }
-    this.#orders.push({ at, answered: answer() })
-    await given.promise
+    this.#pendingCommands.push({ at, answered: answer() })
+    await commandSent.promise
   }
 
-  async #order(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
+  async #runCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
     await this.#beforeDisturbance(branch, false, note)
-    await this.#give(at, action, branch, note)
+    await this.#sendCommand(at, action, branch, note)
   }
 
-  /** @param given told when it was given to a controller that answers, which may have to be looked for */
-  async #give(at: string, action: ActionSpec, branch: Branch, note: Note, given: () => void = () => {}): Promise<void> {
+  /** @param onSent called once a responsive controller has been found and the command is sent */
+  async #sendCommand(
+    at: string,
+    action: ActionSpec,
+    branch: Branch,
+    note: Note,
+    onSent: () => void = () => {},
+  ): Promise<void> {
     const move = moveOf(action)
-    const concerned = await concernedBy(this.#worldsOf(action), move)
-    const seen = new Map(concerned.map(({ dataSet }): [string, OrderSeen] => [dataSet.name, { ...notAnswered }]))
-    this.#ordered.set(at, seen)
+    const concerned = await selectDataSetsToMove(this.#worldsOf(action), move)
+    const progress = new Map(
+      concerned.map(({ dataSet }): [string, CommandProgress] => [dataSet.name, { ...notStarted }]),
+    )
+    this.#commandProgress.set(at, progress)
     const { collector, others } = this.#context
     const watcher: MoveWatcher = {
       signal: branch.signal,
-      told: note,
-      given: async (world) => {
+      report: note,
+      onSend: async (world) => {
         const of = others.length === 0 ? '' : ` of ${world.dataSet.name}`
-        const reason = `${action.kind}${of} to ${goalOf(move, world) ?? 'whoever is best'}`
+        const reason = `${action.kind}${of} to ${moveDestination(move, world) ?? 'the best candidate'}`
         branch.disturbedNs = await collector.note('ordered', reason)
-        Object.assign(seen.get(world.dataSet.name) ?? {}, { fromNs: branch.disturbedNs.toString() })
-        given()
+        Object.assign(progress.get(world.dataSet.name) ?? {}, { fromNs: branch.disturbedNs.toString() })
+        onSent()
       },
       ended: async (world, failed) => {
         const toNs = (await collector.clock.now()).atNs.toString()
-        Object.assign(seen.get(world.dataSet.name) ?? {}, { toNs, failed })
+        Object.assign(progress.get(world.dataSet.name) ?? {}, { toNs, failed })
       },
     }
-    await moveEach(concerned, move, watcher).catch((error: unknown) => {
+    await movePrimaries(concerned, move, watcher).catch((error: unknown) => {
       throw error instanceof EnvironmentError ? new StepFailed(error.message) : error
     })
   }
@@ -460,9 +507,9 @@ function moveOf({ kind, to, 'accept-data-loss': acceptDataLoss }: ActionSpec): M
 }
 
 async function missingForHome(world: RunningWorld): Promise<readonly string[]> {
-  const primary = currentPrimary(await viewControllers(world))
+  const primary = currentPrimary(await readControllersView(world))
   const { home } = world.topology
-  return primary === home ? [] : [`${primary ?? 'nobody'} is primary, home is ${home}`]
+  return primary === home ? [] : [`${primary ?? 'no region'} is primary, home is ${home}`]
 }
 
 function highestTaken({ events }: Collector, known: number): number {

@@ -1,48 +1,48 @@
-// The world's clock as a drill needs it: asked of the WAN, and carried on by the harness's own monotonic clock once the WAN is gone.
+// Reads the time from the WAN. Extrapolates with the harness's monotonic clock while the WAN is unreachable.
 import { monotonicNs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Failure } from '#runtime/failure.ts'
 
-/** `errorNs`: how far `atNs` may be from the WAN's clock either way, if the two clocks run alike; 0 if the WAN itself said it. */
+/** `errorNs` bounds the difference between `atNs` and the WAN's clock, assuming no drift. It is 0 for a direct reading. */
 export interface WorldInstant {
   readonly atNs: bigint
   readonly errorNs: bigint
 }
 
 export class WorldClock {
-  readonly #ask: () => Promise<bigint>
+  readonly #readWanClock: () => Promise<bigint>
   readonly #own: () => bigint
-  /** World's clock minus the harness's, from the last answer. */
+  /** WAN time minus harness time, as of the last response. */
   #mapping: { readonly offsetNs: bigint; readonly errorNs: bigint } | null = null
 
-  /** @param ask reads the WAN's clock; @param own the harness's monotonic clock, both in nanoseconds */
-  constructor(ask: () => Promise<bigint>, own: () => bigint = monotonicNs) {
-    this.#ask = ask
+  /** @param readWanClock reads the WAN's clock; @param own the harness's monotonic clock, both in nanoseconds */
+  constructor(readWanClock: () => Promise<bigint>, own: () => bigint = monotonicNs) {
+    this.#readWanClock = readWanClock
     this.#own = own
   }
 
-  /** @throws Error if the WAN does not answer */
-  async ask(): Promise<bigint> {
+  /** @throws Error if the WAN does not respond */
+  async query(): Promise<bigint> {
     const beforeNs = this.#own()
-    const atNs = await this.#ask()
+    const atNs = await this.#readWanClock()
     const halfTripNs = (this.#own() - beforeNs) / 2n
     this.#mapping = { offsetNs: atNs - beforeNs - halfTripNs, errorNs: halfTripNs }
     return atNs
   }
 
-  /** To be asked right after something failed: while the WAN is silent that says nothing of the world, which is reached through it. */
+  /** Call right after a failure. It is excused if the WAN, through which all requests pass, is also unreachable. */
   async failureOf(error: unknown): Promise<Failure> {
     const reason = messageOf(error)
-    return this.ask().then(
+    return this.query().then(
       () => ({ reason, isExcused: false }),
-      () => ({ reason: `${reason} (the WAN did not answer either)`, isExcused: true }),
+      () => ({ reason: `${reason} (the WAN did not respond either)`, isExcused: true }),
     )
   }
 
-  /** @throws Error if the WAN does not answer, and never did */
+  /** @throws Error if the WAN has never responded */
   async now(): Promise<WorldInstant> {
     try {
-      return { atNs: await this.ask(), errorNs: 0n }
+      return { atNs: await this.query(), errorNs: 0n }
     } catch (error) {
       if (this.#mapping === null) throw error
       return { atNs: this.#own() + this.#mapping.offsetNs, errorNs: this.#mapping.errorNs }

@@ -1,53 +1,53 @@
-// The drill that patterns are compared by, and what is taken from its journal.
+// The runbook used to compare patterns, and the results extracted from its journal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { figuresOf } from '#measure/data-sets.ts'
+import { summarizeDataSet } from '#measure/data-sets.ts'
 import { measure } from '#measure/measure.ts'
-import type { DataSetFigures } from '#protocol/journal.ts'
+import type { DataSetMetrics } from '#protocol/journal.ts'
 import { type PatternName, patternNames } from '#protocol/patterns/patterns.ts'
 import { runOf } from '#test/fixtures/comparisons.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { abandonedRecord, goodRecord } from '#test/fixtures/histories.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { measurePatterns, patternRunOf, regionLossIn } from './compare-patterns.ts'
-import type { PatternMeasured } from './patterns/comparison.ts'
+import { measurePatterns, patternRunOf, loadRegionLossRunbook } from './compare-patterns.ts'
+import type { PatternMeasurement } from './patterns/comparison.ts'
 
 async function stepsOf(pattern: PatternName): Promise<string> {
-  const { method } = (await regionLossIn(pattern, 20)).runbook
+  const { method } = (await loadRegionLossRunbook(pattern, 20)).runbook
   return method
     .flatMap((step) => step.hold ?? step['wait-for']?.within ?? [])
     .map((ms) => ms / 1000)
     .join(' ')
 }
 
-void test('only a pattern that commits alone may lose writes, and it is loaded for longer than it may lose', async () => {
+void test('only an async pattern may lose writes, and its load starts more than one RPO before the fault', async () => {
   const rpos = await Promise.all(
-    patternNames.map(async (each) => (await regionLossIn(each, 20)).runbook.objectives.rpo),
+    patternNames.map(async (each) => (await loadRegionLossRunbook(each, 20)).runbook.objectives.rpo),
   )
   assert.deepEqual(rpos, [5000, 0, 0, 0, 0])
   assert.equal(await stepsOf('cold-standby'), '10 120 60 12 120 7')
   assert.equal(await stepsOf('pilot-light'), '5 30 60 5 120 7')
 })
 
-void test('the load has the rate that is asked for', async () => {
-  assert.equal((await regionLossIn('active-active', 35)).runbook.load.rate, 35)
+void test('the load uses the requested rate', async () => {
+  assert.equal((await loadRegionLossRunbook('active-active', 35)).runbook.load.rate, 35)
 })
 
-void test('a pattern that loses writes does not wait for steady, which reads of lost orders would keep away', async () => {
+void test('a lossy pattern does not wait for steady state, because reads of lost orders would prevent it', async () => {
   const awaited = async (pattern: PatternName) =>
-    (await regionLossIn(pattern, 20)).runbook.method[3]?.['wait-for']?.event
+    (await loadRegionLossRunbook(pattern, 20)).runbook.method[3]?.['wait-for']?.event
   assert.deepEqual([await awaited('cold-standby'), await awaited('pilot-light')], ['write-acked', 'steady'])
 })
 
-void test('loss is that of all data sets, and failures elsewhere those of the other homes', () => {
+void test('loss is summed over all data sets, and failures elsewhere over those with another home region', () => {
   const journal = measure(goodRecord())
-  const dataSet = (home: DataSetFigures['home'], failed: number | null, lostCount: number | null): DataSetFigures => ({
-    ...figuresOf(journal),
+  const dataSet = (home: DataSetMetrics['home'], failed: number | null, lostCount: number | null): DataSetMetrics => ({
+    ...summarizeDataSet(journal),
     home,
     requests: { ok: 1, failed, unknown: 1 },
     rpo: { ...journal.rpo, postgres: { lostCount, windowMs: lostCount === null ? null : lostCount * 100 } },
   })
-  const runWith = (last: DataSetFigures) =>
+  const runWith = (last: DataSetMetrics) =>
     patternRunOf(runOf(1), { ...journal, dataSets: { orders: dataSet(a, 50, 0), two: dataSet(b, 2, 3), last } })
   const known = runWith(dataSet(c, 0, 1))
   assert.deepEqual([known.lost, known.rpoMs, known.failedElsewhere], [4, 300, 4])
@@ -57,7 +57,7 @@ void test('loss is that of all data sets, and failures elsewhere those of the ot
   assert.equal(patternRunOf(runOf(1), journal).rpoMs, journal.rpo.postgres.windowMs)
 })
 
-void test('the RTO is that of the loss, and an outage while the region returns is told beside it', () => {
+void test('the RTO covers only the region loss, and an outage during the rejoin is reported separately', () => {
   const journal = measure(goodRecord())
   const loss = journal.incidents[0]!
   const timesWith = (restoredMs: number | null) => {
@@ -72,7 +72,7 @@ void test('the RTO is that of the loss, and an outage while the region returns i
   assert.equal(patternRunOf(runOf(1), journal).otherOutageMs, 0)
 })
 
-void test('of several other outages, one before the loss too, the longest is told, with the most that any may have lasted', () => {
+void test('the longest of several other outages is reported, with the highest upper bound among them', () => {
   const journal = measure(goodRecord())
   const loss = journal.incidents[0]!
   const before = { ...loss, id: 'unexplained-1', cause: 'unexplained' as const, restoredMs: 900, resolutionMs: 400 }
@@ -81,22 +81,22 @@ void test('of several other outages, one before the loss too, the longest is tol
   assert.deepEqual([run.restoredMs, run.otherOutageMs, run.otherOutageResolutionMs], [loss.restoredMs, 1000, 300])
 })
 
-void test('what was measured before a world failed to come up is given, with the reasons of what is unknown', async () => {
-  let asked = 0
+void test('completed measurements are yielded even if a later world fails to start', async () => {
+  let callCount = 0
   const measuring = measurePatterns({
     runs: 2,
     rate: 20,
-    ready: () => (++asked < 3 ? Promise.resolve(createFakeWorld()) : Promise.reject(new Error('no world'))),
+    ready: () => (++callCount < 3 ? Promise.resolve(createFakeWorld()) : Promise.reject(new Error('no world'))),
     drillsFolder: 'unused',
     progress: { step: () => Promise.reject(new Error('broken')) },
     signal: new AbortController().signal,
   })
-  const given: PatternMeasured[] = []
+  const measurements: PatternMeasurement[] = []
   await assert.rejects(async () => {
-    for await (const each of measuring) given.push(each)
+    for await (const each of measuring) measurements.push(each)
   }, /no world/)
   assert.deepEqual(
-    given.map(({ pattern, use, runs }) => [pattern, use, runs.map(({ rpoMs }) => rpoMs)]),
+    measurements.map(({ pattern, use, runs }) => [pattern, use, runs.map(({ rpoMs }) => rpoMs)]),
     [['cold-standby', { unknown: 'broken' }, [null]]],
   )
 })

@@ -1,39 +1,39 @@
-// The same region loss under every pattern: what each uses, and how fast it comes back.
+// Runs the same region loss under every pattern, measuring resource usage and recovery time.
 import type { DrillOptions } from '#drill/run-drill.ts'
-import { figuresOf } from '#measure/data-sets.ts'
-import { type DataSetFigures, type Journal, withoutSuccess } from '#protocol/journal.ts'
+import { summarizeDataSet } from '#measure/data-sets.ts'
+import { type DataSetMetrics, type Journal, countUnsuccessfulRequests } from '#protocol/journal.ts'
 import { isCold, type PatternName, patternNames } from '#protocol/patterns/patterns.ts'
 import type { Runbook, Step } from '#protocol/runbook.ts'
 import { sum } from '#report/distribution.ts'
-import { reasonOf } from '#report/figures.ts'
+import { unknownReason } from '#report/format-metrics.ts'
 import { readJournal } from '#report/past-drill.ts'
 import { type LoadedRunbook, loadRunbook } from '#runbook/validate.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { runOnce } from './bench/failover.ts'
 import type { FinishedRun } from './bench/state.ts'
-import { measureUse } from './cost/measure-use.ts'
-import type { PatternMeasured, PatternRun } from './patterns/comparison.ts'
+import { measureUsage } from './cost/measure-usage.ts'
+import type { PatternMeasurement, PatternRun } from './patterns/comparison.ts'
 
 export interface PatternOptions extends Pick<DrillOptions, 'drillsFolder' | 'progress' | 'signal'> {
-  /** Drills of each pattern. */
+  /** Number of drills per pattern. */
   readonly runs: number
   /** Operations per second. */
   readonly rate: number
-  /** A world for this runbook, as each drill begins; one of another pattern goes for it. */
+  /** Provides a healthy world before each drill, replacing the current one if its pattern differs. */
   readonly ready: (runbook: Runbook) => Promise<RunningWorld>
 }
 
-/** Where nothing may be lost. `steady` comes when service has been back for 3 s, so the hold after it ends at 8 s. */
+/** Settings for quorum commit. `steady` fires 3 s after recovery, so the hold that follows ends 8 s after recovery. */
 const lossless = { rpo: '0s', firstHold: '5s', serviceBack: 'steady', outageHold: '5s' } as const
 /**
- * Where writes may be lost. No more can be lost than was written, so the load runs for longer than the RPO before the fault. The hold
- * leaves time for service to follow the first write.
+ * Settings for async commit. The load must run for longer than the RPO before the fault, or the objective could not be
+ * missed. The outage hold leaves time for full recovery after the first write.
  */
 const lossy = { rpo: '5s', firstHold: '10s', serviceBack: 'write-acked', outageHold: '12s' } as const
 
-/** Only loss is judged: how long a pattern takes is what is to be found out. Holds are as short as the figures allow. */
-export async function regionLossIn(pattern: PatternName, rate: number): Promise<LoadedRunbook> {
+/** Loads `region-loss` for a pattern, with minimal holds. It has no RTO objective, because the RTO is being compared. */
+export async function loadRegionLossRunbook(pattern: PatternName, rate: number): Promise<LoadedRunbook> {
   const load = (...set: string[]): Promise<LoadedRunbook> =>
     loadRunbook('region-loss', { set: [`topology.pattern=${pattern}`, ...set], canApprove: false })
   const { commit } = (await load()).runbook.topology
@@ -54,8 +54,8 @@ export async function regionLossIn(pattern: PatternName, rate: number): Promise<
 }
 
 /**
- * A drill's RTO is that of its worst incident. Patterns are compared by the loss of the region, so any other outage, such as one
- * while the region returns, is a figure of its own. A failback is neither.
+ * A drill's RTO is that of its worst incident, but patterns are compared on the region loss alone. Other outages, such as
+ * one while the region rejoins, are reported as `otherOutageMs`. Failbacks are ignored.
  */
 function outagesOf(
   run: FinishedRun,
@@ -74,21 +74,24 @@ function outagesOf(
   }
   if (loss === undefined || others.length === 0) return { ...run, otherOutageMs: 0, otherOutageResolutionMs: 0 }
   const { firstWriteMs: _, restoredMs: __, ...unknown } = run.unknown
-  const tell = (key: keyof PatternRun, path: string): void => {
-    unknown[key] = reasonOf(journal, path) ?? 'service was not back when the load ended'
+  const markUnknown = (key: keyof PatternRun, path: string): void => {
+    unknown[key] = unknownReason(journal, path) ?? 'service was not back when the load ended'
   }
-  if (loss.firstWriteMs === null) tell('firstWriteMs', `${loss.path}.firstWriteMs`)
-  if (loss.restoredMs === null && loss.stillOutMs === null) tell('restoredMs', `${loss.path}.restoredMs`)
+  if (loss.firstWriteMs === null) markUnknown('firstWriteMs', `${loss.path}.firstWriteMs`)
+  if (loss.restoredMs === null && loss.stillOutMs === null) markUnknown('restoredMs', `${loss.path}.restoredMs`)
   const unended = others.find(({ restoredMs }) => restoredMs === null)
-  if (unended !== undefined) tell('otherOutageMs', `${unended.path}.restoredMs`)
+  if (unended !== undefined) markUnknown('otherOutageMs', `${unended.path}.restoredMs`)
   const longestMs = Math.max(...others.map((each) => each.restoredMs ?? 0))
-  const mostMs = Math.max(...others.map((each) => (each.restoredMs ?? 0) + (each.resolutionMs ?? 0)))
-  const other = { otherOutageMs: unended === undefined ? longestMs : null, otherOutageResolutionMs: mostMs - longestMs }
+  const upperBoundMs = Math.max(...others.map((each) => (each.restoredMs ?? 0) + (each.resolutionMs ?? 0)))
+  const other = {
+    otherOutageMs: unended === undefined ? longestMs : null,
+    otherOutageResolutionMs: upperBoundMs - longestMs,
+  }
   const { firstWriteMs, firstWriteResolutionMs, restoredMs, resolutionMs, stillOutMs } = loss
   return { ...run, firstWriteMs, firstWriteResolutionMs, restoredMs, resolutionMs, stillOutMs, ...other, unknown }
 }
 
-/** A figure over several data sets is unknown as soon as that of one is. @param journal null: the drill left none */
+/** Aggregates over data sets. A metric is unknown if it is unknown for any of them. @param journal null if none was written */
 export function patternRunOf(run: FinishedRun, journal: Journal | null): PatternRun {
   if (journal === null) {
     const unknown = { ...run.unknown, rpoMs: run.unknown['lost'] ?? run.why }
@@ -102,50 +105,50 @@ export function patternRunOf(run: FinishedRun, journal: Journal | null): Pattern
       unknown,
     }
   }
-  const dataSets = Object.values(journal.dataSets ?? [figuresOf(journal)])
+  const dataSets = Object.values(journal.dataSets ?? [summarizeDataSet(journal)])
   const elsewhere = dataSets.filter(({ home }) => home !== journal.topology.home)
   const timed = outagesOf(run, journal)
   const unknown = { ...timed.unknown }
-  const over = (
+  const aggregate = (
     key: keyof PatternRun,
     path: string,
-    among: readonly DataSetFigures[],
-    valueOf: (dataSet: DataSetFigures) => number | null,
-    together = sum,
+    among: readonly DataSetMetrics[],
+    valueOf: (dataSet: DataSetMetrics) => number | null,
+    combine = sum,
   ): number | null => {
-    const lacking = among.find((each) => valueOf(each) === null)
-    if (lacking === undefined) return together(among.flatMap((each) => valueOf(each) ?? []))
-    unknown[key] = reasonOf({ ...journal, ...lacking }, path) ?? 'not measured'
+    const unmeasured = among.find((each) => valueOf(each) === null)
+    if (unmeasured === undefined) return combine(among.flatMap((each) => valueOf(each) ?? []))
+    unknown[key] = unknownReason({ ...journal, ...unmeasured }, path) ?? 'not measured'
     return null
   }
   return {
     ...timed,
-    lost: over('lost', 'rpo.postgres.lostCount', dataSets, ({ rpo }) => rpo.postgres.lostCount),
-    rpoMs: over(
+    lost: aggregate('lost', 'rpo.postgres.lostCount', dataSets, ({ rpo }) => rpo.postgres.lostCount),
+    rpoMs: aggregate(
       'rpoMs',
       'rpo.postgres.windowMs',
       dataSets,
       ({ rpo }) => rpo.postgres.windowMs,
       (all) => Math.max(...all),
     ),
-    failedElsewhere: over('failedElsewhere', 'requests.failed', elsewhere, withoutSuccess),
+    failedElsewhere: aggregate('failedElsewhere', 'requests.failed', elsewhere, countUnsuccessfulRequests),
     cpuWaitRatio: journal.machineLoad?.cpuWait?.ratio ?? null,
     unknown,
   }
 }
 
 /**
- * Each pattern in a new world, and given as soon as it is done. What Ctrl-C has cut short is left out.
- * @throws EnvironmentError if a world does not come up; the drills before that were given
+ * Measures each pattern in a new world and yields its result immediately. A drill interrupted by Ctrl-C is discarded.
+ * @throws EnvironmentError if a world fails to start, after yielding the drills completed so far
  */
-export async function* measurePatterns(options: PatternOptions): AsyncGenerator<PatternMeasured> {
+export async function* measurePatterns(options: PatternOptions): AsyncGenerator<PatternMeasurement> {
   const { progress, signal, ready, rate } = options
   try {
     for (const pattern of patternNames) {
-      const loaded = await regionLossIn(pattern, rate)
+      const loaded = await loadRegionLossRunbook(pattern, rate)
       const fresh = await ready(loaded.runbook)
       const use = await progress
-        .step(`What the regions use under load in ${pattern}`, () => measureUse(fresh, loaded.runbook, signal))
+        .step(`Measure resource usage under load in ${pattern}`, () => measureUsage(fresh, loaded.runbook, signal))
         .then((regions) => ({ regions }))
         .catch((error: unknown) => ({ unknown: messageOf(error) }))
       signal.throwIfAborted()
@@ -157,7 +160,7 @@ export async function* measurePatterns(options: PatternOptions): AsyncGenerator<
           runs.push(patternRunOf(ended, ended.folder === null ? null : await readJournal(ended.folder)))
         }
       } finally {
-        // Also the drills before one that was cut short are kept.
+        // Keep the completed drills even after an error or interruption.
         yield { pattern, rate, use, runs }
       }
     }

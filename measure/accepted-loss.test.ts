@@ -1,4 +1,4 @@
-// What an operator gave up by name, since disks were lost, beside what a quorum lost.
+// Data loss that an operator explicitly accepted, as opposed to loss that violates quorum commit.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
@@ -8,7 +8,7 @@ import type { DrillRecord } from './record/record.ts'
 
 const lostId = 'eu-30'
 
-void test('what an order accepts by name to lose is no failure of commit: quorum; what was lost before it is', () => {
+void test('accepted data loss does not fail commit: quorum, but loss from an earlier incident does', () => {
   const good = goodRecord()
   const postgres = good.finalReads.postgres
   assert.ok(postgres)
@@ -16,8 +16,8 @@ void test('what an order accepts by name to lose is no failure of commit: quorum
     ...good.finalReads,
     postgres: { ...postgres, ids: new Set([...postgres.ids].filter((each) => each !== lostId)) },
   }
-  // The order is the last step before the epoch that lacks the write; or it comes after all epochs.
-  const ordered = (fromMs: number, acceptDataLoss: boolean, way = 'loss-accepted'): Journal => {
+  // Inserts the failover command either just before the epoch that lacks the write, or after all epochs.
+  const ordered = (fromMs: number, acceptDataLoss: boolean, fenceMethod = 'loss-accepted'): Journal => {
     const method = [
       ...good.runbook.method.slice(0, 2),
       { action: { kind: 'failover' as const, to: undefined, 'accept-data-loss': acceptDataLoss, wait: true } },
@@ -27,7 +27,9 @@ void test('what an order accepts by name to lose is no failure of commit: quorum
     const steps = good.steps.map((each, index) => ({ ...each, at: `method[${at(index)}]` }))
     const order = { ...good.steps[1], at: 'method[2]', action: 'failover', fromNs: ns(fromMs), toNs: ns(fromMs + 1) }
     const all = [...steps, order as DrillRecord['steps'][number]]
-    const events = good.events.map((each) => (each.kind === 'fenced' ? { ...each, detail: { way } } : each))
+    const events = good.events.map((each) =>
+      each.kind === 'fenced' ? { ...each, detail: { way: fenceMethod } } : each,
+    )
     return measure({ ...good, runbook: { ...good.runbook, method }, steps: all, events, finalReads: lossy })
   }
   const survive = (journal: Journal): string => {
@@ -36,15 +38,15 @@ void test('what an order accepts by name to lose is no failure of commit: quorum
   }
   assert.equal(
     survive(ordered(t0Ms + 200, true)),
-    'pass: acked writes that are gone, beside 1 whose loss an order accepted: 0',
+    'pass: acked writes lost, excluding 1 whose loss an operator accepted: 0',
   )
-  // A majority was left: nothing had to be given up.
-  assert.match(survive(ordered(t0Ms + 200, true, 'promises')), /^fail: acked writes that are gone: 1/)
-  assert.match(survive(ordered(t0Ms + 200, false)), /^fail: acked writes that are gone: 1/)
-  assert.match(survive(ordered(failbackMs + 5000, true)), /^fail: acked writes that are gone: 1/)
+  // A majority survived, so the permission to lose data was not used.
+  assert.match(survive(ordered(t0Ms + 200, true, 'promises')), /^fail: acked writes lost: 1/)
+  assert.match(survive(ordered(t0Ms + 200, false)), /^fail: acked writes lost: 1/)
+  assert.match(survive(ordered(failbackMs + 5000, true)), /^fail: acked writes lost: 1/)
 })
 
-void test('what is acked after the order that accepted a loss, and lost, is no part of what it accepted', () => {
+void test('accepted data loss does not cover writes acknowledged after the command', () => {
   const operations = regularOperations({ everyMs: 100, endMs: 60_000, out: [[10_000, 21_000]], epochs: [21_000] })
   const record = recordOf(
     [
@@ -73,9 +75,12 @@ void test('what is acked after the order that accepted a loss, and lost, is no p
   const before = ackedIn(9800, 10_000)
   const after = ackedIn(40_000, 42_000)
   assert.ok(before.length > 0 && after.length > 0)
-  assert.match(survives(...before), new RegExp(`^pass: .*beside ${before.length} whose loss an order accepted: 0$`))
+  assert.match(
+    survives(...before),
+    new RegExp(`^pass: .*excluding ${before.length} whose loss an operator accepted: 0$`),
+  )
   assert.match(
     survives(...before, ...after),
-    new RegExp(`^fail: .*beside ${before.length} .* accepted: ${after.length}$`),
+    new RegExp(`^fail: .*excluding ${before.length} .* accepted: ${after.length}$`),
   )
 })

@@ -1,7 +1,7 @@
-// What began an outage: rows of faults, and orders. And what may have ended one: heals, and faults that ended by themselves.
+// Finds the start of each incident (consecutive faults or an operator command) and the end of each fault.
 import type { FaultRecord, IncidentCause } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { allLeaves, methodLeaves, type Leaf } from '#runbook/method.ts'
+import { allLeaves, methodLeaves, type LeafStep } from '#runbook/method.ts'
 import { titleOf } from '#runbook/titles.ts'
 import { sinceMs } from './history.ts'
 import type { DrillRecord } from './record/record.ts'
@@ -15,19 +15,19 @@ export interface Cause {
   readonly title: string
   readonly t0Ns: bigint
   readonly t0Ms: number
-  /** When the last fault of its row struck; else t0. */
+  /** Time at which the last of the consecutive faults took effect; `t0Ms` for other causes. */
   readonly lastMs: number
-  /** How wide the first fault's own effect was. */
+  /** Time that the first fault took to reach all of its targets. */
   readonly widthMs: number
-  /** The order was refused, or its answer was not received. */
+  /** The operator command was rejected or got no response. */
   readonly refused: boolean
-  /** By an order that was carried out: what it loses was given up by name. */
+  /** An operator command explicitly accepted data loss, and the controllers used that permission. */
   readonly acceptsLoss: boolean
 }
 
-/** Leaves of fault steps that follow one another in one branch. */
-function rowsOf(leaves: readonly Leaf[]): readonly (readonly Leaf[])[] {
-  const rows: Leaf[][] = []
+/** Groups fault steps that directly follow one another in the same branch. */
+function groupConsecutiveFaults(leaves: readonly LeafStep[]): readonly (readonly LeafStep[])[] {
+  const rows: LeafStep[][] = []
   for (const leaf of leaves) {
     if (leaf.step.fault === undefined) continue
     const row = rows.at(-1)
@@ -40,7 +40,7 @@ function rowsOf(leaves: readonly Leaf[]): readonly (readonly Leaf[])[] {
 function faultCauses(record: DrillRecord): readonly Cause[] {
   const counted = record.faults.filter(({ background }) => !background)
   const injected = new Map(counted.filter(({ outside }) => !outside).map((fault) => [fault.id, fault]))
-  const rows = rowsOf(methodLeaves(record.runbook)).map((row) =>
+  const rows = groupConsecutiveFaults(methodLeaves(record.runbook)).map((row) =>
     row.flatMap(({ step }) => injected.get(step.fault?.id ?? '') ?? []),
   )
   const inRows = new Set(rows.flat().map(({ id }) => id))
@@ -54,7 +54,7 @@ function faultCauses(record: DrillRecord): readonly Cause[] {
         id: row.map(({ id }) => id).join('+'),
         kind: first.outside ? ('outside' as const) : ('fault' as const),
         title: row
-          .map(({ kind, target, outside }) => `${kind} of ${target}${outside ? ', not by this drill' : ''}`)
+          .map(({ kind, target, outside }) => `${kind} of ${target}${outside ? ', external to this drill' : ''}`)
           .join(', '),
         t0Ns,
         t0Ms: sinceMs(record.originNs, t0Ns),
@@ -67,19 +67,19 @@ function faultCauses(record: DrillRecord): readonly Cause[] {
   })
 }
 
-/** In this epoch, the last such one, controllers went on without what lost disks had held; 0: in none. What is older may be missing. */
-export function givenUpBelow(record: Pick<DrillRecord, 'events'>): number {
+/** Latest epoch in which an operator accepted data loss after a disk failure; 0 if never. */
+export function lastAcceptedLossEpoch(record: Pick<DrillRecord, 'events'>): number {
   return lossesAccepted(record).reduce((highest, { epoch = 0 }) => Math.max(highest, epoch), 0)
 }
 
-/** When controllers went on without what lost disks had held. An order that permits it may not have needed it. */
+/** Events in which controllers actually accepted data loss. A command may permit loss without needing it. */
 function lossesAccepted({ events }: Pick<DrillRecord, 'events'>): readonly TimelineEvent[] {
   return events.filter(({ kind, detail }) => kind === 'fenced' && detail?.['way'] === 'loss-accepted')
 }
 
-function orderCauses(record: DrillRecord): readonly Cause[] {
+function commandCauses(record: DrillRecord): readonly Cause[] {
   const accepted = lossesAccepted(record).map(({ atNs }) => BigInt(atNs))
-  const orders = record.steps.filter(({ action }) => action !== null).map(({ fromNs }) => BigInt(fromNs))
+  const commandTimes = record.steps.filter(({ action }) => action !== null).map(({ fromNs }) => BigInt(fromNs))
   const stepAt = new Map(allLeaves(record.runbook).map((leaf) => [leaf.at, leaf.step]))
   return record.steps.flatMap(({ at, action, fromNs, title, failed }) => {
     if (action === null) return []
@@ -97,14 +97,14 @@ function orderCauses(record: DrillRecord): readonly Cause[] {
         refused: failed !== null,
         acceptsLoss:
           step?.action?.['accept-data-loss'] === true &&
-          accepted.some((at) => at > t0Ns && !orders.some((next) => t0Ns < next && next < at)),
+          accepted.some((at) => at > t0Ns && !commandTimes.some((next) => t0Ns < next && next < at)),
       },
     ]
   })
 }
 
-/** A second one of the same name is called `failback-2`, or by the next number that is free. */
-export function withOwnIds<Named extends { readonly id: string }>(all: readonly Named[]): readonly Named[] {
+/** Makes duplicate IDs unique by appending a number, as in `failback-2`. */
+export function withUniqueIds<Named extends { readonly id: string }>(all: readonly Named[]): readonly Named[] {
   const taken = new Set<string>()
   return all.map((each) => {
     let { id } = each
@@ -114,29 +114,29 @@ export function withOwnIds<Named extends { readonly id: string }>(all: readonly 
   })
 }
 
-/** In order of time. */
+/** Returns the faults and operator commands that start incidents, in chronological order. */
 export function causesOf(record: DrillRecord): readonly Cause[] {
-  const all = [...faultCauses(record), ...orderCauses(record)]
-  return withOwnIds(all.toSorted((left, right) => left.t0Ms - right.t0Ms))
+  const all = [...faultCauses(record), ...commandCauses(record)]
+  return withUniqueIds(all.toSorted((left, right) => left.t0Ms - right.t0Ms))
 }
 
 export interface FaultEnd {
   readonly fault: FaultRecord
-  /** When its heal began, or it ended by itself. */
+  /** Time at which the heal started or the fault expired. */
   readonly fromMs: number
-  /** When that was shown. */
+  /** Time at which the end of the fault was verified. */
   readonly toMs: number
 }
 
 export interface FaultSpan {
   readonly fault: FaultRecord
-  /** Its first effect. */
+  /** Time at which the fault first took effect. */
   readonly fromMs: number
-  /** When its heal began, or it ended by itself; the drill's end, if none of these was seen. */
+  /** Time at which the heal started or the fault expired; the end of the drill if neither was observed. */
   readonly toMs: number
 }
 
-/** Where each fault was in force, in order of their beginnings. @param background those that are conditions too */
+/** Active periods of faults, sorted by start time. @param background whether to include background faults */
 export function faultSpans(record: DrillRecord, background = false): readonly FaultSpan[] {
   const ends = new Map(faultEnds(record).map(({ fault, fromMs }) => [fault, fromMs]))
   return record.faults
@@ -149,12 +149,12 @@ export function faultSpans(record: DrillRecord, background = false): readonly Fa
     .toSorted((left, right) => left.fromMs - right.fromMs)
 }
 
-/** It was never shown to be whole; what of it was there lasted until it was healed. */
+/** Whether the injection could not be verified. Any partial effect is assumed to last until the heal. */
 export function isUnproven({ firstNs, endedNs }: FaultRecord): boolean {
   return endedNs === firstNs
 }
 
-/** Of every fault that was over before the drill's end. */
+/** Returns the end times of all faults that ended during the drill. */
 export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
   const leafOfHeal = new Map(
     allLeaves(record.runbook).flatMap(({ at, step }) => (step.heal === undefined ? [] : [[step.heal, at] as const])),

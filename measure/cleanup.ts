@@ -1,9 +1,9 @@
 // Detects recovery times that measure the drill's cleanup instead of the system under test.
 import { allLeaves, methodLeaves, rollbackLeaves } from '#runbook/method.ts'
-import { formatMs, type DemandedIncident } from '#runbook/objectives.ts'
+import { formatMs, type IncidentMetrics } from '#runbook/objectives.ts'
 import { faultEnds } from './causes.ts'
 import { sinceMs } from './history.ts'
-import type { IncidentMeasured } from './incidents.ts'
+import type { MeasuredIncident } from './incidents.ts'
 import type { DrillRecord } from './record/record.ts'
 
 /** Times of the rollback's commands, and of heals of active faults that no step of the method performed. */
@@ -21,7 +21,7 @@ function cleanupTimes(record: DrillRecord): readonly number[] {
   return [...heals, ...commands.map(({ fromNs }) => sinceMs(originNs, fromNs))]
 }
 
-function gaveUpOnFailover({ runbook, steps, originNs }: DrillRecord, { cause, untilMs }: IncidentMeasured): boolean {
+function gaveUpOnFailover({ runbook, steps, originNs }: DrillRecord, { cause, untilMs }: MeasuredIncident): boolean {
   const waits = allLeaves(runbook).filter(({ step }) => step['wait-for']?.event === 'failover-complete')
   return steps.some(({ at, failed, toNs }) => {
     const endMs = sinceMs(originNs, toNs)
@@ -30,7 +30,7 @@ function gaveUpOnFailover({ runbook, steps, originNs }: DrillRecord, { cause, un
 }
 
 /** For each recovery time of an incident, the reason why it cannot meet an objective; null if it can. */
-export function disqualifications(record: DrillRecord, incident: IncidentMeasured): DemandedIncident['disqualified'] {
+export function disqualifications(record: DrillRecord, incident: MeasuredIncident): IncidentMetrics['disqualified'] {
   const { cause, firstAck, restored, gapSpan } = incident
   const cleanupMs = Math.min(...cleanupTimes(record).filter((atMs) => atMs > cause.t0Ms))
   const hasFailedOver = firstAck !== null && firstAck.doneMs < cleanupMs

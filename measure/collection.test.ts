@@ -1,4 +1,4 @@
-// Operations that are missing, twice, late or shed: what they make unknown, and what not.
+// How missing, duplicate, late and shed operations affect the metrics.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
@@ -31,7 +31,7 @@ function without(
 const sinceOutage = (operation: Operation): boolean =>
   operation.area === na && BigInt(operation.intendedNs) >= BigInt(ns(t0Ms))
 
-void test('an area whose operations are missing from the outage on makes all unknown that they could change', () => {
+void test('missing operations make every metric that they could affect unknown', () => {
   const record = goodRecord()
   const { postgres } = record.finalReads
   assert.ok(postgres)
@@ -50,14 +50,14 @@ void test('an area whose operations are missing from the outage on makes all unk
     'failback.failed',
     'incidents[0].areas.na.restoredMs',
   ])
-    assert.match(journal.unknown[path] ?? '', /250 operations of na \(client\.na was killed\)/, path)
+    assert.match(journal.unknown[path] ?? '', /250 operations from na \(client\.na was killed\)/, path)
   assert.equal(journal.rpo.postgres.lostCount, null)
   assert.equal(journal.rto.areas[eu]?.restoredMs, 1050)
   assert.equal(statusOf(journal, 'load as planned'), 'unknown')
   assert.equal(statusOf(journal, 'acked writes survive'), 'unknown')
 })
 
-void test('what was found all the same fails: at least so many are lost', () => {
+void test('a confirmed loss fails the drill even if operations are missing', () => {
   const record = goodRecord()
   const { postgres } = record.finalReads
   assert.ok(postgres)
@@ -70,7 +70,7 @@ void test('what was found all the same fails: at least so many are lost', () => 
   assert.equal(journal.verdict, 'fail')
 })
 
-void test('operations that are missing outside of an incident leave its times known', () => {
+void test('operations missing outside an incident do not affect its recovery times', () => {
   const early = (operation: Operation): boolean => operation.area === na && operation.seq >= 10 && operation.seq < 14
   const journal = measure(without(goodRecord(), early))
   assert.equal(journal.rto.restoredMs, 1050)
@@ -78,14 +78,14 @@ void test('operations that are missing outside of an incident leave its times kn
   assert.deepEqual(journal.collection[na]?.spans, [{ kind: 'missing', fromNs: ns(900), toNs: ns(1400), count: 4 }])
 })
 
-void test('a tail that was never collected is missing, though nothing comes after it', () => {
+void test('uncollected operations at the end of the load count as missing', () => {
   const journal = measure(without(goodRecord(), (each) => each.area === ap && each.seq >= 290))
   assert.equal(journal.collection[ap]?.missing, 10)
   assert.equal(journal.failback.failed, null)
   assert.equal(journal.verdict, 'unknown')
 })
 
-void test('an operation that stands there twice counts once, and is told', () => {
+void test('a duplicate operation is counted once and reported', () => {
   const record = goodRecord()
   const journal = measure({ ...record, operations: [...record.operations, ...record.operations.slice(0, 7)] })
   assert.deepEqual(journal.requests, { ok: 870, failed: 0, unknown: 30 })
@@ -110,13 +110,13 @@ function late(
   )
 }
 
-void test('a client that stands still is told, and beyond its share the service is not blamed', () => {
+void test('a long client stall makes the result unknown instead of failing the service', () => {
   const record = goodRecord()
   const inSpan = (each: Operation): boolean => each.area === eu && each.seq >= 60 && each.seq < 90
   const journal = measure({ ...record, operations: late(record.operations, 2000, inSpan) })
   assert.equal(journal.collection[eu]?.late, 30)
   assert.equal(statusOf(journal, 'load as planned'), 'unknown')
-  assert.match(journal.unknown['incidents[0].areas.eu.restoredMs'] ?? '', /a client stood still or was late/)
+  assert.match(journal.unknown['incidents[0].areas.eu.restoredMs'] ?? '', /a stall or delay of the machine, a client/)
   assert.equal(journal.verdict, 'unknown')
   const little = measure({
     ...record,
@@ -125,7 +125,7 @@ void test('a client that stands still is told, and beyond its share the service 
   assert.equal(little.verdict, 'pass')
 })
 
-void test('a client that is late for a moment puts figures in doubt by so much, and not more', () => {
+void test('a brief client delay widens the uncertainty by exactly that delay', () => {
   const record = goodRecord()
   const doubtOf = ({ incidents: [outage] }: Journal): readonly (number | null | undefined)[] => [
     outage?.restoredMs,
@@ -139,8 +139,8 @@ void test('a client that is late for a moment puts figures in doubt by so much, 
     late(record.operations, 300, (each) => each.area === eu && each.seq === seq)
   const inOutage = measure({ ...record, operations: withLate(52) })
   assert.deepEqual(doubtOf(inOutage), [1050, 450, 450, 350, 450])
-  assert.equal(inOutage.objectives.find(({ name }) => name === 'rto')?.measured, '1.05 s, give or take 0.45 s')
-  // With the late one service would have come back: the next one was the first to see it.
+  assert.equal(inOutage.objectives.find(({ name }) => name === 'rto')?.measured, '0.60-1.35 s')
+  // The late operation would have been the first success, so recovery is observed one operation later.
   const [restoredMs, resolutionMs] = doubtOf(measure({ ...record, operations: withLate(60) }))
   assert.deepEqual([restoredMs, resolutionMs], [1150, 550])
   const tight = { ...record, runbook: { ...record.runbook, objectives: { ...record.runbook.objectives, rto: 1200 } } }
@@ -148,7 +148,7 @@ void test('a client that is late for a moment puts figures in doubt by so much, 
   assert.equal(statusOf(measure({ ...tight, operations: withLate(52) }), 'rto'), 'unknown')
 })
 
-void test('what a client is late with once service is back makes no outage of it, however it ends', () => {
+void test('late operations after recovery do not extend the outage', () => {
   const record = goodRecord()
   const [outage] = measure(record).incidents
   const isLate = (each: Operation): boolean => each.area === na && (each.seq === 80 || each.seq === 81)
@@ -156,13 +156,13 @@ void test('what a client is late with once service is back makes no outage of it
   const failed = operations.map((each): Operation =>
     isLate(each) && each.kind === 'read' ? { ...each, outcome: 'failed', status: 503 } : each,
   )
-  for (const seen of [operations, failed]) {
-    const [same] = measure({ ...record, operations: seen }).incidents
+  for (const variant of [operations, failed]) {
+    const [same] = measure({ ...record, operations: variant }).incidents
     assert.deepEqual([same?.restoredMs, same?.resolutionMs], [outage?.restoredMs, outage?.resolutionMs])
   }
 })
 
-void test('service is shown to be back when an operation was started, not when it was intended', () => {
+void test('the upper bound of recovery uses the actual start time of an operation', () => {
   const record = goodRecord()
   const operations = late(record.operations, 90, (each) => each.seq === 60)
   const [outage] = measure({ ...record, operations }).incidents
@@ -170,7 +170,7 @@ void test('service is shown to be back when an operation was started, not when i
   assert.ok(high >= 1090, `${high}`)
 })
 
-void test('of a number of which two lines say different things nothing is known', () => {
+void test('an operation with contradictory records counts as missing', () => {
   const record = goodRecord()
   const [first] = record.operations.filter(({ outcome }) => outcome === 'ok')
   assert.ok(first)
@@ -182,20 +182,20 @@ void test('of a number of which two lines say different things nothing is known'
     const journal = measure({ ...record, operations })
     assert.equal(journal.collection[first.area]?.missing, 1)
     assert.equal(statusOf(journal, 'each operation once'), 'unknown')
-    assert.match(journal.unknown['requests.ok'] ?? '', /1 contradict themselves/)
+    assert.match(journal.unknown['requests.ok'] ?? '', /1 have inconsistent records/)
   }
   const same = measure({ ...record, operations: [...record.operations, first] })
   assert.equal(same.collection[first.area]?.missing, 0)
 })
 
-void test('a machine that stood still for a moment puts figures in doubt by so much', () => {
+void test('a brief machine stall widens the uncertainty by its duration', () => {
   const record = goodRecord()
   const stall = { part: 'machine', kind: 'suspend', fromNs: ns(t0Ms + 200), toNs: ns(t0Ms + 280), ms: 80 } as const
   const [outage] = measure({ ...record, stalls: [stall] }).incidents
   assert.deepEqual([outage?.restoredMs, outage?.resolutionMs], [1050, 230])
 })
 
-void test('arrivals that the client shed are told, and are not the service’s failures beyond their share', () => {
+void test('too many shed operations make the load check unknown', () => {
   const record = goodRecord()
   const operations = record.operations.map((each): Operation =>
     each.area === eu && each.seq >= 52 && each.seq < 60
@@ -207,7 +207,7 @@ void test('arrivals that the client shed are told, and are not the service’s f
   assert.equal(statusOf(journal, 'load as planned'), 'unknown')
 })
 
-void test('acks of several writes that name one order are found', () => {
+void test('an order ID returned for several writes fails the drill', () => {
   const one = goodOperations().map((each): ClientOperation =>
     each.writeId === null ? each : { ...each, writeId: 'the-one' },
   )
@@ -216,7 +216,7 @@ void test('acks of several writes that name one order are found', () => {
   assert.equal(journal.verdict, 'fail')
 })
 
-void test('an expectation waits for what hangs, and zero operations meet nothing', () => {
+void test('an expectation includes hanging requests, and is unknown without operations', () => {
   const plan = [
     [0, { hold: '5s' }],
     [5000, { fault: { id: 'cut', kind: 'partition', target: 'region a' } }],
@@ -235,27 +235,27 @@ void test('an expectation waits for what hangs, and zero operations meet nothing
   assert.equal(statusOf(measure(recordOf(plan, silent)), 'step 3: failed'), 'unknown')
 })
 
-void test('what the machine stood still in an outage makes its figures unknown; elsewhere it is only told', () => {
+void test('a machine stall makes metrics unknown only if it overlaps an outage', () => {
   const record = goodRecord()
   const stall = (fromMs: number, ms: number) =>
     ({ part: 'machine', kind: 'suspend', fromNs: ns(fromMs), toNs: ns(fromMs + ms), ms }) as const
   const inside = measure({ ...record, stalls: [stall(t0Ms + 200, 600)] })
   assert.match(
     inside.unknown['rto.restoredMs'] ?? '',
-    /a client stood still or was late, or the WAN did not answer, for 0\.60 s/,
+    /a stall or delay of the machine, a client or the WAN covered 0\.60 s/,
   )
   const outside = measure({ ...record, stalls: [stall(1000, 600)] })
   assert.equal(outside.verdict, 'pass')
   assert.equal(outside.stalls.length, 1)
 })
 
-void test('without a word of the controllers the false failovers are unknown, not invented and not none', () => {
+void test('false failovers are unknown if controller events were not collected', () => {
   const journal = measure({ ...goodRecord(), unheard: ['controller.b: the gateway is gone'] })
   assert.equal(journal.falseFailovers, null)
   assert.equal(statusOf(journal, 'no false failover'), 'unknown')
 })
 
-void test('stores of two regions that differ fail the drill; ones that could not be compared leave it unknown', () => {
+void test('stores that differ fail the drill, and stores that were not compared make it unknown', () => {
   const agree = {
     store: 'postgres',
     regions: [a, b, c],
@@ -293,10 +293,10 @@ void test('stores of two regions that differ fail the drill; ones that could not
       'stores of all regions agree',
     )
   assert.deepEqual([lossy('async', 3), lossy('async', 4), lossy('quorum', 1)], ['pass', 'fail', 'fail'])
-  assert.equal(lossy('async', 2, ['eu-30', 'another']), 'fail', 'beyond what is put into words')
+  assert.equal(lossy('async', 2, ['eu-30', 'another']), 'fail', 'differences without a description also count')
 })
 
-void test('a longest gap in which the WAN did not answer is unknown, whichever incident it lies in; beside it, it is not', () => {
+void test('the longest gap is unknown only if a WAN stall overlaps it', () => {
   const record = recordOf(
     [[0, { hold: '20s' }]],
     regularOperations({ everyMs: 100, endMs: 20_000, out: [[8000, 11_000]] }),
@@ -306,19 +306,16 @@ void test('a longest gap in which the WAN did not answer is unknown, whichever i
     return measure({ ...record, stalls: [stall] })
   }
   assert.equal(silent(8500).outage.longestMs, null)
-  assert.match(
-    silent(8500).unknown['outage.longestMs'] ?? '',
-    /the WAN did not answer, for 2\.00 s of the 3\.10 s of a gap/,
-  )
+  assert.match(silent(8500).unknown['outage.longestMs'] ?? '', /the WAN covered 2\.00 s of the 3\.10 s of a gap/)
   assert.ok((silent(14_000).outage.longestMs ?? 0) > 3000)
 })
 
-void test('a write acked late by an old epoch keeps its own number', () => {
+void test('a write acknowledged just before the load ends counts as planned', () => {
   const record = goodRecord([...goodOperations(), write(29_950, 29_990, 3, { writeId: 'last', area: eu })])
   assert.equal(measure(record).collection[eu]?.planned, 301)
 })
 
-void test('a write that is missing from before a gap, within the time-out, leaves the gap unknown: it may have been acked in it', () => {
+void test('a gap is unknown if a write scheduled within one timeout before it is missing', () => {
   const record = recordOf(
     [[0, { hold: '20s' }]],
     regularOperations({ everyMs: 100, endMs: 20_000, out: [[8000, 11_000]] }),
@@ -329,7 +326,7 @@ void test('a write that is missing from before a gap, within the time-out, leave
   assert.notEqual(longest(20), null)
 })
 
-void test('operations outside of the plan count nowhere, and the load was not as planned', () => {
+void test('unplanned operations are excluded and make the load check unknown', () => {
   const record = goodRecord()
   const [first] = record.operations
   assert.ok(first !== undefined)
@@ -347,7 +344,7 @@ void test('operations outside of the plan count nowhere, and the load was not as
   }
 })
 
-void test('what a client sent before it learned that the load was over is not the load’s, and no doubt of it', () => {
+void test('operations sent just after the load ends are ignored', () => {
   const record = goodRecord()
   const [first] = record.operations
   assert.ok(first !== undefined && record.load !== null)
@@ -360,7 +357,7 @@ void test('what a client sent before it learned that the load was over is not th
   assert.equal(journal.verdict, 'pass')
 })
 
-void test('an area that nothing was planned of may lack anything', () => {
+void test('an area without a planned count makes the metrics unknown', () => {
   const record = goodRecord()
   const { [eu]: _, ...areas } = record.load?.areas ?? {}
   const journal = measure({
@@ -369,11 +366,11 @@ void test('an area that nothing was planned of may lack anything', () => {
     operations: record.operations.filter(({ area, seq }) => area !== eu || seq < 60),
   })
   assert.equal(journal.requests.ok, null)
-  assert.match(journal.unknown['rto.restoredMs'] ?? '', /60 operations of eu \(the record does not say how many/)
+  assert.match(journal.unknown['rto.restoredMs'] ?? '', /60 operations from eu \(the planned count is missing/)
   assert.equal(measure({ ...record, load: null }).verdict, 'unknown')
 })
 
-void test('an operation that can not have been so is none', () => {
+void test('an operation with an inconsistent record counts as missing', () => {
   const record = goodRecord()
   const before = (ns: string | null, ms: number): string => (BigInt(ns ?? 0) - BigInt(ms * 1e6)).toString()
   for (const spoil of [
@@ -386,11 +383,11 @@ void test('an operation that can not have been so is none', () => {
     const operations = record.operations.map((each) => (each.area === na && each.seq === 70 ? spoil(each) : each))
     const journal = measure({ ...record, operations })
     assert.equal(journal.collection[na]?.missing, 1)
-    assert.match(journal.unknown['requests.ok'] ?? '', /1 operation of na \(1 contradict themselves\)/)
+    assert.match(journal.unknown['requests.ok'] ?? '', /1 operation from na \(1 have inconsistent records\)/)
   }
 })
 
-void test('of a number that came twice in different words nothing counts, also not that it was shed', () => {
+void test('a contradictory duplicate is not counted as shed', () => {
   const record = goodRecord()
   const again = record.operations
     .filter(({ area, seq }) => area === eu && seq < 3)
@@ -399,7 +396,7 @@ void test('of a number that came twice in different words nothing counts, also n
   assert.deepEqual([journal.collection[eu]?.repeated, journal.collection[eu]?.shed], [3, 0])
 })
 
-void test('a plan of any size is counted at once', () => {
+void test('a huge planned count is handled without iterating over it', () => {
   const record = goodRecord()
   const planned = { planned: 1e12, sent: null, reason: 'x' }
   const journal = measure({

@@ -1,4 +1,4 @@
-// What became of each planned operation: collected once, twice or never; late or shed by the client itself.
+// Accounts for every planned operation: collected, duplicated, missing, or delayed or shed by the load client.
 import type { AreaCollection } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
@@ -7,42 +7,42 @@ import { toClientOperation, type ClientOperation } from './history.ts'
 import type { DrillRecord } from './record/record.ts'
 import { sinceMs } from './history.ts'
 
-/** The client turned to an operation so long after its intended time. */
+/** An operation is late if the client starts it more than this long after its scheduled time. */
 const lateFromMs = 100
-/** Above this share of an area's planned operations the load was not as planned. */
-export const unplannedShare = 0.01
+/** Maximum fraction of an area's planned operations that may be missing, late or shed. */
+export const maxLoadDeviationRatio = 0.01
 
-export interface Hole {
+export interface CollectionGap {
   readonly area: Area
   readonly kind: 'missing' | 'late' | 'shed'
-  /** Its operations were intended in here. */
+  /** Start of the period in which the affected operations were scheduled. */
   readonly fromMs: number
   readonly toMs: number
   readonly count: number
 }
 
-export interface AreaAccount extends Omit<AreaCollection, 'spans'> {
-  readonly holes: readonly Hole[]
+export interface AreaAudit extends Omit<AreaCollection, 'spans'> {
+  readonly holes: readonly CollectionGap[]
 }
 
-export interface Account {
-  /** Each operation once, of all areas. */
+export interface OperationAudit {
+  /** Deduplicated operations from all client areas. */
   readonly operations: readonly ClientOperation[]
-  readonly areas: ReadonlyMap<Area, AreaAccount>
+  readonly areas: ReadonlyMap<Area, AreaAudit>
 }
 
-/** Its own lateness, which nobody may take for the service's. */
+/** Whether the client itself started the operation late. This delay must not be attributed to the service. */
 export function isLate({ shed, intendedMs, startedMs = intendedMs }: ClientOperation): boolean {
   return shed !== true && startedMs - intendedMs > lateFromMs
 }
 
-/** Successive operations of which the same holds, as spans. */
+/** Merges operations with consecutive sequence numbers into spans. */
 function spansOf(
   area: Area,
   kind: 'late' | 'shed',
   operations: readonly (readonly [seq: number, each: ClientOperation])[],
-): Hole[] {
-  const holes: Hole[] = []
+): CollectionGap[] {
+  const holes: CollectionGap[] = []
   let lastSeq = Number.NEGATIVE_INFINITY
   for (const [seq, { intendedMs, startedMs = intendedMs }] of operations) {
     const toMs = Math.max(intendedMs, startedMs)
@@ -60,14 +60,14 @@ interface LoadSpan {
   readonly toMs: number
 }
 
-/** Runs of numbers that nobody collected. Their operations were intended between those of their neighbours. */
+/** Finds runs of missing sequence numbers. The neighbouring operations bound their scheduled times. */
 function missingHoles(
   area: Area,
   planned: number,
   inOrder: readonly (readonly [seq: number, each: ClientOperation])[],
   load: LoadSpan,
-): Hole[] {
-  const holes: Hole[] = []
+): CollectionGap[] {
+  const holes: CollectionGap[] = []
   let fromMs = load.fromMs
   let next = 0
   const skip = (seq: number, toMs: number): void => {
@@ -80,7 +80,7 @@ function missingHoles(
   return holes
 }
 
-/** Its times are in the order in which such things happen, what was answered was sent, and an acked write has an order and an epoch. */
+/** Checks that timestamps are ordered, a successful operation was sent, and an acked write has an ID and an epoch. */
 function isSound({ sentNs, outcome, kind, epoch }: Operation, each: ClientOperation): boolean {
   const { intendedMs, startedMs = intendedMs, doneMs } = each
   const sentMs = sentNs === null ? startedMs : each.sentMs
@@ -89,8 +89,8 @@ function isSound({ sentNs, outcome, kind, epoch }: Operation, each: ClientOperat
   return isInOrder && sentNs !== null && (kind !== 'write' || (each.writeId !== null && epoch !== null))
 }
 
-/** What figures are computed from. */
-const told = [
+/** Fields that affect the metrics, and must therefore match between duplicates of an operation. */
+const comparedFields = [
   'kind',
   'key',
   'intendedMs',
@@ -105,7 +105,7 @@ const told = [
   'shed',
 ] as const
 
-/** Each planned number once, by its lines that can be true; one of which they say different things is not known. */
+/** Indexes operations by sequence number, dropping invalid records and duplicates that contradict each other. */
 function collect(
   operations: readonly Operation[],
   originNs: bigint,
@@ -131,15 +131,15 @@ function collect(
       const before = collected.get(line.seq)
       if (before === undefined) collected.set(line.seq, each)
       else repeated += 1
-      if (before !== undefined && told.some((key) => before[key] !== each[key])) contradicted.add(line.seq)
+      if (before !== undefined && comparedFields.some((key) => before[key] !== each[key])) contradicted.add(line.seq)
     }
   }
   for (const seq of contradicted) collected.delete(seq)
   return { collected, repeated, outside, unsound: unsound + contradicted.size }
 }
 
-/** Nothing says how many operations the area was to send, so that whatever is in the record may be a part of them. */
-function withoutPlan(area: Area, count: number, { fromMs, toMs }: LoadSpan): AreaAccount {
+/** Without a planned count, completeness cannot be verified, so all operations of the area count as missing. */
+function withoutPlan(area: Area, count: number, { fromMs, toMs }: LoadSpan): AreaAudit {
   return {
     planned: count,
     sent: null,
@@ -149,31 +149,27 @@ function withoutPlan(area: Area, count: number, { fromMs, toMs }: LoadSpan): Are
     outside: 0,
     late: 0,
     shed: 0,
-    reason: 'the record does not say how many were planned',
+    reason: 'the planned count is missing from the record',
     holes: [{ area, kind: 'missing', fromMs, toMs, count }],
   }
 }
 
-function accountOf(
-  area: Area,
-  record: DrillRecord,
-  operations: readonly Operation[],
-): [AreaAccount, ClientOperation[]] {
+function accountOf(area: Area, record: DrillRecord, operations: readonly Operation[]): [AreaAudit, ClientOperation[]] {
   const { load, originNs } = record
-  const word = load?.areas[area]
+  const plan = load?.areas[area]
   const span = {
     fromMs: sinceMs(originNs, load?.fromNs ?? originNs),
     toMs: sinceMs(originNs, load?.toNs ?? record.endNs),
   }
-  if (word === undefined) return [withoutPlan(area, operations.length, span), []]
-  const { planned, sent } = word
+  if (plan === undefined) return [withoutPlan(area, operations.length, span), []]
+  const { planned, sent } = plan
   const { collected, repeated, outside, unsound } = collect(operations, originNs, planned, span)
   const inOrder = [...collected].toSorted(([left], [right]) => left - right)
   const late = inOrder.filter(([, each]) => isLate(each))
   const shed = inOrder.filter(([, each]) => each.shed === true)
   const missing = missingHoles(area, planned, inOrder, span)
   const holes = [...missing, ...spansOf(area, 'late', late), ...spansOf(area, 'shed', shed)]
-  const account: AreaAccount = {
+  const account: AreaAudit = {
     planned,
     sent,
     collected: collected.size,
@@ -182,14 +178,14 @@ function accountOf(
     outside,
     late: late.length,
     shed: shed.length,
-    reason: unsound === 0 ? word.reason : `${unsound} contradict themselves`,
+    reason: unsound === 0 ? plan.reason : `${unsound} have inconsistent records`,
     holes,
   }
   return [account, inOrder.map(([, each]) => each)]
 }
 
-/** Areas that had load, or are in the record all the same. */
-export function account(record: DrillRecord): Account {
+/** Compares collected with planned operations for each client area that has either. */
+export function auditOperations(record: DrillRecord): OperationAudit {
   const byArea = Map.groupBy(record.operations, ({ area }) => area)
   const used = areasOf(record.runbook.topology).filter(
     (area) => byArea.has(area) || record.load?.areas[area] !== undefined,
@@ -201,37 +197,43 @@ export function account(record: DrillRecord): Account {
   }
 }
 
-/** Whether an operation may be missing that was intended in the span. */
-export function holesIn(
-  { areas: accounts }: Account,
+/** Returns the runs of missing operations that overlap `span`. */
+export function collectionGapsIn(
+  { areas: accounts }: OperationAudit,
   span: { readonly fromMs: number; readonly toMs: number },
   area?: Area,
-): readonly Hole[] {
+): readonly CollectionGap[] {
   return [...accounts]
     .filter(([each]) => area === undefined || each === area)
     .flatMap(([, { holes }]) => holes)
     .filter(({ kind, fromMs, toMs }) => kind === 'missing' && fromMs < span.toMs && toMs > span.fromMs)
 }
 
-/** Numbers and details are told once, with the operations. */
+/** Strips the details, which the report already shows in its operations section. */
 function shortCause(reason: string): string {
   return reason.split(/ \(|: /, 1)[0] ?? reason
 }
 
-/** `12 operations of na (client.na was restarted), 3 of eu`; null where none is missing. */
-export function missingWords({ areas: accounts }: Account, among: readonly Hole[] | null = null): string | null {
+/** Example: `not collected: 12 operations from na (client.na was restarted)`. Null if none are missing. */
+export function describeMissingOperations(
+  { areas: accounts }: OperationAudit,
+  among: readonly CollectionGap[] | null = null,
+): string | null {
   const parts = [...accounts].flatMap(([area, { missing, reason }]) => {
     const count =
       among === null ? missing : among.filter((each) => each.area === area).reduce((sum, each) => sum + each.count, 0)
     if (count === 0) return []
     return [
-      `${count} operation${count === 1 ? '' : 's'} of ${area}${reason === null ? '' : ` (${shortCause(reason)})`}`,
+      `${count} operation${count === 1 ? '' : 's'} from ${area}${reason === null ? '' : ` (${shortCause(reason)})`}`,
     ]
   })
   return parts.length === 0 ? null : `not collected: ${parts.join(', ')}`
 }
 
-export function collectionOf({ areas: accounts }: Account, originNs: bigint): Readonly<Record<Area, AreaCollection>> {
+export function collectionOf(
+  { areas: accounts }: OperationAudit,
+  originNs: bigint,
+): Readonly<Record<Area, AreaCollection>> {
   const at = (ms: number): string => (originNs + BigInt(Math.round(ms * 1e6))).toString()
   return Object.fromEntries(
     [...accounts].map(([area, { holes, ...rest }]) => [

@@ -1,32 +1,33 @@
-// One journal answers for all data sets of a drill: what went wrong in any of them is in its verdict.
+// The verdict of the main journal covers all data sets of a drill.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { storyOf } from '#report/story.ts'
+import { describeDrill } from '#report/story.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { b } from '#test/fixtures/layouts.ts'
-import { figuresOf } from './data-sets.ts'
+import { summarizeDataSet } from './data-sets.ts'
 import { measure } from './measure.ts'
 import type { DrillRecord } from './record/record.ts'
 
 const good = goodRecord()
 const home = { ...good.runbook.topology, home: b }
 const stock: DrillRecord = { ...good, runbook: { ...good.runbook, topology: home } }
-const journalWith = (record: DrillRecord) => measure({ ...good, dataSets: { stock: figuresOf(measure(record)) } })
+const journalWith = (record: DrillRecord) =>
+  measure({ ...good, dataSets: { stock: summarizeDataSet(measure(record)) } })
 
-void test('a drill of one data set says nothing of others', () => {
+void test('a drill with one data set has no dataSets field', () => {
   assert.equal(measure(good).dataSets, undefined)
 })
 
-void test('each data set has its own figures, the first one too', () => {
+void test('every data set, including the first, has its own metrics', () => {
   const { verdict, dataSets = {}, rto, checks } = journalWith(stock)
   assert.equal(verdict, 'pass')
   assert.deepEqual(Object.keys(dataSets), ['orders', 'stock'])
   assert.deepEqual(dataSets['orders']?.rto, rto)
   assert.equal(dataSets['stock']?.home, 'b')
-  assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /objectives are met/)
+  assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /objectives were met/)
 })
 
-void test('a write that another data set lost fails the drill, and is named', () => {
+void test('a write lost in another data set fails the drill and is attributed to that data set', () => {
   const { postgres } = stock.finalReads
   assert.ok(postgres)
   const [, ...ids] = postgres.ids
@@ -34,7 +35,7 @@ void test('a write that another data set lost fails the drill, and is named', ()
   const journal = journalWith({ ...stock, finalReads })
   const { verdict, exitCode, dataSets = {}, rpo, checks } = journal
   assert.match(
-    storyOf(journal),
+    describeDrill(journal),
     /Data set orders: .* No acknowledged write was lost\.\nData set stock: .* 1 from postgres/,
   )
   assert.deepEqual([verdict, exitCode], ['fail', 1])
@@ -43,10 +44,10 @@ void test('a write that another data set lost fails the drill, and is named', ()
   assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /acked writes survive/)
 })
 
-void test('a data set that nobody saw out of its bounds is not told as back after 0 ms', () => {
+void test('an unaffected data set is not described as restored after 0 ms', () => {
   const journal = journalWith(stock)
   const { dataSets: _, ...alone } = journal
-  const told = (restoredMs: number): string => storyOf({ ...alone, rto: { ...alone.rto, restoredMs } })
-  assert.match(told(0), /No client area was seen out of its bounds/)
-  assert.match(told(1000), /back within its bounds in every client area after 1\.00 s/)
+  const describe = (restoredMs: number): string => describeDrill({ ...alone, rto: { ...alone.rto, restoredMs } })
+  assert.match(describe(0), /Service stayed within its limits in every client area/)
+  assert.match(describe(1000), /restored in every client area after 0\.90-1\.05 s/)
 })

@@ -1,14 +1,14 @@
-// Where a world has several data sets, a drill is measured once for each. The journal of the first one answers for all of them.
-import { type Check, type DataSetFigures, dataSetFigures, exitCodes, type Journal } from '#protocol/journal.ts'
+// A drill is measured separately for each data set. The journal of the first data set also holds the combined result.
+import { type Check, type DataSetMetrics, dataSetMetrics, exitCodes, type Journal } from '#protocol/journal.ts'
 import { firstDataSet } from '#protocol/data-set.ts'
 import { verdictOf } from '#runbook/objectives.ts'
 
-/** What of a data set's own journal stands in that of the whole drill. */
-export function figuresOf(journal: Journal): DataSetFigures {
+/** Extracts the part of a data set's journal that is embedded in the drill's main journal. */
+export function summarizeDataSet(journal: Journal): DataSetMetrics {
   const missed = journal.objectives.filter(({ status }) => status !== 'met')
   const failed = journal.checks.filter(({ status }) => status !== 'pass')
-  // Written and read back alike: a file's keys stand in the order of their shape.
-  return dataSetFigures.parse({
+  // Parsing puts the keys in schema order, so the journal is identical after a write and a read.
+  return dataSetMetrics.parse({
     verdict: journal.verdict,
     home: journal.topology.home,
     troubles: [
@@ -30,25 +30,25 @@ export function figuresOf(journal: Journal): DataSetFigures {
   })
 }
 
-function checkOf(name: string, { verdict, troubles }: DataSetFigures): Check {
-  const reason = verdict === 'pass' ? 'its objectives are met, and its checks passed' : troubles.join('; ')
+function checkOf(name: string, { verdict, troubles }: DataSetMetrics): Check {
+  const reason = verdict === 'pass' ? 'all objectives were met and all checks passed' : troubles.join('; ')
   return { name: `data set ${name}`, status: verdict, reason }
 }
 
 /**
- * @param own that of the first data set
- * @param others of all further ones, by their names
- * @returns the same, with all of them, and the worst verdict
+ * @param own the journal of the first data set
+ * @param others the results of the remaining data sets, by name
+ * @returns `own`, extended with the results of all data sets and the worst verdict
  */
-export function withDataSets(own: Journal, others: Readonly<Record<string, DataSetFigures>>): Journal {
+export function withDataSets(own: Journal, others: Readonly<Record<string, DataSetMetrics>>): Journal {
   if (Object.keys(others).length === 0) return own
-  const checks = [...own.checks, ...Object.entries(others).map(([name, figures]) => checkOf(name, figures))]
+  const checks = [...own.checks, ...Object.entries(others).map(([name, metrics]) => checkOf(name, metrics))]
   const verdict = verdictOf(own.objectives, checks)
   return {
     ...own,
     verdict,
     exitCode: exitCodes[verdict],
     checks,
-    dataSets: { [firstDataSet]: figuresOf(own), ...others },
+    dataSets: { [firstDataSet]: summarizeDataSet(own), ...others },
   }
 }

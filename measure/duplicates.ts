@@ -1,20 +1,20 @@
-// Events that a region got more than once, and events that it applied more than once.
+// Counts events that were delivered to a region, or applied in it, more than once.
 import { regionsWith } from '#protocol/layout.ts'
 import type { Journal } from '#protocol/journal.ts'
-import { type DerivedStore, eventStores, fedByEvents } from '#protocol/stores.ts'
-import type { DrillRecord, Held } from './record/record.ts'
+import { type DerivedStore, eventStores, eventFedStores } from '#protocol/stores.ts'
+import type { DrillRecord, StoreContents } from './record/record.ts'
 
-const appliers = fedByEvents.filter((store) => !eventStores.includes(store))
+const appliers = eventFedStores.filter((store) => !eventStores.includes(store))
 
 /**
- * Delivered twice is expected of an at-least-once bus; applied twice must be 0. Both are summed over the regions, and null where one was
- * not read.
+ * Duplicate delivery is normal for an at-least-once bus, but no event may be applied twice. Both counts are summed over
+ * all regions, and are null if any region was not read.
  */
-export function duplicates({
+export function countDuplicateEvents({
   finalReads,
   runbook,
 }: Pick<DrillRecord, 'finalReads' | 'runbook'>): Journal['duplicates'] {
-  const sumOver = (stores: readonly DerivedStore[], count: (held: Held) => number | null): number | null => {
+  const sumOver = (stores: readonly DerivedStore[], count: (held: StoreContents) => number | null): number | null => {
     const counts = stores.flatMap((store) =>
       regionsWith(runbook.topology, store).map((region) => {
         const held = finalReads[store]?.get(region)

@@ -1,8 +1,8 @@
-// Every epoch of a drill and what caused it. One that nobody ordered, and no fault explains, is a false failover.
-import type { EpochSeen } from '#protocol/journal.ts'
+// Determines the cause of each epoch. An epoch without an operator command or a fault is a false failover.
+import type { ObservedEpoch } from '#protocol/journal.ts'
 import type { Layout } from '#protocol/layout.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { canMoveRole, type Explaining } from './explanations.ts'
+import { canCauseFailover, type FaultImpactPeriod } from './explanations.ts'
 import { sinceMs } from './history.ts'
 import type { Span } from './span.ts'
 
@@ -10,13 +10,13 @@ export interface EpochCauses {
   readonly layout: Layout
   /** The runbook's actions: switchover, failover, failback. */
   readonly ordered: readonly Span[]
-  /** Faults that are not background, from their first effect until they were shown to be healed, or ended by themselves. */
-  readonly faults: readonly Explaining[]
+  /** Non-background faults, each from its first effect until it was verified as healed or expired. */
+  readonly faults: readonly FaultImpactPeriod[]
 }
 
 /**
- * The suspicion that the taker of an epoch acted on: the compare-and-swap between the two may wait for etcd's election, and so
- * outlast the fault.
+ * Finds the `suspect` event that led a controller to take an epoch. Its time matters because the compare-and-swap may
+ * wait for an etcd election and complete after the fault has ended.
  */
 function suspicionBehind(events: readonly TimelineEvent[], taken: TimelineEvent): TimelineEvent | null {
   const takenNs = BigInt(taken.atNs)
@@ -27,7 +27,7 @@ function suspicionBehind(events: readonly TimelineEvent[], taken: TimelineEvent)
   return last?.kind === 'suspect' ? last : null
 }
 
-/** The attempt that left an epoch behind that nobody holds: its compare-and-swap was done, but its answer did not come in time. */
+/** Finds the attempt that orphaned an epoch: its compare-and-swap succeeded, but the response timed out. */
 function attemptBehind(events: readonly TimelineEvent[], suspicion: TimelineEvent | null): TimelineEvent | null {
   if (suspicion?.detail?.['rule'] !== 'orphan') return null
   return events.find(({ kind, epoch }) => kind === 'attempt-ended' && epoch === suspicion.epoch) ?? null
@@ -35,20 +35,20 @@ function attemptBehind(events: readonly TimelineEvent[], suspicion: TimelineEven
 
 /**
  * @param before epoch and primary when the drill began; null if unknown
- * @param events in order of time
+ * @param events in chronological order
  */
 export function epochsOf(
   before: { readonly epoch: number; readonly region: string | null } | null,
   events: readonly TimelineEvent[],
   originNs: bigint,
   causes: EpochCauses,
-): readonly EpochSeen[] {
+): readonly ObservedEpoch[] {
   const within = (spans: readonly Span[], event: TimelineEvent | null): boolean => {
     if (event === null) return false
     const atMs = sinceMs(originNs, event.atNs)
     return spans.some((span) => atMs >= span.fromMs && atMs <= span.toMs)
   }
-  /** The primary of the highest epoch that was taken before. */
+  /** Returns the primary region of the last epoch taken before `atNs`. */
   const primaryBefore = (atNs: string): string | null => {
     const taken = events.findLast(
       (each) =>
@@ -66,18 +66,18 @@ export function epochsOf(
   }
   const isMoved = (event: TimelineEvent | null): boolean =>
     event !== null &&
-    canMoveRole(causes.layout, causes.faults, sinceMs(originNs, event.atNs), primaryBefore(event.atNs))
-  const seen = new Map<number, EpochSeen>()
-  if (before !== null) seen.set(before.epoch, { ...before, atNs: null, cause: 'before' })
+    canCauseFailover(causes.layout, causes.faults, sinceMs(originNs, event.atNs), primaryBefore(event.atNs))
+  const byEpoch = new Map<number, ObservedEpoch>()
+  if (before !== null) byEpoch.set(before.epoch, { ...before, atNs: null, cause: 'before' })
   for (const event of events) {
-    if (event.kind !== 'epoch-taken' || event.epoch === undefined || seen.has(event.epoch)) continue
+    if (event.kind !== 'epoch-taken' || event.epoch === undefined || byEpoch.has(event.epoch)) continue
     if (before !== null && event.epoch < before.epoch) continue
     const suspicion = suspicionBehind(events, event)
     const attempt = attemptBehind(events, suspicion)
     const isOrdered = within(causes.ordered, event) || within(causes.ordered, attempt)
     const hasFault = [event, suspicion, attempt].some(isMoved)
     const cause = isOrdered ? 'ordered' : hasFault ? 'fault' : 'false'
-    seen.set(event.epoch, { epoch: event.epoch, region: primaryOf(event.epoch), atNs: event.atNs, cause })
+    byEpoch.set(event.epoch, { epoch: event.epoch, region: primaryOf(event.epoch), atNs: event.atNs, cause })
   }
-  return [...seen.values()].toSorted((left, right) => left.epoch - right.epoch)
+  return [...byEpoch.values()].toSorted((left, right) => left.epoch - right.epoch)
 }

@@ -1,4 +1,4 @@
-// What holds of a runbook expect: of which operations it is judged, and which can't tell.
+// Selection of the operations that count toward the `expect` clause of a hold step.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
@@ -11,7 +11,7 @@ function statusOf({ objectives }: Journal, name: string): string | undefined {
   return objectives.find((each) => each.name === name)?.status
 }
 
-/** The good record with its outage's hold (third step, 6 s to 20 s) expecting something. */
+/** Returns the passing record with `expect` added to its third step, the hold from 6 s to 20 s. */
 function expecting(
   expect: DrillRecord['runbook']['method'][number]['expect'],
   operations?: readonly ClientOperation[],
@@ -21,7 +21,7 @@ function expecting(
   return { ...good, runbook: { ...good.runbook, method } }
 }
 
-void test('a hold that expects no failure counts from the fault right before it, and waits for what hangs when it ends', () => {
+void test('expect.failed counts from the preceding fault and includes requests that fail after the step', () => {
   assert.equal(statusOf(measure(expecting({ failed: 30 })), 'step 3: failed'), 'met')
   const journal = measure(expecting({ failed: 29 }))
   assert.equal(statusOf(journal, 'step 3: failed'), 'missed')
@@ -31,7 +31,7 @@ void test('a hold that expects no failure counts from the fault right before it,
   assert.equal(statusOf(late, 'step 3: failed'), 'missed')
 })
 
-void test('a hold that expects no failure after several faults counts from the first of them', () => {
+void test('expect.failed counts from the first of several preceding faults', () => {
   const kill = (id: string) => ({ fault: { id, kind: 'container-kill', target: `redis.${id}` } })
   const operations = (...out: readonly (readonly [number, number])[]): readonly ClientOperation[] =>
     regularOperations({ everyMs: 100, endMs: 30_000, out })
@@ -46,7 +46,7 @@ void test('a hold that expects no failure after several faults counts from the f
     statusOf(measure(recordOf(inRow, operations(...out))), 'step 4: failed')
   assert.equal(judged([8000, 9000]), 'met')
   assert.equal(judged([10_000, 11_000]), 'missed')
-  // Side by side, they are faults of the record all the same.
+  // The record lists the same faults when they are injected in parallel.
   const { faults } = recordOf(inRow, operations())
   const parallel = [
     [0, { hold: '10s' }],
@@ -57,19 +57,19 @@ void test('a hold that expects no failure after several faults counts from the f
   assert.equal(statusOf(measure(beside), 'step 3: failed'), 'missed')
 })
 
-void test('a hold that expects no ack counts writes that were sent and acked in it', () => {
+void test('expect.acked counts only writes that were both sent and acknowledged during the step', () => {
   const silent = goodOperations().map((each): ClientOperation =>
     each.sentMs < t0Ms || each.sentMs > 20_000
       ? each
       : { ...each, outcome: 'failed', status: 503, writeId: null, epoch: null },
   )
-  const onItsWay = write(t0Ms + 900, t0Ms + 1200, 1, { writeId: 'on-its-way' })
-  assert.equal(statusOf(measure(expecting({ acked: 0 }, [...silent, onItsWay])), 'step 3: acked'), 'met')
+  const inFlightWrite = write(t0Ms + 900, t0Ms + 1200, 1, { writeId: 'on-its-way' })
+  assert.equal(statusOf(measure(expecting({ acked: 0 }, [...silent, inFlightWrite])), 'step 3: acked'), 'met')
   const planted = write(t0Ms + 3000, t0Ms + 3050, 1, { writeId: 'planted' })
   assert.equal(statusOf(measure(expecting({ acked: 0 }, [...silent, planted])), 'step 3: acked'), 'missed')
 })
 
-void test('an expectation of a hold that the drill did not reach, or in which nothing was asked, is unknown', () => {
+void test('an expectation is unknown if its step was not reached or had no operations', () => {
   const record = expecting({ failed: 0, acked: 0 })
   const early = measure({ ...record, steps: record.steps.slice(0, 2), interruption: 'interrupted' })
   assert.equal(statusOf(early, 'step 3: failed'), 'unknown')
@@ -77,7 +77,7 @@ void test('an expectation of a hold that the drill did not reach, or in which no
   assert.equal(statusOf(nothing, 'step 3: failed'), 'unknown')
 })
 
-void test('reads, what the client shed, and a WAN that stood still say nothing of what a hold expects', () => {
+void test('reads cannot satisfy expect.acked, nor can shed operations or requests during a WAN stall', () => {
   const isHeld = ({ sentMs }: ClientOperation): boolean => sentMs >= t0Ms && sentMs < 20_000
   const reads = goodOperations().map((each): ClientOperation => (isHeld(each) ? { ...each, kind: 'read' } : each))
   const judged = measure(expecting({ failed: 30, acked: 0 }, reads))

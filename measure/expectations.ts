@@ -1,66 +1,71 @@
-// What a runbook expects of single holds: no failed request while the control plane is dead, no ack where nobody may give one.
+// Evaluates the `expect` clauses of `hold` steps, which limit failed requests or acknowledged writes during the step.
 import type { ObjectiveResult } from '#protocol/journal.ts'
-import { methodLeaves, type Leaf } from '#runbook/method.ts'
-import { holesIn, missingWords, type Account } from './collection.ts'
-import type { Figures } from './figures.ts'
+import { methodLeaves, type LeafStep } from '#runbook/method.ts'
+import { collectionGapsIn, describeMissingOperations, type OperationAudit } from './collection.ts'
+import type { DrillMetrics } from './metrics.ts'
 import { failuresIn, sinceMs, type ClientOperation } from './history.ts'
 import type { DrillRecord } from './record/record.ts'
 
 interface HoldSpan {
   readonly fromMs: number
   readonly toMs: number
-  /** The first effect of the faults that were injected in the steps right before; else `fromMs`. */
+  /** First effect of the faults injected directly before this step; `fromMs` if there are none. */
   readonly sinceFaultMs: number
-  /** The first effect of the next fault, or the next order, after its end; endless without one. */
+  /** Start of the first fault or operator command after this step; Infinity if there is none. */
   readonly nextMs: number
 }
 
-/** Ids of the faults of the steps that lead to it, one after another or side by side. */
-function faultsRightBefore(leaves: readonly Leaf[], { before }: Leaf): readonly string[] {
+/** IDs of the faults in the sequential or parallel steps that directly precede a step. */
+function faultsRightBefore(leaves: readonly LeafStep[], { before }: LeafStep): readonly string[] {
   const last = before?.parallel?.map((branch) => (Array.isArray(branch) ? branch.at(-1) : branch)) ?? [before]
   return leaves
     .filter(({ step }) => step.fault !== undefined && last.includes(step))
     .flatMap((each) => [each.step.fault?.id ?? '', ...faultsRightBefore(leaves, each)])
 }
 
-function holdSpan(record: DrillRecord, leaves: readonly Leaf[], leaf: Leaf): HoldSpan | null {
+function holdSpan(record: DrillRecord, leaves: readonly LeafStep[], leaf: LeafStep): HoldSpan | null {
   const taken = record.steps.find((each) => each.at === leaf.at)
   if (taken === undefined || taken.failed !== null) return null
   const fromMs = sinceMs(record.originNs, taken.fromNs)
   const toMs = sinceMs(record.originNs, taken.toNs)
   const leading = faultsRightBefore(leaves, leaf)
-  const struck = record.faults.filter(({ id }) => leading.includes(id))
-  const begun = [
+  const precedingFaults = record.faults.filter(({ id }) => leading.includes(id))
+  const startTimesMs = [
     ...record.faults.map(({ firstNs }) => sinceMs(record.originNs, firstNs)),
     ...record.steps.filter(({ action }) => action !== null).map((step) => sinceMs(record.originNs, step.fromNs)),
   ]
   return {
     fromMs,
     toMs,
-    sinceFaultMs: Math.min(fromMs, ...struck.map(({ firstNs }) => sinceMs(record.originNs, firstNs))),
-    nextMs: Math.min(Number.POSITIVE_INFINITY, ...begun.filter((at) => at >= toMs)),
+    sinceFaultMs: Math.min(fromMs, ...precedingFaults.map(({ firstNs }) => sinceMs(record.originNs, firstNs))),
+    nextMs: Math.min(Number.POSITIVE_INFINITY, ...startTimesMs.filter((at) => at >= toMs)),
   }
 }
 
-/** What hangs when the hold ends is waited for; what was well under way when the next fault struck is that one's. */
+/** Includes requests that fail after the step ends, unless the next fault started while they could still succeed in time. */
 function failedIn(operations: readonly ClientOperation[], span: HoldSpan, p99Ms: number): readonly ClientOperation[] {
   return failuresIn(operations, { fromMs: span.sinceFaultMs, untilMs: span.toMs, nextMs: span.nextMs }, p99Ms)
 }
 
-/** An ack that was on its way when the fault struck is none of these: its write was sent before. */
+/** Excludes writes sent before the step, whose acknowledgement may have been in flight when the fault took effect. */
 function ackedIn(operations: readonly ClientOperation[], span: HoldSpan): readonly ClientOperation[] {
   const inside = operations.filter((each) => each.sentMs >= span.fromMs && each.doneMs <= span.toMs)
   return inside.filter((each) => each.kind === 'write' && each.outcome === 'ok')
 }
 
 /**
- * One objective for each figure that a hold of the method expects; `unknown` for holds that did not end, or in which nothing was tried that
- * could tell.
+ * Returns one objective result for each expectation of each `hold` step. The result is `unknown` if the step did not
+ * finish or no relevant operation was attempted during it.
  */
-export function judgeExpectations(
+export function evaluateExpectations(
   record: DrillRecord,
-  account: Account,
-  { served: operations, scene, disturbedBy, wanStill }: Pick<Figures, 'served' | 'scene' | 'disturbedBy' | 'wanStill'>,
+  account: OperationAudit,
+  {
+    served: operations,
+    context: scene,
+    disturbedBy,
+    describeWanStall: wanStill,
+  }: Pick<DrillMetrics, 'served' | 'context' | 'disturbedBy' | 'describeWanStall'>,
 ): readonly ObjectiveResult[] {
   const p99Ms = record.runbook['steady-state-hypothesis'].p99
   const leaves = methodLeaves(record.runbook)
@@ -68,41 +73,49 @@ export function judgeExpectations(
     const { step } = leaf
     const span = holdSpan(record, leaves, leaf)
     const judged = (
-      figure: 'failed' | 'acked',
-      demanded: number | undefined,
+      metric: 'failed' | 'acked',
+      limit: number | undefined,
       select: typeof failedIn,
     ): readonly ObjectiveResult[] => {
-      if (demanded === undefined) return []
-      const isAsked = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
+      if (limit === undefined) return []
+      const isRelevant = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
         span !== null &&
         intendedMs >= span.fromMs &&
         intendedMs < span.toMs &&
         shed !== true &&
-        (figure === 'failed' || kind === 'write') &&
+        (metric === 'failed' || kind === 'write') &&
         (outcome === 'ok' || !scene.stalled.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs))
       const selected = span === null ? [] : select(operations, span, p99Ms)
-      const seen = operations.some(isAsked) ? selected.length : null
-      const holes = span === null ? [] : holesIn(account, { fromMs: span.sinceFaultMs - p99Ms, toMs: span.toMs })
-      const missing = holes.length === 0 ? null : missingWords(account, holes)
-      const looked = span === null ? null : { fromMs: span.sinceFaultMs, toMs: span.toMs }
+      const count = operations.some(isRelevant) ? selected.length : null
+      const holes =
+        span === null ? [] : collectionGapsIn(account, { fromMs: span.sinceFaultMs - p99Ms, toMs: span.toMs })
+      const missing = holes.length === 0 ? null : describeMissingOperations(account, holes)
+      const period = span === null ? null : { fromMs: span.sinceFaultMs, toMs: span.toMs }
       const excuse =
-        looked === null
+        period === null
           ? null
-          : (disturbedBy(looked) ?? wanStill(looked) ?? scene.starvation.excuseFailures(selected, demanded))
-      const isMissed = seen !== null && seen > demanded
-      const isDisturbed = isMissed && figure === 'failed' && excuse !== null
-      const asked = figure === 'failed' ? 'operation' : 'write'
+          : (disturbedBy(period) ?? wanStill(period) ?? scene.starvation.excuseFailures(selected, limit))
+      const isMissed = count !== null && count > limit
+      const isDisturbed = isMissed && metric === 'failed' && excuse !== null
+      const noun = metric === 'failed' ? 'operation' : 'write'
       const why =
-        missing ?? (span === null ? 'the hold did not end' : `no ${asked} that could be served was tried in it`)
+        missing ??
+        (span === null ? 'the hold step did not finish' : `no measurable ${noun} was attempted during the step`)
       return [
         {
-          name: `${stepName(leaf)}: ${figure}`,
-          demanded: `at most ${demanded} in this hold`,
+          name: `${stepName(leaf)}: ${metric}`,
+          demanded: `at most ${limit} in this hold`,
           measured:
-            seen === null || missing !== null
-              ? `unknown: ${why}${seen === null || seen === 0 ? '' : `; at least ${seen}`}`
-              : `${seen}${isDisturbed ? `, ${excuse}` : ''}`,
-          status: isDisturbed ? 'unknown' : isMissed ? 'missed' : seen === null || missing !== null ? 'unknown' : 'met',
+            count === null || missing !== null
+              ? `unknown: ${why}${count === null || count === 0 ? '' : `; at least ${count}`}`
+              : `${count}${isDisturbed ? `, ${excuse}` : ''}`,
+          status: isDisturbed
+            ? 'unknown'
+            : isMissed
+              ? 'missed'
+              : count === null || missing !== null
+                ? 'unknown'
+                : 'met',
           incidents: [],
         },
       ]
@@ -111,8 +124,8 @@ export function judgeExpectations(
   })
 }
 
-/** Counted from 1, as people count: `step 3`, and `step 4.1.2` for the second step of the first branch of step 4. */
-function stepName({ path }: Leaf): string {
+/** One-based: `step 3`, and `step 4.1.2` for the second step of the first branch of step 4. */
+function stepName({ path }: LeafStep): string {
   const numbers = path.filter((each) => typeof each === 'number')
   return `step ${numbers.map((each) => each + 1).join('.')}`
 }

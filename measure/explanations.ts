@@ -1,38 +1,38 @@
-// Which faults can move the primary role, and so explain an epoch: those that take the primary's region, or a majority of regions.
-import { servicesNamed } from '#protocol/fault-target.ts'
+// Decides whether faults justify a failover: they must affect the primary's region or a majority of regions.
+import { servicesInTarget } from '#protocol/fault-target.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import { isRegion, type Layout, majorityOf, regionsWith } from '#protocol/layout.ts'
-import { regionsHit } from '#chaos/hits.ts'
+import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { handlerOf } from '#chaos/library.ts'
-import { unlessUnread } from '#chaos/proof/targets.ts'
+import { parseOrDefault } from '#chaos/proof/targets.ts'
 
 /**
- * What a controller knows of a region is old: a probe that was under way, its heartbeat, the link, and up to two turns of 0.4 s that a
- * later candidate waits before it acts (orchestrator/controller/core/settings.ts).
+ * Maximum age of the information that a controller acts on: a probe in flight, a heartbeat, the link delay, and up to
+ * two 0.4 s waits of a lower-ranked candidate (orchestrator/controller/core/settings.ts).
  */
-const knownLateMs = 1500
+const maxDetectionLagMs = 1500
 
-/** A region may still be seen to be unfit for a while after its controller or etcd member has restarted. */
+/** A region may still appear unhealthy for a while after its controller or etcd member has restarted. */
 const restartAftermathMs = 10_000
 
-export interface Explaining {
+export interface FaultImpactPeriod {
   readonly fault: FaultRecord
   readonly fromMs: number
   readonly toMs: number
 }
 
-/** How much longer than itself a fault explains epochs. */
+/** How long after its end a fault can still cause a failover. */
 export function aftermathMs({ kind, target, backNs }: FaultRecord): number {
-  // What Docker did by itself, or a later version knows, is no kind here.
-  const hasRestarted = unlessUnread(() => handlerOf(kind).takesRegion === 'dead', false)
-  const isOfVoters = servicesNamed(target).some(({ service }) => service === 'controller' || service === 'etcd')
-  return backNs !== null || hasRestarted || isOfVoters ? restartAftermathMs : knownLateMs
+  // External faults, such as Docker events, have no handler.
+  const hasRestarted = parseOrDefault(() => handlerOf(kind).takesRegion === 'dead', false)
+  const isOfVoters = servicesInTarget(target).some(({ service }) => service === 'controller' || service === 'etcd')
+  return backNs !== null || hasRestarted || isOfVoters ? restartAftermathMs : maxDetectionLagMs
 }
 
-/** Whether the faults in force at a time can have moved the role away from its region. */
-export function canMoveRole(
+/** Whether the faults active at `atMs` could have caused a failover away from `primary`. */
+export function canCauseFailover(
   layout: Layout,
-  faults: readonly Explaining[],
+  faults: readonly FaultImpactPeriod[],
   atMs: number,
   primary: string | null,
 ): boolean {
@@ -40,8 +40,8 @@ export function canMoveRole(
     faults
       .filter(({ fromMs, toMs }) => atMs >= fromMs && atMs <= toMs)
       .flatMap(({ fault }) =>
-        // Targets of versions to come are not understood: what they hit can't explain anything.
-        unlessUnread(() => regionsHit(layout, fault), []),
+        // A fault whose target cannot be parsed is treated as affecting no region.
+        parseOrDefault(() => regionsAffectedBy(layout, fault), []),
       ),
   )
   if (primary === null || !isRegion(layout, primary)) return hit.size > 0

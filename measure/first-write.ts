@@ -1,7 +1,7 @@
-// RTO, first write: t0 to the first ack, under an epoch above t0's, of a write that was sent after t0.
+// First-write RTO: the time from the start of an incident (t0) until a write sent after t0 is acked in a new epoch.
 import type { AckedWrite, ClientOperation } from './history.ts'
 import { firstAfter } from './sorted.ts'
-import { measured, type Timing } from '#runbook/timing.ts'
+import { measuredTiming, type Timing } from '#runbook/timing.ts'
 
 export interface FirstWrite {
   readonly timing: Timing
@@ -9,9 +9,9 @@ export interface FirstWrite {
 }
 
 /**
- * @param acks in order of their acks, of all areas or of one
- * @param writes all of the same areas that were sent, in order of that
- * @param isNew whether an epoch is above the one in force at t0, and of this incident
+ * @param acks acknowledged writes of one or all client areas, sorted by completion time
+ * @param writes all sent writes of the same areas, sorted by send time
+ * @param isNew whether an epoch was started by this incident
  * @returns null if no such write was acked by `untilMs`
  */
 export function firstWrite(
@@ -23,12 +23,12 @@ export function firstWrite(
     isNew,
   }: { readonly t0Ms: number; readonly untilMs: number; readonly isNew: (epoch: number) => boolean },
 ): FirstWrite | null {
-  // What was acked by t0 was sent before it.
+  // Skip writes acked by t0, because they were necessarily sent before it.
   const ack = acks
     .slice(firstAfter(acks, t0Ms, ({ doneMs }) => doneMs))
     .find((each) => each.doneMs > untilMs || (isNew(each.epoch) && each.sentMs > t0Ms))
   if (ack === undefined || ack.doneMs > untilMs) return null
-  // What was sent before, and not acked under a new epoch, found no service yet.
+  // The last earlier write that was not acked in a new epoch gives the lower bound.
   const sentMsOf = ({ sentMs }: ClientOperation): number => sentMs
   const before = writes
     .slice(firstAfter(writes, t0Ms, sentMsOf), firstAfter(writes, ack.sentMs, sentMsOf))
@@ -37,5 +37,5 @@ export function firstWrite(
     )
   const beforeMs = before?.sentMs ?? t0Ms
   const ms = ack.doneMs - t0Ms
-  return { ack, timing: measured(ms, beforeMs - t0Ms, ms) }
+  return { ack, timing: measuredTiming(ms, beforeMs - t0Ms, ms) }
 }

@@ -2,17 +2,17 @@
 import type { ClientOperation } from './history.ts'
 import { firstAbove, firstAtOrAbove } from './sorted.ts'
 import type { Span } from './span.ts'
-import { measured, unknownTiming, type Timing } from '#runbook/timing.ts'
+import { measuredTiming, unknownTiming, type Timing } from '#runbook/timing.ts'
 
-/** Writes of all areas, prepared once. */
-export interface Writes {
+/** Write timestamps, sorted for binary search. */
+export interface WriteTimes {
   /** Times of acks, ascending. */
   readonly ackMs: readonly number[]
   /** Intended times of all writes, ascending. */
   readonly intendedMs: readonly number[]
 }
 
-export function writesOf(operations: readonly ClientOperation[]): Writes {
+export function writesOf(operations: readonly ClientOperation[]): WriteTimes {
   const writes = operations.filter(({ kind }) => kind === 'write')
   const acked = writes.filter(({ outcome, writeId, epoch }) => outcome === 'ok' && writeId !== null && epoch !== null)
   return {
@@ -23,24 +23,24 @@ export function writesOf(operations: readonly ClientOperation[]): Writes {
 
 export interface Gap {
   /**
-   * `ms` is the time without acks itself, `lowMs` what it says at least of the service. `highMs` is endless where the last gap is open, the
-   * longest or not: it may yet become that.
+   * `ms` is the time without acks. `lowMs` is the longest time for which a write was actually waiting. `highMs` is
+   * Infinity if the last gap is still open, because that gap could become the longest.
    */
   readonly timing: Timing
   readonly fromMs: number
   readonly toMs: number
   /** For every gap of the span, the part from its first intended write to its end. */
   readonly waits: readonly Span[]
-  /** No ack ended it. */
+  /** The gap was still in progress when the load ended. */
   readonly open: boolean
 }
 
 /**
- * The last ack at or before the span opens its first gap (without any, the span's beginning does). The last gap ends with the span; at
- * the end of the load it ends with the first ack after it. Without one it is open, if a write was intended in it.
+ * The first gap starts at the last ack at or before `fromMs`, or at `fromMs` if there is none. The last gap ends at
+ * `toMs` or, at the end of the load, at the next ack. If that ack never came and a write was waiting, the gap is open.
  * @returns null if no write was intended in the span
  */
-export function longestGap(writes: Writes, fromMs: number, toMs: number, isEndOfLoad: boolean): Gap | null {
+export function longestGap(writes: WriteTimes, fromMs: number, toMs: number, isEndOfLoad: boolean): Gap | null {
   const { ackMs, intendedMs } = writes
   if ((intendedMs[firstAtOrAbove(intendedMs, fromMs)] ?? Number.POSITIVE_INFINITY) > toMs) return null
   const begin = firstAbove(ackMs, fromMs)
@@ -59,11 +59,11 @@ export function longestGap(writes: Writes, fromMs: number, toMs: number, isEndOf
     if (right - left > longest.toMs - longest.fromMs) longest = { fromMs: left, toMs: right, open: isOpen }
   }
   const ms = longest.toMs - longest.fromMs
-  const lowMs = waits.reduce((most, each) => Math.max(most, each.toMs - each.fromMs), 0)
-  return { ...longest, waits, timing: measured(ms, Math.min(lowMs, ms), isOpen ? Number.POSITIVE_INFINITY : ms) }
+  const lowMs = waits.reduce((max, each) => Math.max(max, each.toMs - each.fromMs), 0)
+  return { ...longest, waits, timing: measuredTiming(ms, Math.min(lowMs, ms), isOpen ? Number.POSITIVE_INFINITY : ms) }
 }
 
-/** Where no write is recorded. @param missing why there may have been some all the same; null: there were none */
-export function nothingWritten(missing: string | null): Timing {
+/** Timing for a period without recorded writes. @param missing describes uncollected operations, if any */
+export function timingWithoutWrites(missing: string | null): Timing {
   return unknownTiming(missing ?? 'no write was planned')
 }

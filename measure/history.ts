@@ -1,4 +1,4 @@
-// What figures are computed from: client operations in milliseconds since an origin, so that plain numbers keep nanosecond order.
+// Client operations with times in milliseconds since the drill's origin, small enough to keep nanosecond precision.
 import type { Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 
@@ -8,24 +8,24 @@ export interface ClientOperation {
   readonly kind: 'write' | 'read'
   readonly key: string
   readonly intendedMs: number
-  /** When the client turned to it; absent: its intended time, or recorded by a version that did not say. */
+  /** Time at which the client started the operation. Defaults to `intendedMs`. */
   readonly startedMs?: number
-  /** The intended time where it was never sent (shed). */
+  /** Equals `intendedMs` if the operation was never sent. */
   readonly sentMs: number
   readonly doneMs: number
   readonly outcome: 'ok' | 'failed' | 'unknown'
   readonly status: number | null
-  /** The id that the service gave the write, or the write that was read. The files of a drill call it `orderId`. */
+  /** Server-assigned ID of the entity that was written or read. Stored as `orderId` in drill files. */
   readonly writeId: string | null
   readonly region: string | null
   readonly epoch: number | null
-  /** What a counter was at; only where one was read. */
+  /** The counter's value; only for counter reads. */
   readonly total?: number | undefined
-  /** Never tried by the client, since too many were under way. */
+  /** The client dropped the operation because too many were in flight. */
   readonly shed?: boolean
 }
 
-/** A write that the client got a success for. */
+/** A write for which the client received a success response. */
 export interface AckedWrite extends ClientOperation {
   readonly writeId: string
   readonly epoch: number
@@ -36,8 +36,8 @@ export function sinceMs(originNs: bigint, atNs: string | bigint): number {
   return Number(BigInt(atNs) - originNs) / 1e6
 }
 
-/** Those of one instant stay in the order in which they were received. */
-export function inOrderOfTime<Timed extends { readonly atNs: string }>(events: readonly Timed[]): readonly Timed[] {
+/** Stable sort: simultaneous events keep their order. */
+export function sortByTime<Timed extends { readonly atNs: string }>(events: readonly Timed[]): readonly Timed[] {
   return events.toSorted((left, right) => {
     const apart = BigInt(left.atNs) - BigInt(right.atNs)
     return apart < 0n ? -1 : apart > 0n ? 1 : 0
@@ -66,21 +66,21 @@ export function toClientOperation(operation: Operation, originNs: bigint): Clien
 }
 
 /**
- * When it was decided how the operation went: it was done, or had taken longer than the steady-state hypothesis allows. What goes wrong
- * belongs to the incident in which that was: one that hung before a fault is not that fault's, one that was well under way until then is.
+ * Returns the time at which an operation completed or exceeded the latency limit, whichever came first. A failure is
+ * attributed to the incident in progress at that time, so a request that was already hanging is not blamed on a later fault.
  */
-export function decidedMs({ intendedMs, doneMs }: ClientOperation, p99Ms: number): number {
+export function outcomeTimeMs({ intendedMs, doneMs }: ClientOperation, p99Ms: number): number {
   return Math.min(doneMs, intendedMs + p99Ms)
 }
 
-/** Operations that went wrong in a span, but those that the client shed: intended before `untilMs`, decided from `fromMs` on and before `nextMs`. */
+/** Failed operations scheduled before `untilMs` whose outcome time is in [fromMs, nextMs). Excludes shed operations. */
 export function failuresIn(
   operations: readonly ClientOperation[],
   { fromMs, untilMs, nextMs }: { readonly fromMs: number; readonly untilMs: number; readonly nextMs: number },
   p99Ms: number,
 ): readonly ClientOperation[] {
   return operations.filter((each) => {
-    const atMs = decidedMs(each, p99Ms)
+    const atMs = outcomeTimeMs(each, p99Ms)
     return each.outcome !== 'ok' && !each.shed && each.intendedMs < untilMs && atMs >= fromMs && atMs < nextMs
   })
 }
@@ -91,7 +91,7 @@ export function isAcked(operation: ClientOperation): operation is AckedWrite {
   )
 }
 
-/** In order of their acks. */
+/** Returns the acknowledged writes, sorted by completion time. */
 export function ackedWrites(operations: readonly ClientOperation[]): readonly AckedWrite[] {
   return operations.filter(isAcked).toSorted((left, right) => left.doneMs - right.doneMs)
 }

@@ -1,4 +1,4 @@
-// Every outage is measured and judged: the second, the one that its heal ends, the one that never ends, and those that nobody began.
+// Every outage is measured and evaluated, including repeated, unfinished and unexplained ones.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
@@ -43,7 +43,7 @@ function twoOutages(secondUntilMs: number): DrillRecord {
   )
 }
 
-void test('a second outage is measured to its end, also beyond its heal, and the worst is the headline', () => {
+void test('a second outage is measured beyond its heal, and the worst outage determines the RTO', () => {
   const journal = measure(twoOutages(71_600))
   assert.deepEqual(
     journal.incidents.map(({ id, cause }) => `${cause} ${id}`),
@@ -70,13 +70,13 @@ void test('a second outage is measured to its end, also beyond its heal, and the
   assert.equal(journal.failback.failed, 0)
 })
 
-void test('an outage that is over before its heal is measured without it', () => {
+void test('an outage that ends before its heal is measured to its actual end', () => {
   const journal = measure(twoOutages(42_000))
   assert.ok(Math.abs((journal.incidents[1]?.restoredMs ?? 0) - 2000) <= 150)
   assert.equal(statusOf(journal, 'rto'), 'met')
 })
 
-void test('an outage that is open at the end of the load is the worst of all, not the best', () => {
+void test('an outage in progress at the end of the load ranks as the worst', () => {
   const record = recordOf(
     [
       [0, { hold: '5s' }],
@@ -94,11 +94,11 @@ void test('an outage that is open at the end of the load is the worst of all, no
   for (const name of ['longest-gap', 'rto', 'rto-first-write']) assert.equal(statusOf(journal, name), 'missed', name)
   assert.match(
     journal.objectives.map(({ measured }) => measured).join('; '),
-    /still out when the load ended, after 24\.9\d s/,
+    /not recovered when the load ended, after 24\.9\d s/,
   )
 })
 
-void test('an outage that is still open after less than the demand is unknown, not met and not missed', () => {
+void test('an unfinished outage that is still shorter than the target is unknown', () => {
   const record = recordOf(
     [
       [0, { hold: '5s' }],
@@ -111,7 +111,7 @@ void test('an outage that is still open after less than the demand is unknown, n
   assert.equal(statusOf(measure(record), 'rto'), 'unknown')
 })
 
-void test('a gap that is open at the end may yet be the longest, also where a closed one was longer until then', () => {
+void test('an open gap at the end makes longest-gap unknown, even if an earlier gap was longer', () => {
   const of = (end: readonly (readonly [number, number])[]): Journal =>
     measure(
       recordOf(
@@ -129,7 +129,7 @@ void test('a gap that is open at the end may yet be the longest, also where a cl
   assert.equal(open.outage.longestMs, of([]).outage.longestMs)
 })
 
-void test('a background fault never sets t0: an order after it does', () => {
+void test('a background fault does not set t0, but a later command does', () => {
   const record = recordOf(
     [
       [0, { hold: '1s' }],
@@ -151,7 +151,7 @@ void test('a background fault never sets t0: an order after it does', () => {
   assert.equal(statusOf(journal, 'rto'), 'missed')
 })
 
-void test('faults of one row are one incident, those of another row another', () => {
+void test('consecutive faults form one incident, and a later fault starts another', () => {
   const record = recordOf(
     [
       [0, { hold: '5s' }],
@@ -170,7 +170,7 @@ void test('faults of one row are one incident, those of another row another', ()
   )
 })
 
-void test('service that breaks down without a fault or an order fails the drill, unless the runbook expects it', () => {
+void test('an unexplained outage fails the drill unless the runbook allows it', () => {
   const plan = [
     [0, { hold: '10s' }],
     [10_000, cut('outage')],
@@ -201,7 +201,7 @@ void test('service that breaks down without a fault or an order fails the drill,
   assert.equal(statusOf(expected, 'no unexplained outage'), 'pass')
 })
 
-void test('service that breaks down while a region comes back is an incident of its own, explained by the heal', () => {
+void test('an outage while a region rejoins is a separate incident attributed to the heal', () => {
   const record = recordOf(
     [
       [0, { hold: '10s' }],
@@ -229,7 +229,7 @@ void test('service that breaks down while a region comes back is an incident of 
   assert.equal(statusOf(journal, 'rto'), 'missed')
 })
 
-void test('one operation that fails, and a few slow ones, are no outage', () => {
+void test('a single failure and a few slow operations are not an outage', () => {
   const spoiled = regularOperations(every).map((each): ClientOperation => {
     if (each.area === na && each.sentMs === 60_000) return { ...each, outcome: 'failed', writeId: null, epoch: null }
     return each.area === eu && each.sentMs > 30_000 && each.sentMs < 31_000
@@ -240,7 +240,7 @@ void test('one operation that fails, and a few slow ones, are no outage', () => 
   assert.equal(statusOf(measure(record), 'no unexplained outage'), 'pass')
 })
 
-void test('failures beside a parallel failback are counted, whatever step ends first', () => {
+void test('failures during a parallel failback are counted regardless of which step ends first', () => {
   const record = recordOf(
     [
       [0, { hold: '5s' }],
@@ -290,8 +290,8 @@ void test('failures beside a parallel failback are counted, whatever step ends f
   assert.equal(statusOf(journal, 'failback-failed'), 'missed')
 })
 
-/** A failback at 10 s, region a lost at 20 s; the operation is intended at `intendedMs` and given up `afterMs` later. */
-function underWay(intendedMs: number, afterMs: number): Journal {
+/** Failback at 10 s, loss of region a at 20 s, and one write at `intendedMs` that times out after `afterMs`. */
+function measureInFlightWrite(intendedMs: number, afterMs: number): Journal {
   const hung = write(intendedMs, intendedMs + afterMs, 2, { outcome: 'unknown' })
   return measure(
     recordOf(
@@ -309,21 +309,21 @@ function underWay(intendedMs: number, afterMs: number): Journal {
   )
 }
 
-void test('what was well under way when an incident began is its own, what hung already before is not', () => {
+void test('a request in flight counts toward a new incident unless it was already hanging', () => {
   const failedOf = (journal: Journal) => journal.incidents.map(({ id, failed }) => `${id} ${failed}`)
-  const struck = underWay(19_900, 3000)
-  assert.deepEqual(failedOf(struck), ['switchover 0', 'failback 0', 'outage 1'])
-  assert.equal(statusOf(struck, 'failback-failed'), 'met')
-  assert.ok((struck.incidents[1]?.restoredMs ?? 9999) <= 200, 'the failback was over before the outage began')
-  assert.equal(statusOf(struck, 'step 4: failed'), 'met')
-  const hung = underWay(19_400, 3000)
+  const affected = measureInFlightWrite(19_900, 3000)
+  assert.deepEqual(failedOf(affected), ['switchover 0', 'failback 0', 'outage 1'])
+  assert.equal(statusOf(affected, 'failback-failed'), 'met')
+  assert.ok((affected.incidents[1]?.restoredMs ?? 9999) <= 200, 'the failback was over before the outage began')
+  assert.equal(statusOf(affected, 'step 4: failed'), 'met')
+  const hung = measureInFlightWrite(19_400, 3000)
   assert.deepEqual(failedOf(hung), ['switchover 0', 'failback 1', 'outage 0'])
   assert.equal(statusOf(hung, 'failback-failed'), 'missed')
   assert.equal(statusOf(hung, 'step 4: failed'), 'missed')
-  assert.deepEqual(failedOf(underWay(9950, 400)), ['switchover 0', 'failback 1', 'outage 0'])
+  assert.deepEqual(failedOf(measureInFlightWrite(9950, 400)), ['switchover 0', 'failback 1', 'outage 0'])
 })
 
-void test('the worst of two failbacks is told', () => {
+void test('the worse of two failbacks is reported', () => {
   const record = recordOf(
     [
       [0, { hold: '5s' }],
@@ -346,7 +346,7 @@ void test('the worst of two failbacks is told', () => {
   assert.equal(statusOf(journal, 'failback-gap'), 'missed')
 })
 
-void test('an objective whose figure does not exist is not measured, and nothing passes', () => {
+void test('an objective without a measurement is unknown, and the drill does not pass', () => {
   const record = recordOf([[0, { hold: '20s' }]], regularOperations({ everyMs: 100, endMs: 20_000 }), {
     objectives: { rto: '8s', 'failback-gap': '1s' },
   })
@@ -359,7 +359,7 @@ void test('an objective whose figure does not exist is not measured, and nothing
   assert.equal(journal.verdict, 'unknown')
 })
 
-void test('a load of reads only has no first write: unknown, not missed', () => {
+void test('with a read-only load, rto-first-write is unknown rather than missed', () => {
   const record = recordOf(
     [
       [0, { hold: '5s' }],
@@ -375,7 +375,7 @@ void test('a load of reads only has no first write: unknown, not missed', () => 
   assert.match(journal.unknown['rto.firstWriteMs'] ?? '', /no write was planned/)
 })
 
-void test('a fault that ended before its heal fails its check, with both times; one that runs out as planned does not', () => {
+void test('a fault that ends before its heal fails the check, but a planned expiry does not', () => {
   const plan = [
     [0, { hold: '5s' }],
     [5000, cut('cut', { for: '15s' })],
@@ -388,29 +388,29 @@ void test('a fault that ended before its heal fails its check, with both times; 
     faults: record.faults.map((fault) => ({ ...fault, endedNs: ns(20_000), endedBy: by })),
   })
   const record = recordOf(plan, regularOperations({ ...every, out: [[5000, 20_000]] }), { objectives: { rto: '25s' } })
-  const journal = measure(early(record, 'its time was over (for: 15s)'))
-  assert.equal(statusOf(journal, 'fault in force until its heal'), 'fail')
+  const journal = measure(early(record, 'it expired (for: 15s)'))
+  assert.equal(statusOf(journal, 'faults active until healed'), 'fail')
   assert.match(
-    journal.checks.find(({ name }) => name.startsWith('fault in force'))?.reason ?? '',
-    /cut ended 20\.00 s into the load \(its time was over.*its heal began 66\.00 s into the load/,
+    journal.checks.find(({ name }) => name.startsWith('faults active'))?.reason ?? '',
+    /cut ended 20\.00 s into the load \(it expired.*its heal began 66\.00 s into the load/,
   )
-  assert.equal(statusOf(measure(record), 'fault in force until its heal'), 'pass')
+  assert.equal(statusOf(measure(record), 'faults active until healed'), 'pass')
   const unhealed = recordOf(
     plan.filter(([, step]) => !('heal' in step)),
     regularOperations(every),
   )
-  assert.equal(
-    statusOf(measure(early(unhealed, 'its time was over (for: 15s)')), 'fault in force until its heal'),
-    'pass',
-  )
-  assert.equal(statusOf(measure(early(unhealed, 'somebody removed it')), 'fault in force until its heal'), 'fail')
+  assert.equal(statusOf(measure(early(unhealed, 'it expired (for: 15s)')), 'faults active until healed'), 'pass')
+  assert.equal(statusOf(measure(early(unhealed, 'somebody removed it')), 'faults active until healed'), 'fail')
+  assert.equal(statusOf(measure(early(unhealed, 'its time was over (for: 15s)')), 'faults active until healed'), 'pass')
+  const lapsed = early(unhealed, 'it expired because it was not renewed for 30 s')
+  assert.equal(statusOf(measure(lapsed), 'faults active until healed'), 'fail')
   const unproven = record.faults.map((fault) => ({ ...fault, endedNs: fault.firstNs, endedBy: 'it was not shown' }))
-  assert.equal(statusOf(measure({ ...record, faults: unproven }), 'fault in force until its heal'), 'unknown')
+  assert.equal(statusOf(measure({ ...record, faults: unproven }), 'faults active until healed'), 'unknown')
   const blind = { ...record, faults: record.faults.map((fault) => ({ ...fault, blindMs: 11_000 })) }
-  assert.equal(statusOf(measure(blind), 'fault in force until its heal'), 'unknown')
+  assert.equal(statusOf(measure(blind), 'faults active until healed'), 'unknown')
 })
 
-void test('a fault that cannot move the role explains no epoch', () => {
+void test('a fault that cannot cause a failover does not explain a new epoch', () => {
   const taken = { atNs: ns(7000), source: 'controller', site: 'b', kind: 'epoch-taken', epoch: 2, reason: 'x' } as const
   const falseFailovers = (fault: Record<string, unknown>): number | null => {
     const plan = [
@@ -432,7 +432,7 @@ void test('a fault that cannot move the role explains no epoch', () => {
   assert.equal(falseFailovers({ kind: 'link-degrade', target: 'all', loss: 0.1 }), 0)
 })
 
-void test('a fault explains epochs for as long as what controllers know of it may be old', () => {
+void test('a healed fault explains new epochs only within the detection lag', () => {
   const plan = [
     [0, { hold: '5s' }],
     [5000, { fault: { id: 'still', kind: 'container-pause', target: 'app.*' } }],
@@ -451,7 +451,7 @@ void test('a fault explains epochs for as long as what controllers know of it ma
   assert.deepEqual([500, 1400, 1600].map(falseFailovers), [0, 0, 1])
 })
 
-void test('where every operation is missing, the reason is that, not that none was planned', () => {
+void test('if all operations are missing, the reason is "not collected" rather than "not planned"', () => {
   const { unknown } = measure({ ...goodRecord(), operations: [] })
   assert.match(unknown['rto.firstWriteMs'] ?? '', /^not collected: /)
   assert.match(unknown['outage.longestMs'] ?? '', /^not collected: /)

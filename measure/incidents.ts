@@ -1,63 +1,71 @@
-// Each incident's own figures: when service and writes came back, area by area, and the longest time without acks.
+// Measures an incident: the time until service and writes recovered in each client area, and the longest write gap.
 import type { Stall } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { Cause } from './causes.ts'
-import { holesIn, isLate, missingWords, type Account } from './collection.ts'
+import { collectionGapsIn, isLate, describeMissingOperations, type OperationAudit } from './collection.ts'
 import { firstWrite, type FirstWrite } from './first-write.ts'
-import { lessLoad, type Starvation } from './starvation.ts'
-import { longestGap, nothingWritten, writesOf, type Gap, type Writes } from './gaps.ts'
+import { reduceLoadHint, type Starvation } from './starvation.ts'
+import { longestGap, timingWithoutWrites, writesOf, type Gap, type WriteTimes } from './gaps.ts'
 import { isAcked, type AckedWrite, type ClientOperation } from './history.ts'
-import { restoredTiming, Service, windowMs, type Stretch, type Thresholds } from './service.ts'
+import { restoredTiming, ServiceHistory, windowMs, type HealthyPeriod, type Thresholds } from './service.ts'
 import { firstAfter } from './sorted.ts'
 import { coveredMs, spanSince, type Span } from './span.ts'
-import { laterOf, moreOrLess, orLess, stillOut, unknownTiming, worstOf, type Timing } from '#runbook/timing.ts'
+import {
+  laterOf,
+  widenBounds,
+  widenLowerBound,
+  unrecoveredTiming,
+  unknownTiming,
+  worstOf,
+  type Timing,
+} from '#runbook/timing.ts'
 
-/** Above this share of an outage in which the measuring was disturbed, its figures say nothing of the service. */
-const disturbedShare = 0.1
-/** Lateness of clients alone that is shorter does not: it is part of the figures' doubt. */
+/** Maximum fraction of an outage that stalls and late clients may cover before its duration becomes unknown. */
+const maxDisturbedRatio = 0.1
+/** Client lateness up to this long only widens the uncertainty range. */
 const lateForMs = 1000
 
-/** Service that has been there for so long has come back for good: what happens later is something else. */
-export const settledMs = 30_000
+/** After this long of continuous good service, recovery is final and later errors belong to another incident. */
+export const stableRecoveryMs = 30_000
 
-/** What all incidents of a drill are measured from. */
-export interface Scene {
-  readonly account: Account
-  /** By area that had load; without reads of lost writes, what the client shed, and what was ok though the client was late with it. */
-  readonly services: ReadonlyMap<Area, Service>
+/** Indexed drill data, shared by the measurements of all incidents. */
+export interface MeasurementContext {
+  readonly account: OperationAudit
+  /** Operations by client area. Excludes reads of lost writes, shed operations, and successes that the client sent late. */
+  readonly services: ReadonlyMap<Area, ServiceHistory>
   readonly thresholds: Thresholds
-  /** In order of their acks. */
+  /** Sorted by completion time. */
   readonly acks: ReadonlyMap<Area | 'all', readonly AckedWrite[]>
-  readonly writes: Writes
-  readonly writesOf: ReadonlyMap<Area, Writes>
-  /** Writes that were sent, in order of that. */
+  readonly writes: WriteTimes
+  readonly writesOf: ReadonlyMap<Area, WriteTimes>
+  /** Sent writes, sorted by send time. */
   readonly sent: ReadonlyMap<Area | 'all', readonly ClientOperation[]>
   readonly load: { readonly fromMs: number; readonly toMs: number }
-  /** After this time a client gives an operation up. */
+  /** The clients' request timeout. */
   readonly timeoutMs: number
-  /** Faults' rows and orders, in order of time. */
+  /** Faults and operator commands, in chronological order. */
   readonly causes: readonly Cause[]
-  /** Where faults that are not background ended. */
+  /** End times of non-background faults. */
   readonly endsMs: readonly number[]
-  /** In which the measuring stood still, in order of time. */
+  /** Stalls of the machine, the WAN or a client, in chronological order. */
   readonly stalled: readonly Span[]
-  /** These, and in which a client was late. */
+  /** `stalled`, plus the periods in which a client was late. */
   readonly disturbed: readonly Span[]
   readonly starvation: Starvation
-  /** Epochs above all before them, and from when on each was in force; in order of time. */
+  /** Strictly increasing epochs with their start times. */
   readonly epochs: readonly { readonly epoch: number; readonly fromMs: number }[]
 }
 
 const inOrder = (spans: readonly Span[]): readonly Span[] => spans.toSorted((left, right) => left.fromMs - right.fromMs)
 
-/** A loop of the harness that stands still, and a wall clock that is set, change nothing of what clients measure. */
+/** Ignores harness event-loop stalls and wall-clock steps, which do not affect the clients' measurements. */
 function stalledSpans(stalls: readonly Stall[], originNs: bigint): readonly Span[] {
   return inOrder(
     stalls
       .filter(({ part, kind }) => part !== 'harness' && kind !== 'clock-step')
       .map((each) => {
         const { fromMs, toMs } = spanSince(originNs, each)
-        // The monotonic clock stands still while the machine sleeps.
+        // The monotonic clock stops while the machine sleeps.
         return { fromMs, toMs: Math.max(toMs, fromMs + each.ms) }
       }),
   )
@@ -75,19 +83,19 @@ function sentWrites(operations: readonly ClientOperation[]): readonly ClientOper
     .toSorted((left, right) => left.sentMs - right.sentMs)
 }
 
-export function sceneOf(
-  account: Account,
+export function createMeasurementContext(
+  account: OperationAudit,
   served: readonly ClientOperation[],
   acks: readonly AckedWrite[],
   thresholds: Thresholds,
-  rest: Pick<Scene, 'load' | 'timeoutMs' | 'causes' | 'endsMs' | 'starvation'> & {
+  rest: Pick<MeasurementContext, 'load' | 'timeoutMs' | 'causes' | 'endsMs' | 'starvation'> & {
     readonly stalls: readonly Stall[]
     readonly originNs: bigint
     readonly epochBefore: number
     /** Epochs that controllers took. */
     readonly taken: readonly { readonly epoch: number; readonly atMs: number }[]
   },
-): Scene {
+): MeasurementContext {
   const { stalls, originNs, epochBefore, taken, ...more } = rest
   const used = [...account.areas.keys()]
   const stalled = stalledSpans(stalls, originNs)
@@ -104,8 +112,8 @@ export function sceneOf(
     services: new Map(
       used.map((area) => [
         area,
-        new Service(
-          // Its lateness excuses its time, not its failure.
+        new ServiceHistory(
+          // Client lateness can explain high latency, but not a failure.
           ofArea(area).filter((each) => each.outcome !== 'ok' || !isLate(each)),
           thresholds,
         ),
@@ -119,7 +127,7 @@ export function sceneOf(
     ]),
     stalled,
     disturbed: inOrder([...stalled, ...lateSpans(account.operations)]),
-    epochs: risesOf([
+    epochs: increasingEpochs([
       { epoch: epochBefore, fromMs: Number.NEGATIVE_INFINITY },
       ...acks.map(({ epoch, doneMs }) => ({ epoch, fromMs: doneMs })),
       ...taken.map(({ epoch, atMs }) => ({ epoch, fromMs: atMs })),
@@ -127,9 +135,9 @@ export function sceneOf(
   }
 }
 
-function risesOf(seen: Scene['epochs']): Scene['epochs'] {
+function increasingEpochs(observed: MeasurementContext['epochs']): MeasurementContext['epochs'] {
   let highest = Number.NEGATIVE_INFINITY
-  return seen
+  return observed
     .toSorted((left, right) => left.fromMs - right.fromMs)
     .filter(({ epoch }) => {
       const rises = epoch > highest
@@ -138,49 +146,49 @@ function risesOf(seen: Scene['epochs']): Scene['epochs'] {
     })
 }
 
-export interface AreaMeasured {
+export interface AreaRecovery {
   readonly firstWrite: Timing
   readonly restored: Timing
-  /** Up to where it was looked. */
+  /** End of the observation period. */
   readonly horizonMs: number
 }
 
-export interface IncidentMeasured {
+export interface MeasuredIncident {
   readonly cause: Cause
-  /** The t0 of the next fault or order, or the end of the load. */
+  /** Start of the next fault or operator command, or the end of the load. */
   readonly untilMs: number
   readonly epoch: number
-  readonly areas: ReadonlyMap<Area, AreaMeasured>
+  readonly areas: ReadonlyMap<Area, AreaRecovery>
   readonly firstWrite: Timing
-  /** The ack that it ends with; null where no epoch changed. */
+  /** The first write acknowledged in a new epoch; null if there was none. */
   readonly firstAck: AckedWrite | null
   readonly restored: Timing
   readonly gap: Timing
   /** The span of the gap; null if no write was intended. */
   readonly gapSpan: Gap | null
-  /** No ack ended it: the true one is longer. */
+  /** The gap was still in progress when the load ended, so its length is a lower bound. */
   readonly isGapOpen: boolean
 }
 
-/** The highest epoch that was taken, or acked under, by then. */
-function epochAt({ epochs }: Scene, atMs: number): number {
+/** Returns the highest epoch that a controller had taken, or an ack had carried, by `atMs`. */
+function epochAt({ epochs }: MeasurementContext, atMs: number): number {
   return epochs[firstAfter(epochs, atMs, ({ fromMs }) => fromMs) - 1]?.epoch ?? 0
 }
 
-/** Up to where service must stay well once it is back, the first that is met counts. */
-function horizonsOf(scene: Scene, sight: Sight): readonly number[] {
-  const { causes, endsMs, load } = scene
-  // Service that was good before the last fault of a row says nothing of that fault.
-  const ends = endsMs.filter((at) => at >= sight.lastMs + windowMs)
-  const ackedMs = firstWriteOf(scene, 'all', sight, load.toMs)?.ack.doneMs ?? sight.t0Ms
-  const isMoving = (at: number): boolean => at < ackedMs && isEpochNew(scene, sight, at)
+/** Candidate ends of the observation period (horizons), ascending. Service must recover and stay good until one of them. */
+function observationEnds(context: MeasurementContext, scope: IncidentScope): readonly number[] {
+  const { causes, endsMs, load } = context
+  // Observe at least one window after the last fault of a group, or its effect could be missed.
+  const ends = endsMs.filter((at) => at >= scope.lastMs + windowMs)
+  const ackedMs = firstWriteOf(context, 'all', scope, load.toMs)?.ack.doneMs ?? scope.t0Ms
+  const isMoving = (at: number): boolean => at < ackedMs && isEpochNew(context, scope, at)
   const later = [...ends, ...causes.map((each) => each.t0Ms)].filter(
-    (at) => at > sight.t0Ms && at < load.toMs && !isMoving(at),
+    (at) => at > scope.t0Ms && at < load.toMs && !isMoving(at),
   )
   return [...new Set([...later, load.toMs])].toSorted((left, right) => left - right)
 }
 
-/** What the measuring's own standing still and lateness make of a time: nothing can be said of it, or it is in doubt by so much. */
+/** Effect of stalls and late clients on a duration: `ms` of added uncertainty, or a reason why it is `unknown`. */
 interface Disturbance {
   readonly unknown: string | null
   readonly ms: number
@@ -194,172 +202,182 @@ function unlessDisturbed(timing: Timing, { unknown, hasStall }: Disturbance): Ti
 }
 
 /**
- * Of a time that began at `fromMs` and ended at `toMs`, as far as can be told.
- * @param latestMs by when it had ended for sure: what was due by then and late tells of its end
+ * Computes how much stalls and late clients affected the measurement of a span.
+ * @param latestMs upper bound of the span's end; disturbances that start by then are included
  */
-function disturbance(scene: Scene, { fromMs, toMs }: Span, what: string, latestMs = toMs): Disturbance {
-  const { stalled, disturbed } = scene
+function disturbance(context: MeasurementContext, { fromMs, toMs }: Span, label: string, latestMs = toMs): Disturbance {
+  const { stalled, disturbed } = context
   const ms = coveredMs(
     disturbed.filter((each) => each.fromMs <= latestMs),
     { fromMs, toMs: Number.POSITIVE_INFINITY },
   )
-  const stoodMs = coveredMs(stalled, { fromMs, toMs })
-  const mostMs = disturbedShare * (toMs - fromMs)
-  if (stoodMs <= mostMs && (ms <= mostMs || ms <= lateForMs)) return { unknown: null, ms }
+  const stalledMs = coveredMs(stalled, { fromMs, toMs })
+  const maxMs = maxDisturbedRatio * (toMs - fromMs)
+  if (stalledMs <= maxMs && (ms <= maxMs || ms <= lateForMs)) return { unknown: null, ms }
   const seconds = (value: number): string => `${(value / 1000).toFixed(2)} s`
-  const advice = stoodMs === 0 ? `: ${lessLoad}` : ''
-  const words = `the machine or a client stood still or was late, or the WAN did not answer, for ${seconds(ms)} of the ${seconds(toMs - fromMs)} ${what}${advice}`
-  return { unknown: words, ms, hasStall: stoodMs > 0 }
+  const advice = stalledMs === 0 ? `: ${reduceLoadHint}` : ''
+  const reason = `a stall or delay of the machine, a client or the WAN covered ${seconds(ms)} of the ${seconds(toMs - fromMs)} ${label}${advice}`
+  return { unknown: reason, ms, hasStall: stalledMs > 0 }
 }
 
-interface Sight extends Pick<Cause, 't0Ms' | 'lastMs'> {
-  /** Whether an epoch is above the one at t0, and came by this incident. */
+interface IncidentScope extends Pick<Cause, 't0Ms' | 'lastMs'> {
+  /** Whether an epoch was started by this incident. */
   readonly isNew: (epoch: number) => boolean
 }
 
 /**
- * Where a write sent after t0 was acked under no new epoch before a later fault or order began, service was there by then, and what
- * moved it is that one's.
+ * Determines which epochs belong to an incident. If writes were still acknowledged in the old epoch before a later
+ * fault or command, any epoch taken after that one belongs to the later incident.
  */
-function sightOf(scene: Scene, { t0Ms, lastMs }: Cause, epoch: number): Sight {
-  const asBefore = firstWriteOf(scene, 'all', { t0Ms, lastMs, isNew: (each) => each <= epoch }, scene.load.toMs)
+function incidentScope(context: MeasurementContext, { t0Ms, lastMs }: Cause, epoch: number): IncidentScope {
+  const asBefore = firstWriteOf(context, 'all', { t0Ms, lastMs, isNew: (each) => each <= epoch }, context.load.toMs)
   const servedMs = asBefore?.ack.doneMs ?? Number.POSITIVE_INFINITY
-  const later = scene.causes.filter((each) => each.t0Ms > Math.max(t0Ms, servedMs)).map((each) => each.t0Ms)
-  const newest = later.length === 0 ? Number.POSITIVE_INFINITY : epochAt(scene, Math.min(...later))
+  const later = context.causes.filter((each) => each.t0Ms > Math.max(t0Ms, servedMs)).map((each) => each.t0Ms)
+  const newest = later.length === 0 ? Number.POSITIVE_INFINITY : epochAt(context, Math.min(...later))
   return { t0Ms, lastMs, isNew: (each) => each > epoch && each <= newest }
 }
 
-/** At the end of the load, what was under way then counts as well. */
-const reaches = ({ load }: Scene, horizonMs: number): number =>
+/** Extends the last observation period to include operations still in flight when the load ended. */
+const reaches = ({ load }: MeasurementContext, horizonMs: number): number =>
   horizonMs >= load.toMs ? Number.POSITIVE_INFINITY : horizonMs
 
-function firstWriteOf(scene: Scene, area: Area | 'all', { t0Ms, isNew }: Sight, horizonMs: number): FirstWrite | null {
-  return firstWrite(scene.acks.get(area) ?? [], scene.sent.get(area) ?? [], {
+function firstWriteOf(
+  context: MeasurementContext,
+  area: Area | 'all',
+  { t0Ms, isNew }: IncidentScope,
+  horizonMs: number,
+): FirstWrite | null {
+  return firstWrite(context.acks.get(area) ?? [], context.sent.get(area) ?? [], {
     t0Ms,
-    untilMs: reaches(scene, horizonMs),
+    untilMs: reaches(context, horizonMs),
     isNew,
   })
 }
 
-/** Whether an area sent writes once writes were acked again anywhere: only then it must have been acked one itself. */
-function hasTried(scene: Scene, area: Area, since: AckedWrite, horizonMs: number): boolean {
-  const sent = scene.sent.get(area) ?? []
+/** Whether an area sent a write after `since` was acked. Only then does its recovery require an ack of its own. */
+function hasTried(context: MeasurementContext, area: Area, since: AckedWrite, horizonMs: number): boolean {
+  const sent = context.sent.get(area) ?? []
   const later = sent.slice(firstAfter(sent, since.doneMs, ({ sentMs }) => sentMs))
   return later.some(({ intendedMs }) => intendedMs <= horizonMs)
 }
 
-interface Back {
+interface Recovery {
   readonly timing: Timing
   readonly horizonMs: number
 }
 
-/** What is looked at for one area and one horizon of an incident. */
-interface Look {
-  readonly scene: Scene
+/** Inputs for evaluating one client area's recovery within one observation period. */
+interface RecoveryQuery {
+  readonly context: MeasurementContext
   readonly area: Area
-  readonly sight: Sight
+  readonly scope: IncidentScope
   readonly horizonMs: number
 }
 
-/** Null: writes go to a new epoch by then, and the area has no ack under it. */
-function backBy({ scene, area, sight, horizonMs }: Look, stretch: Stretch): Back | null {
-  const restored = restoredTiming(stretch, sight.t0Ms)
-  const anywhere = firstWriteOf(scene, 'all', sight, horizonMs)
+/** Returns null if writes moved to a new epoch but none of this area's attempts was acknowledged in it. */
+function recoveryBy({ context, area, scope, horizonMs }: RecoveryQuery, stretch: HealthyPeriod): Recovery | null {
+  const restored = restoredTiming(stretch, scope.t0Ms)
+  const anywhere = firstWriteOf(context, 'all', scope, horizonMs)
   if (anywhere === null) return { timing: restored, horizonMs }
-  const own = firstWriteOf(scene, area, sight, horizonMs)
+  const own = firstWriteOf(context, area, scope, horizonMs)
   if (own !== null) return { timing: laterOf(restored, own.timing), horizonMs }
-  return hasTried(scene, area, anywhere.ack, horizonMs) ? null : { timing: restored, horizonMs }
+  return hasTried(context, area, anywhere.ack, horizonMs) ? null : { timing: restored, horizonMs }
 }
 
 /** Whether the area's writes were served in a span: one of them was acked by `doneByMs`, or none was sent. */
-function areWritesServed({ sent }: Scene, area: Area, { fromMs, toMs }: Span, doneByMs = toMs): boolean {
+function areWritesServed({ sent }: MeasurementContext, area: Area, { fromMs, toMs }: Span, doneByMs = toMs): boolean {
   const all = sent.get(area) ?? []
   const at = (ms: number): number => firstAfter(all, ms, ({ sentMs }) => sentMs)
   const inside = all.slice(at(fromMs), at(toMs))
   return inside.length === 0 || inside.some((each) => isAcked(each) && each.doneMs <= doneByMs)
 }
 
-/** Back for good well before the horizon: what comes later is no part of this outage. Null: it was not. */
-function settledBy(look: Look, stretch: Stretch): Back | null {
-  const { scene, area, sight } = look
-  const endMs = Math.min(look.horizonMs, stretch.brokenByMs ?? Number.POSITIVE_INFINITY)
-  if (stretch.byMs + settledMs >= endMs) return null
-  const own = firstWriteOf(scene, area, sight, stretch.byMs + settledMs)
-  const thereMs = Math.max(stretch.byMs, own?.ack.doneMs ?? stretch.byMs)
-  const horizonMs = thereMs + settledMs
-  if (horizonMs >= endMs || !areWritesServed(scene, area, { fromMs: thereMs, toMs: horizonMs })) return null
-  return backBy({ ...look, horizonMs }, stretch)
+/** Returns the recovery if service stayed good for `stableRecoveryMs` within the observation period; otherwise null. */
+function settledBy(query: RecoveryQuery, stretch: HealthyPeriod): Recovery | null {
+  const { context, area, scope } = query
+  const endMs = Math.min(query.horizonMs, stretch.brokenByMs ?? Number.POSITIVE_INFINITY)
+  if (stretch.byMs + stableRecoveryMs >= endMs) return null
+  const own = firstWriteOf(context, area, scope, stretch.byMs + stableRecoveryMs)
+  const recoveredMs = Math.max(stretch.byMs, own?.ack.doneMs ?? stretch.byMs)
+  const horizonMs = recoveredMs + stableRecoveryMs
+  if (horizonMs >= endMs || !areWritesServed(context, area, { fromMs: recoveredMs, toMs: horizonMs })) return null
+  return recoveryBy({ ...query, horizonMs }, stretch)
 }
 
-/** By the first horizon up to which service was back, and stayed. */
-function restoredIn(scene: Scene, area: Area, service: Service, sight: Sight): Back {
-  const { t0Ms } = sight
-  let looked = false
+/** Returns the recovery time from the shortest observation period in which service recovered and stayed good. */
+function restoredIn(context: MeasurementContext, area: Area, service: ServiceHistory, scope: IncidentScope): Recovery {
+  const { t0Ms } = scope
+  let hasFullWindow = false
   let isWriteless = false
-  for (const horizonMs of horizonsOf(scene, sight)) {
-    // What was under way when something else began tells nothing of this incident.
-    const isCause = scene.causes.some((each) => each.t0Ms === horizonMs)
+  for (const horizonMs of observationEnds(context, scope)) {
+    // Exclude operations that were in flight when the next incident started.
+    const isCause = context.causes.some((each) => each.t0Ms === horizonMs)
     const untilMs = isCause ? service.decidedUntil(t0Ms, horizonMs) : horizonMs
-    const { stretches, isShort } = service.see(t0Ms, untilMs, isCause || horizonMs >= scene.load.toMs)
-    looked ||= !isShort
-    const look = { scene, area, sight, horizonMs }
+    const { stretches, isShort } = service.analyze(t0Ms, untilMs, isCause || horizonMs >= context.load.toMs)
+    hasFullWindow ||= !isShort
+    const query = { context, area, scope, horizonMs }
     for (const stretch of stretches) {
-      const settled = settledBy(look, stretch)
+      const settled = settledBy(query, stretch)
       if (settled !== null) return settled
       if (stretch.brokenByMs !== null) continue
       // Where writes are rare, windows of reads alone may be good though no write is served.
       const span = { fromMs: stretch.fromMs, toMs: untilMs }
-      isWriteless = !areWritesServed(scene, area, span, reaches(scene, horizonMs))
-      const back = isWriteless ? null : backBy(look, stretch)
+      isWriteless = !areWritesServed(context, area, span, reaches(context, horizonMs))
+      const back = isWriteless ? null : recoveryBy(query, stretch)
       if (back !== null) return back
     }
   }
-  return { timing: notBack(scene, service, t0Ms, { looked, isWriteless }), horizonMs: scene.load.toMs }
+  return {
+    timing: ongoingOutageTiming(context, service, t0Ms, { hasFullWindow, isWriteless }),
+    horizonMs: context.load.toMs,
+  }
 }
 
-/** Out until its last bad operation, if that was among the last that a window could still hold, or no write was served after it. */
-function notBack(
-  { load }: Scene,
-  service: Service,
+/** Reports an ongoing outage if errors continued into the last window or writes never resumed; otherwise unknown. */
+function ongoingOutageTiming(
+  { load }: MeasurementContext,
+  service: ServiceHistory,
   t0Ms: number,
-  { looked, isWriteless }: { readonly looked: boolean; readonly isWriteless: boolean },
+  { hasFullWindow, isWriteless }: { readonly hasFullWindow: boolean; readonly isWriteless: boolean },
 ): Timing {
   const lastBadMs = service.lastBadMs(t0Ms, load.toMs)
-  if (!looked || lastBadMs === null || (load.toMs - lastBadMs > windowMs && !isWriteless))
-    return unknownTiming('too few operations until the load ended (a window of 3 s and 5 operations must fit)')
-  return stillOut(lastBadMs - t0Ms)
+  if (!hasFullWindow || lastBadMs === null || (load.toMs - lastBadMs > windowMs && !isWriteless))
+    return unknownTiming(
+      'too few operations before the load ended (a 3 s window with at least 5 operations is required)',
+    )
+  return unrecoveredTiming(lastBadMs - t0Ms)
 }
 
-/** Why a figure is unknown whose operations were intended in the span; null: nothing is missing there. */
-function missingIn(scene: Scene, span: Span, area?: Area): string | null {
-  const holes = holesIn(scene.account, span, area)
-  return holes.length === 0 ? null : missingWords(scene.account, holes)
+/** Describes the uncollected operations that were scheduled in `span`; null if there are none. */
+function missingIn(context: MeasurementContext, span: Span, area?: Area): string | null {
+  const holes = collectionGapsIn(context.account, span, area)
+  return holes.length === 0 ? null : describeMissingOperations(context.account, holes)
 }
 
 /**
- * A write that is missing from before a gap may have been acked in it; of a gap in which the measuring was disturbed, a part may be its
- * own.
+ * Adjusts a write gap for measurement problems. An uncollected earlier write may have been acked during the gap, and a
+ * stall may account for part of it.
  */
-function sureGap(scene: Scene, { fromMs, toMs }: Gap, timing: Timing, area?: Area): Timing {
-  const missing = missingIn(scene, { fromMs: fromMs - scene.timeoutMs, toMs }, area)
+function gapWithUncertainty(context: MeasurementContext, { fromMs, toMs }: Gap, timing: Timing, area?: Area): Timing {
+  const missing = missingIn(context, { fromMs: fromMs - context.timeoutMs, toMs }, area)
   if (missing !== null) return unknownTiming(missing)
-  const disturbed = disturbance(scene, { fromMs, toMs }, 'of a gap')
-  return unlessDisturbed(orLess(timing, disturbed.ms), disturbed)
+  const disturbed = disturbance(context, { fromMs, toMs }, 'of a gap')
+  return unlessDisturbed(widenLowerBound(timing, disturbed.ms), disturbed)
 }
 
-export function gapTiming(scene: Scene, gap: Gap | null, span: Span): Timing {
-  return gap === null ? nothingWritten(missingIn(scene, span)) : sureGap(scene, gap, gap.timing)
+export function gapTiming(context: MeasurementContext, gap: Gap | null, span: Span): Timing {
+  return gap === null ? timingWithoutWrites(missingIn(context, span)) : gapWithUncertainty(context, gap, gap.timing)
 }
 
 /**
- * The first ack under a new epoch; where no epoch changes the longest time without acks; else there was none.
- * @param isMoved writes went to a new epoch all the same: taken, or acked under in another area
- * @param byMs what the measuring itself may have added to the time until an ack
+ * Returns the time to the first ack in a new epoch or, if the epoch did not change, the longest write gap.
+ * `isMoved` is true if a new epoch exists, even without an ack in this area. `byMs` is the delay that stalls and late
+ * clients may have added.
  */
 function firstWriteTiming(
-  scene: Scene,
+  context: MeasurementContext,
   { fromMs: t0Ms, toMs: reachMs }: Span,
-  seen: {
+  observed: {
     readonly found: FirstWrite | null
     readonly gap: Gap | null
     readonly isMoved: boolean
@@ -367,73 +385,78 @@ function firstWriteTiming(
   },
   area?: Area,
 ): Timing {
-  const { found, gap, isMoved, byMs } = seen
+  const { found, gap, isMoved, byMs } = observed
   if (found !== null) {
-    const missing = missingIn(scene, { fromMs: t0Ms, toMs: found.ack.doneMs }, area)
-    return missing === null ? orLess(found.timing, byMs) : unknownTiming(missing)
+    const missing = missingIn(context, { fromMs: t0Ms, toMs: found.ack.doneMs }, area)
+    return missing === null ? widenLowerBound(found.timing, byMs) : unknownTiming(missing)
   }
-  if (gap === null) return nothingWritten(missingIn(scene, { fromMs: t0Ms, toMs: reachMs }, area))
-  return sureGap(scene, gap, isMoved || gap.open ? stillOut(gap.timing.ms ?? 0) : gap.timing, area)
+  if (gap === null) return timingWithoutWrites(missingIn(context, { fromMs: t0Ms, toMs: reachMs }, area))
+  return gapWithUncertainty(
+    context,
+    gap,
+    isMoved || gap.open ? unrecoveredTiming(gap.timing.ms ?? 0) : gap.timing,
+    area,
+  )
 }
 
-/** Whether an epoch above the one at t0 was taken, or acked under, by then. */
-function isEpochNew({ epochs }: Scene, { t0Ms, isNew }: Sight, untilMs: number): boolean {
+/** Whether this incident started a new epoch by `untilMs`. */
+function isEpochNew({ epochs }: MeasurementContext, { t0Ms, isNew }: IncidentScope, untilMs: number): boolean {
   return epochs.some((each) => isNew(each.epoch) && each.fromMs > t0Ms && each.fromMs <= untilMs)
 }
 
-/** By when an area was back is not known either where operations are missing before it. */
-function withoutDoubt(scene: Scene, back: Back, area: Area, t0Ms: number): Back {
-  const missing = missingIn(scene, { fromMs: t0Ms, toMs: back.horizonMs }, area)
-  return missing === null ? back : { timing: unknownTiming(missing), horizonMs: scene.load.toMs }
+/** Makes a recovery time unknown if operations from its observation period were not collected. */
+function requireCompleteData(context: MeasurementContext, back: Recovery, area: Area, t0Ms: number): Recovery {
+  const missing = missingIn(context, { fromMs: t0Ms, toMs: back.horizonMs }, area)
+  return missing === null ? back : { timing: unknownTiming(missing), horizonMs: context.load.toMs }
 }
 
-export function measureIncident(scene: Scene, cause: Cause): IncidentMeasured {
+export function measureIncident(context: MeasurementContext, cause: Cause): MeasuredIncident {
   const { t0Ms } = cause
-  const { load } = scene
-  const epoch = epochAt(scene, t0Ms)
-  const sight = sightOf(scene, cause, epoch)
-  const untilMs = scene.causes.find((each) => each.t0Ms > t0Ms)?.t0Ms ?? load.toMs
+  const { load } = context
+  const epoch = epochAt(context, t0Ms)
+  const scope = incidentScope(context, cause, epoch)
+  const untilMs = context.causes.find((each) => each.t0Ms > t0Ms)?.t0Ms ?? load.toMs
   const back = new Map(
-    [...scene.services].map(([area, service]) => [
+    [...context.services].map(([area, service]) => [
       area,
-      withoutDoubt(scene, restoredIn(scene, area, service, sight), area, t0Ms),
+      requireCompleteData(context, restoredIn(context, area, service, scope), area, t0Ms),
     ]),
   )
   const reachMs = Math.max(t0Ms, ...[...back.values()].map(({ horizonMs }) => horizonMs))
   const span = { fromMs: t0Ms, toMs: reachMs }
-  const gap = longestGap(scene.writes, t0Ms, reachMs, reachMs >= load.toMs)
-  const found = firstWriteOf(scene, 'all', sight, reachMs)
+  const gap = longestGap(context.writes, t0Ms, reachMs, reachMs >= load.toMs)
+  const found = firstWriteOf(context, 'all', scope, reachMs)
   const worst = worstOf([...back.values()].map(({ timing }) => timing)) ?? unknownTiming('there was no load')
   const endMs = t0Ms + (worst.ms ?? load.toMs - t0Ms)
   const latestMs = worst.ms === null ? load.toMs : t0Ms + worst.highMs
   const until = worst.ms === null ? 'until the load ended' : 'until service was back'
   const disturbed =
     worst.unknown === null
-      ? disturbance(scene, { fromMs: t0Ms, toMs: endMs }, until, latestMs)
+      ? disturbance(context, { fromMs: t0Ms, toMs: endMs }, until, latestMs)
       : { unknown: null, ms: 0 }
   const byMs = disturbed.ms
   const sure = (timing: Timing): Timing => unlessDisturbed(timing, disturbed)
-  const restored = (timing: Timing): Timing => sure(moreOrLess(timing, byMs))
-  const perArea = [...back].map(([area, { timing, horizonMs }]): readonly [Area, AreaMeasured] => {
+  const restored = (timing: Timing): Timing => sure(widenBounds(timing, byMs))
+  const perArea = [...back].map(([area, { timing, horizonMs }]): readonly [Area, AreaRecovery] => {
     const own = {
-      found: firstWriteOf(scene, area, sight, reachMs),
-      gap: longestGap(scene.writesOf.get(area) ?? writesOf([]), t0Ms, reachMs, reachMs >= load.toMs),
+      found: firstWriteOf(context, area, scope, reachMs),
+      gap: longestGap(context.writesOf.get(area) ?? writesOf([]), t0Ms, reachMs, reachMs >= load.toMs),
       isMoved: found !== null,
       byMs,
     }
-    const first = firstWriteTiming(scene, span, own, area)
+    const first = firstWriteTiming(context, span, own, area)
     return [area, { firstWrite: sure(first), restored: restored(timing), horizonMs }]
   })
-  const isMoved = isEpochNew(scene, sight, reachMs)
+  const isMoved = isEpochNew(context, scope, reachMs)
   return {
     cause,
     untilMs,
     epoch,
     areas: new Map(perArea),
-    firstWrite: sure(firstWriteTiming(scene, span, { found, gap, isMoved, byMs })),
+    firstWrite: sure(firstWriteTiming(context, span, { found, gap, isMoved, byMs })),
     firstAck: found?.ack ?? null,
     restored: restored(worst),
-    gap: sure(gapTiming(scene, gap, span)),
+    gap: sure(gapTiming(context, gap, span)),
     gapSpan: gap,
     isGapOpen: gap?.open === true,
   }

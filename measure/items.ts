@@ -1,4 +1,4 @@
-// The single things that went wrong, by their ids: events held twice, writes that stores disagree about, what rewinds threw away.
+// Lists individual anomalies by ID: duplicate events, writes that differ between stores, and writes discarded by rewinds.
 import type { Journal } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import { derivedStores, eventStores } from '#protocol/stores.ts'
@@ -17,7 +17,7 @@ export function duplicatedEvents(reads: FinalReads): Journal['duplicated'] {
   })
 }
 
-/** Acked writes that at least one store has and at least one lacks; what all of them lack is lost, and no disagreement. */
+/** Acknowledged writes that are in some stores but not all. A write missing everywhere is lost rather than divergent. */
 export function divergentWrites(
   { finalReads: reads, runbook }: DrillRecord,
   acks: readonly AckedWrite[],
@@ -27,8 +27,8 @@ export function divergentWrites(
     byRegion: ReadonlyMap<Region, { readonly writeIds: ReadonlySet<string> }> | null,
   ): readonly (readonly [string, ReadonlySet<string>])[] =>
     runbook.topology.regions.flatMap((region) => {
-      const seen = byRegion?.get(region)
-      return seen === undefined ? [] : [[`${store} ${region}`, seen.writeIds] as const]
+      const contents = byRegion?.get(region)
+      return contents === undefined ? [] : [[`${store} ${region}`, contents.writeIds] as const]
     })
   const stores = [
     ...(reads.postgres === null ? [] : [['postgres', reads.postgres.ids] as const]),
@@ -43,7 +43,7 @@ export function divergentWrites(
   })
 }
 
-export function thrownAway({ exports }: DrillRecord): Journal['exports'] {
+export function discardedByRewinds({ exports }: DrillRecord): Journal['exports'] {
   return exports.map(({ name, region, epoch, whole, transactions, orders }) => ({
     name,
     region,

@@ -1,4 +1,4 @@
-// By which fault or order acked writes were lost, and of how long a time.
+// Attribution of lost writes to incidents, and the RPO window.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Region } from '#protocol/sites.ts'
@@ -15,7 +15,7 @@ function judgedRpo({ objectives }: Journal): string | undefined {
   return objectives.find(({ name }) => name === 'rpo')?.status
 }
 
-/** The final primary lacks what was sent in one of the spans, and what is named. */
+/** Measures a record in which the writes sent during `spans`, and the `named` ones, are lost. */
 function losing(
   record: DrillRecord,
   operations: readonly ClientOperation[],
@@ -28,7 +28,7 @@ function losing(
   return measure({ ...record, finalReads: { ...record.finalReads, postgres: { ids, keys: new Set() } } })
 }
 
-void test('what an old primary goes on acking after t0 counts in the window of loss, and so does a later incident', () => {
+void test('the RPO window of a later incident includes writes that the old primary acknowledged after t0', () => {
   const plan = [
     [0, { hold: '10s' }],
     [10_000, cut('one')],
@@ -60,7 +60,7 @@ void test('what an old primary goes on acking after t0 counts in the window of l
   )
 })
 
-void test('what is lost at once is one loss, also where another fault lies within it and no later epoch acks', () => {
+void test('consecutive lost writes form one window, even across another fault and without a new epoch', () => {
   const plan = [
     [0, { hold: '10s' }],
     [10_000, { fault: { id: 'skew', kind: 'clock-skew', target: 'app.c', by: '+90s' } }],
@@ -73,7 +73,7 @@ void test('what is lost at once is one loss, also where another fault lies withi
   const journal = losing(record, operations, [[8000, 30_000]])
   assert.equal(journal.rpo.postgres.windowMs, 29_952 - 8050)
   assert.equal(judgedRpo(journal), 'missed')
-  // What was acked between them is there: these are two losses.
+  // The writes between the two spans survived, so these are separate losses.
   const twice = losing(record, operations, [
     [9000, 10_000],
     [29_000, 30_000],
@@ -87,7 +87,7 @@ void test('what is lost at once is one loss, also where another fault lies withi
   )
 })
 
-void test('an order long after the loss of a region adds nothing to what was lost', () => {
+void test('a manual failover long after a region failure does not widen the RPO window', () => {
   const plan = [
     [0, { hold: '10s' }],
     [10_000, cut('loss')],
@@ -102,7 +102,7 @@ void test('an order long after the loss of a region adds nothing to what was los
   assert.equal(judgedRpo(journal), 'met')
 })
 
-void test('a loss is told of its own incident, also where another one would be called the same', () => {
+void test('a loss is attributed to the right incident when incident IDs collide', () => {
   const plan = [
     [0, { hold: '10s' }],
     [10_000, { action: 'failback' }],
@@ -138,7 +138,7 @@ void test('a loss is told of its own incident, also where another one would be c
   assert.equal(new Set(incidents.map(({ id }) => id)).size, incidents.length)
 })
 
-void test('a store is asked for in the regions that have it: no more, and no fewer', () => {
+void test('a store must be read in exactly the regions that host it', () => {
   const good = goodRecord()
   const measured = (redis: readonly Region[], read: readonly Region[]): Journal => {
     const held = [...(good.finalReads.redis ?? [])].filter(([region]) => read.includes(region))
@@ -150,9 +150,9 @@ void test('a store is asked for in the regions that have it: no more, and no few
       agreement: compared.filter(({ regions }) => regions.length > 0),
     })
   }
-  const seen = (journal: Journal): unknown => [journal.rpo.redis.lostCount, judgedRpo(journal), journal.verdict]
-  assert.deepEqual(seen(measured([a, b], [a, b])), [0, 'met', 'pass'])
-  assert.deepEqual(seen(measured([a, b], [a])), [null, 'unknown', 'fail'])
-  assert.deepEqual(seen(measured([], [])), [null, 'met', 'pass'])
+  const summarize = (journal: Journal): unknown => [journal.rpo.redis.lostCount, judgedRpo(journal), journal.verdict]
+  assert.deepEqual(summarize(measured([a, b], [a, b])), [0, 'met', 'pass'])
+  assert.deepEqual(summarize(measured([a, b], [a])), [null, 'unknown', 'fail'])
+  assert.deepEqual(summarize(measured([], [])), [null, 'met', 'pass'])
   assert.deepEqual(measured([], []).unknown, measured([a], [a]).unknown)
 })

@@ -1,26 +1,26 @@
-// What was acknowledged and is gone. Unknown writes are never asked for, so they can't count as lost.
+// Measures RPO: acknowledged writes that are missing after the drill. Writes with an unknown outcome never count as lost.
 import type { StoreLoss } from '#protocol/journal.ts'
 import { regionsWith } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type DerivedStore, ofStores, storeLabels, type StoreName, storeNames } from '#protocol/stores.ts'
+import { type DerivedStore, mapStores, storeLabels, type StoreName, storeNames } from '#protocol/stores.ts'
 import type { Cause } from './causes.ts'
 import type { AckedWrite } from './history.ts'
 import type { DrillRecord } from './record/record.ts'
 
-export const notMeasured: StoreLoss = { lostCount: null, windowMs: null }
+export const unmeasuredLoss: StoreLoss = { lostCount: null, windowMs: null }
 
-/** A store that is in no region has no figure, and that is nothing unknown. */
+/** Skips stores that the topology does not include, so that they are not reported as unknown. */
 export function lossByStore(
   { runbook }: Pick<DrillRecord, 'runbook'>,
   lossOf: (store: StoreName) => StoreLoss,
 ): Record<StoreName, StoreLoss> {
-  return ofStores(storeNames, (store) =>
-    regionsWith(runbook.topology, store).length === 0 ? notMeasured : lossOf(store),
+  return mapStores(storeNames, (store) =>
+    regionsWith(runbook.topology, store).length === 0 ? unmeasuredLoss : lossOf(store),
   )
 }
 
-/** Why what a store holds is not known of every region; null: it is. */
-export function unreadWords(
+/** Names the regions in which `store` was not read; null if it was read everywhere. */
+export function describeUnreadRegions(
   { finalReads, runbook }: Pick<DrillRecord, 'finalReads' | 'runbook'>,
   store: DerivedStore,
 ): string | null {
@@ -35,7 +35,7 @@ function firstAcks(acks: readonly AckedWrite[]): readonly { readonly epoch: numb
   return [...first].map(([epoch, doneMs]) => ({ epoch, doneMs })).toSorted((left, right) => left.epoch - right.epoch)
 }
 
-/** For each lost write the ack of the last one that went with it: of those up to the next write that was kept. */
+/** Maps each lost write to the ack time of the last write in its run of consecutive lost writes. */
 function lastLostMs(lost: ReadonlySet<AckedWrite>, acks: readonly AckedWrite[]): ReadonlyMap<AckedWrite, number> {
   const lastMs = new Map<AckedWrite, number>()
   let currentMs: number | null = null
@@ -47,8 +47,8 @@ function lastLostMs(lost: ReadonlySet<AckedWrite>, acks: readonly AckedWrite[]):
 }
 
 /**
- * The fault or order by which a write's epoch was replaced.
- * @param untilMs the ack of the last write that went with it: what took them all came no earlier
+ * Finds the fault or operator command that ended a lost write's epoch.
+ * @param untilMs ack time of the last write in the same run of lost writes
  */
 function incidentOfLoss(
   lost: AckedWrite,
@@ -69,46 +69,51 @@ function incidentOfLoss(
 export interface LossReport {
   readonly loss: StoreLoss
   readonly lostIds: readonly string[]
-  /** Both by the id of the incident's cause. */
+  /** This map and `writes` are keyed by incident ID. */
   readonly byIncident: ReadonlyMap<string, StoreLoss>
   readonly writes: ReadonlyMap<string, readonly AckedWrite[]>
 }
 
-export const nothingKnown: LossReport = { loss: notMeasured, lostIds: [], byIncident: new Map(), writes: new Map() }
+export const unknownLoss: LossReport = { loss: unmeasuredLoss, lostIds: [], byIncident: new Map(), writes: new Map() }
 
 /**
- * From the ack of the oldest lost write to that of the newest (an old primary may go on acking), or to the fault or order that struck then.
- * The incident's own t0 may be that of an order that came long after it.
+ * Returns the RPO window: from the oldest lost ack to the newest one or to the fault that stopped writes, whichever is
+ * later. `t0Ms` alone is not enough, because it may belong to a manual failover long after that fault.
  */
 function windowOf(
   lost: readonly AckedWrite[],
   t0Ms: number,
   causes: readonly Cause[],
-  kept: readonly AckedWrite[],
+  survivingWrites: readonly AckedWrite[],
 ): number {
   const times = lost.map(({ doneMs }) => doneMs)
-  const oldestMs = times.reduce((least, each) => Math.min(least, each), Number.POSITIVE_INFINITY)
-  const newestMs = times.reduce((most, each) => Math.max(most, each), Number.NEGATIVE_INFINITY)
+  const oldestMs = times.reduce((min, each) => Math.min(min, each), Number.POSITIVE_INFINITY)
+  const newestMs = times.reduce((max, each) => Math.max(max, each), Number.NEGATIVE_INFINITY)
   const firstMs = causes.find((each) => each.t0Ms >= oldestMs)?.t0Ms ?? t0Ms
-  const wentOn = kept.some(({ doneMs }) => doneMs > newestMs && doneMs <= firstMs)
-  return Math.max(newestMs, wentOn ? t0Ms : Math.min(firstMs, t0Ms)) - oldestMs
+  const writesContinued = survivingWrites.some(({ doneMs }) => doneMs > newestMs && doneMs <= firstMs)
+  return Math.max(newestMs, writesContinued ? t0Ms : Math.min(firstMs, t0Ms)) - oldestMs
 }
 
 function reportOf(lost: readonly AckedWrite[], acks: readonly AckedWrite[], causes: readonly Cause[]): LossReport {
   const first = firstAcks(acks)
   const gone = new Set(lost)
-  const kept = acks.filter((each) => !gone.has(each))
+  const survivingWrites = acks.filter((each) => !gone.has(each))
   const lastMs = lastLostMs(gone, acks)
   const groups = Map.groupBy(lost, (each) => incidentOfLoss(each, lastMs.get(each) ?? each.doneMs, causes, first))
   const byIncident = new Map(
     [...groups].flatMap(([cause, writes]) =>
       cause === null
         ? []
-        : [[cause.id, { lostCount: writes.length, windowMs: windowOf(writes, cause.t0Ms, causes, kept) }] as const],
+        : [
+            [
+              cause.id,
+              { lostCount: writes.length, windowMs: windowOf(writes, cause.t0Ms, causes, survivingWrites) },
+            ] as const,
+          ],
     ),
   )
   const windows = [...byIncident.values()].map(({ windowMs }) => windowMs ?? 0)
-  const windowMs = groups.has(null) ? null : windows.reduce((most, each) => Math.max(most, each), 0)
+  const windowMs = groups.has(null) ? null : windows.reduce((max, each) => Math.max(max, each), 0)
   return {
     loss: { lostCount: lost.length, windowMs },
     lostIds: lost.map(({ writeId }) => writeId),
@@ -117,14 +122,14 @@ function reportOf(lost: readonly AckedWrite[], acks: readonly AckedWrite[], caus
   }
 }
 
-/** @param present ids of all writes in the final primary; null: not read */
+/** @param present ids of all writes in the final primary; null if it was not read */
 export function postgresLoss(
   acks: readonly AckedWrite[],
   present: ReadonlySet<string> | null,
   causes: readonly Cause[],
 ): LossReport {
-  // Without a single ack there was nothing to lose, which is no finding.
-  if (present === null || acks.length === 0) return nothingKnown
+  // Without acknowledged writes, a loss of zero would be meaningless.
+  if (present === null || acks.length === 0) return unknownLoss
   return reportOf(
     acks.filter((ack) => !present.has(ack.writeId)),
     acks,
@@ -137,10 +142,10 @@ export interface RegionalLossReport extends LossReport {
 }
 
 /**
- * Kafka, Redis: an acked write counts once, whichever regions miss it. Nothing is known where a region was not read: what the others lack
- * may still come from there.
- * @param regions those that have the store
- * @param present ids by region; null: not read
+ * Measures loss in a per-region store such as Kafka or Redis. A write counts once, however many regions lack it. The
+ * result is unknown if any region was not read, because missing writes could still replicate from there.
+ * @param regions the regions that host the store
+ * @param present write IDs by region; null if the store was not read
  */
 export function regionalLoss(
   regions: readonly Region[],
@@ -148,8 +153,8 @@ export function regionalLoss(
   present: ReadonlyMap<Region, ReadonlySet<string>> | null,
   causes: readonly Cause[],
 ): RegionalLossReport {
-  const isWhole = regions.every((region) => present?.has(region))
-  if (present === null || !isWhole || acks.length === 0) return { ...nothingKnown, missing: [] }
+  const hasAllRegions = regions.every((region) => present?.has(region))
+  if (present === null || !hasAllRegions || acks.length === 0) return { ...unknownLoss, missing: [] }
   const missing = [...present].flatMap(([region, ids]) =>
     acks.filter((ack) => !ids.has(ack.writeId)).map((ack) => ({ region, orderId: ack.writeId })),
   )
@@ -164,8 +169,8 @@ export function regionalLoss(
   }
 }
 
-/** Keys of writes that were refused as definitely not done and yet are in the final table: the service lied. */
-export function refusedButPresent(
+/** Keys of writes that the service reported as definitely failed, but that are in the final table. */
+export function findStoredRefusedWrites(
   operations: readonly { readonly kind: string; readonly outcome: string; readonly key: string }[],
   presentKeys: ReadonlySet<string>,
 ): readonly string[] {
@@ -174,8 +179,8 @@ export function refusedButPresent(
     .map((each) => each.key)
 }
 
-/** Ids that acks of several writes name: at most one of them can be in the store. */
-export function sharedWriteIds(acks: readonly AckedWrite[]): readonly string[] {
+/** IDs that were returned for more than one write. The store can contain at most one write per ID. */
+export function duplicateWriteIds(acks: readonly AckedWrite[]): readonly string[] {
   const keyOf = new Map<string, string>()
   const shared = new Set<string>()
   for (const { writeId, key } of acks) {

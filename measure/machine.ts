@@ -1,10 +1,13 @@
 // Summarizes the load of the machine for reports. No verdict depends on this summary.
-import type { MachineLoadSeen } from '#protocol/journal.ts'
+import type { MachineLoadSummary } from '#protocol/journal.ts'
 import type { Sample } from '#protocol/sample.ts'
-import type { Scene } from './incidents.ts'
+import type { MeasurementContext } from './incidents.ts'
 import { percentile } from './service.ts'
 
-export function machineLoadOf(samples: readonly Sample[], { starvation, load }: Scene): MachineLoadSeen {
+export function machineLoadOf(
+  samples: readonly Sample[],
+  { starvation, load }: MeasurementContext,
+): MachineLoadSummary {
   const busy = samples.flatMap(({ machine }) => machine.busyShare ?? [])
   const late = samples.map(({ machine }) => machine.lateMs)
   const wait = load.toMs > load.fromMs ? starvation.longestWait(load) : null

@@ -1,4 +1,4 @@
-// A good record passes with the figures it must have; each planted fault is found, and by the right check.
+// A healthy record passes with exact metrics, and each planted anomaly fails the corresponding check.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
@@ -24,7 +24,7 @@ function statusOf(journal: Journal, name: string): string | undefined {
 
 const lostId = 'eu-30'
 
-void test('a good record passes, and its figures are exact', () => {
+void test('a healthy record passes with exact metrics', () => {
   const journal = measure(goodRecord())
   assert.equal(journal.verdict, 'pass', JSON.stringify([journal.objectives, journal.checks], null, 1))
   assert.equal(journal.exitCode, 0)
@@ -60,8 +60,8 @@ void test('a good record passes, and its figures are exact', () => {
   assert.deepEqual(journalShape.parse(JSON.parse(JSON.stringify(journal))), journal)
 })
 
-void test('service is not restored before a first write is acked, in no area, and phases add up to restored', () => {
-  // The first good window begins with intended sends; here its first write takes 450 ms to be acked.
+void test('no area is restored before its first acknowledged write, and the phases sum to the recovery time', () => {
+  // Windows use scheduled times, but here the first write of the first good window takes 450 ms.
   const tookMs = new Map(
     [1000, 1100, 1200, 1300, 1400].map((afterMs) => [t0Ms + afterMs, Math.max(300, 1450 - afterMs)]),
   )
@@ -77,7 +77,7 @@ void test('service is not restored before a first write is acked, in no area, an
   assert.ok(Math.abs(sum - 1450) < 1e-6, `${sum}`)
 })
 
-void test('reads that are answered do not make a service restored in which no write is acked', () => {
+void test('successful reads alone do not restore service', () => {
   const operations = goodOperations().map((each): ClientOperation => {
     const reads = each.area === ap && each.sentMs >= t0Ms && each.sentMs < 22_000
     return reads ? { ...each, kind: 'read', outcome: 'ok', writeId: null } : each
@@ -87,7 +87,7 @@ void test('reads that are answered do not make a service restored in which no wr
   assert.deepEqual(rto.areas[ap], { firstWriteMs: 4100, restoredMs: 4100, resolutionMs: 4100, stillOutMs: null })
 })
 
-void test('an acked write that is gone from Postgres is found, and named', () => {
+void test('an acknowledged write missing from Postgres is reported by ID', () => {
   const good = goodRecord()
   const postgres = good.finalReads.postgres
   assert.ok(postgres)
@@ -103,7 +103,7 @@ void test('an acked write that is gone from Postgres is found, and named', () =>
   assert.equal(statusOf(journal, 'rpo'), 'missed')
 })
 
-void test('an unknown write that is absent is no loss', () => {
+void test('an absent write with an unknown outcome is not a loss', () => {
   const unknown = goodOperations().filter((each) => each.outcome === 'unknown')
   assert.ok(unknown.length > 0)
   assert.equal(measure(goodRecord()).rpo.postgres.lostCount, 0)
@@ -137,19 +137,19 @@ void test('a write sent after the first ack of epoch 2 and acked under epoch 1 i
   assert.equal(journal.verdict, 'fail')
 })
 
-void test('a late ack of a write sent before is no split brain', () => {
+void test('a late ack of a write sent before the new epoch is not split brain', () => {
   const late = write(t0Ms - 10, t0Ms + 9000, 1, { writeId: 'late', region: 'a' })
   assert.equal(measure(goodRecord([...goodOperations(), late])).splitBrain.count, 0)
 })
 
-void test('two regions that ack in one epoch are found', () => {
+void test('acks from two regions in one epoch fail the drill', () => {
   const planted = write(t0Ms + 3000, t0Ms + 3050, 2, { writeId: 'planted', region: 'c' })
   const journal = measure(goodRecord([...goodOperations(), planted]))
   assert.equal(statusOf(journal, 'one region per epoch'), 'fail')
   assert.equal(journal.verdict, 'fail')
 })
 
-void test('an event applied twice is found; one delivered twice is only counted', () => {
+void test('an event applied twice fails the check, but a duplicate delivery is only counted', () => {
   const good = goodRecord()
   const kafka = good.finalReads.kafka?.get(a)
   const redis = good.finalReads.redis?.get(a)
@@ -173,7 +173,7 @@ void test('an event applied twice is found; one delivered twice is only counted'
   assert.equal(statusOf(journal, 'events applied once'), 'fail')
 })
 
-void test('a refused write that is in the table is a lie and is found', () => {
+void test('a rejected write that is in the table fails the check', () => {
   const refused: ClientOperation = {
     ...write(1000, 1010, 1, { writeId: 'refused' }),
     outcome: 'failed',
@@ -184,13 +184,13 @@ void test('a refused write that is in the table is a lie and is found', () => {
   const good = goodRecord([...goodOperations(), refused])
   const postgres = good.finalReads.postgres
   assert.ok(postgres)
-  assert.equal(statusOf(measure(good), 'refused writes stay away'), 'pass')
+  assert.equal(statusOf(measure(good), 'no rejected write applied'), 'pass')
   const keys = new Set([...postgres.keys, refused.key])
   const journal = measure({ ...good, finalReads: { ...good.finalReads, postgres: { ...postgres, keys } } })
-  assert.equal(statusOf(journal, 'refused writes stay away'), 'fail')
+  assert.equal(statusOf(journal, 'no rejected write applied'), 'fail')
 })
 
-void test('an epoch that neither a fault nor an order explains is a false failover', () => {
+void test('an epoch without a fault or a command is a false failover', () => {
   const good = goodRecord()
   const stray = { atNs: ns(2000), source: 'controller', site: 'c', kind: 'epoch-taken', epoch: 4, reason: 'x' } as const
   const journal = measure({ ...good, events: [stray, ...good.events] })
@@ -198,14 +198,14 @@ void test('an epoch that neither a fault nor an order explains is a false failov
   assert.equal(journal.verdict, 'fail')
 })
 
-void test('an epoch that went with the controller that had taken it may be a false failover', () => {
+void test('a gap in the reported epochs makes false failovers unknown', () => {
   const good = goodRecord()
   const later = { atNs: ns(2000), source: 'controller', site: 'c', kind: 'epoch-taken', epoch: 5, reason: 'x' } as const
   const journal = measure({ ...good, events: [...good.events, later] })
-  assert.match(journal.unknown['falseFailovers'] ?? '', /no event says who took epoch 4/)
+  assert.match(journal.unknown['falseFailovers'] ?? '', /no event records which controller took epoch 4/)
 })
 
-void test('an epoch whose compare-and-swap outlasts the fault is explained by it, if the suspicion behind it arose under it', () => {
+void test('a fault explains an epoch taken after its heal if the suspicion began during the fault', () => {
   const good = goodRecord()
   const healedMs = t0Ms + 2000
   const faults = good.faults.map((fault) => ({ ...fault, kind: 'partition', healedNs: ns(healedMs) }))
@@ -220,7 +220,7 @@ void test('an epoch whose compare-and-swap outlasts the fault is explained by it
   assert.equal(falseFailovers(of('suspect', healedMs + 1600, 2), taken), 1)
 })
 
-void test('an epoch taken because an order left one behind that nobody holds is explained by the order', () => {
+void test('a command that orphans an epoch also explains the next epoch', () => {
   const good = goodRecord()
   const order = good.steps.find((each) => each.action !== null)
   assert.ok(order)
@@ -243,7 +243,7 @@ void test('a background fault explains no failover', () => {
   assert.equal(measure({ ...good, faults }).falseFailovers, 1)
 })
 
-void test('what was not read is null and makes the verdict unknown, never a pass and never zero', () => {
+void test('unread stores yield null metrics and an unknown verdict', () => {
   const good = goodRecord()
   const finalReads = { postgres: null, kafka: null, redis: null, objects: null }
   const journal = measure({ ...good, finalReads, interruption: 'SIGINT' })
@@ -253,7 +253,7 @@ void test('what was not read is null and makes the verdict unknown, never a pass
   assert.equal(journal.exitCode, 2)
 })
 
-void test('without load nothing is measured, and nothing passes', () => {
+void test('a drill without load has no metrics and does not pass', () => {
   const journal = measure(goodRecord([]))
   assert.equal(journal.splitBrain.count, null)
   assert.equal(journal.rpo.postgres.lostCount, null)
@@ -261,7 +261,7 @@ void test('without load nothing is measured, and nothing passes', () => {
   assert.equal(journal.verdict === 'pass', false)
 })
 
-void test('service that never comes back misses its objectives; it is not unknown', () => {
+void test('a service that never recovers misses its objectives', () => {
   const operations = goodOperations().map((each): ClientOperation =>
     each.sentMs < t0Ms ? each : { ...each, outcome: 'failed', status: 503, writeId: null, epoch: null },
   )
@@ -277,7 +277,7 @@ void test('a failure during the failback is counted and misses the objective', (
   assert.equal(statusOf(journal, 'failback-failed'), 'missed')
 })
 
-void test('an expected loss that is not found fails; a found one within the bound passes', () => {
+void test('an expected loss must occur, and must stay within the RPO', () => {
   const good = goodRecord()
   const postgres = good.finalReads.postgres
   assert.ok(postgres)
@@ -296,7 +296,7 @@ void test('an expected loss that is not found fails; a found one within the boun
   assert.equal(statusOf(journal, 'rpo'), 'missed')
 })
 
-void test('reads of an order that is lost are loss, not outage; reads of another that is not found are', () => {
+void test('a 404 counts toward an outage unless the order was lost', () => {
   const good = goodRecord()
   const postgres = good.finalReads.postgres
   assert.ok(postgres)
@@ -323,7 +323,7 @@ void test('an interrupted drill is unknown, unless something failed', () => {
   assert.equal(measure({ ...goodRecord(), interruption: 'interrupted' }).verdict, 'unknown')
 })
 
-void test('neither a heal of a background fault nor one of its own ends an outage that outlasts it', () => {
+void test('a heal during an outage does not end the measurement', () => {
   const good = goodRecord()
   const aside = { ...good.faults[0]!, id: 'control', background: true }
   const heal = { ...good.steps[3]!, fromNs: ns(t0Ms + 500), toNs: ns(t0Ms + 600) }
@@ -339,20 +339,20 @@ void test('neither a heal of a background fault nor one of its own ends an outag
   assert.equal(measure(foreground).rto.firstWriteMs, 1050)
 })
 
-void test('the phases are all known or none is, and a suspicion of a later fault is not this one’s', () => {
+void test('phases are unknown if any event is missing, and a later suspicion is not used instead', () => {
   const good = goodRecord()
   const without = (kind: string): DrillRecord => ({
     ...good,
     events: good.events.filter((each) => each.kind !== kind || each.epoch === 3),
   })
-  for (const [kind, words] of [
+  for (const [kind, pattern] of [
     ['suspect', /suspected the primary/],
-    ['fenced', /fenced the primary before/],
-    ['promoted', /promoted the new one/],
+    ['fenced', /fenced the old primary/],
+    ['promoted', /promoted the new primary/],
   ] as const) {
     const journal = measure(without(kind))
     assert.deepEqual(journal.rto.phases, noPhases)
-    assert.match(journal.unknown['rto.phases'] ?? '', words)
+    assert.match(journal.unknown['rto.phases'] ?? '', pattern)
   }
   const late = {
     atNs: ns(t0Ms + 9000),
@@ -366,17 +366,17 @@ void test('the phases are all known or none is, and a suspicion of a later fault
   assert.deepEqual(journal.rto.phases, noPhases)
 })
 
-void test('an epoch that clients were acked under, and that nobody is known to have taken, may be a false failover', () => {
+void test('acks in an epoch without an epoch-taken event make false failovers unknown', () => {
   const good = goodRecord()
   const events = good.events.filter((each) => each.kind !== 'epoch-taken')
   const journal = measure({ ...good, events })
   assert.equal(journal.falseFailovers, null)
-  assert.match(journal.unknown['falseFailovers'] ?? '', /no event says who took epoch 2, 3/)
+  assert.match(journal.unknown['falseFailovers'] ?? '', /no event records which controller took epoch 2, 3/)
   assert.equal(statusOf(journal, 'no false failover'), 'unknown')
   assert.equal(journal.verdict, 'unknown')
 })
 
-void test('what a region holds that was not read is unknown, and the check fails whatever the drill said', () => {
+void test('an unread region makes loss unknown and overrides a recorded pass', () => {
   const good = goodRecord()
   const name = 'every store was read'
   const checks = [...good.checks, { name, status: 'pass' as const, reason: 'every region' }]
@@ -395,7 +395,7 @@ void test('what a region holds that was not read is unknown, and the check fails
   assert.equal(none.rpo.kafka.lostCount, null)
 })
 
-void test('a check that the record should have and has not is unknown, unless the drill was interrupted', () => {
+void test('a required check missing from the record is unknown, unless the drill was interrupted', () => {
   const good = goodRecord()
   for (const { name } of good.checks) {
     const checks = good.checks.filter((each) => each.name !== name)
@@ -404,13 +404,13 @@ void test('a check that the record should have and has not is unknown, unless th
   }
 })
 
-void test('a fault that the method heals, and of which no heal is recorded, was in force for nobody knows how long', () => {
+void test('the fault duration check is unknown if a planned heal was not recorded', () => {
   const good = goodRecord()
   const faults = good.faults.map((fault) => ({ ...fault, healBeganNs: null, healedNs: null }))
-  assert.equal(statusOf(measure({ ...good, faults }), 'fault in force until its heal'), 'unknown')
+  assert.equal(statusOf(measure({ ...good, faults }), 'faults active until healed'), 'unknown')
 })
 
-void test('an order that came when the load was over is no incident', () => {
+void test('a command after the end of the load is not an incident', () => {
   const good = goodRecord()
   const load = good.load && { ...good.load, toNs: BigInt(ns(21_000)) }
   const areas = Object.fromEntries(

@@ -1,4 +1,4 @@
-// From a drill's record to its journal. Pure: the same record gives the same journal. What each figure means is in docs/reference/measuring.md.
+// Computes a drill's journal as a pure function of its record. docs/reference/measuring.md defines the metrics.
 import { storesIn } from '#protocol/layout.ts'
 import {
   exitCodes,
@@ -11,116 +11,116 @@ import {
   type StoreLoss,
 } from '#protocol/journal.ts'
 import type { ActionSpec } from '#protocol/runbook.ts'
-import { derivedStores, fedByEvents, ofStores, storeLabels, type StoreName, storeNames } from '#protocol/stores.ts'
+import { derivedStores, eventFedStores, mapStores, storeLabels, type StoreName, storeNames } from '#protocol/stores.ts'
 import { allLeaves, methodLeaves } from '#runbook/method.ts'
 import { parameterValues } from '#runbook/parameters.ts'
 import {
-  eachOperationOnce,
-  faultsInForce,
-  loadAsPlanned,
-  noUnexplainedOutage,
+  checkNoDuplicateOperations,
+  checkFaultsStayedActive,
+  checkLoadAsPlanned,
+  checkNoUnexplainedOutage,
   recordedChecks,
-  serviceIsBack,
-  steadyOtherwise,
-  storesAgree,
-  unrecorded,
+  checkServiceRecovered,
+  checkSteadyState,
+  checkStoresAgree,
+  missingChecks,
 } from './checks.ts'
-import { givenUpBelow } from './causes.ts'
+import { lastAcceptedLossEpoch } from './causes.ts'
 import { collectionOf } from './collection.ts'
-import { judgeExpectations } from './expectations.ts'
+import { evaluateExpectations } from './expectations.ts'
 import { sinceMs, type ClientOperation } from './history.ts'
-import { type IncidentMeasured } from './incidents.ts'
+import { type MeasuredIncident } from './incidents.ts'
 import { withDataSets } from './data-sets.ts'
-import { divergentWrites, duplicatedEvents, thrownAway } from './items.ts'
-import { lossByStore, nothingKnown, notMeasured, sharedWriteIds } from './loss.ts'
+import { divergentWrites, duplicatedEvents, discardedByRewinds } from './items.ts'
+import { lossByStore, unknownLoss, unmeasuredLoss, duplicateWriteIds } from './loss.ts'
 import { machineLoadOf } from './machine.ts'
 import {
-  isOfDrill,
-  judgeObjectives,
-  mustBeNone,
-  mustBeZero,
+  countsTowardsRto,
+  evaluateObjectives,
+  checkZeroCount,
+  checkZero,
   verdictOf,
-  type Counted,
-  type DemandedStore,
+  type MeasuredCount,
+  type StoreLossMetrics,
 } from '#runbook/objectives.ts'
 import { phasesOf } from './phases.ts'
 import type { DrillRecord } from './record/record.ts'
 import { windowMs } from './service.ts'
 import { workloads } from './workloads/workloads.ts'
 import { sharedEpochs } from './split-brain.ts'
-import { staleReads } from './stale-reads.ts'
+import { countStaleReads } from './stale-reads.ts'
 import { resolutionOf, unknownTiming, worstOf, type Timing } from '#runbook/timing.ts'
 import {
-  computeFigures,
-  countedWith,
-  demandedIncident,
-  demandedStores,
-  failedIn,
+  computeMetrics,
+  countOrLowerBound,
+  incidentObjectiveInput,
+  storeObjectiveInputs,
+  countFailedRequests,
   thresholdsOf,
-  type Figures,
-} from './figures.ts'
+  type DrillMetrics,
+} from './metrics.ts'
 
-/** Whether every such order of the method was left out for this data set, as it would have moved nothing: a step without an action. */
-function areLeftOut({ runbook, steps }: DrillRecord, isSuch: (kind: ActionSpec['kind']) => boolean): boolean {
+/** Whether all matching action steps were skipped for this data set because they would not have moved its primary. */
+function wereSkipped({ runbook, steps }: DrillRecord, matches: (kind: ActionSpec['kind']) => boolean): boolean {
   const ordered = methodLeaves(runbook).flatMap(({ at, step }) =>
-    step.action !== undefined && isSuch(step.action.kind) ? [at] : [],
+    step.action !== undefined && matches(step.action.kind) ? [at] : [],
   )
   const taken = steps.filter(({ at }) => ordered.includes(at))
   return taken.length > 0 && taken.every(({ action }) => action === null)
 }
 
-function judgedObjectives(record: DrillRecord, figures: Figures): readonly ObjectiveResult[] {
-  const stores = demandedStores(figures)
-  const { scene, account: accounted, incidents } = figures
+function objectiveResults(record: DrillRecord, metrics: DrillMetrics): readonly ObjectiveResult[] {
+  const stores = storeObjectiveInputs(metrics)
+  const { context: scene, account: accounted, incidents } = metrics
   const fewest = Math.min(...[...accounted.areas.values()].map(({ planned }) => planned))
   const lastsMs = scene.load.toMs - scene.load.fromMs
-  return judgeObjectives(record.runbook.objectives, {
-    incidents: incidents.map((each) => demandedIncident(record, figures, each)),
-    longestGap: figures.longest.timing,
-    longestGapExcuse: figures.longest.excuse,
-    stores: ofStores(storesIn(record.runbook.topology, storeNames), (store) => stores[store]),
+  return evaluateObjectives(record.runbook.objectives, {
+    incidents: incidents.map((each) => incidentObjectiveInput(record, metrics, each)),
+    longestGap: metrics.longest.timing,
+    longestGapExcuse: metrics.longest.excuse,
+    stores: mapStores(storesIn(record.runbook.topology, storeNames), (store) => stores[store]),
     interruption: record.interruption,
     hasOneRegion: record.runbook.topology.regions.length === 1,
     isSpared: {
-      failbacks: areLeftOut(record, (kind) => kind === 'failback'),
-      moves: areLeftOut(record, (kind) => kind !== 'failback'),
+      failbacks: wereSkipped(record, (kind) => kind === 'failback'),
+      moves: wereSkipped(record, (kind) => kind !== 'failback'),
     },
     meanGapMs: Number.isFinite(fewest) && fewest > 0 ? lastsMs / fewest : null,
   })
 }
 
-/** Writes that a final primary does not have, though they may have been seen: lost, or thrown away in a rewind. */
+/** Writes that are missing from the final primary because they were lost or discarded in a rewind. */
 function goneWrites(record: DrillRecord, lostIds: readonly string[]): ReadonlySet<string> {
-  return new Set([...lostIds, ...thrownAway(record).flatMap(({ orderIds }) => orderIds)])
+  return new Set([...lostIds, ...discardedByRewinds(record).flatMap(({ orderIds }) => orderIds)])
 }
 
-/** Writes that an operator gave up by name, since disks were lost: those that the epoch lacks that he had begun, of lower ones. */
-function acceptedLoss(record: DrillRecord, { losses, incidents }: Figures): readonly string[] {
-  const below = givenUpBelow(record)
+/** IDs of lost writes that are covered by an operator's `accept-data-loss` command. */
+function acceptedLoss(record: DrillRecord, { losses, incidents }: DrillMetrics): readonly string[] {
+  const below = lastAcceptedLossEpoch(record)
   return incidents
     .filter(({ cause }) => cause.acceptsLoss)
     .flatMap(({ cause }) => losses.postgres.writes.get(cause.id) ?? [])
     .flatMap(({ epoch, writeId }) => (epoch < below ? [writeId] : []))
 }
 
-/** With `commit: quorum`; asynchronous commits may lose what they have acked. */
-function ackedSurvive({ count, atLeast, unknown }: Counted, accepted: number): Check {
-  const beyond = accepted === 0 ? '' : `, beside ${accepted} whose loss an order accepted`
-  return mustBeNone(
+/** Applies only to `commit: quorum`. Asynchronous commit is allowed to lose acknowledged writes. */
+function ackedSurvive({ count, atLeast, unknown }: MeasuredCount, accepted: number): Check {
+  const beyond = accepted === 0 ? '' : `, excluding ${accepted} whose loss an operator accepted`
+  return checkZeroCount(
     'acked writes survive',
     { count: count === null ? null : count - accepted, atLeast: Math.max(0, atLeast - accepted), unknown },
-    `acked writes that are gone${beyond}`,
+    `acked writes lost${beyond}`,
   )
 }
 
-function checksOf(record: DrillRecord, figures: Figures): readonly Check[] {
-  const { operations, acks, losses, missing, account: accounted, incidents } = figures
+function checksOf(record: DrillRecord, metrics: DrillMetrics): readonly Check[] {
+  const { operations, acks, losses, missing, account: accounted, incidents } = metrics
   const known = acks.length === 0 ? null : missing
-  const ofAcks = (count: number): Counted =>
-    acks.length === 0 ? { count: null, atLeast: 0, unknown: 'no write was acked' } : countedWith(known, count)
-  const stores = demandedStores(figures)
+  const ofAcks = (count: number): MeasuredCount =>
+    acks.length === 0 ? { count: null, atLeast: 0, unknown: 'no write was acked' } : countOrLowerBound(known, count)
+  const stores = storeObjectiveInputs(metrics)
   const lost = { count: stores.postgres.lostCount, atLeast: stores.postgres.atLeast, unknown: stores.postgres.unknown }
-  const accepted = acceptedLoss(record, figures)
+  const accepted = acceptedLoss(record, metrics)
   const healed = new Set(allLeaves(record.runbook).flatMap(({ step }) => step.heal ?? []))
   return [
     {
@@ -128,29 +128,42 @@ function checksOf(record: DrillRecord, figures: Figures): readonly Check[] {
       status: operations.length > 0 ? 'pass' : 'unknown',
       reason: `${operations.length} operations, ${acks.length} acked writes`,
     },
-    loadAsPlanned(accounted),
-    eachOperationOnce(accounted),
-    mustBeNone('no split brain', ofAcks(figures.split.count), 'writes acked under an epoch that was over'),
-    mustBeNone('one region per epoch', ofAcks(sharedEpochs(acks).length), 'epochs in which more than one region acked'),
-    mustBeNone(
+    checkLoadAsPlanned(accounted),
+    checkNoDuplicateOperations(accounted),
+    checkZeroCount('no split brain', ofAcks(metrics.split.count), 'writes acked in a superseded epoch'),
+    checkZeroCount(
+      'one region per epoch',
+      ofAcks(sharedEpochs(acks).length),
+      'epochs in which more than one region acked',
+    ),
+    checkZeroCount(
       'one order id per write',
-      ofAcks(sharedWriteIds(acks).length),
-      'order ids that acks of several writes name',
+      ofAcks(duplicateWriteIds(acks).length),
+      'order IDs returned for more than one write',
     ),
-    ...workloads[record.runbook.load.workload].checks(record, figures),
+    ...workloads[record.runbook.load.workload].checks(record, metrics),
     ...(record.runbook.topology.commit === 'quorum' ? [ackedSurvive(lost, accepted.length)] : []),
-    mustBeNone(
-      'refused writes stay away',
-      countedWith(missing, losses.refused?.length ?? null),
-      'refused writes that were done',
+    checkZeroCount(
+      'no rejected write applied',
+      countOrLowerBound(missing, losses.refused?.length ?? null),
+      'rejected writes that were applied',
     ),
-    mustBeZero('events applied once', figures.duplicated.appliedTwice, 'events applied twice'),
-    mustBeNone('no false failover', figures.falseFailovers, 'epochs that neither a fault nor an order explains'),
-    faultsInForce(record, healed),
-    noUnexplainedOutage(record, figures.scene, incidents, record.runbook.objectives['unexplained-incidents'] ?? 0),
-    steadyOtherwise(figures.noisy, thresholdsOf(record)),
-    ...serviceIsBack(record, figures.scene, incidents),
-    ...storesAgree(
+    checkZero('events applied once', metrics.duplicated.appliedTwice, 'events applied twice'),
+    checkZeroCount(
+      'no false failover',
+      metrics.falseFailovers,
+      'epochs not explained by a fault or an operator command',
+    ),
+    checkFaultsStayedActive(record, healed),
+    checkNoUnexplainedOutage(
+      record,
+      metrics.context,
+      incidents,
+      record.runbook.objectives['unexplained-incidents'] ?? 0,
+    ),
+    checkSteadyState(metrics.noisy, thresholdsOf(record)),
+    ...checkServiceRecovered(record, metrics.context, incidents),
+    ...checkStoresAgree(
       record,
       record.runbook.topology.commit === 'async' ? goneWrites(record, losses.postgres.lostIds) : new Set(accepted),
     ),
@@ -158,11 +171,11 @@ function checksOf(record: DrillRecord, figures: Figures): readonly Check[] {
       ? []
       : [{ name: 'drill complete', status: 'unknown' as const, reason: record.interruption }]),
     ...recordedChecks(record),
-    ...unrecorded(record),
+    ...missingChecks(record),
   ]
 }
 
-/** Numbers with the reasons of those that are unknown, by their paths. */
+/** Collects the reasons and lower bounds of unknown metrics, keyed by their path in the journal. */
 class Reasons {
   readonly unknown: Record<string, string> = {}
   readonly atLeast: Record<string, number> = {}
@@ -172,16 +185,16 @@ class Reasons {
     return timing.ms
   }
 
-  /** One that never came is unknown, and longer than what was seen. */
+  /** If writes never resumed, the time is unknown and the observed outage is its lower bound. */
   firstWrite(path: string, timing: Timing): number | null {
     if (timing.stillOutMs !== null) {
-      this.unknown[path] = 'no write was acked again until the load ended'
+      this.unknown[path] = 'no write was acked again before the load ended'
       this.atLeast[path] = timing.stillOutMs
     }
     return this.timing(path, timing)
   }
 
-  count(path: string, { count, atLeast, unknown }: Counted): number | null {
+  count(path: string, { count, atLeast, unknown }: MeasuredCount): number | null {
     if (count === null) {
       this.unknown[path] = unknown ?? 'not measured'
       if (atLeast > 0) this.atLeast[path] = atLeast
@@ -189,15 +202,15 @@ class Reasons {
     return count
   }
 
-  store(path: string, { lostCount, windowMs, atLeast, unknown }: DemandedStore): StoreLoss {
+  store(path: string, { lostCount, windowMs, atLeast, unknown }: StoreLossMetrics): StoreLoss {
     this.count(`${path}.lostCount`, { count: lostCount, atLeast, unknown })
     if (lostCount !== null && windowMs === null)
-      this.unknown[`${path}.windowMs`] = 'no fault or order is known by which the writes were lost'
+      this.unknown[`${path}.windowMs`] = 'the loss cannot be attributed to a fault or an operator command'
     return { lostCount, windowMs }
   }
 }
 
-function areasOf(incident: IncidentMeasured, path: string, reasons: Reasons): Incident['areas'] {
+function areasOf(incident: MeasuredIncident, path: string, reasons: Reasons): Incident['areas'] {
   return Object.fromEntries(
     [...incident.areas].map(([area, { firstWrite, restored }]) => [
       area,
@@ -213,10 +226,10 @@ function areasOf(incident: IncidentMeasured, path: string, reasons: Reasons): In
 
 const ordered: ReadonlySet<IncidentCause> = new Set(['switchover', 'failover', 'failback'])
 
-/** Of an incident whose first write is known; `restoredMs` null: the phases end with that. */
+/** Splits an incident into phases. If `restoredMs` is null, they end at the first acknowledged write. */
 function phasesIn(
   record: DrillRecord,
-  { cause, firstWrite, firstAck }: IncidentMeasured,
+  { cause, firstWrite, firstAck }: MeasuredIncident,
   restoredMs: number | null,
   path: string,
   reasons: Reasons,
@@ -232,23 +245,23 @@ function phasesIn(
 
 function incidentOf(
   record: DrillRecord,
-  figures: Figures,
-  incident: IncidentMeasured,
+  metrics: DrillMetrics,
+  incident: MeasuredIncident,
   path: string,
   reasons: Reasons,
 ): Incident {
   const { cause, untilMs, firstWrite, restored, gap, isGapOpen } = incident
-  const { losses, missing, unsure, acks } = figures
-  const split = figures.split.acks.filter(({ doneMs }) => doneMs >= cause.t0Ms && doneMs < untilMs)
+  const { losses, missing, unsure, acks } = metrics
+  const split = metrics.split.acks.filter(({ doneMs }) => doneMs >= cause.t0Ms && doneMs < untilMs)
   const times = split.map(({ doneMs }) => doneMs)
-  const splitCount = countedWith(missing, acks.length === 0 ? null : split.length, 'no write was acked')
+  const splitCount = countOrLowerBound(missing, acks.length === 0 ? null : split.length, 'no write was acked')
   const lossOf = (name: StoreName): StoreLoss => {
     const report = losses[name]
     const loss =
-      report === nothingKnown || report.loss.lostCount === null
-        ? notMeasured
+      report === unknownLoss || report.loss.lostCount === null
+        ? unmeasuredLoss
         : (report.byIncident.get(cause.id) ?? { lostCount: 0, windowMs: 0 })
-    const { count, atLeast, unknown } = countedWith(unsure[name], loss.lostCount, 'it was not read')
+    const { count, atLeast, unknown } = countOrLowerBound(unsure[name], loss.lostCount, 'the store was not read')
     return reasons.store(`${path}.rpo.${name}`, {
       lostCount: count,
       windowMs: count === null ? null : loss.windowMs,
@@ -272,7 +285,7 @@ function incidentOf(
     longestGapMs: reasons.timing(`${path}.longestGapMs`, gap),
     longestGapResolutionMs: resolutionOf(gap),
     longestGapOpen: isGapOpen && gap.ms !== null,
-    failed: reasons.count(`${path}.failed`, failedIn(figures, incident)),
+    failed: reasons.count(`${path}.failed`, countFailedRequests(metrics, incident)),
     rpo: lossByStore(record, lossOf),
     splitBrain: {
       count: reasons.count(`${path}.splitBrain.count`, splitCount),
@@ -281,27 +294,27 @@ function incidentOf(
   }
 }
 
-/** An order that was refused, after which service went on: that is no figure. */
-function movedNothing({ cause, restored }: IncidentMeasured): boolean {
+/** Whether a command was rejected without disrupting service, so that there is no recovery time to report. */
+function movedNothing({ cause, restored }: MeasuredIncident): boolean {
   return cause.refused && restored.ms === 0
 }
 
-function isJudged(incident: IncidentMeasured): boolean {
-  return isOfDrill(incident.cause.kind) && !movedNothing(incident)
+function isJudged(incident: MeasuredIncident): boolean {
+  return countsTowardsRto(incident.cause.kind) && !movedNothing(incident)
 }
 
-/** The worst of those that `rto` is demanded of; a drill of failbacks alone has none. */
-function headlineOf(incidents: readonly IncidentMeasured[]): IncidentMeasured | null {
+/** Returns the worst incident that the `rto` objective applies to; null if there is none, as with failbacks only. */
+function headlineOf(incidents: readonly MeasuredIncident[]): MeasuredIncident | null {
   const others = incidents.filter(isJudged)
   const worst = worstOf(others.map(({ restored }) => restored))
   return others.find(({ restored }) => restored === worst) ?? null
 }
 
-function rtoOf(record: DrillRecord, incidents: readonly IncidentMeasured[], reasons: Reasons): Journal['rto'] {
+function rtoOf(record: DrillRecord, incidents: readonly MeasuredIncident[], reasons: Reasons): Journal['rto'] {
   const worst = headlineOf(incidents)
   if (worst === null) {
-    if (incidents.some(({ cause }) => isOfDrill(cause.kind)))
-      for (const path of ['rto.firstWriteMs', 'rto.restoredMs']) reasons.unknown[path] = 'the order was refused'
+    if (incidents.some(({ cause }) => countsTowardsRto(cause.kind)))
+      for (const path of ['rto.firstWriteMs', 'rto.restoredMs']) reasons.unknown[path] = 'the command was rejected'
     const nothing = {
       firstWriteResolutionMs: null,
       resolutionMs: null,
@@ -313,7 +326,7 @@ function rtoOf(record: DrillRecord, incidents: readonly IncidentMeasured[], reas
   }
   const others = incidents.filter(isJudged)
   const firstWrite = worstOf(others.map((each) => each.firstWrite)) ?? unknownTiming('not measured')
-  // Service may have taken longest to come back in an outage in which the role did not move.
+  // The slowest first write and the slowest recovery may belong to different incidents.
   const moved = others.find((each) => each.firstWrite === firstWrite) ?? worst
   const { restored, cause } = worst
   return {
@@ -329,32 +342,36 @@ function rtoOf(record: DrillRecord, incidents: readonly IncidentMeasured[], reas
   }
 }
 
-function failbackOf(record: DrillRecord, figures: Figures, reasons: Reasons): Journal['failback'] {
-  const all = figures.incidents.filter(({ cause }) => cause.kind === 'failback')
+function failbackOf(record: DrillRecord, metrics: DrillMetrics, reasons: Reasons): Journal['failback'] {
+  const all = metrics.incidents.filter(({ cause }) => cause.kind === 'failback')
   const done = all.filter((each) => !movedNothing(each))
   const worst = worstOf(done.map(({ gap }) => gap))
   const shown = done.find(({ gap }) => gap === worst)
   if (worst === null || shown === undefined) {
-    // Where there was none, there is nothing that could be known.
+    // Without a failback these metrics are not applicable, rather than unknown.
     if (all.length > 0)
-      for (const path of ['failback.outageMs', 'failback.failed']) reasons.unknown[path] = 'the order was refused'
+      for (const path of ['failback.outageMs', 'failback.failed']) reasons.unknown[path] = 'the command was rejected'
     return { outageMs: null, open: false, failed: null, phases: noPhases }
   }
-  const counts = done.map((each) => failedIn(figures, each))
-  const most = Math.max(...counts.map(({ atLeast }) => atLeast))
+  const counts = done.map((each) => countFailedRequests(metrics, each))
+  const maxFailed = Math.max(...counts.map(({ atLeast }) => atLeast))
   const unknown = counts.find(({ count }) => count === null)?.unknown ?? null
   return {
     outageMs: reasons.timing('failback.outageMs', worst),
     open: shown.isGapOpen && worst.ms !== null,
-    failed: reasons.count('failback.failed', { count: unknown === null ? most : null, atLeast: most, unknown }),
+    failed: reasons.count('failback.failed', {
+      count: unknown === null ? maxFailed : null,
+      atLeast: maxFailed,
+      unknown,
+    }),
     phases: phasesIn(record, shown, null, 'failback', reasons),
   }
 }
 
-/** The part of the journal that is for people and for reports. */
-function forPeople(
+/** The descriptive fields of the journal, used by reports. */
+function reportDetails(
   record: DrillRecord,
-  { losses, served, acks, incidents, missing, scene }: Figures,
+  { losses, served, acks, incidents, missing, context: scene }: DrillMetrics,
   reasons: Reasons,
 ) {
   const headline = headlineOf(incidents) ?? incidents[0]
@@ -371,18 +388,21 @@ function forPeople(
     loadNs: record.load === null ? null : { from: record.load.fromNs.toString(), to: record.load.toNs.toString() },
     restoredUntilNs:
       headline === undefined ? null : (record.originNs + BigInt(Math.round(headline.untilMs * 1e6))).toString(),
-    staleReads: reasons.count('staleReads', countedWith(missing, served.length === 0 ? null : staleReads(served))),
+    staleReads: reasons.count(
+      'staleReads',
+      countOrLowerBound(missing, served.length === 0 ? null : countStaleReads(served)),
+    ),
     wanBytes: record.wanBytes,
     faults: [...record.faults],
     steps: record.steps.map(({ at, title, kind, fromNs, toNs, failed }) => ({ at, title, kind, fromNs, toNs, failed })),
     lost: {
       postgres: [...losses.postgres.lostIds],
-      ...ofStores(derivedStores, (store) => [...losses[store].missing]),
+      ...mapStores(derivedStores, (store) => [...losses[store].missing]),
     },
     duplicated: duplicatedEvents(record.finalReads),
     divergent: divergentWrites(record, acks),
     refusedButPresent: [...(losses.refused ?? [])],
-    exports: thrownAway(record),
+    exports: discardedByRewinds(record),
     command: record.command,
     environment: record.environment,
     machineLoad: record.samples.length === 0 ? null : machineLoadOf(record.samples, scene),
@@ -390,28 +410,28 @@ function forPeople(
   }
 }
 
-function requestsOf({ operations, missing }: Figures, reasons: Reasons): Journal['requests'] {
+function requestsOf({ operations, missing }: DrillMetrics, reasons: Reasons): Journal['requests'] {
   const count = (outcome: ClientOperation['outcome']): number | null =>
     reasons.count(
       `requests.${outcome}`,
-      countedWith(missing, operations.filter((each) => each.outcome === outcome).length),
+      countOrLowerBound(missing, operations.filter((each) => each.outcome === outcome).length),
     )
   return { ok: count('ok'), failed: count('failed'), unknown: count('unknown') }
 }
 
 export function measure(record: DrillRecord): Journal {
-  const figures = computeFigures(record)
-  const { account: accounted, acks, longest, missing, incidents, duplicated } = figures
+  const metrics = computeMetrics(record)
+  const { account: accounted, acks, longest, missing, incidents, duplicated } = metrics
   const reasons = new Reasons()
-  const objectives = [...judgedObjectives(record, figures), ...judgeExpectations(record, accounted, figures)]
-  const checks = [...checksOf(record, figures)]
+  const objectives = [...objectiveResults(record, metrics), ...evaluateExpectations(record, accounted, metrics)]
+  const checks = [...checksOf(record, metrics)]
   const verdict = verdictOf(objectives, checks)
-  const stores = demandedStores(figures)
-  const split = countedWith(missing, acks.length === 0 ? null : figures.split.count, 'no write was acked')
+  const stores = storeObjectiveInputs(metrics)
+  const split = countOrLowerBound(missing, acks.length === 0 ? null : metrics.split.count, 'no write was acked')
   for (const name of ['delivered', 'appliedTwice'] as const)
     if (duplicated[name] === null)
       reasons.unknown[`duplicates.${name}`] =
-        `${fedByEvents.map((store) => storeLabels[store]).join(' or ')} was not read`
+        `${eventFedStores.map((store) => storeLabels[store]).join(' or ')} was not read`
   const journal: Journal = {
     schemaVersion: 1,
     verdict,
@@ -420,29 +440,29 @@ export function measure(record: DrillRecord): Journal {
     seed: record.seed,
     world: record.world,
     objectives,
-    epochs: [...figures.epochs],
+    epochs: [...metrics.epochs],
     rto: rtoOf(record, incidents, reasons),
     outage: {
       longestMs: reasons.timing('outage.longestMs', longest.timing),
       resolutionMs: resolutionOf(longest.timing),
       open: longest.open,
     },
-    failback: failbackOf(record, figures, reasons),
+    failback: failbackOf(record, metrics, reasons),
     rpo: lossByStore(record, (store) => reasons.store(`rpo.${store}`, stores[store])),
     splitBrain: {
       count: reasons.count('splitBrain.count', split),
-      ms: split.count === null ? null : figures.split.ms,
+      ms: split.count === null ? null : metrics.split.ms,
     },
-    requests: requestsOf(figures, reasons),
+    requests: requestsOf(metrics, reasons),
     duplicates: duplicated,
-    falseFailovers: reasons.count('falseFailovers', figures.falseFailovers),
-    incidents: incidents.map((each, index) => incidentOf(record, figures, each, `incidents[${index}]`, reasons)),
+    falseFailovers: reasons.count('falseFailovers', metrics.falseFailovers),
+    incidents: incidents.map((each, index) => incidentOf(record, metrics, each, `incidents[${index}]`, reasons)),
     unknown: reasons.unknown,
     atLeast: reasons.atLeast,
     collection: collectionOf(accounted, record.originNs),
     stalls: [...record.stalls],
     checks,
-    ...forPeople(record, figures, reasons),
+    ...reportDetails(record, metrics, reasons),
   }
   return withDataSets(journal, record.dataSets)
 }

@@ -1,10 +1,10 @@
-// A fault that is over at once explains what follows until what it broke is back, and no longer.
+// A momentary fault explains failovers only until its target has recovered.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
 import { measure } from './measure.ts'
 
-void test('a failover long after a crash that nobody had to heal is a false one', () => {
+void test('a failover long after recovery from a crash is a false failover', () => {
   const record = recordOf(
     [
       [0, { hold: '10s' }],
@@ -28,13 +28,13 @@ void test('a failover long after a crash that nobody had to heal is a false one'
         healedNs: ns(310_500),
       })),
     })
-  const seen = journal(ns(12_000))
-  assert.equal(seen.falseFailovers, 1)
+  const result = journal(ns(12_000))
+  assert.equal(result.falseFailovers, 1)
   assert.deepEqual(
-    seen.incidents.map(({ cause }) => cause),
+    result.incidents.map(({ cause }) => cause),
     ['fault', 'unexplained'],
   )
-  assert.equal(seen.verdict, 'fail')
-  // What it broke may never have come back: then it explains all.
+  assert.equal(result.verdict, 'fail')
+  // If no recovery was observed, the fault can explain any later failover.
   assert.equal(journal(null).falseFailovers, 0)
 })

@@ -1,4 +1,4 @@
-// Which epochs count as new for an incident, and which are explained by a fault that is over.
+// Attribution of epochs to incidents and to faults that have already ended.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { FaultRecord, Journal } from '#protocol/journal.ts'
@@ -7,7 +7,7 @@ import { measure } from './measure.ts'
 
 const cut = { fault: { id: 'one', kind: 'partition', target: 'region a' } }
 
-void test('an epoch that a later failback took does not end an outage that had ended before it', () => {
+void test('the epoch of a later failback does not extend an outage that had already ended', () => {
   const drill = (failbackMs: number): Journal =>
     measure(
       recordOf(
@@ -31,19 +31,19 @@ void test('an epoch that a later failback took does not end an outage that had e
         }),
       ),
     )
-  // Before the failback no window of 3 s fits between the end of the outage and it.
+  // In the first case, no 3 s window fits between the end of the outage and the failback.
   for (const failbackMs of [25_500, 30_000]) {
     const journal = drill(failbackMs)
     const broken = journal.incidents.find(({ cause }) => cause === 'heal')
     assert.ok(Math.abs((broken?.restoredMs ?? 0) - 2500) <= (broken?.resolutionMs ?? 0), `${broken?.restoredMs}`)
     assert.ok((broken?.firstWriteMs ?? 0) < 2700, `${broken?.firstWriteMs}`)
   }
-  // Where nothing was acked before the failback, it is what ended the outage.
+  // If no write was acked before the failback, the failback ends the outage.
   const only = drill(24_000).incidents.find(({ cause }) => cause === 'heal')
   assert.ok((only?.restoredMs ?? 0) >= 2950, `${only?.restoredMs}`)
 })
 
-void test('the power that came back explains the epoch that a region takes once its controller has started again', () => {
+void test('a power loss explains an epoch taken shortly after the controller restarts', () => {
   const base = recordOf([[0, { hold: '40s' }]], regularOperations({ everyMs: 100, endMs: 40_000, out: [], epochs: [] }))
   const [template] = goodRecord().faults
   assert.ok(template)
@@ -54,7 +54,7 @@ void test('the power that came back explains the epoch that a region takes once 
     firstNs: ns(10_000),
     lastNs: ns(10_000),
     endedNs: ns(15_000),
-    endedBy: 'its time was over (for: 5s)',
+    endedBy: 'it expired (for: 5s)',
     healedNs: ns(18_000),
     healBeganNs: ns(39_000),
   }
@@ -71,10 +71,10 @@ void test('the power that came back explains the epoch that a region takes once 
     return measure({ ...base, events, faults: [fault] }).falseFailovers
   }
   assert.equal(falseFailovers(22_000, lost), 0)
-  // All of it was there again only at 18 s.
+  // The region was not fully recovered until 18 s.
   assert.equal(falseFailovers(27_000, lost), 0)
   assert.equal(falseFailovers(30_000, lost), 1)
-  // Somebody else ended it, and its own heal came much later.
+  // The fault was ended externally, long before its planned heal.
   assert.equal(falseFailovers(27_000, { ...lost, healedNs: ns(39_500) }), 1)
   assert.equal(falseFailovers(22_000, { ...lost, kind: 'partition' }), 1)
 })

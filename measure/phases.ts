@@ -1,18 +1,18 @@
-// Where the time went: detect, decide, fence, promote, steer, recover; contiguous, and together they are *restored*.
+// Splits the recovery time into contiguous phases: detect, decide, fence, promote, steer and recover.
 import { noPhases, type Phases } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { sinceMs, type AckedWrite } from './history.ts'
 
-/** What ends each phase but the last two, and how it is told of one that no event gives. */
+/** Events that end the first four phases, each with the phrase used to report it as missing. */
 const marks = {
   suspect: 'suspected the primary',
   'epoch-taken': 'took the epoch',
-  fenced: 'fenced the primary before',
-  promoted: 'promoted the new one',
+  fenced: 'fenced the old primary',
+  promoted: 'promoted the new primary',
 } as const
 type Mark = keyof typeof marks
 
-/** The winner is the controller whose epoch the first ack carries. Its own events give the marks. */
+/** Returns the phase boundaries from the events of the controller that took `epoch`. */
 function winnersMarks(
   events: readonly TimelineEvent[],
   originNs: bigint,
@@ -35,19 +35,19 @@ function winnersMarks(
   }
 }
 
-export interface PhasesMeasured {
+export interface PhaseBreakdown {
   readonly phases: Phases
-  /** Why there are none although an epoch changed; null: there are, or there is nothing to tell. */
+  /** The reason why phases are unavailable despite an epoch change; otherwise null. */
   readonly unknown: string | null
 }
 
 /**
- * All of them or none: a phase next to a mark that no event gives would be a guess. Marks out of order (a client's ack may arrive before
- * the controller writes its event) are moved to the mark before, so the sum stays exact.
- * @param events in order of time
- * @param firstAck under the new epoch; null where no epoch changed, and there are no phases
- * @param restoredMs from t0; null: the phases end with the first ack
- * @param isOrdered nobody had to suspect anything: to decide begins at t0
+ * Returns all phases, or none if a boundary event is missing. Out-of-order boundaries are clamped so that the sum stays
+ * exact (a client may receive its ack before the controller logs its event).
+ * @param events in chronological order
+ * @param firstAck the first ack in the new epoch; null if the epoch did not change, in which case there are no phases
+ * @param restoredMs recovery time from t0; if null, the phases end at the first ack
+ * @param isOrdered an operator started the move, so there is no detection phase
  */
 export function phasesOf(
   events: readonly TimelineEvent[],
@@ -56,14 +56,14 @@ export function phasesOf(
   firstAck: AckedWrite | null,
   restoredMs: number | null,
   isOrdered: boolean,
-): PhasesMeasured {
+): PhaseBreakdown {
   if (firstAck === null) return { phases: noPhases, unknown: null }
   const { epoch } = firstAck
-  const seen = winnersMarks(events, originNs, t0Ms, epoch)
+  const boundaries = winnersMarks(events, originNs, t0Ms, epoch)
   const names = (Object.keys(marks) as Mark[]).filter((name) => name !== 'suspect' || !isOrdered)
-  const missing = names.filter((name) => seen[name] === null).map((name) => marks[name])
+  const missing = names.filter((name) => boundaries[name] === null).map((name) => marks[name])
   if (missing.length > 0)
-    return { phases: noPhases, unknown: `no event of epoch ${epoch} says when a controller ${missing.join(', ')}` }
+    return { phases: noPhases, unknown: `no event of epoch ${epoch} records when a controller ${missing.join(', ')}` }
   const endMs = restoredMs === null ? firstAck.doneMs : t0Ms + restoredMs
   let previousMs = t0Ms
   const phase = (mark: number | null, latestMs = Math.min(firstAck.doneMs, endMs)): number | null => {
@@ -75,10 +75,10 @@ export function phasesOf(
   }
   return {
     phases: {
-      detectMs: isOrdered ? null : phase(seen.suspect),
-      decideMs: phase(seen['epoch-taken']),
-      fenceMs: phase(seen.fenced),
-      promoteMs: phase(seen.promoted),
+      detectMs: isOrdered ? null : phase(boundaries.suspect),
+      decideMs: phase(boundaries['epoch-taken']),
+      fenceMs: phase(boundaries.fenced),
+      promoteMs: phase(boundaries.promoted),
       steerMs: phase(firstAck.doneMs),
       recoverMs: phase(restoredMs === null ? null : endMs, endMs),
     },

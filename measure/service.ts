@@ -1,81 +1,80 @@
-// When service met the steady-state hypothesis, in one area: windows over its operations, each looked at once.
-import { decidedMs, type ClientOperation } from './history.ts'
+// Finds the periods in which a client area met the steady-state hypothesis, using a sliding window over its operations.
+import { outcomeTimeMs, type ClientOperation } from './history.ts'
 import { firstAbove, firstAtOrAbove } from './sorted.ts'
-import { measured, type Timing } from '#runbook/timing.ts'
+import { measuredTiming, type Timing } from '#runbook/timing.ts'
 
 export interface Thresholds {
-  /** Share of operations that must succeed, 0..1. */
+  /** Fraction of operations that must succeed, 0..1. */
   readonly successRate: number
-  /** 99th percentile (nearest rank) of the latency of those that did, from the intended send. */
+  /** Limit on the p99 latency (nearest rank) of successful operations, measured from their scheduled time. */
   readonly p99Ms: number
 }
 
-/** A window holds the operations intended in so long, and goes on until it holds so many. */
+/** A window spans this long, and is extended until it contains at least `minWindowOperations` operations. */
 export const windowMs = 3000
-export const leastInWindow = 5
-/** An outage that is shorter may have hit one operation only. */
-const hiddenMs = 1000
+export const minWindowOperations = 5
+/** Longest outage that may go undetected because it affects only one operation. */
+const maxUndetectedOutageMs = 1000
 
-/** Nearest-rank percentile of unsorted values; null of none. */
-export function percentile(values: readonly number[], share: number): number | null {
+/** Nearest-rank percentile of unsorted values; null if there are none. */
+export function percentile(values: readonly number[], quantile: number): number | null {
   const sorted = values.toSorted((left, right) => left - right)
-  return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? null
+  return sorted[Math.max(0, Math.ceil(quantile * sorted.length) - 1)] ?? null
 }
 
-/** An empty set of operations meets nothing: silence is no service. */
-export function meets(operations: readonly ClientOperation[], thresholds: Thresholds): boolean {
-  return new Service(operations, thresholds).meetsBetween(0, operations.length)
+/** Returns false for an empty list, because no traffic is no evidence of service. */
+export function meetsThresholds(operations: readonly ClientOperation[], thresholds: Thresholds): boolean {
+  return new ServiceHistory(operations, thresholds).meetsBetween(0, operations.length)
 }
 
-/** A stretch in which windows met the thresholds, but for what is bad alone: service came back in [fromMs, byMs]. */
-export interface Stretch {
+/** A period that meets the thresholds, apart from isolated errors. Service recovered between `fromMs` and `byMs`. */
+export interface HealthyPeriod {
   readonly fromMs: number
   readonly byMs: number
-  /** It was there from the beginning on. */
+  /** Service was healthy from the start of the incident. */
   readonly undisturbed: boolean
-  /** The end of the first of the windows that broke it; null: none did, up to the horizon. */
+  /** End of the first failing window after this period; null if service stayed healthy. */
   readonly brokenByMs: number | null
 }
 
-/** What windows up to a horizon say. */
-export interface Seen {
-  /** In order of time. */
-  readonly stretches: readonly Stretch[]
-  /** No window fitted. */
+export interface WindowAnalysis {
+  /** In chronological order. */
+  readonly stretches: readonly HealthyPeriod[]
+  /** The observation period was too short for a complete window. */
   readonly isShort: boolean
 }
 
-/** Windows one after another that do not meet the thresholds: the operations of all, and the end of the first. */
+/** Consecutive failing windows: their combined index range, and the end time of the first. */
 type BadRun = Pick<Window, 'first' | 'end' | 'untilMs'>
 
-/** From the first to before the last. */
+/** Half-open index range. */
 interface Indices {
   readonly from: number
   readonly until: number
 }
 
-/** So many operations may be bad of a number of which the hypothesis allows `average`. */
-const bearable = (average: number): number => Math.max(1, average + 2 * Math.sqrt(average))
+/** Tolerated number of bad operations: the allowed average plus two standard deviations, and at least one. */
+const tolerance = (average: number): number => Math.max(1, average + 2 * Math.sqrt(average))
 
-const goneOn = (run: BadRun | null, window: Window): BadRun => ({ ...(run ?? window), end: window.end })
+const extendRun = (run: BadRun | null, window: Window): BadRun => ({ ...(run ?? window), end: window.end })
 
 interface Window {
   readonly startMs: number
   readonly first: number
   readonly end: number
-  /** A horizon before this does not hold it. */
+  /** End time of the window. */
   readonly untilMs: number
 }
 
-export class Service {
+export class ServiceHistory {
   readonly operations: readonly ClientOperation[]
   readonly thresholds: Thresholds
   readonly #intended: Float64Array
-  /** Sums up to, and without, each index. */
+  /** Exclusive prefix sums. */
   readonly #ok: Uint32Array
   readonly #slow: Uint32Array
 
-  /** @param operations of one area, any order */
+  /** @param operations the operations of one client area, in any order */
   constructor(operations: readonly ClientOperation[], thresholds: Thresholds) {
     this.operations = operations.toSorted((left, right) => left.intendedMs - right.intendedMs)
     this.thresholds = thresholds
@@ -103,7 +102,7 @@ export class Service {
     return this.operations.filter((_, index) => this.isBad(index))
   }
 
-  /** Of the operations from index `first` to before `end`. */
+  /** Whether the operations with indices in [first, end) meet the thresholds. */
   meetsBetween(first: number, end: number): boolean {
     const all = end - first
     const ok = (this.#ok[end] ?? 0) - (this.#ok[first] ?? 0)
@@ -112,22 +111,22 @@ export class Service {
   }
 
   /**
-   * Up to when all that was intended since `fromMs` was decided by a time. What still hung then may not be left out alone: the quick
-   * ones around it would pass for service.
+   * Returns the scheduled time of the first operation still pending at `ms`, or `ms` if there is none. Analysis must stop
+   * there: dropping only the pending operations would leave the fast ones and make the service look healthy.
    */
   decidedUntil(fromMs: number, ms: number): number {
     const { p99Ms } = this.thresholds
     const from = this.indexAt(Math.max(fromMs, ms - p99Ms))
-    const undecided = this.operations.slice(from, this.indexAt(ms)).find((each) => decidedMs(each, p99Ms) >= ms)
+    const undecided = this.operations.slice(from, this.indexAt(ms)).find((each) => outcomeTimeMs(each, p99Ms) >= ms)
     return undecided?.intendedMs ?? ms
   }
 
-  /** Index of the first operation intended at or after a time; `after`: after it. */
+  /** Index of the first operation scheduled at or after `ms`, or strictly after it if `after` is true. */
   indexAt(ms: number, after = false): number {
     return after ? firstAbove(this.#intended, ms) : firstAtOrAbove(this.#intended, ms)
   }
 
-  /** One window at t0, and one right after each operation, since only there the content changes; in order of time. */
+  /** Yields a window starting at t0 and one starting just after each operation, in chronological order. */
   *windows(t0Ms: number, horizonMs: number): Generator<Window, void, undefined> {
     const from = this.indexAt(t0Ms)
     const until = this.indexAt(horizonMs)
@@ -135,27 +134,27 @@ export class Service {
     for (let index = from - 1; index < until; index += 1) {
       const startMs = index < from ? t0Ms : (this.#intended[index] ?? t0Ms)
       const first = index + 1
-      // Of several operations at one time the last begins the window.
+      // If several operations have the same time, start one window after the last of them.
       if (index >= from && this.#intended[first] === startMs) continue
       end = Math.max(end, first)
       while (end < until && (this.#intended[end] ?? 0) < startMs + windowMs) end += 1
-      if (end - first >= leastInWindow) {
+      if (end - first >= minWindowOperations) {
         if (startMs + windowMs <= horizonMs) yield { startMs, first, end, untilMs: startMs + windowMs }
-      } else if (first + leastInWindow <= until) {
-        const long = this.#withTies(first + leastInWindow)
+      } else if (first + minWindowOperations <= until) {
+        const long = this.#withTies(first + minWindowOperations)
         yield { startMs, first, end: long, untilMs: this.#intended[long - 1] ?? startMs }
       }
     }
   }
 
-  /** Those intended at the same time as the last of a window belong to it. */
+  /** Extends a window to include operations scheduled at the same time as its last one. */
   #withTies(end: number): number {
     let last = end
     while (last < this.#intended.length && this.#intended[last] === this.#intended[end - 1]) last += 1
     return last
   }
 
-  /** When the last bad operation before a time was intended; null: none was since `fromMs`. */
+  /** Scheduled time of the last failed or slow operation in [fromMs, untilMs); null if there is none. */
   lastBadMs(fromMs: number, untilMs: number): number | null {
     for (let index = this.indexAt(untilMs) - 1; index >= 0; index -= 1) {
       const at = this.#intended[index] ?? 0
@@ -166,22 +165,22 @@ export class Service {
   }
 
   /**
-   * When service was there, from t0 to the horizon.
-   * @param isOver what is bad right before the horizon is not the beginning of more: the load ends, or another fault or order begins
+   * Finds the healthy periods between `t0Ms` and `horizonMs`.
+   * @param isOver the load ends or another incident starts at `horizonMs`, so isolated errors just before it are tolerated
    */
-  see(t0Ms: number, horizonMs: number, isOver = false): Seen {
+  analyze(t0Ms: number, horizonMs: number, isOver = false): WindowAnalysis {
     const within = { from: this.indexAt(t0Ms), until: this.indexAt(horizonMs) }
-    const stretches: Stretch[] = []
+    const stretches: HealthyPeriod[] = []
     let good: Window | null = null
     let run: BadRun | null = null
     let isShort = true
     for (const window of this.windows(t0Ms, horizonMs)) {
       isShort = false
       if (!this.meetsBetween(window.first, window.end)) {
-        run = goneOn(run, window)
+        run = extendRun(run, window)
         continue
       }
-      if (good !== null && run !== null && !this.#isBorne(run, good.first, within)) {
+      if (good !== null && run !== null && !this.#isTolerated(run, good.first, within)) {
         stretches.push(this.#stretchFrom(good, t0Ms, run.untilMs))
         good = null
       }
@@ -190,7 +189,7 @@ export class Service {
     }
     const last = run === null ? null : { ...run, end: within.until }
     if (good !== null) {
-      const isBroken = last !== null && !(isOver && this.#isBorne(last, good.first, within))
+      const isBroken = last !== null && !(isOver && this.#isTolerated(last, good.first, within))
       stretches.push(this.#stretchFrom(good, t0Ms, isBroken ? last.untilMs : null))
     }
     return { stretches, isShort }
@@ -201,17 +200,17 @@ export class Service {
     return { ok, failed: to - from - ok, slow: (this.#slow[to] ?? 0) - (this.#slow[from] ?? 0) }
   }
 
-  /** Whether all that is bad in the run is alone, and no more since the stretch began than the hypothesis allows, give or take chance. */
-  #isBorne({ first, end }: BadRun, since: number, within: Indices): boolean {
+  /** Whether every bad operation in the run is isolated, and the total since index `since` is within tolerance. */
+  #isTolerated({ first, end }: BadRun, since: number, within: Indices): boolean {
     const { ok, failed, slow } = this.#count(since, end)
     const { successRate } = this.thresholds
-    if (failed > bearable((1 - successRate) * (end - since)) || slow > bearable(0.01 * ok)) return false
+    if (failed > tolerance((1 - successRate) * (end - since)) || slow > tolerance(0.01 * ok)) return false
     for (let index = first; index < end; index += 1)
       if (this.isBad(index) && !this.#isAlone(index, within)) return false
     return true
   }
 
-  /** Whether no outage of more than a second can hide behind a bad operation. */
+  /** Whether a bad operation is isolated: the good operations around it rule out an outage longer than one second. */
   #isAlone(index: number, { from, until }: Indices): boolean {
     const atMs = this.#intended[index] ?? 0
     const kind = this.operations[index]?.kind
@@ -224,22 +223,26 @@ export class Service {
     while (before >= from && this.operations[before]?.kind !== kind) before -= 1
     let after = this.indexAt(atMs, true)
     while (after < until && this.operations[after]?.kind !== kind) after += 1
-    return before >= from && after < until && (this.#intended[after] ?? 0) - (this.#intended[before] ?? 0) <= hiddenMs
+    return (
+      before >= from &&
+      after < until &&
+      (this.#intended[after] ?? 0) - (this.#intended[before] ?? 0) <= maxUndetectedOutageMs
+    )
   }
 
-  /** Bad operations at its beginning are passed over. */
-  #stretchFrom(good: Window, t0Ms: number, brokenByMs: number | null): Stretch {
+  /** Skips bad operations at the start of the window. */
+  #stretchFrom(good: Window, t0Ms: number, brokenByMs: number | null): HealthyPeriod {
     let first = good.first
     while (this.isBad(first) && first + 1 < good.end) first += 1
     const fromMs = Math.max(good.startMs, first > good.first ? (this.#intended[first - 1] ?? 0) : good.startMs)
     const undisturbed = good.startMs === t0Ms && first === good.first
-    const shows = this.operations[first]
-    return { fromMs, byMs: shows?.startedMs ?? shows?.intendedMs ?? fromMs, undisturbed, brokenByMs }
+    const firstGood = this.operations[first]
+    return { fromMs, byMs: firstGood?.startedMs ?? firstGood?.intendedMs ?? fromMs, undisturbed, brokenByMs }
   }
 }
 
-/** From t0 to the return of service, which lies between the last operation without it and the start of the next one with it. */
-export function restoredTiming({ fromMs, byMs, undisturbed }: Stretch, t0Ms: number): Timing {
+/** Recovery time from t0, bounded by the last bad operation and the start of the next good one. */
+export function restoredTiming({ fromMs, byMs, undisturbed }: HealthyPeriod, t0Ms: number): Timing {
   const [lowMs, highMs] = [fromMs - t0Ms, byMs - t0Ms]
-  return undisturbed ? measured(0, 0, highMs) : measured((lowMs + highMs) / 2, lowMs, highMs)
+  return undisturbed ? measuredTiming(0, 0, highMs) : measuredTiming((lowMs + highMs) / 2, lowMs, highMs)
 }

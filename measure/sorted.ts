@@ -1,6 +1,6 @@
-// Where a time lies among sorted ones: by halving, as drills have half a million operations.
+// Binary search over sorted times. A drill can have half a million operations.
 
-/** The first index for which it holds; it must hold for all after it. */
+/** Returns the first index that satisfies a monotonic predicate, or `length` if none does. */
 function firstIndex(length: number, holds: (index: number) => boolean): number {
   let [low, high] = [0, length]
   while (low < high) {

@@ -1,4 +1,4 @@
-// Stretches of a drill's time.
+// Time intervals within a drill.
 import { sinceMs } from './history.ts'
 
 /** In ms since the drill's origin. */
@@ -11,7 +11,7 @@ export function spanSince(originNs: bigint, { fromNs, toNs }: Record<'fromNs' | 
   return { fromMs: sinceMs(originNs, fromNs), toMs: sinceMs(originNs, toNs) }
 }
 
-/** How long of the span at least one of the others lasted. @param spans in order of their beginnings */
+/** Length of the part of `within` that `spans` cover. @param spans sorted by start time */
 export function coveredMs(spans: readonly Span[], within: Span): number {
   let total = 0
   let doneMs = within.fromMs

@@ -3,13 +3,13 @@ import type { AckedWrite } from './history.ts'
 
 export interface SplitBrain {
   readonly count: number
-  /** From the first to the last of their acks. */
+  /** Time between the first and the last split-brain ack. */
   readonly ms: number
-  /** In order of their acks. */
+  /** Sorted by completion time. */
   readonly acks: readonly AckedWrite[]
 }
 
-/** A late ack of a write sent before the epoch's first ack is no split brain: that write is in the surviving history. */
+/** A write sent before the new epoch's first ack does not count, because its response may simply have been delayed. */
 function splitAcks(acks: readonly AckedWrite[]): readonly AckedWrite[] {
   const firstAckOf = new Map<number, number>()
   for (const ack of acks)

@@ -2,10 +2,10 @@
 import { ackedWrites, type ClientOperation } from './history.ts'
 
 /**
- * An allowed thing for reads of a standby, so it is reported and not judged.
- * @param operations without reads of lost writes
+ * Standbys are allowed to return stale data, so this count does not affect the verdict.
+ * @param operations must exclude reads of lost writes
  */
-export function staleReads(operations: readonly ClientOperation[]): number {
+export function countStaleReads(operations: readonly ClientOperation[]): number {
   const ackedAt = new Map(ackedWrites(operations).map((ack) => [ack.writeId, ack.doneMs]))
   return operations.filter(
     (each) =>

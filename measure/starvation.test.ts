@@ -1,7 +1,7 @@
 // A miss is excused only by enough run-queue delay, at the right time, in a process that the drill does not slow down itself.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { busyMachine } from '#report/words.ts'
+import { busyMachineWarning } from '#report/format.ts'
 import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
 import { measure } from './measure.ts'
 import type { DrillRecord } from './record/record.ts'
@@ -97,9 +97,9 @@ void test('a slow operation is explained only if the delay covers its excess lat
 void test('the journal and the warning report CPU wait, whatever the busy percentage', () => {
   const journal = measure(starved)
   assert.deepEqual(journal.machineLoad?.cpuWait, { host: 'gate.b', ms: 3000, ratio: 0.1 })
-  assert.equal(busyMachine(journal), null)
+  assert.equal(busyMachineWarning(journal), null)
   assert.match(
-    busyMachine(measure({ ...starved, samples: starvedSamples(0, 10_000) })) ?? '',
+    busyMachineWarning(measure({ ...starved, samples: starvedSamples(0, 10_000) })) ?? '',
     /gate\.b waited for a CPU 30 %/,
   )
   assert.equal(measure(goodRecord()).machineLoad?.cpuWait, null)

@@ -1,5 +1,5 @@
 // Decides whether measured run-queue delay can explain a miss. The rules are in docs/reference/measuring.md, "CPU starvation".
-import { regionNamed, servicesNamed } from '#protocol/fault-target.ts'
+import { regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import type { CpuWait } from '#protocol/journal.ts'
 import { patterns } from '#protocol/patterns/patterns.ts'
 import { formatMs } from '#runbook/objectives.ts'
@@ -10,7 +10,7 @@ import { firstAfter } from './sorted.ts'
 import { spanSince, type Span } from './span.ts'
 
 /** Advice for a machine that could not carry the load. */
-export const lessLoad = 'ask for less load (--set load.rate=N/s), or use a faster machine'
+export const reduceLoadHint = 'reduce the load (--set load.rate=N/s) or use a faster machine'
 /** An immediate error can follow from a health check that timed out shortly before it. */
 const failureLookbackMs = 1000
 
@@ -21,14 +21,14 @@ interface Interval extends Span {
 /** Spans in which the drill itself delays a host: the kernel also counts time lost to a CPU quota or to a low start-up priority. */
 function excludedSpans(record: DrillRecord, host: string): readonly Span[] {
   const [service = '', site] = host.split('.')
-  if (service in (patterns[record.runbook.topology.pattern].standby?.processors ?? {}))
+  if (service in (patterns[record.runbook.topology.pattern].standby?.cpus ?? {}))
     return [{ fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY }]
   const ends = new Map(faultEnds(record).map(({ fault, toMs }) => [fault, toMs]))
   return record.faults
     .filter(
       ({ target }) =>
-        regionNamed(target) === site ||
-        servicesNamed(target).some(({ name }) => name === host || name === `${service}.*`),
+        regionInTarget(target) === site ||
+        servicesInTarget(target).some(({ name }) => name === host || name === `${service}.*`),
     )
     .map((fault) => ({
       fromMs: sinceMs(record.originNs, fault.firstNs),
@@ -77,7 +77,7 @@ export class Starvation {
   excuse(span: Span, excessMs: number): string | null {
     const wait = this.longestWait(span)
     if (wait === null || wait.ms < excessMs) return null
-    return `but ${wait.host} waited ${formatMs(wait.ms)} for a CPU in that time: ${lessLoad}`
+    return `but ${wait.host} waited ${formatMs(wait.ms)} for a CPU in that time: ${reduceLoadHint}`
   }
 
   /** Whether delay can explain why an operation was slow, or why it failed. */
@@ -91,6 +91,6 @@ export class Starvation {
   excuseFailures(failures: readonly ClientOperation[], allowed: number): string | null {
     const explained = failures.filter((each) => this.explains(each)).length
     if (failures.length - explained > allowed) return null
-    return `but CPU starvation can explain ${explained} of them: ${lessLoad}`
+    return `but CPU starvation can explain ${explained} of them: ${reduceLoadHint}`
   }
 }

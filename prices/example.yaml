@@ -1,4 +1,4 @@
-# An example. Copy it, put in what you pay, and name your file with --prices (docs/explanation/cost.md).
+# Example price sheet. Copy it, enter your own prices and pass the file to --prices (docs/explanation/cost.md).
 # These are AWS's list prices for us-east-1, written down from memory on the date below. They were not checked against the vendor's pages.
 source: an example, AWS us-east-1 list prices, not checked against the vendor's pages
 date: 2026-12-25

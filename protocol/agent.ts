@@ -1,10 +1,10 @@
-// What the Postgres agent is asked (HTTP on ports.control, bearer token `control`) and what it tells of itself.
+// The HTTP API of the Postgres agent (on ports.control, with the bearer token `control`).
 import { z } from 'zod'
 import { history, lsn, position } from './epoch.ts'
 import { commitModes } from './topology.ts'
 import { regionName } from './sites.ts'
 
-/** What runs under the agent. `rewinding` covers pg_rewind and base backups: an incomplete node counts for nothing. */
+/** States of a Postgres node. `rewinding` covers pg_rewind and base backups, when the node counts towards no quorum. */
 export const nodeStates = ['stopped', 'starting', 'standby', 'promoting', 'primary', 'rewinding', 'crashed'] as const
 export type NodeState = (typeof nodeStates)[number]
 
@@ -12,23 +12,23 @@ export const agentStatus = z.object({
   region: regionName,
   incarnation: z.string(),
   state: z.enum(nodeStates),
-  /** The highest epoch promised; kept on disk before it is told. */
+  /** The highest epoch promised. It is persisted before it is reported. */
   promised: z.number().int().nonnegative(),
-  /** False while the incomplete marker is on disk: the promise has no weight. */
+  /** False during a rewind or base backup. The node's promise then does not count towards a majority. */
   consistent: z.boolean(),
-  /** Drawn when the disk was made: another one than before says that the earlier disk is lost, with all that it had promised. */
+  /** Random ID of the disk. A changed ID means that the previous disk, and the promises stored on it, were lost. */
   disk: z.string().min(1),
-  /** The disk may lack what an earlier one of this node had confirmed: the promise has no weight until the node is a copy of a primary. */
+  /** True if the disk may lack writes that a lost disk had confirmed. Promises count again after a copy from a primary. */
   empty: z.boolean(),
   /** Primary: its write position; standby: the end of what it replayed. Null while Postgres isn't up. */
   position: position.nullable(),
-  history: history,
+  history,
   /** The region whose WAL this standby streams; null if none or if the stream is down. */
   following: regionName.nullable(),
   streaming: z.boolean(),
   /** Primary: true once the epoch's first commit has its quorum. */
   epochCommitted: z.boolean(),
-  /** Primary: regions streaming from it, and how far each has flushed. */
+  /** Primary only: the regions that stream from it, and how far each has flushed. */
   followers: z.array(z.object({ region: regionName, flushLsn: lsn.nullable() })),
   /** Postgres answered the agent's own last probe in time. */
   responsive: z.boolean(),
@@ -36,17 +36,19 @@ export const agentStatus = z.object({
 })
 export type AgentStatus = z.infer<typeof agentStatus>
 
-/** Every order names the data set that it is for beside what it says; another one's agent refuses it (400). */
-export const anyOrder = z.looseObject({ dataSet: z.string() })
+/** Every command names its data set. The agent of a different data set rejects it with 400. */
+export const anyAgentCommand = z.looseObject({ dataSet: z.string() })
 
-/** The body of an order. */
-export function orderFor<Order extends object>(dataSet: string, order: Order): Order & { readonly dataSet: string } {
-  return { dataSet, ...order }
+export function agentCommandBody<Command extends object>(
+  dataSet: string,
+  command: Command,
+): Command & { readonly dataSet: string } {
+  return { dataSet, ...command }
 }
 
 /** POST /promise. 200 `promiseReply`; 409 `refusal` if the node has promised a higher epoch. Idempotent for the same epoch. */
 export const promiseRequest = z.strictObject({ epoch: z.number().int().positive() })
-/** `position: null`: the promise is kept, but the node could not read a position (Postgres is down): it has no weight yet; ask again. */
+/** `position` is null if Postgres is down. The promise is stored but does not count yet, so the caller should retry. */
 export const promiseReply = z.object({
   region: regionName,
   epoch: z.number(),
@@ -54,85 +56,87 @@ export const promiseReply = z.object({
   disk: z.string().min(1),
   empty: z.boolean(),
   position: position.nullable(),
-  history: history,
-  /** The highest epoch that this node itself ever began as primary; 0: none. */
+  history,
+  /** The highest epoch in which this node was promoted; 0 if it never was. */
   begun: z.number().int().nonnegative(),
   atNs: z.string(),
 })
 export type PromiseReply = z.infer<typeof promiseReply>
 
 /**
- * POST /original: when an epoch record was first looked for and none was there, this disk was there already. So nothing can have been
- * confirmed by an earlier one, and the node is not `empty`. 409 if the node has another disk by now. Idempotent.
+ * POST /original: declares that this disk existed before the first epoch. No earlier disk can have confirmed a write,
+ * so the node clears its `empty` flag. Returns 409 if the disk has since been replaced. Idempotent.
  */
-export const originalRequest = z.strictObject({ disk: z.string().min(1) })
-export const originalReply = z.object({ original: z.literal(true) })
-export type OriginalReply = z.infer<typeof originalReply>
+export const markOriginalRequest = z.strictObject({ disk: z.string().min(1) })
+export const markOriginalReply = z.object({ original: z.literal(true) })
+export type MarkOriginalReply = z.infer<typeof markOriginalReply>
 
 /**
- * POST /promote: only while the node's own promise is exactly `epoch`, and on the disk that promised. Sets the synchronous standbys (commit: quorum: ANY k of
- * all others), promotes, and returns when the epoch's first commit has its quorum (async: is committed locally). With two regions the epoch
- * begins with commits that only the node itself confirms, so the epoch record has to name it.
+ * POST /promote: accepted only if the node has promised exactly `epoch` and still has the same disk. Configures the
+ * synchronous standbys, promotes the node, and returns once the epoch's first commit has reached a quorum (or the local
+ * disk, with `commit: async`). With two regions the primary initially commits without its standby, so the epoch record
+ * must name it in `alone`.
  */
 export const promoteRequest = z.strictObject({
   epoch: z.number().int().positive(),
-  /** Of the promise that was weighed. */
+  /** The disk ID in the promise on which the controller based its choice. */
   disk: z.string().min(1),
   commit: z.enum(commitModes),
 })
 export const promoteReply = z.object({
   epoch: z.number(),
   startLsn: lsn,
-  history: history,
+  history,
   promotedNs: z.string(),
   committedNs: z.string(),
 })
 export type PromoteReply = z.infer<typeof promoteReply>
 
 /**
- * POST /confirm, to the primary of `epoch` in a world of two regions with `commit: quorum`. `alone`: its own disk confirms commits from now
- * on, for which the epoch record must name it. Otherwise the other node has to, and the answer comes once one commit was confirmed by it.
- * `turn` grows with each order in an epoch; 409 for one that is not above the last, or if the node is not that primary.
+ * POST /confirm: switches synchronous replication on the primary of `epoch` (two regions, `commit: quorum`). With
+ * `alone`, the primary commits without its standby, which the epoch record must permit. Otherwise the call returns once
+ * the standby has confirmed a commit. `turn` is a sequence number within the epoch. Returns 409 if `turn` is stale or
+ * the node is not that primary.
  */
 export const confirmRequest = z.strictObject({
   epoch: z.number().int().positive(),
   turn: z.number().int().positive(),
   alone: z.boolean(),
 })
-export type Confirm = z.infer<typeof confirmRequest>
+export type ConfirmRequest = z.infer<typeof confirmRequest>
 export const confirmReply = z.object({ confirmed: z.literal(true) })
 export type ConfirmReply = z.infer<typeof confirmReply>
 
 /**
- * POST /follow: refused (409) if the node's promise is above `epoch`, or if it has another disk than the order names; adopts the promise first. The node follows at once if its
- * history is a prefix of `history`; else it exports its divergent tail, rewinds (or takes a base backup) and then follows.
- * Answers 202 as soon as the way is decided.
+ * POST /follow: promises `epoch` and makes the node a standby of `primary`. If the node's history is not a prefix of
+ * `history`, it first exports its divergent WAL and rewinds or takes a base backup. Returns 202 as soon as it has chosen
+ * the method, and 409 if it has promised a higher epoch or has a different disk.
  */
 export const followRequest = z.strictObject({
   epoch: z.number().int().positive(),
   primary: regionName,
-  /** Of the node that is to follow: `epoch` was the newest one in a read of the record that began after this disk was seen. */
+  /** The follower's disk ID. The controller verified that `epoch` is the latest after it observed this ID. */
   disk: z.string().min(1),
   /** The primary's history, `epoch` included as the last entry. */
-  history: history,
+  history,
   /**
-   * Ahead of a planned switchover: `primary` is still a standby and `history` its present one, without `epoch`. The node adopts
-   * the epoch, streams from it in cascade, and its promise has no weight until the same order comes with the whole history.
+   * True when preparing a switchover: `primary` is still a standby, and `history` does not include `epoch` yet. The node
+   * uses cascading replication, and its promise does not count until the command is repeated with the full history.
    */
   ahead: z.boolean().optional(),
 })
-export type Follow = z.infer<typeof followRequest>
+export type FollowRequest = z.infer<typeof followRequest>
 export const followReply = z.object({ epoch: z.number(), way: z.enum(['already', 'attach', 'rewind', 'basebackup']) })
 export type FollowReply = z.infer<typeof followReply>
 
-/** POST /reach: answers as soon as the node has replayed up to `lsn`, at the latest after `withinMs`. */
-export const reachRequest = z.strictObject({ lsn, withinMs: z.number().int().positive().max(60_000) })
-export const reachReply = z.object({ reached: z.boolean() })
+/** POST /reach: returns when the node has replayed up to `lsn`, or after `withinMs`. */
+export const awaitLsnRequest = z.strictObject({ lsn, withinMs: z.number().int().positive().max(60_000) })
+export const awaitLsnReply = z.object({ reached: z.boolean() })
 
 /**
- * POST /timeline, from the agent of a node that was just promoted to those of the others: the history file of Postgres's new
- * timeline, which a follower in `epoch` would ask Postgres for a little later. Only saves time. 409 from a node that has not
- * promised exactly `epoch`, follows somebody else, or was told of another beginning of the epoch.
+ * POST /timeline: a newly promoted node pushes its timeline history file to the other agents, which saves them a round
+ * trip. Returns 409 if the receiver has not promised exactly `epoch`, follows another node, or knows a different start
+ * LSN for the epoch.
  */
 export const timelineNotice = z.strictObject({
   epoch: z.number().int().positive(),
@@ -141,21 +145,21 @@ export const timelineNotice = z.strictObject({
   text: z.string().min(1).max(65_536),
 })
 export type TimelineNotice = z.infer<typeof timelineNotice>
-/** `planted: false`: kept until the order to follow comes. */
+/** `planted` is false if the agent has deferred writing the file until it receives POST /follow. */
 export const timelineReply = z.object({ planted: z.boolean() })
 export type TimelineReply = z.infer<typeof timelineReply>
 
 /** Body of every 409. */
 export const refusal = z.object({ refused: z.literal(true), promised: z.number(), reason: z.string() })
 
-/** GET /exports: files with transactions that a rewind threw away. GET /exports/:name gives one. */
+/** Transactions that a rewind discarded. GET /exports lists the files; GET /exports/:name returns one. */
 export const exportedTail = z.object({
   name: z.string(),
   region: regionName,
   epoch: z.number(),
   fromLsn: lsn,
   toLsn: lsn,
-  /** False: Postgres had removed the beginning of that WAL, and what it held is not here. */
+  /** False if the export is incomplete because Postgres had already removed the oldest WAL. */
   whole: z.boolean().default(true),
   transactions: z.number(),
   orders: z.array(z.record(z.string(), z.unknown())),

@@ -1,6 +1,6 @@
-// What the bus's processes tell: how far a bridge has copied, and what a region's consumer has done.
+// The event bus: topic layout, and the status reports of bridges and consumers.
 import { z } from 'zod'
-import { memoryRoom } from './room.ts'
+import { redisMemoryUsage } from './capacity.ts'
 import { regionName } from './sites.ts'
 
 /**
@@ -23,19 +23,19 @@ export function partitionOf(orderId: string): number {
 /** Compacted topic in the region's own Kafka where its bridge keeps `bridgeCheckpoint`s; key: the source region. */
 export const bridgePositionsTopic = 'bridge-positions'
 
-/** Headers that a bridge adds to a copied record: whatever carries them was not born in the Kafka that it lies in. */
+/** Headers that a bridge adds to a copied record. They mark the record as originating in another region. */
 export const bridgeHeaders = { topicId: 'source-topic-id', offset: 'source-offset' } as const
 
 /** How far a bridge has copied one source region's topic. */
 export const bridgeSource = z.object({
   source: regionName,
-  /** Kafka's id of the source's topic: offsets of another id mean nothing. */
+  /** Kafka's ID of the source topic. The offsets are valid only for this ID. */
   topicId: z.string(),
-  /** By partition: every record below this offset is in the bridge's own Kafka, or wasn't to be copied. */
+  /** Per partition: every record below this offset has been copied or deliberately skipped. */
   offsets: z.array(z.number().int().nonnegative()),
   /**
-   * Ends of the source's log when the bridge's own Kafka was found new: what lies below them is history, which that Kafka may lack.
-   * Null once it has been read.
+   * The source's end offsets at the time when the bridge found its local Kafka empty. Records below them must be
+   * backfilled. Null once the backfill has finished.
    */
   historyTo: z.array(z.number().int().nonnegative()).nullable(),
 })
@@ -47,7 +47,7 @@ export const bridgeCheckpoint = bridgeSource.extend({
 })
 export type BridgeCheckpoint = z.infer<typeof bridgeCheckpoint>
 
-/** GET /positions of a bridge. A source that was never read is absent. `refused`: records of deposed epochs since the start. */
+/** GET /positions on a bridge. Omits sources that were never read. `refused` counts records with a stale epoch. */
 export const positionsReply = z.object({
   region: regionName,
   epoch: z.number(),
@@ -58,23 +58,23 @@ export const positionsReply = z.object({
 export type PositionsReply = z.infer<typeof positionsReply>
 
 /**
- * GET /bus of an app: what its region's consumer has done, from counters that Redis keeps with the effect itself (null if Redis
- * does not answer), and how the relay stands.
+ * GET /bus: the status of a region's consumer and relay. The consumer's counters are stored in Redis, atomically with
+ * the projection, so `projection` is null if Redis is unreachable.
  */
 export const busReply = z.object({
   region: regionName,
   projection: z
     .object({
-      /** Records seen. A rebuilt projection counts again. */
+      /** Records received, including repeats when the projection is rebuilt. */
       delivered: z.number(),
-      /** Of these: dropped, since their event had been applied before. */
+      /** Records dropped because their event had already been applied. */
       duplicates: z.number(),
-      /** Of these: refused, since the region's own relay wrote them under a deposed epoch. */
+      /** Records rejected because the local relay wrote them in a stale epoch. */
       refused: z.number(),
       applied: z.number(),
       /** Distinct event ids applied. `applied` above it means that an event was applied twice. */
       distinct: z.number(),
-      memory: memoryRoom,
+      memory: redisMemoryUsage,
     })
     .nullable(),
   relay: z.object({
@@ -82,7 +82,7 @@ export const busReply = z.object({
     sent: z.number(),
     /** Sent, and not yet known to be in every region. */
     unconfirmed: z.number(),
-    /** How long ago the oldest of these was sent, ms; 0: there is none. Null: nothing is relayed here. */
+    /** Age of the oldest unconfirmed event; 0 if there is none, null if the relay is inactive. */
     behindMs: z.number().nullable(),
     done: z.number(),
   }),

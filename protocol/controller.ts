@@ -1,10 +1,10 @@
-// What an operator or the harness asks of a controller (HTTP on ports.control, bearer token `control`).
+// The controller's HTTP API for operators and the harness (on ports.control, with the bearer token `control`).
 import { z } from 'zod'
 import { agentStatus } from './agent.ts'
 import { epochRecord } from './epoch.ts'
 import { regionName } from './sites.ts'
 
-/** GET /status. `epoch` is null before the first one, `etcd.reachable` false when it can't be read now. */
+/** GET /status. `epoch` is null until the first epoch has been claimed. */
 export const controllerStatus = z.object({
   region: regionName,
   incarnation: z.string(),
@@ -16,25 +16,25 @@ export const controllerStatus = z.object({
   agents: z.array(
     z.object({ region: regionName, receivedMsAgo: z.number().nullable(), status: agentStatus.nullable() }),
   ),
-  /** The move under way, if any: `failover`, `switchover`. */
+  /** The operation in progress (`failover` or `switchover`); null if idle. */
   busy: z.string().nullable(),
 })
 export type ControllerStatus = z.infer<typeof controllerStatus>
 
-/** POST /switchover: planned, no loss, refused (409) unless the target streams and is caught up. 200 when steered. */
+/** POST /switchover: moves the primary without data loss. Returns 409 unless the target is a caught-up standby. */
 export const switchoverRequest = z.strictObject({ dataSet: z.string(), to: regionName })
 /** POST /failback: a switchover to the home region. */
 export const failbackRequest = z.strictObject({ dataSet: z.string() })
 /**
- * POST /failover: now, by an operator's word. `acceptDataLoss` opens the gate in commit: async, and goes on where disks are lost; it is
- * refused in commit: quorum while none is.
+ * POST /failover: forces a failover. `acceptDataLoss` overrides the data loss limit of `commit: async` and allows a
+ * failover after disk loss. With `commit: quorum` the option is rejected unless a disk was lost.
  */
 export const failoverRequest = z.strictObject({
   dataSet: z.string(),
   to: regionName.optional(),
   acceptDataLoss: z.boolean().default(false),
 })
-/** Answer of all three. 409 carries `done: false` and the reason. */
+/** Response to a switchover, failback or failover. A 409 response has `done: false` and a reason. */
 export const moveReply = z.object({
   done: z.boolean(),
   epoch: z.number(),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { dataSetsOf, mostFurtherDataSets, type Ports, portsOf, topicPrefixOf } from './data-set.ts'
+import { dataSetsOf, maxAdditionalDataSets, type Ports, portsOf, topicPrefixOf } from './data-set.ts'
 
 const shared: readonly (keyof Ports)[] = [
   'redis',
@@ -17,17 +17,17 @@ const shared: readonly (keyof Ports)[] = [
   'readiness',
 ]
 
-void test('each data set listens at ports that no other one has, but for what serves all of them', () => {
-  const all = Array.from({ length: mostFurtherDataSets + 1 }, (_, place) => portsOf({ place }))
+void test('each data set has unique ports, except for shared services', () => {
+  const all = Array.from({ length: maxAdditionalDataSets + 1 }, (_, place) => portsOf({ place }))
   const own = all.flatMap((ports) => Object.entries(ports).filter(([name]) => !shared.includes(name as keyof Ports)))
-  // A control listener is on the same hosts as all else of a data set.
+  // Ports must be unique across services too, because several listeners share a host.
   assert.equal(new Set(own.map(([, port]) => port)).size, own.length - all.length, 'app and glb are on other hosts')
   for (const name of shared) assert.equal(new Set(all.map((ports) => ports[name])).size, 1, name)
   const used = new Set(shared.map((name) => all[0]?.[name]))
   assert.ok(own.every(([, port]) => !used.has(port)))
 })
 
-void test('orders is the first one and at home; the others keep their order, and have topics of their own', () => {
+void test('orders comes first; additional data sets keep their order and have a topic prefix', () => {
   const sets = dataSetsOf({ regions: [a, b, c], home: a, 'more-data-sets': { stock: b, users: c } })
   assert.deepEqual(
     sets.map(({ name, home }) => `${name} ${home}`),

@@ -1,74 +1,73 @@
-// A data set is what has one primary at a time. All data sets of a world live on the same hosts, and each has ports of its own there
-// (docs/decisions/009).
+// A data set is the unit of failover: it has one primary at a time. All data sets of a world share the same hosts and
+// use different ports (docs/decisions/009).
 import { z } from 'zod'
 import type { Placement } from './placement.ts'
-import { ports, type Region, siteWord } from './sites.ts'
+import { ports, type Region, siteNamePattern } from './sites.ts'
 
 export type DataSet = Readonly<{
   name: string
-  /** The region that is its primary when all is well. */
+  /** The primary region in normal operation. */
   home: Region
-  /** The regions that hold it, home among them, in the order of the world's. */
+  /** The regions that store it, including `home`, in topology order. */
   replicas: readonly Region[]
-  /** Among those of its world, from 0. */
+  /** Zero-based index among the world's data sets. */
   place: number
 }>
 
 /** The data set that every world has. */
 export const firstDataSet = 'orders'
 
-/** Folders of a drill, a name in DNS, and one of JavaScript's. */
-const taken: readonly string[] = ['constructor', 'dns', 'exports', 'logs']
+/** These names would collide with a JavaScript property, a DNS name or a drill's subfolders. */
+const reservedNames: readonly string[] = ['constructor', 'dns', 'exports', 'logs']
 
 export const dataSetName = z
   .string()
-  .regex(new RegExp(`^${siteWord}$`), 'expected a name of 1 to 12 lower-case letters and digits, a letter first')
-  .refine((name) => !taken.includes(name), `expected another name than ${taken.join(', ')}: these mean something else`)
-  .refine(
-    (name) => name !== firstDataSet,
-    `expected another name than ${firstDataSet}: that data set is always there, at home`,
+  .regex(
+    new RegExp(`^${siteNamePattern}$`),
+    'expected a name of 1 to 12 lower-case letters and digits, starting with a letter',
   )
-export const mostFurtherDataSets = 3
+  .refine((name) => !reservedNames.includes(name), `expected a name that is not reserved (${reservedNames.join(', ')})`)
+  .refine((name) => name !== firstDataSet, `expected a name other than ${firstDataSet}, which is the built-in data set`)
+export const maxAdditionalDataSets = 3
 
-/** What a topology says of its data sets. */
-export interface StatedDataSets {
+/** The topology settings that define the data sets. */
+export interface DataSetSettings {
   readonly regions: readonly Region[]
   readonly home: Region
-  /** Each with its home, in their order. */
+  /** The home region of each additional data set, by name. */
   readonly 'more-data-sets': Readonly<Record<string, Region>>
-  /** Of those that are not in every region. */
+  /** The regions of each data set that is not replicated everywhere. */
   readonly replicas?: Placement | undefined
 }
 
-/** The one that every world has, in every region. */
-export function firstOf({ home, regions }: Pick<StatedDataSets, 'home' | 'regions'>): DataSet {
+/** The built-in data set, which is replicated to every region. */
+export function builtInDataSet({ home, regions }: Pick<DataSetSettings, 'home' | 'regions'>): DataSet {
   return { name: firstDataSet, home, replicas: regions, place: 0 }
 }
 
-export function dataSetsOf(stated: StatedDataSets): readonly DataSet[] {
-  const others = Object.entries(stated['more-data-sets']).map(([name, home], index) => {
-    const replicas = stated.regions.filter((region) => stated.replicas?.[name]?.includes(region) ?? true)
+export function dataSetsOf(settings: DataSetSettings): readonly DataSet[] {
+  const others = Object.entries(settings['more-data-sets']).map(([name, home], index) => {
+    const replicas = settings.regions.filter((region) => settings.replicas?.[name]?.includes(region) ?? true)
     return { name, home, replicas, place: index + 1 }
   })
-  return [firstOf(stated), ...others]
+  return [builtInDataSet(settings), ...others]
 }
 
-export function homesOf(stated: StatedDataSets): readonly Region[] {
-  return dataSetsOf(stated).map(({ home }) => home)
+export function homesOf(settings: DataSetSettings): readonly Region[] {
+  return dataSetsOf(settings).map(({ home }) => home)
 }
 
-/** Those that a region holds. */
-export function heldIn(dataSets: readonly DataSet[], region: Region): readonly DataSet[] {
+export function dataSetsInRegion(dataSets: readonly DataSet[], region: Region): readonly DataSet[] {
   return dataSets.filter(({ replicas }) => replicas.includes(region))
 }
 
 export type Ports = Readonly<Record<keyof typeof ports, number>>
 
-const portsApart = 100
+const portStride = 100
 
-/** Where the processes of a data set listen. Those that serve all of them (etcd, Redis, Kafka, DNS, heartbeats, the gateway) have one place. */
+/** The ports of a data set. Shared services (etcd, Redis, Kafka, DNS, heartbeats, the gateway) have fixed ports. */
 export function portsOf({ place }: Pick<DataSet, 'place'>): Ports {
-  const shift = portsApart * place
+  const shift = portStride * place
   return {
     ...ports,
     app: ports.app + shift,
@@ -78,7 +77,7 @@ export function portsOf({ place }: Pick<DataSet, 'place'>): Ports {
   }
 }
 
-/** What the names of its topics begin with, in every region's Kafka. */
+/** The prefix of the data set's Kafka topic names. */
 export function topicPrefixOf({ name, place }: DataSet): string {
   return place === 0 ? '' : `${name}-`
 }

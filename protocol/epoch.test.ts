@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { compareLsns, lsnFromBigInt } from './epoch.ts'
 
-test('LSNs compare as their numbers do, whatever the lengths of their halves', () => {
+test('LSNs compare numerically, regardless of their number of digits', () => {
   const half = fc.oneof(fc.bigInt(0n, 0x1fn), fc.bigInt(0n, 0xffffffffn))
   const position = fc.tuple(half, half).map(([high, low]) => (high << 32n) + low)
   const agrees = (left: bigint, right: bigint): void =>

@@ -1,22 +1,22 @@
-// Epochs, positions and histories: what fencing and promotion are decided by.
+// Epochs, WAL positions and epoch histories: the inputs to fencing and promotion decisions.
 import { z } from 'zod'
 import { regionName } from './sites.ts'
 
 /** Postgres log sequence number as text, `16/B374D848`. */
 export const lsn = z.string().regex(/^[0-9A-F]{1,8}\/[0-9A-F]{1,8}$/)
 
-/** Bytes from the text form of an LSN. */
+/** Converts an LSN to a byte offset in the WAL. */
 export function lsnToBigInt(text: string): bigint {
   const slash = text.indexOf('/')
   return (BigInt(`0x${text.slice(0, slash)}`) << 32n) + BigInt(`0x${text.slice(slash + 1)}`)
 }
 
-/** Negative, zero or positive. */
+/** Comparator for sorting LSNs in ascending order. */
 export function compareLsns(left: string, right: string): number {
   if (left === right) return 0
   const leftAt = left.indexOf('/')
   const rightAt = right.indexOf('/')
-  // Digits in the same places compare as text does.
+  // With equal digit counts, string order is numeric order.
   if (leftAt === rightAt && left.length === right.length) return left < right ? -1 : 1
   return (
     Number.parseInt(left.slice(0, leftAt), 16) - Number.parseInt(right.slice(0, rightAt), 16) ||
@@ -40,7 +40,7 @@ export type Position = z.infer<typeof position>
 /** The value of etcd key `/firedrill/<dataSet>/epoch`. Changed by compare-and-swap on its mod revision only. */
 export const epochRecord = z.object({
   epoch: z.number().int().positive(),
-  /** Region and incarnation of the controller that took the epoch. Nobody else may act under it. */
+  /** Region and incarnation of the controller that claimed the epoch. No other controller may act in it. */
   owner: regionName,
   incarnation: z.string(),
   /** `claimed`: promises are being gathered; `active`: `primary` has its first quorum-acked commit. */
@@ -49,10 +49,10 @@ export const epochRecord = z.object({
   /** The primary of the last active epoch before this one: the one to be fenced while this epoch is `claimed`. */
   previous: regionName.nullable(),
   /** History of the primary, own epoch included, once `active`. */
-  history: history,
+  history,
   /**
-   * Of two regions with `commit: quorum`: the node that may hold acked writes that the other one lacks, so nobody is promoted without its
-   * promise; null: both hold them all. Elsewhere null.
+   * With two regions and `commit: quorum`: the node that may have acknowledged writes that the other lacks. Any promotion
+   * requires its promise. Null if both nodes have all writes, and in other topologies.
    */
   alone: regionName.nullable().default(null),
 })

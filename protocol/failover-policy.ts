@@ -1,4 +1,4 @@
-// `failover-region` of a topology: which region takes over, of those that have the most WAL.
+// The `failover-region` setting, which chooses the new primary among the regions that have the most WAL.
 import { z } from 'zod'
 import type { DataSet } from './data-set.ts'
 import { baseDelayMs, type Layout } from './layout.ts'
@@ -12,17 +12,17 @@ export const failoverPolicy = z.union(
     z.enum(policyNames),
     z
       .array(regionName)
-      .min(1, 'expected one region at least')
+      .min(1, 'expected at least one region')
       .refine((regions) => new Set(regions).size === regions.length, 'expected each region once'),
   ],
   { error: `expected ${policyNames.join(', ')}, or a list of regions` },
 )
 export type FailoverPolicy = z.infer<typeof failoverPolicy>
 
-/** A policy, worked out for one data set. */
+/** The failover candidates of one data set, ranked by a policy. */
 export interface Successors {
   readonly by: (typeof policyNames)[number] | 'a list'
-  /** All its replicas, the first choice first. Equal ones are in the order of the world's regions. */
+  /** All replicas, most preferred first. Ties are broken by topology order. */
   readonly order: readonly Region[]
 }
 

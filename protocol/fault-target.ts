@@ -1,9 +1,9 @@
-// What a fault strikes. Runbooks, the ledger and journals keep it as a text; this is the one place that takes the text apart.
-import { siteWord } from './sites.ts'
+// The parser for fault targets, which runbooks, the ledger and journals store as strings.
+import { siteNamePattern } from './sites.ts'
 
-/** Names are well-formed. Whether a world has them is asked in chaos/proof/targets.ts. */
+/** A syntactically valid target. chaos/proof/targets.ts checks that the names exist in a world. */
 export type FaultTarget =
-  /** `region a`; `bridge b`: the others reach only b. */
+  /** `region a`, or `bridge b` (all other regions can reach only b). */
   | { readonly form: 'region' | 'bridge'; readonly region: string }
   /** `controller.*, etcd.a` */
   | { readonly form: 'services'; readonly services: readonly NamedService[] }
@@ -13,23 +13,23 @@ export type FaultTarget =
   | { readonly form: 'groups'; readonly groups: readonly (readonly string[])[] }
   /** `all` */
   | { readonly form: 'all-links' }
-  /** `fence device`, `provisioner`, or a target of a later version. */
+  /** For example `fence device` or `provisioner`. */
   | { readonly form: 'other' }
 
 export interface NamedService {
-  /** As it was written. */
+  /** The original text, such as `etcd.a`. */
   readonly name: string
   readonly service: string
-  /** `*`: each that has it. Null: the WAN, which is in none. */
+  /** `*` means every site that runs the service. Null for the WAN, which belongs to no site. */
   readonly site: string | null
 }
 
-const sites = `${siteWord}(,${siteWord})*`
+const sites = `${siteNamePattern}(,${siteNamePattern})*`
 
-/** The grammar, as sources of regular expressions: the JSON schema of runbooks has them too. */
+/** The grammar as regular expression sources, which the runbook JSON Schema also uses. */
 export const targetPatterns = {
-  region: `region ${siteWord}`,
-  bridge: `bridge ${siteWord}`,
+  region: `region ${siteNamePattern}`,
+  bridge: `bridge ${siteNamePattern}`,
   'one-way': `${sites} -> ${sites}`,
   'both-ways': `${sites} <-> ${sites}`,
   groups: `${sites}(\\|${sites})+`,
@@ -37,20 +37,20 @@ export const targetPatterns = {
 } as const
 
 const listOf = (one: string): string => `${one}(, ?${one})*`
-const inSite = (service: string): string => `(${service})\\.(${siteWord}|\\*)`
+const inSite = (service: string): string => `(${service})\\.(${siteNamePattern}|\\*)`
 
-/** Of a list of these services. */
+/** A pattern that matches a comma-separated list of these services, each with a site. */
 export const servicesPattern = (services: readonly string[]): string => listOf(inSite(services.join('|')))
 
-/** Matches a whole text of one of these patterns. */
+/** Builds a regular expression that matches an entire string against any of the patterns. */
 export const anyOf = (...patterns: readonly string[]): RegExp => new RegExp(`^(${patterns.join('|')})$`)
 
 const forms = Object.entries({ ...targetPatterns, services: listOf(`(${inSite('[a-z][a-z0-9-]*')}|wan)`) }).map(
   ([form, pattern]) => ({ form: form as FaultTarget['form'], grammar: anyOf(pattern) }),
 )
 
-/** Never throws: what it does not understand is `other`. */
-export function readTarget(text: string): FaultTarget {
+/** Never throws. An unrecognized target has the form `other`. */
+export function parseFaultTarget(text: string): FaultTarget {
   const form = forms.find(({ grammar }) => grammar.test(text))?.form ?? 'other'
   const [first = '', second = '', third = ''] = text.split(' ')
   if (form === 'region' || form === 'bridge') return { form, region: second }
@@ -64,20 +64,20 @@ export function readTarget(text: string): FaultTarget {
   return { form, services }
 }
 
-/** None, if it is a target of another form. */
-export function servicesNamed(text: string): readonly NamedService[] {
-  const target = readTarget(text)
+/** Returns an empty list if the target is not a list of services. */
+export function servicesInTarget(text: string): readonly NamedService[] {
+  const target = parseFaultTarget(text)
   return target.form === 'services' ? target.services : []
 }
 
-/** Of `region a`; null for every other form. */
-export function regionNamed(text: string): string | null {
-  const target = readTarget(text)
+/** Returns `a` for `region a`, and null for every other form. */
+export function regionInTarget(text: string): string | null {
+  const target = parseFaultTarget(text)
   return target.form === 'region' ? target.region : null
 }
 
-/** The sites at the ends of links, or in groups, as often as they are named. */
-export function endsOf(target: FaultTarget): readonly string[] {
+/** The sites named in a link or group target, including duplicates. */
+export function linkEndpointsOf(target: FaultTarget): readonly string[] {
   if (target.form === 'groups') return target.groups.flat()
   return 'from' in target ? [...target.from, ...target.to] : []
 }

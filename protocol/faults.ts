@@ -1,52 +1,59 @@
-// The faults that can be injected, as runbooks and `chaos inject` state them. What each does is in chaos/faults/, one file per kind.
+// Fault specifications for runbooks and `chaos inject`. The implementations are in chaos/faults/, one file per kind.
 import { z } from 'zod'
 import { dnsFailureModes } from './dns.ts'
-import { anyOf, servicesNamed, servicesPattern, targetPatterns as patterns } from './fault-target.ts'
-import { faultsNotOffered } from './not-offered.ts'
-import { areaHosts, linkClasses, regionHosts, regionWords } from './sites.ts'
-import { longestFaultId, someText } from './names.ts'
+import { anyOf, servicesInTarget, servicesPattern, targetPatterns as patterns } from './fault-target.ts'
+import { unsupportedFaults } from './unsupported-faults.ts'
+import { areaHosts, linkClasses, regionHosts, regionNameRule } from './sites.ts'
+import { maxFaultIdLength, nonEmptyText } from './names.ts'
 import {
   bandwidthBps,
   delayMs,
   durationWithin,
   faultTimeText,
   memoryLimitText,
-  share,
+  fraction,
   skewText,
-  turnMs,
+  flapPhaseMs,
 } from './values.ts'
 
 /** A flapping link's time in one state. */
-const turn = durationWithin(turnMs)
-/** All services of all sites, one by one, take less; links are each with each other. */
-const longestTarget = 1500
+const flapPhase = durationWithin(flapPhaseMs)
+/** Enough to list every service of every site. The limit matters because links grow quadratically with sites. */
+const maxTargetLength = 1500
 
-const regionTarget = z.string().regex(anyOf(patterns.region), `expected "region X" with X ${regionWords}`)
+const regionTarget = z
+  .string()
+  .regex(anyOf(patterns.region), `expected "region X" where X is ${regionNameRule}`)
+  .meta({ description: 'A region, such as `region a`.' })
 
-const provisionerTarget = z.literal('provisioner', { error: 'expected "provisioner": there is one' })
+const provisionerTarget = z
+  .literal('provisioner', { error: 'expected "provisioner"' })
+  .meta({ description: 'Always `provisioner`.' })
 
-const tableTarget = z.literal('table orders', { error: 'expected "table orders"' })
+const tableTarget = z
+  .literal('table orders', { error: 'expected "table orders"' })
+  .meta({ description: 'Always `table orders`.' })
 
-/** These make the load and measure it: what a fault does to them would be told as the service's doing. */
+/** Load generators cannot be targeted, because their failures would be measured as failures of the service. */
 const harnessServices: readonly string[] = ['client'] satisfies readonly (keyof typeof areaHosts)[]
 const namesHarness = (target: string): boolean =>
-  servicesNamed(target).some(({ service }) => harnessServices.includes(service))
+  servicesInTarget(target).some(({ service }) => harnessServices.includes(service))
 
-/** Services of some kinds in some sites: `controller.a`, `controller.*`, `controller.*, etcd.*`. */
+/** Schema for a list of services, such as `controller.a`, `controller.*` or `controller.*, etcd.*`. */
 function servicesTarget(services: readonly string[], example: string): z.ZodString {
-  const expected = `expected services such as ${example}, of ${services.join(', ')}`
-  const why = `; ${harnessServices.join(', ')} measures, so what befell it would be told as the service's doing: strike its links (partition, link-degrade), resolver or glb`
+  const expected = `expected services such as ${example} (allowed: ${services.join(', ')})`
+  const why = `; ${harnessServices.join(', ')} takes the measurements, so target its links (partition, link-degrade), resolver or glb instead`
   return z
     .string()
-    .max(longestTarget, `expected a target of at most ${longestTarget} letters`)
+    .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
     .regex(anyOf(servicesPattern(services)), {
       error: ({ input }) => (namesHarness(String(input)) ? `${expected}${why}` : expected),
     })
+    .meta({ description: `Comma-separated services, such as ${example.replaceAll('"', '`')}.` })
 }
 
-/** Whether a target names two members of etcd, or all of them. */
-function namesMembers(target: string): boolean {
-  const named = new Set(servicesNamed(target).flatMap(({ service, site }) => (service === 'etcd' ? [site] : [])))
+function targetsSeveralEtcdMembers(target: string): boolean {
+  const named = new Set(servicesInTarget(target).flatMap(({ service, site }) => (service === 'etcd' ? [site] : [])))
   return named.has('*') || named.size > 1
 }
 
@@ -57,19 +64,24 @@ const anyServices = servicesTarget(
 
 const linkTarget = z
   .string()
-  .max(longestTarget, `expected a target of at most ${longestTarget} letters`)
+  .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
   .regex(
     anyOf(patterns['all-links'], patterns['one-way'], patterns['both-ways']),
     'expected "all", "a -> b,c" or "a <-> b"',
   )
+  .meta({ description: 'The links: `all`, `a -> b,c` (one direction) or `a <-> b` (both directions).' })
 
 const cutTarget = z
   .string()
-  .max(longestTarget, `expected a target of at most ${longestTarget} letters`)
+  .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
   .regex(
     anyOf(patterns.region, patterns['one-way'], patterns.groups, patterns.bridge),
     'expected "region a" (from all others), "a -> b,c" (one way), "a,na|b,c" (groups) or "bridge b" (the others reach only b)',
   )
+  .meta({
+    description:
+      'The links to cut, such as `region a` (isolates a), `a -> b,c` (one direction), `a,na|b,c` (between groups) or `bridge b` (the other regions reach only b).',
+  })
 
 const bitsPerSecond = z
   .string({ error: 'expected a bandwidth such as 500kbit or 10Mbit' })
@@ -81,33 +93,27 @@ const bitsPerSecond = z
   .pipe(bandwidthBps)
 
 /**
- * Postgres sends up to 128 KiB of WAL as one message, which must be through before a walreceiver gives its connection up (5 s), some
- * of it twice: what is narrower breaks the connection again and again, and nothing comes through at all.
+ * Postgres sends up to 128 KiB of WAL in one message, which must arrive, with retransmissions, before the walreceiver
+ * times out (5 s). At a lower bandwidth the connection keeps breaking and replication makes no progress.
  */
-const narrowestLagBps = 384e3
-const narrowestLagText =
-  'expected at least 384kbit: on less no replication connection holds, which makes it a partition'
+const minReplicationBps = 384e3
+const minReplicationMessage =
+  'expected at least 384kbit (replication stops at a lower bandwidth; use a partition for that)'
 
-const anyFault = {
-  /** Names the fault inside the runbook; `heal` refers to it. */
+const commonFields = {
   id: z
     .string()
     .regex(/^[a-z][a-z0-9-]*$/, 'expected a name of lower-case letters, digits and dashes')
-    .max(longestFaultId, `expected a name of at most ${longestFaultId} letters`)
-    .meta({ description: 'Names the fault inside the runbook; heal refers to it.' }),
-  /**
-   * Its planned end: then it is healed, whatever became of the drill. Without it, it lasts until the drill heals it, and no longer
-   * than a minute beyond a drill that is gone.
-   */
+    .max(maxFaultIdLength, `expected a name of at most ${maxFaultIdLength} characters`)
+    .meta({ description: 'A unique name for the fault, used by `heal` steps.' }),
   for: faultTimeText.optional().meta({
     description:
-      'Its planned end: then it is healed, whatever became of the drill. Absent: it lasts until it is healed; the drill renews it while it lives.',
+      'How long the fault lasts, even if the drill crashes. By default it lasts until the drill heals it, or up to a minute after a crash.',
   }),
-  /** A condition of the drill, not the fault that t0 is taken from. */
   background: z
     .boolean()
     .default(false)
-    .meta({ description: 'A condition of the drill, not the fault that the RTO is counted from.' }),
+    .meta({ description: 'Treat the fault as a background condition: RTO is not measured from it.' }),
 }
 
 export const faultKinds = [
@@ -140,212 +146,203 @@ export const faultKinds = [
 ] as const
 export type FaultKind = (typeof faultKinds)[number]
 
-/** What kinds were called before. Runbooks, past drills and the ledgers of older worlds may still say so. */
-const formerKinds: Readonly<Record<string, FaultKind>> = {
-  freeze: 'region-freeze',
-  pause: 'container-pause',
-  'process-kill': 'container-kill',
-}
-
-/** The name that a kind has now. */
-export function presentKind(kind: string): string {
-  return Object.hasOwn(formerKinds, kind) ? String(formerKinds[kind]) : kind
-}
-
-/** A kind that had another name before. */
-function renamed<const Kind extends FaultKind>(kind: Kind) {
-  const names = [kind, ...Object.keys(formerKinds).filter((each) => formerKinds[each] === kind)] as Kind[]
-  return z.literal(names).transform(() => kind)
-}
-
-/** What is said of a kind that is none. */
-export function whatKind(found: unknown): string {
+export function describeUnknownFaultKind(found: unknown): string {
   const reason =
-    typeof found === 'string' && Object.hasOwn(faultsNotOffered, found) ? faultsNotOffered[found] : undefined
-  const expected = `expected a kind of ${faultKinds.join(', ')}`
-  return reason === undefined ? expected : `${expected}; ${String(found)} is not offered: ${reason}`
+    typeof found === 'string' && Object.hasOwn(unsupportedFaults, found) ? unsupportedFaults[found] : undefined
+  return reason === undefined
+    ? 'expected a fault kind listed by "./firedrill list faults"'
+    : `expected a supported fault kind (${String(found)} is not supported: ${reason})`
 }
 
 export const faultSpec = z.discriminatedUnion(
   'kind',
   [
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('power-loss'),
       target: regionTarget,
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('partition'),
       target: cutTarget,
       clients: z.enum(['cut', 'stay']).optional().meta({
         description:
-          'With "region X" only. stay: client areas still reach the region, it is cut from the other regions only. Absent: cut.',
+          'Whether client areas also lose access to the region (`cut`, the default) or stay connected (`stay`). Applies only to a `region X` target.',
       }),
-      class: z.enum(linkClasses).optional().meta({ description: 'Only traffic of this class of hosts.' }),
+      class: z.enum(linkClasses).optional().meta({ description: 'Affect only this class of traffic.' }),
       flap: z
         .strictObject({
-          down: turn.meta({ description: 'How long they are down.' }),
-          up: turn.meta({ description: 'How long they are up.' }),
+          down: flapPhase.meta({ description: 'How long the links are down in each cycle.' }),
+          up: flapPhase.meta({ description: 'How long the links are up in each cycle.' }),
         })
         .optional()
-        .meta({ description: 'The links go down and up in turns, down first.' }),
+        .meta({ description: 'Take the links down and up repeatedly, starting with down.' }),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('link-degrade'),
       target: linkTarget,
-      class: z.enum(linkClasses).optional().meta({ description: 'Only traffic of this class of hosts.' }),
-      delay: durationWithin(delayMs).optional().meta({ description: 'One way, in place of what the link takes else.' }),
-      jitter: share.optional().meta({ description: 'As a share of the delay, 0 to 1.' }),
-      loss: share.optional().meta({ description: 'The share of packets that vanish, 0 to 1.' }),
-      reorder: share.optional().meta({ description: 'The share of packets that overtake others, 0 to 1.' }),
-      bandwidth: bitsPerSecond.optional().meta({ description: 'Such as 500kbit or 10Mbit.' }),
+      class: z.enum(linkClasses).optional().meta({ description: 'Affect only this class of traffic.' }),
+      delay: durationWithin(delayMs)
+        .optional()
+        .meta({ description: 'One-way delay, which replaces the normal delay of the link.' }),
+      jitter: fraction.optional().meta({ description: 'Random variation as a fraction of the delay, from 0 to 1.' }),
+      loss: fraction.optional().meta({ description: 'Fraction of packets to drop, from 0 to 1.' }),
+      reorder: fraction.optional().meta({ description: 'Fraction of packets to deliver out of order, from 0 to 1.' }),
+      bandwidth: bitsPerSecond.optional().meta({ description: 'Bandwidth limit, such as `500kbit` or `10Mbit`.' }),
     }),
     /** WAL reaches the region's Postgres so slowly that it falls behind. */
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('replication-lag'),
       target: regionTarget,
       bandwidth: bitsPerSecond
-        .refine((bits) => bits >= narrowestLagBps, narrowestLagText)
+        .refine((bits) => bits >= minReplicationBps, minReplicationMessage)
         .prefault('512kbit')
-        .meta({ description: 'What is left for WAL, such as 512kbit.' }),
+        .meta({ description: 'Bandwidth available for WAL replication; at least `384kbit`.' }),
     }),
-    z.strictObject({ ...anyFault, kind: renamed('region-freeze'), target: regionTarget }),
-    z.strictObject({ ...anyFault, kind: renamed('container-pause'), target: anyServices }),
+    z.strictObject({ ...commonFields, kind: z.literal('region-freeze'), target: regionTarget }),
+    z.strictObject({ ...commonFields, kind: z.literal('container-pause'), target: anyServices }),
     z.strictObject({
-      ...anyFault,
-      kind: renamed('container-kill'),
+      ...commonFields,
+      kind: z.literal('container-kill'),
       target: anyServices,
       signal: z
         .enum(['kill', 'stop'])
         .default('kill')
-        .meta({ description: 'kill: at once. stop: asked to end first.' }),
+        .meta({ description: '`kill` terminates the container immediately; `stop` lets it shut down gracefully.' }),
     }),
-    /** One process inside a container dies by kill -9; its container lives, unless it was PID 1's only child. */
+    /** Sends SIGKILL to one process. The container keeps running unless that process was the only child of PID 1. */
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('process-crash'),
       target: anyServices,
-      /** As its command line begins, or as `ps` calls it: `walreceiver`, `node`, `haproxy`. */
-      process: someText
-        .max(100, 'expected the name of a process, at most 100 letters')
-        .meta({ description: 'As its command line begins, or as ps calls it: walreceiver, node, haproxy.' }),
+      process: nonEmptyText.max(100, 'expected a process name of at most 100 characters').meta({
+        description: 'The process name or the start of its command line, such as `walreceiver`, `node` or `haproxy`.',
+      }),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('postgres-crash'),
       target: regionTarget,
-      /** Where other faults decide whether a Postgres runs, and comes back: true leaves it out without one, and waits for none. */
-      optional: z
-        .boolean()
-        .default(false)
-        .meta({ description: 'true: left out where no Postgres runs, and no return is waited for.' }),
+      optional: z.boolean().default(false).meta({
+        description:
+          'Skip the fault if Postgres is not running, and do not wait for it to restart. Useful in combination with other faults.',
+      }),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('cpu-starvation'),
       target: anyServices,
-      /** Of one processor, for each container. */
-      share: z.number().min(0.01).max(1).default(0.05).meta({ description: 'Of one processor, for each container.' }),
+      share: z
+        .number()
+        .min(0.01)
+        .max(1)
+        .default(0.05)
+        .meta({ description: 'CPU limit of each container, as a fraction of one core.' }),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('memory-limit'),
       target: anyServices,
-      limit: memoryLimitText.prefault('64MiB').meta({ description: 'Such as 64MiB.' }),
+      limit: memoryLimitText
+        .prefault('64MiB')
+        .meta({ description: 'Memory limit of each container, such as `64MiB`.' }),
     }),
     /** Needs a topology with `disk: SIZE`. */
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('disk-full'),
       target: servicesTarget(['postgres'], '"postgres.a"'),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('disk-loss'),
       target: servicesTarget(
         ['postgres', 'etcd', 'objects'],
         '"postgres.a", "postgres.*", "etcd.b" or "objects.a"',
       ).refine(
-        (text) => !namesMembers(text),
-        'expected at most one member of etcd: what a majority of them has acknowledged would be gone for good',
+        (text) => !targetsSeveralEtcdMembers(text),
+        'expected at most one etcd member (losing more disks could destroy committed epochs)',
       ),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('clock-skew'),
       target: servicesTarget(
-        // The clock of an object store orders its versions, and can't be set.
+        // Object stores order their versions by time, so their clocks cannot be skewed.
         Object.keys(regionHosts).filter((each) => each !== 'objects'),
         '"controller.a" or "app.*"',
       ),
-      by: skewText.meta({ description: 'Ahead (+90s) or behind (-5m).' }),
+      by: skewText.meta({ description: 'Clock offset, such as `+90s` (ahead) or `-5m` (behind).' }),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('dns-fail'),
       target: servicesTarget(['dns'], '"dns.a" or "dns.*"'),
-      mode: z
-        .enum(dnsFailureModes)
-        .default('servfail')
-        .meta({ description: 'servfail: an error. silent: no answer. stale: the old address.' }),
+      mode: z.enum(dnsFailureModes).default('servfail').meta({
+        description: '`servfail` returns errors, `silent` drops queries, and `stale` keeps returning the old address.',
+      }),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('redis-empty'),
       target: servicesTarget(['redis'], '"redis.a"'),
     }),
-    /** It takes connections, and answers nobody. */
+    /** Redis accepts connections but never responds. */
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('redis-hang'),
       target: servicesTarget(['redis'], '"redis.a" or "redis.*"'),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('kafka-loss'),
       target: servicesTarget(['kafka'], '"kafka.a"'),
-      /** `lost`: it comes back with an empty disk. */
-      data: z.enum(['kept', 'lost']).default('lost').meta({ description: 'lost: it comes back with an empty disk.' }),
+      data: z
+        .enum(['kept', 'lost'])
+        .default('lost')
+        .meta({ description: 'Whether the broker restarts with its data (`kept`) or with an empty disk (`lost`).' }),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('etcd-loss'),
       target: servicesTarget(['etcd'], '"etcd.b"'),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('fence-break'),
-      target: z.literal('fence device', { error: 'expected "fence device": there is one' }),
+      target: z
+        .literal('fence device', { error: 'expected "fence device"' })
+        .meta({ description: 'Always `fence device`.' }),
       mode: z
         .enum(['refuse', 'silent'])
         .default('silent')
-        .meta({ description: 'refuse: it says no. silent: it does not answer.' }),
+        .meta({ description: '`refuse` rejects fencing requests; `silent` never responds to them.' }),
     }),
-    z.strictObject({ ...anyFault, kind: z.literal('provisioner-down'), target: provisionerTarget }),
+    z.strictObject({ ...commonFields, kind: z.literal('provisioner-down'), target: provisionerTarget }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('no-capacity'),
       target: provisionerTarget,
       delay: faultTimeText
         .optional()
-        .meta({ description: 'A region is scaled up so much later. Absent: that is refused.' }),
+        .meta({ description: 'Delay scale-up requests by this long. By default they are rejected.' }),
     }),
-    z.strictObject({ ...anyFault, kind: z.literal('bad-delete'), target: tableTarget }),
-    z.strictObject({ ...anyFault, kind: z.literal('bad-deploy'), target: tableTarget }),
+    z.strictObject({ ...commonFields, kind: z.literal('bad-delete'), target: tableTarget }),
+    z.strictObject({ ...commonFields, kind: z.literal('bad-deploy'), target: tableTarget }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('bad-backup'),
       target: servicesTarget(['objects'], '"objects.b" or "objects.*"'),
     }),
     z.strictObject({
-      ...anyFault,
+      ...commonFields,
       kind: z.literal('backups-deleted'),
       target: servicesTarget(['objects'], '"objects.a"'),
     }),
   ],
-  { error: (issue) => whatKind((issue.input as { readonly kind?: unknown } | null | undefined)?.kind) },
+  { error: (issue) => describeUnknownFaultKind((issue.input as { readonly kind?: unknown } | null | undefined)?.kind) },
 )
 export type FaultSpec = z.infer<typeof faultSpec>

@@ -1,8 +1,8 @@
-// journal.json of a drill. What scripts read comes first, and those names stay. Times in ms; `null` means not measured, never zero.
+// The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
 import { linksInMs } from './links.ts'
 import { areaName, regionName } from './sites.ts'
-import { derivedStores, ofStores, storeNames } from './stores.ts'
+import { derivedStores, mapStores, storeNames } from './stores.ts'
 import { topology } from './topology.ts'
 
 export const verdicts = ['pass', 'fail', 'unknown'] as const
@@ -12,36 +12,36 @@ export const exitCodes: Readonly<Record<Verdict, number>> = { pass: 0, fail: 1, 
 const ms = z.number().nullable()
 const count = z.number().int().nullable()
 
-/** One demand and what became of it. `measured` is in the objective's own unit, for people. */
+/** The result of one objective. The target and the measured value are formatted for display. */
 export const objectiveResult = z.object({
   name: z.string(),
   demanded: z.string(),
   measured: z.string(),
   status: z.enum(['met', 'missed', 'unknown']),
-  /** What it came to in each incident that it is judged for, by the incident's id; the worst is `measured`. */
+  /** The result for each incident that the objective applies to. The top-level `measured` is the worst of them. */
   incidents: z
     .array(z.object({ id: z.string(), measured: z.string(), status: z.enum(['met', 'missed', 'unknown']) }))
     .default([]),
 })
 export type ObjectiveResult = z.infer<typeof objectiveResult>
 
-export const epochSeen = z.object({
+export const observedEpoch = z.object({
   epoch: z.number(),
   region: z.string().nullable(),
-  /** When it was taken; null if it was current before the drill. */
+  /** When the epoch was claimed; null if that was before the drill. */
   atNs: z.string().nullable(),
-  /** `before` the drill; `fault`: a failover while a fault lasted; `ordered` by the runbook; `false`: by neither. */
+  /** `before`: predates the drill. `fault`: began during a fault. `ordered`: operator command. `false`: false failover. */
   cause: z.enum(['before', 'fault', 'ordered', 'false']),
 })
-export type EpochSeen = z.infer<typeof epochSeen>
+export type ObservedEpoch = z.infer<typeof observedEpoch>
 
-/** Loss of one store. Postgres: acked writes that are gone. Others: acked orders without their event, projection, object. */
+/** Data loss in one store: acknowledged writes whose row, event, projection or object is missing. */
 export const storeLoss = z.object({ lostCount: count, windowMs: ms })
 export type StoreLoss = z.infer<typeof storeLoss>
 
 /**
- * `resolutionMs`: how far `restoredMs` may be from the truth either way, as the load is not continuous. `stillOutMs`: service was not
- * back when the load ended, so long after t0; `restoredMs` is null then.
+ * `resolutionMs` is the uncertainty (±) of `restoredMs`, caused by the gaps between requests. If service had not
+ * recovered when the load ended, `restoredMs` is null and `stillOutMs` is the duration of the outage up to then.
  */
 const areaRto = z.object({
   firstWriteMs: ms,
@@ -67,30 +67,30 @@ export const faultRecord = z.object({
   kind: z.string(),
   target: z.string(),
   background: z.boolean(),
-  /** Nobody's of the drill: injected by a person beside it, or done by Docker (`docker-kill`, `docker-pause`) to a container. */
+  /** True if the drill did not inject the fault: it came from another command or from Docker (`docker-kill`). */
   outside: z.boolean().default(false),
   firstNs: z.string(),
   lastNs: z.string(),
-  /** What showed that it took effect, and that it has gone. */
+  /** Evidence that the fault took effect. */
   proof: z.string(),
   healedNs: z.string().nullable(),
   healProof: z.string().nullable(),
-  /** When its own heal began: a step's, the rollback's, or the drill's at its end. */
+  /** When the drill began to heal the fault. */
   healBeganNs: z.string().nullable().default(null),
-  /** It is over once it has happened, and has no span: a process that died. */
+  /** True for a fault without a duration, such as a process crash. */
   momentary: z.boolean().default(false),
-  /** Of a momentary one: when what it had broken was seen to be back, and so explains nothing any more. */
+  /** For a momentary fault, when the target had recovered. Later errors are not attributed to the fault. */
   backNs: z.string().nullable().default(null),
-  /** The first evidence, before its own heal, that it was not in force as a whole any more, and what showed it. */
+  /** When the fault was first observed to have ended prematurely, fully or in part. `endedBy` is the evidence. */
   endedNs: z.string().nullable().default(null),
   endedBy: z.string().nullable().default(null),
-  /** The longest time in which nobody could look whether it was in force. */
+  /** The longest interval in which the fault could not be verified as active. */
   blindMs: z.number().default(0),
 })
 export type FaultRecord = z.infer<typeof faultRecord>
 
 export const stepRecord = z.object({
-  /** Its place in the runbook: `method[3]`, `method[4].parallel[0][1]`, `rollback[0]`; empty in journals of older versions. */
+  /** The step's path in the runbook: `method[3]`, `method[4].parallel[0][1]`, `rollback[0]`. */
   at: z.string().default(''),
   title: z.string(),
   kind: z.string(),
@@ -100,12 +100,12 @@ export const stepRecord = z.object({
 })
 export type StepRecord = z.infer<typeof stepRecord>
 
-/** What a drill ran on. */
+/** The software and hardware on which a drill ran. */
 export const environment = z.object({
-  /** `commit` has `-dirty` behind it where files were changed; null: no git checkout. */
+  /** `commit` ends in `-dirty` if there were uncommitted changes, and is null outside a git checkout. */
   firedrill: z.object({ version: z.string(), commit: z.string().nullable() }),
   node: z.string(),
-  /** Where the harness ran. */
+  /** The host that ran the harness. */
   machine: z.object({
     processors: z.number(),
     processorModel: z.string(),
@@ -113,7 +113,7 @@ export const environment = z.object({
     kernel: z.string(),
     arch: z.string(),
   }),
-  /** What containers had; null: Docker did not say. */
+  /** The Docker engine and its resources; null if the query failed. */
   docker: z
     .object({
       version: z.string(),
@@ -136,15 +136,15 @@ export type CpuWait = z.infer<typeof cpuWait>
 /** How busy the machine was during the drill, from samples of about a second. */
 export const machineLoad = z.object({
   samples: z.number().int(),
-  /** Mean share of the processors' time that was in use, 0..1. */
+  /** Mean CPU utilization, 0..1. */
   busyShare: z.number().nullable(),
   /** Over the whole load; `ratio` is the fraction of its duration, 0..1. Null if no process reported its delay. */
   cpuWait: cpuWait.extend({ ratio: z.number() }).nullable().default(null),
-  /** How late the harness's own loop was: in the median sample, and at worst. */
+  /** Median and maximum event loop lag of the harness. */
   medianLateMs: ms,
   worstLateMs: ms,
 })
-export type MachineLoadSeen = z.infer<typeof machineLoad>
+export type MachineLoadSummary = z.infer<typeof machineLoad>
 
 export const noPhases: Phases = {
   detectMs: null,
@@ -170,14 +170,14 @@ export const incidentCauses = [
 ] as const
 export type IncidentCause = (typeof incidentCauses)[number]
 
-/** What clients saw from one row of faults, one order, or one breakdown without either (docs/reference/measuring.md). */
+/** The client impact of consecutive faults, an operator command or an unexplained outage (docs/reference/measuring.md). */
 export const incident = z.object({
   /** Unique in the drill: fault ids joined by `+`, `failback`, `failback-2`, `unexplained-1`. */
   id: z.string(),
   cause: z.enum(incidentCauses),
   title: z.string(),
   t0: z.object({ ns: z.string(), widthMs: z.number() }),
-  /** The t0 of the next fault or order, or the end of the load. */
+  /** The t0 of the next fault or operator command, or the end of the load. */
   untilNs: z.string(),
   firstWriteMs: ms,
   firstWriteResolutionMs: ms,
@@ -186,31 +186,31 @@ export const incident = z.object({
   stillOutMs: ms,
   areas: z.record(areaName, areaRto),
   phases,
-  /** Of the span. Its resolution: how much shorter the outage behind it may have been. */
+  /** The longest gap between acknowledged writes. The actual outage may be shorter by up to the resolution. */
   longestGapMs: ms,
   longestGapResolutionMs: ms,
-  /** It was still going on when the load ended: the true one is longer. */
+  /** True if the gap lasted until the load ended, so `longestGapMs` is a lower bound. */
   longestGapOpen: z.boolean().default(false),
-  /** Operations intended in the span that failed or ended as unknown. */
+  /** Operations scheduled during the incident that failed or had an unknown outcome. */
   failed: count,
   rpo: z.object({
-    ...ofStores(storeNames, () => storeLoss),
+    ...mapStores(storeNames, () => storeLoss),
     objects: storeLoss.default({ lostCount: null, windowMs: null }),
   }),
   splitBrain: z.object({ count, ms }),
 })
 export type Incident = z.infer<typeof incident>
 
-/** What became of an area's planned operations. */
+/** How many of a client area's planned operations were sent and collected. */
 export const areaCollection = z.object({
   planned: z.number().int(),
-  /** As the client said at last; null: it did not. */
+  /** The client's final count; null if it reported none. */
   sent: count,
   collected: z.number().int(),
   missing: z.number().int(),
   /** Collected more than once. */
   repeated: z.number().int(),
-  /** Lines of numbers that were not planned, or intended outside of the load: they count nowhere. */
+  /** Records that are ignored because their sequence number or scheduled time is outside the load plan. */
   outside: z.number().int().default(0),
   late: z.number().int(),
   shed: z.number().int(),
@@ -218,16 +218,16 @@ export const areaCollection = z.object({
   spans: z.array(
     z.object({ kind: z.enum(['missing', 'late', 'shed']), fromNs: z.string(), toNs: z.string(), count: z.number() }),
   ),
-  /** Why the client's operations could not all be had. */
+  /** Why the collection is incomplete; null if it is complete. */
   reason: z.string().nullable(),
 })
 export type AreaCollection = z.infer<typeof areaCollection>
 
 /**
- * A span in which the measuring itself stood still, or its clock was moved, on the WAN's clock; `stall` of the WAN: it did not
- * answer the harness, whatever packets did meanwhile. That stands still itself while what
- * it runs on is suspended: the span of a `suspend` is short, `ms` says how long it was. `ms` of a `clock-step` is by how much the
- * wall clock was moved, negative: back.
+ * An interval, on the WAN's clock, in which measurement was disturbed.
+ * - `stall`: the component was unresponsive. A stalled WAN may still have forwarded packets.
+ * - `suspend`: the machine slept for `ms`. The interval is shorter, because the WAN's clock stopped too.
+ * - `clock-step`: the wall clock jumped by `ms` (backwards if negative).
  */
 export const stall = z.object({
   part: z.enum(['harness', 'wan', 'machine']),
@@ -238,53 +238,53 @@ export const stall = z.object({
 })
 export type Stall = z.infer<typeof stall>
 
-const figures = {
-  epochs: z.array(epochSeen),
+const metrics = {
+  epochs: z.array(observedEpoch),
   rto: z.object({
     firstWriteMs: ms,
     restoredMs: ms,
     areas: z.record(areaName, areaRto),
-    phases: phases,
-    /** Of the incident with the worst `restoredMs`, whose areas these are; null: there was none. */
+    phases,
+    /** ID of the incident with the worst `restoredMs`, which `areas` describes; null if there was no incident. */
     incident: z.string().nullable().default(null),
-    /** Of the incident with the worst `firstWriteMs`, whose phases these are. */
+    /** ID of the incident with the worst `firstWriteMs`, which `phases` describes. */
     firstWriteIncident: z.string().nullable().default(null),
     firstWriteResolutionMs: ms.default(null),
     resolutionMs: ms.default(null),
     stillOutMs: ms.default(null),
   }),
-  /** `open`: the longest was still going on when the load ended. */
+  /** `open` is true if the longest outage lasted until the load ended. */
   outage: z.object({ longestMs: ms, resolutionMs: ms.default(null), open: z.boolean().default(false) }),
-  /** Its phases begin with the order. `open`: no write was acked again until the load ended. */
+  /** Phases are measured from the failback command. `open` is true if writes had not resumed when the load ended. */
   failback: z.object({
     outageMs: ms,
     open: z.boolean().default(false),
     failed: count,
     phases: phases.default(noPhases),
   }),
-  rpo: z.object(ofStores(storeNames, () => storeLoss)),
-  splitBrain: z.object({ count: count, ms: ms }),
+  rpo: z.object(mapStores(storeNames, () => storeLoss)),
+  splitBrain: z.object({ count, ms }),
   /** Null where operations are missing. */
   requests: z.object({ ok: count, failed: count, unknown: count }),
   duplicates: z.object({ delivered: count, appliedTwice: count }),
   falseFailovers: count,
-  /** In order of their t0. */
+  /** Sorted by start time. */
   incidents: z.array(incident).default([]),
-  /** Why a figure is unknown, by its path: `rpo.postgres.lostCount`, `incidents[0].restoredMs`. */
+  /** Why a metric is unknown, by its path: `rpo.postgres.lostCount`, `incidents[0].restoredMs`. */
   unknown: z.record(z.string(), z.string()).default({}),
-  /** What was found all the same of a figure that is unknown, by its path. */
+  /** Lower bounds of unknown metrics, by path. */
   atLeast: z.record(z.string(), z.number()).default({}),
 } as const
 
-/** One of several data sets of a drill. All of its journal is in a folder of its name. */
-export const dataSetFigures = z.object({
+/** The results of one data set. Its full journal is in the subfolder named after it. */
+export const dataSetMetrics = z.object({
   verdict: z.enum(verdicts),
   home: regionName,
-  /** What of its objectives and checks was not met, a sentence each. */
+  /** A message for each objective or check that did not pass. */
   troubles: z.array(z.string()),
-  ...figures,
+  ...metrics,
 })
-export type DataSetFigures = z.infer<typeof dataSetFigures>
+export type DataSetMetrics = z.infer<typeof dataSetMetrics>
 
 export const journal = z.object({
   schemaVersion: z.literal(1),
@@ -294,16 +294,16 @@ export const journal = z.object({
   seed: z.number(),
   world: z.string(),
   objectives: z.array(objectiveResult),
-  ...figures,
-  /** What each data set's own journal says, by its name; absent where there is but one. The figures above are those of `orders`. */
-  dataSets: z.record(z.string(), dataSetFigures).optional(),
+  ...metrics,
+  /** Results by data set; absent if there is only one. The top-level metrics describe `orders`. */
+  dataSets: z.record(z.string(), dataSetMetrics).optional(),
   collection: z.record(areaName, areaCollection).default({}),
   stalls: z.array(stall).default([]),
-  // What follows is for people and for reports.
+  // The remaining keys are used by reports.
   drill: z.string(),
   title: z.string(),
   startedAt: z.string(),
-  /** The world's monotonic clock at `startedAt`: what maps the times below to wall time. Absent in journals of older versions. */
+  /** The world's monotonic clock at `startedAt`, for converting timestamps to wall-clock time. */
   originNs: z.string().optional(),
   durationMs: z.number(),
   /** Durations in ms. */
@@ -320,7 +320,7 @@ export const journal = z.object({
   /** The values of the runbook's parameters. */
   parameters: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
   thresholds: z.object({ successRate: z.number(), p99Ms: z.number(), windowMs: z.number() }),
-  /** t0 and how wide the fault's own effect was. */
+  /** When the fault began to take effect, and how long it took to take full effect. */
   t0: z.object({ ns: z.string(), widthMs: z.number() }).nullable(),
   loadNs: z.object({ from: z.string(), to: z.string() }).nullable(),
   restoredUntilNs: z.string().nullable(),
@@ -331,7 +331,7 @@ export const journal = z.object({
   checks: z.array(check),
   lost: z.object({
     postgres: z.array(z.string()),
-    ...ofStores(derivedStores, () => z.array(z.object({ region: regionName, orderId: z.string() })).default([])),
+    ...mapStores(derivedStores, () => z.array(z.object({ region: regionName, orderId: z.string() })).default([])),
   }),
   /** Events that a region's Kafka holds more than once. */
   duplicated: z.array(z.object({ region: regionName, eventId: z.string(), times: z.number().int() })).default([]),
@@ -339,25 +339,25 @@ export const journal = z.object({
   divergent: z
     .array(z.object({ orderId: z.string(), presentIn: z.array(z.string()), missingFrom: z.array(z.string()) }))
     .default([]),
-  /** Keys of writes that were refused as not done, and yet are in Postgres. */
+  /** Keys of writes that were reported as rejected but exist in Postgres. */
   refusedButPresent: z.array(z.string()).default([]),
-  /** What rewinds threw away, each in a file `exports/<name>.json`. */
+  /** Transactions that rewinds discarded, saved in `exports/<name>.json`. */
   exports: z
     .array(
       z.object({
         name: z.string(),
         region: regionName,
         epoch: z.number(),
-        /** False: the node had removed the beginning of that WAL, and what it held is not in the file. */
+        /** False if the export is incomplete because Postgres had already removed the oldest WAL. */
         whole: z.boolean().default(true),
         transactions: z.number(),
         orderIds: z.array(z.string()),
       }),
     )
     .default([]),
-  /** What to run to get the same drill. */
+  /** The command line that reproduces the drill. */
   command: z.string().nullable().default(null),
-  /** Null: recorded by a version that did not look. */
+  /** Null if it was not recorded. */
   environment: environment.nullable().default(null),
   machineLoad: machineLoad.nullable().default(null),
   /** Why the verdict is `unknown`, or what ended the drill early. */
@@ -365,7 +365,7 @@ export const journal = z.object({
 })
 export type Journal = z.infer<typeof journal>
 
-/** Requests that failed or ended as unknown; null where operations are missing. */
-export function withoutSuccess({ requests }: Pick<Journal, 'requests'>): number | null {
+/** Counts requests that failed or had an unknown outcome; null if operation records are missing. */
+export function countUnsuccessfulRequests({ requests }: Pick<Journal, 'requests'>): number | null {
   return requests.failed === null || requests.unknown === null ? null : requests.failed + requests.unknown
 }

@@ -1,8 +1,8 @@
-// Which sites a world has, in which order, and where they are: computed from its topology, never kept by a module.
-// Each site is a /24 of its world; host h of site j is seen from site k as last octet 16j+h in k's /24.
+// The sites of a world and their addresses, derived from the topology.
+// Each site has a /24 network. From site k, host h of site j has the last octet 16j+h in k's network.
 import { z } from 'zod'
-import { type Links, linksInMs, statedDelayMs } from './links.ts'
-import { type Placement, storesShape } from './placement.ts'
+import { type Links, linksInMs, configuredDelayMs } from './links.ts'
+import { type Placement, storesSchema } from './placement.ts'
 import {
   areaHosts,
   areaName,
@@ -18,15 +18,14 @@ import {
 import { type StoreName, storeNames, stores } from './stores.ts'
 
 export type Layout = Readonly<{
-  /** In their order. */
   regions: readonly Region[]
   /** Each client area with the region nearest to it. */
   areas: Readonly<Record<Area, Region>>
-  /** A site that votes on who is primary and holds no data: a member of etcd and a controller, nothing else. Null: there is none. */
+  /** A site that stores no data and runs only etcd and a controller, to break ties; null if there is none. */
   witness: Region | null
-  /** Those that are not stated have the usual delays. */
+  /** Links that are not listed have the default delays. */
   links?: Links | undefined
-  /** Of those that are not in every region. In a world that is seen through one data set: where they hold that one. */
+  /** The regions of each store that is not in every region. In the view of one data set, only that data set's regions. */
   stores?: Placement<StoreName> | undefined
   /** Each region has an object store, and the primary archives into it. */
   backups?: boolean | undefined
@@ -34,27 +33,27 @@ export type Layout = Readonly<{
   attachments?: boolean | undefined
 }>
 
-const mostRegions = 7
-const mostAreas = 7
+const maxRegions = 7
+const maxAreas = 7
 
-/** As files and environments state it. That the names of both fit together: `runbook/site-names.ts`. */
-export const layoutShape = z.object({
+/** A layout in files and environment variables. runbook/site-names.ts checks the references between its names. */
+export const layoutSchema = z.object({
   regions: z
     .array(regionName)
-    .min(1, 'expected one region at least')
-    .max(mostRegions, `expected at most ${mostRegions} regions`)
+    .min(1, 'expected at least one region')
+    .max(maxRegions, `expected at most ${maxRegions} regions`)
     .refine((regions) => new Set(regions).size === regions.length, 'expected each region once'),
   areas: z
     .record(areaName, regionName)
-    .refine((areas) => Object.keys(areas).length > 0, 'expected one client area at least')
-    .refine((areas) => Object.keys(areas).length <= mostAreas, `expected at most ${mostAreas} client areas`),
+    .refine((areas) => Object.keys(areas).length > 0, 'expected at least one client area')
+    .refine((areas) => Object.keys(areas).length <= maxAreas, `expected at most ${maxAreas} client areas`),
   witness: regionName.nullable().default(null),
   links: linksInMs.optional(),
-  stores: storesShape.optional(),
+  stores: storesSchema.optional(),
 })
 
-/** The layout of a world of the usual topology: the one place that has its names. */
-export const standardLayout: Layout = layoutShape.parse({
+/** The layout of the default topology. */
+export const standardLayout: Layout = layoutSchema.parse({
   regions: ['a', 'b', 'c'],
   areas: { na: 'a', eu: 'b', ap: 'c' },
 })
@@ -62,13 +61,13 @@ export const standardLayout: Layout = layoutShape.parse({
 /** A layout with its addresses. `nets`: the prefix of each site's network, such as `198.18.0`, in the order of `sitesOf`. */
 export type AddressPlan = Layout & Readonly<{ nets: readonly string[] }>
 
-/** One way, where a topology states nothing else. */
+/** Default one-way delays. */
 const betweenRegionsMs = 40
 const areaToNearMs = 10
 const areaToOtherMs = 50
 
-/** A table that has a value for each of these sites. */
-export function tableOf<Name extends Site, Value>(
+/** Builds a record with one value per site. */
+export function mapSites<Name extends Site, Value>(
   names: readonly Name[],
   valueFor: (name: Name) => Value,
 ): Readonly<Record<Name, Value>> {
@@ -76,36 +75,37 @@ export function tableOf<Name extends Site, Value>(
 }
 
 /**
- * What a table that was made for all sites of a world has for one of them.
- * @throws RangeError that names a site that it lacks
+ * Looks up a site in a per-site record.
+ * @throws RangeError if the site is missing
  */
-export function valueOf<Name extends Site, Value>(table: Readonly<Record<Name, Value>>, name: Name): Value {
+export function valueForSite<Name extends Site, Value>(table: Readonly<Record<Name, Value>>, name: Name): Value {
   if (!Object.hasOwn(table, name))
-    throw new RangeError(`expected one of ${Object.keys(table).join(', ')}, saw ${JSON.stringify(name)}`)
+    throw new RangeError(`unknown site ${JSON.stringify(name)}; the sites are ${Object.keys(table).join(', ')}`)
   return table[name]
 }
 
-/** The sites that a table has, in its order. */
-export function namesOf<Name extends Site>(table: Readonly<Record<Name, unknown>>): readonly Name[] {
+/** `Object.keys` for a per-site record, preserving the key type. */
+export function siteKeys<Name extends Site>(table: Readonly<Record<Name, unknown>>): readonly Name[] {
   return Object.keys(table) as Name[]
 }
 
-/** The same, each with its value. */
-export function entriesOf<Name extends Site, Value>(
+/** `Object.entries` for a per-site record, preserving the key type. */
+export function siteEntries<Name extends Site, Value>(
   table: Readonly<Record<Name, Value>>,
 ): readonly (readonly [Name, Value])[] {
   return Object.entries(table) as [Name, Value][]
 }
 
-/** @throws RangeError if there are fewer regions */
+/** @throws RangeError if the index is out of range */
 export function regionAt(regions: readonly Region[], place: number): Region {
   const region = regions[place]
-  if (region === undefined) throw new RangeError(`expected a region at place ${place}, saw ${regions.join(', ')}`)
+  if (region === undefined)
+    throw new RangeError(`there is no region at index ${place}; the regions are ${regions.join(', ')}`)
   return region
 }
 
 export function areasOf(layout: Layout): readonly Area[] {
-  return namesOf(layout.areas)
+  return siteKeys(layout.areas)
 }
 
 /** Sites with a controller and a member of etcd: the regions, then the witness. */
@@ -122,7 +122,7 @@ export function hasObjectStores({ attachments, backups }: Pick<Layout, 'attachme
   return attachments === true || backups === true
 }
 
-/** The regions in which a store holds what clients write, in their order. */
+/** The regions in which the store contains client data, in topology order. */
 export function regionsWith(
   layout: Pick<Layout, 'regions' | 'stores' | 'attachments'>,
   store: StoreName,
@@ -132,7 +132,7 @@ export function regionsWith(
   return stated === undefined ? layout.regions : layout.regions.filter((region) => stated.includes(region))
 }
 
-/** Those of these stores that some region has. */
+/** Filters `names` to the stores that exist in at least one region. */
 export function storesIn<Name extends StoreName>(
   layout: Pick<Layout, 'regions' | 'stores' | 'attachments'>,
   names: readonly Name[],
@@ -147,15 +147,15 @@ export function hostsOf(layout: Layout, site: Site): Readonly<Record<string, num
   const absent = storeNames.flatMap((store): readonly string[] =>
     regionsWith(layout, store).includes(site) ? [] : stores[store].hosts,
   )
-  const isThere = (host: string): boolean => (host === 'objects' ? hasObjectStores(layout) : !absent.includes(host))
-  return Object.fromEntries(Object.entries(regionHosts).filter(([host]) => isThere(host)))
+  const isPresent = (host: string): boolean => (host === 'objects' ? hasObjectStores(layout) : !absent.includes(host))
+  return Object.fromEntries(Object.entries(regionHosts).filter(([host]) => isPresent(host)))
 }
 
 export function isRegion(layout: Layout, name: string): name is Region {
   return layout.regions.some((each) => each === name)
 }
 
-/** Of a region or the witness. */
+/** Whether the name is a voting site: a region or the witness. */
 export function isElector(layout: Layout, name: string): name is Region {
   return electorateOf(layout).some((each) => each === name)
 }
@@ -168,23 +168,22 @@ export function isSite(layout: Layout, name: string): name is Site {
   return sitesOf(layout).some((site) => site === name)
 }
 
-/** All that vote but `region`. */
+/** All voting sites except `region`. */
 export function otherElectors(layout: Pick<Layout, 'regions' | 'witness'>, region: Region): readonly Region[] {
   return electorateOf(layout).filter((each) => each !== region)
 }
 
-/** All regions but `region`. */
 export function otherRegions(layout: Pick<Layout, 'regions'>, region: Region): readonly Region[] {
   return layout.regions.filter((each) => each !== region)
 }
 
-/** How many regions are more than half of them; as many votes are more than half of those of all regions and the witness. */
+/** The size of a majority of the regions. The same number is a majority of the voting sites, including a witness. */
 export function majorityOf({ regions }: Pick<Layout, 'regions'>): number {
   return Math.floor(regions.length / 2) + 1
 }
 
-/** Each service of these names, in every site that has it. */
-export function servicesCalled(
+/** All instances of the named services, across all sites. */
+export function serviceInstances(
   layout: Layout,
   names: readonly string[],
 ): readonly { readonly service: string; readonly site: Site }[] {
@@ -193,14 +192,14 @@ export function servicesCalled(
   )
 }
 
-/** The region nearest to a site: a region's own. */
+/** The region nearest to a client area. For a region, returns the region itself. */
 export function nearestRegion(layout: Layout, site: Site): Region {
-  return isArea(layout, site) ? valueOf(layout.areas, site) : site
+  return isArea(layout, site) ? valueForSite(layout.areas, site) : site
 }
 
 /** One-way delay of a link that no fault has changed, ms. */
 export function baseDelayMs(layout: Layout, from: Site, to: Site): number {
-  const stated = statedDelayMs(layout.links, from, to)
+  const stated = configuredDelayMs(layout.links, from, to)
   if (stated !== undefined) return stated
   if (!isArea(layout, from) && !isArea(layout, to)) return betweenRegionsMs
   const isNear = (area: Site, region: Site): boolean => isArea(layout, area) && layout.areas[area] === region
@@ -218,18 +217,18 @@ export function siteIndex(layout: Layout, site: Site): number {
  */
 export function lastOctet(layout: Layout, site: Site, host: number): number {
   if (!Number.isInteger(host) || host < 1 || host >= 2 ** hostBits)
-    throw new RangeError(`expected a host number 1..15, saw ${host}`)
+    throw new RangeError(`host number ${host} is outside the range 1..15`)
   return (siteIndex(layout, site) << hostBits) + host
 }
 
-/** The site of an address, by its last octet; undefined: none of this world. */
+/** The site that an address belongs to, given its last octet; undefined if there is none. */
 export function siteOfOctet(layout: Layout, octet: number): Site | undefined {
   return sitesOf(layout)[octet >> hostBits]
 }
 
-/** The address of host `host` of `site` for those who are in `seenFrom`. */
-export function addressOf(plan: AddressPlan, seenFrom: Site, site: Site, host: number): string {
-  return `${plan.nets[siteIndex(plan, seenFrom)]}.${lastOctet(plan, site, host)}`
+/** The IP address at which the site `seenFrom` reaches host number `host` of `site`. */
+export function addressOf(plan: AddressPlan, viewpoint: Site, site: Site, host: number): string {
+  return `${plan.nets[siteIndex(plan, viewpoint)]}.${lastOctet(plan, site, host)}`
 }
 
 /** The class of one end of a packet. The WAN itself and unknown hosts count as `app`. */

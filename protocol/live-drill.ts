@@ -1,6 +1,5 @@
-// What a running drill shows of itself while it runs, to the dashboard: a file that the drill's process replaces at each change,
-// `drill.json` in the world's live folder (`liveFolder` in world/host/checkout.ts). An answer to its question is a file beside it,
-// `approval.json`.
+// The progress of a running drill, for the dashboard. The drill rewrites `drill.json` in the world's live folder on
+// every change, and reads responses to approval prompts from `approval.json` in the same folder.
 import { z } from 'zod'
 import { verdicts } from './journal.ts'
 
@@ -10,32 +9,32 @@ export const liveStep = z.object({
   title: z.string(),
   kind: z.string(),
   state: z.enum(stepStates),
-  /** The last thing that the step said of itself. */
+  /** The step's latest progress message. */
   note: z.string().nullable(),
-  /** Wall time in ms, for people. */
+  /** Wall-clock time, for display only. */
   startedMs: z.number().nullable(),
   endedMs: z.number().nullable(),
 })
 
-/** In the words of the report. `why`: the reason of one that is unknown. */
-const figure = z.object({ text: z.string(), why: z.string().nullable() })
+/** A metric formatted as in the report. `why` gives the reason if it is unknown. */
+const metric = z.object({ text: z.string(), why: z.string().nullable() })
 
 export const liveDrill = z.object({
   drill: z.string(),
-  /** The drill's folder, absolute. */
+  /** Absolute path of the drill's folder. */
   folder: z.string(),
   runbook: z.string(),
   title: z.string(),
   pid: z.number(),
   startedAt: z.string(),
-  /** `ended`: the verdict is there, or the process says why it has none in `interruption`. */
+  /** In the state `ended`, either `verdict` or `interruption` is set. */
   state: z.enum(['running', 'rolling-back', 'checking', 'ended']),
   steps: z.array(liveStep),
-  /** The question that the drill waits with; its id is answered in `approval.json`. */
+  /** The pending approval prompt. The response in `approval.json` must have the same ID. */
   approval: z.object({ id: z.string(), question: z.string() }).nullable(),
   verdict: z.enum(verdicts).nullable(),
   /** RTO and RPO of each data set, once there is a verdict. */
-  results: z.array(z.object({ name: z.string(), firstWrite: figure, restored: figure, lost: figure })).optional(),
+  results: z.array(z.object({ name: z.string(), firstWrite: metric, restored: metric, lost: metric })).optional(),
   interruption: z.string().nullable(),
 })
 export type LiveDrill = z.infer<typeof liveDrill>

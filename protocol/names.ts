@@ -1,31 +1,31 @@
-// Names that people give (files, worlds) and names that programs use (folders, ledger ids, idempotency keys, Docker's labels): the
-// one place where the first become the second, and where text of others is made fit to be printed.
+// Converts user-supplied names to safe identifiers (for folders, ledger IDs, idempotency keys and Docker labels), and
+// sanitizes untrusted text for printing.
 import { z } from 'zod'
 
-/** Time and runbook of a drill: 20 letters and a dash, a slug, and a number where two begin in one second. */
-const longestDrillName = 67
-const longestSlug = 40
-/** Together with a drill's name and a dot it is the id of a ledger entry, of which the WAN's paths take 100 letters. */
-export const longestFaultId = 32
-const longestWorldName = 31
+/** A 20-character timestamp, a dash, the runbook's slug, and a counter for drills that start in the same second. */
+const maxDrillNameLength = 67
+const maxSlugLength = 40
+/** A ledger ID is `<drill name>.<fault ID>`, which the WAN limits to 100 characters. */
+export const maxFaultIdLength = 32
+const maxWorldNameLength = 31
 
-/** A drill's name begins idempotency keys, ids of the ledger and of link changes, and is a folder. */
+/** Used as a folder name and as the prefix of idempotency keys, ledger IDs and link change IDs. */
 export const drillName = z
   .string()
   .regex(
-    new RegExp(`^[A-Za-z0-9][A-Za-z0-9._-]{0,${longestDrillName - 1}}$`),
-    `expected 1 to ${longestDrillName} letters, digits, dots, dashes and underscores`,
+    new RegExp(`^[A-Za-z0-9][A-Za-z0-9._-]{0,${maxDrillNameLength - 1}}$`),
+    `expected 1 to ${maxDrillNameLength} letters, digits, dots, dashes and underscores`,
   )
 
-/** A world's name as Docker has it: in labels, compose projects, networks. */
+/** A world name that is valid in Docker labels, Compose project names and network names. */
 export const worldName = z
   .string()
   .regex(
-    new RegExp(`^[a-z0-9][a-z0-9_-]{0,${longestWorldName - 1}}$`),
-    `expected a world's name of 1 to ${longestWorldName} lower-case letters, digits, dashes and underscores`,
+    new RegExp(`^[a-z0-9][a-z0-9_-]{0,${maxWorldNameLength - 1}}$`),
+    `expected a world name of 1 to ${maxWorldNameLength} lower-case letters, digits, dashes and underscores`,
   )
 
-const spelledOut: Readonly<Record<string, string>> = {
+const transliterations: Readonly<Record<string, string>> = {
   ß: 'ss',
   æ: 'ae',
   œ: 'oe',
@@ -36,46 +36,45 @@ const spelledOut: Readonly<Record<string, string>> = {
   ð: 'd',
 }
 
-/** FNV-1a, 32 bits, as text: tells names apart whose readable parts are the same. */
+/** A 32-bit FNV-1a hash, which distinguishes names that have the same readable part. */
 function fingerprint(text: string): string {
   const hash = new TextEncoder().encode(text).reduce((sum, byte) => Math.imul(sum ^ byte, 0x01000193), 0x811c9dc5)
   return (hash >>> 0).toString(36).padStart(7, '0')
 }
 
-/** Letters without their marks, and a dash for whatever else ASCII has not; empty if nothing is left. */
-function readablePart(text: string, longest: number): string {
+/** Strips diacritics and replaces other unsafe characters with dashes. The result may be empty. */
+function readablePart(text: string, maxLength: number): string {
   return text
     .normalize('NFKD')
     .replaceAll(/\p{M}/gu, '')
-    .replaceAll(/[ßæœøłđþð]/giu, (letter) => spelledOut[letter.toLowerCase()] ?? '')
+    .replaceAll(/[ßæœøłđþð]/giu, (letter) => transliterations[letter.toLowerCase()] ?? '')
     .replaceAll(/[^A-Za-z0-9_.-]+/g, '-')
     .replaceAll(/-{2,}/g, '-')
-    .slice(0, longest)
+    .slice(0, maxLength)
     .replaceAll(/^[^A-Za-z0-9]+|[^A-Za-z0-9]+$/g, '')
 }
 
 /**
- * Any text as letters, digits, dots, dashes and underscores, at most 40 of them. A text that is such a name already stays as it is;
- * any other gets a fingerprint at its end, so that two texts don't become one name.
+ * Converts text to at most 40 letters, digits, dots, dashes and underscores. If that changes the text, a hash is
+ * appended to avoid collisions.
  */
 export function slugOf(text: string): string {
-  if (/^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$/.test(text) && text.length <= longestSlug) return text
-  return marked(text, longestSlug)
+  if (/^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$/.test(text) && text.length <= maxSlugLength) return text
+  return slugWithHash(text, maxSlugLength)
 }
 
-function marked(text: string, longest: number): string {
+function slugWithHash(text: string, maxLength: number): string {
   const mark = fingerprint(text)
-  return [readablePart(text, longest - mark.length - 1), mark].filter((part) => part !== '').join('-')
+  return [readablePart(text, maxLength - mark.length - 1), mark].filter((part) => part !== '').join('-')
 }
 
 /**
- * The world that is meant by what a person typed: a name that Docker takes is taken as it is, any other (blanks, capitals, umlauts)
- * becomes one, the same each time.
- * @throws RangeError for what is no name: empty, a path, control characters, nothing but signs
+ * Converts user input deterministically to a world name that Docker accepts. Valid names are returned unchanged.
+ * @throws RangeError if the input is too long, contains slashes or control characters, or has no letter or digit
  */
 export function worldNameOf(typed: string): string {
   if (worldName.safeParse(typed).success) return typed
-  const shown = JSON.stringify(printable(typed.length > 80 ? `${typed.slice(0, 80)}…` : typed))
+  const shown = JSON.stringify(toPrintable(typed.length > 80 ? `${typed.slice(0, 80)}…` : typed))
   if (
     /[/\\]/.test(typed) ||
     hasControl(typed) ||
@@ -84,36 +83,35 @@ export function worldNameOf(typed: string): string {
     typed.length > 255
   )
     throw new RangeError(
-      `expected a world's name of at most 255 letters, with at least one letter or digit, without / and \\, found ${shown}`,
+      `invalid world name ${shown}; use at most 255 characters, with at least one letter or digit and no slashes or control characters`,
     )
-  return marked(typed, longestWorldName).replaceAll('.', '-').toLowerCase()
+  return slugWithHash(typed, maxWorldNameLength).replaceAll('.', '-').toLowerCase()
 }
 
-/** Controls of terminals (C0, DEL, C1), and signs that turn the direction of text around or break lines. */
+/** Control characters (C0, DEL, C1), bidirectional overrides and Unicode line separators. */
 const controls = /(?![\n\t])[\p{Cc}\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/gu
 
 function hasControl(text: string): boolean {
   return text.search(controls) >= 0
 }
 
-/** Text of others, fit for a terminal, a log and XML: what would steer it is shown as `\u001b`, which JSON reads back. Line ends and tabs stay. */
-export function printable(text: string): string {
+/** Escapes control characters other than newline and tab as `\u001b`, so that text is safe in terminals, logs and XML. */
+export function toPrintable(text: string): string {
   return text.toWellFormed().replaceAll(controls, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
-function fitText(longest: number): z.ZodString {
+function safeText(maxLength: number): z.ZodString {
   return z
-    .string({ error: 'expected some text' })
-    .max(longest, `expected a text of at most ${longest} letters`)
-    .refine((text) => !hasControl(text), 'expected text without control characters, which terminals would obey')
+    .string({ error: 'expected text' })
+    .max(maxLength, `expected at most ${maxLength} characters`)
+    .refine((text) => !hasControl(text), 'expected text without control characters')
 }
 
-/** What people read: notes, questions, descriptions. */
-export const someText = fitText(2000).trim().min(1, 'expected some text')
-/** What people read in one line: a title. */
-export const lineOfText = fitText(200)
+/** Non-empty text, such as a note, question or description. */
+export const nonEmptyText = safeText(2000).trim().min(1, 'expected non-empty text')
+export const lineOfText = safeText(200)
   .trim()
-  .min(1, 'expected some text')
+  .min(1, 'expected non-empty text')
   .refine((text) => !/[\n\t]/.test(text), 'expected one line of text')
-/** What stands in the place of another text, or of a part of one. */
-export const anyText = fitText(2000)
+/** Text that may be empty, such as a parameter value. */
+export const anyText = safeText(2000)

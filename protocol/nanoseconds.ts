@@ -1,6 +1,6 @@
-// Times of monotonic clocks as text: they may be more than a JSON number holds.
+// Monotonic timestamps are encoded as strings because they can exceed the precision of a JSON number.
 import { z } from 'zod'
 
 export const nanoseconds = z.string().regex(/^\d+$/, 'expected nanoseconds')
-/** A line that was changed may say that something was before the clock's origin: that is for who measures to judge. */
+/** Accepts negative values, so that the measurement code can report a corrupt record instead of failing to parse it. */
 export const signedNanoseconds = z.string().regex(/^-?\d+$/, 'expected nanoseconds')

@@ -1,78 +1,79 @@
-// One client operation, and the plan that a load client gets (HTTP on the client's ports.control, bearer token `control`).
+// The load client's HTTP API (on ports.control, with the bearer token `control`) and the record of one operation.
 import { z } from 'zod'
 import { drillName } from './names.ts'
 import { nanoseconds, signedNanoseconds } from './nanoseconds.ts'
 import { areaName } from './sites.ts'
 import { steeringNames } from './steering.ts'
 import { workloadNames } from './workload.ts'
-import { areaRate, clientTimeoutMs, longestDrillMs, seed, share } from './values.ts'
+import { areaRate, clientTimeoutMs, maxDrillMs, seed, fraction } from './values.ts'
 
 /**
- * POST /load {plan}: starts open-loop load at `startNs` (Poisson arrivals drawn from the seed and the area). One plan at a time
- * (409). POST /load/end {loadEnd}: no arrival intended at `untilNs` or later is turned to any more; 409 if another plan, or none, is
- * known. DELETE /load: none at all any more. GET /load. All answer `loadStatus` at once; the load has ended when it is not `running`.
+ * POST /load starts open-loop load at `startNs`, with Poisson arrivals generated from the seed and the area. It returns
+ * 409 if a plan is already running. POST /load/end cancels the arrivals from `untilNs` onwards (409 for a different plan),
+ * and DELETE /load cancels all remaining ones. Like GET /load, they all return `loadStatus` immediately.
  */
 export const loadPlan = z.strictObject({
-  /** Begins each idempotency key, so it must be new for each plan. */
+  /** The prefix of every idempotency key, so it must be unique to the plan. */
   drill: drillName,
   workload: z.enum(workloadNames).default('set'),
   seed,
   /** Operations per second of this area. */
   rate: areaRate,
-  /** Share of reads, 0..1. */
-  reads: share,
+  /** Fraction of operations that are reads, 0..1. */
+  reads: fraction,
   steering: z.enum(steeringNames),
-  /** Monotonic clock; at most 2 s ago (400). */
+  /** Monotonic time. A start more than 2 s in the past is rejected with 400. */
   startNs: nanoseconds,
-  /** Load ends by itself after this time. */
-  durationMs: z.number().positive().max(longestDrillMs),
+  /** The load stops automatically after this time. */
+  durationMs: z.number().positive().max(maxDrillMs),
   timeoutMs: clientTimeoutMs.default(3000),
-  /** At most so many under way; arrivals above are shed and count as failures. */
+  /** Concurrency limit. Arrivals above it are shed and count as failures. */
   maxInFlight: z.number().int().positive().default(1000),
 })
 export type LoadPlan = z.infer<typeof loadPlan>
 
 export const loadEnd = z.strictObject({
-  /** Of the plan that is to end. */
+  /** Identifies the plan to end. */
   drill: z.string(),
-  /** Monotonic clock; a little ahead, so that no arrival after it was turned to before. An end is never put off by a later one. */
+  /** Monotonic time, slightly in the future so that no later arrival has started. A second call cannot postpone it. */
   untilNs: nanoseconds,
 })
 
 export const loadStatus = z.object({
-  /** True until the last arrival has been answered. */
+  /** True until the last operation has finished. */
   running: z.boolean(),
-  /** Arrivals that the client has turned to so far: the numbers below it. */
+  /** The number of arrivals processed so far, which is also the next sequence number. */
   planned: z.number(),
   inFlight: z.number(),
   done: z.number(),
-  /** Names the log of operations that is kept: a client that was restarted, or was given another plan, has another one. */
+  /** Identifies the current operation log. It changes when the client restarts or receives a new plan. */
   run: z.string().default(''),
-  /** When this process of the client began, by the monotonic clock. */
+  /** Monotonic start time of the client process. */
   processSinceNs: z.string().default('0'),
-  /** Of the latest plan; null: this process was given none yet. */
+  /** The drill of the latest plan; null if this process has not received one. */
   drill: z.string().nullable().default(null),
-  /** Of the latest plan: what is in flight ends within it. */
+  /** The request timeout of the latest plan. */
   timeoutMs: z.number().default(0),
 })
 export type LoadStatus = z.infer<typeof loadStatus>
 
 /**
- * One line of ops.ndjson. GET /operations?from=N: NDJSON in the order in which they ended, at most 5,000 of them. Headers: `x-next`, the
- * next N; `x-end`, the N after the last; `x-first`, the lowest N that is kept; `x-run`, as in `loadStatus`. A plan's operations count
- * from 0 and are kept until the next plan begins, the last 600,000 of them (410 below, 400 above; both with `x-first` and `x-run`).
+ * One line of ops.ndjson. GET /operations?from=N returns up to 5,000 operations as NDJSON, in completion order.
+ * Response headers: `x-next` (the next N), `x-end` (the end of the log), `x-first` (the oldest retained index) and `x-run`
+ * (see `loadStatus`). The client retains the last 600,000 operations of the current plan. An N below that range returns
+ * 410 and an N above it 400, both with `x-first` and `x-run`.
  */
 export const operation = z.object({
   area: areaName,
   /** Number of the arrival in its plan, from 0. */
   seq: z.number().int(),
-  /** A read that finds no acked order of its area yet is a write. */
+  /** A planned read becomes a write if the area has no acknowledged order to read yet. */
   kind: z.enum(['write', 'read']),
-  /** Idempotency key of a write; what a read asks for: an order's id, or a counter. */
+  /** The idempotency key of a write, or the order ID or counter name of a read. */
   key: z.string(),
   /**
-   * When it should have been sent, when the client turned to it (null: recorded by an older version), when it began to be written to
-   * a connection (null: never), when it was answered or given up: monotonic ns.
+   * Monotonic times at which the operation was scheduled, started (null if not recorded), written to a connection (null
+   * if it never was) and finished.
    */
   intendedNs: signedNanoseconds,
   startedNs: signedNanoseconds.nullable().default(null),
@@ -80,15 +81,15 @@ export const operation = z.object({
   doneNs: signedNanoseconds,
   outcome: z.enum(['ok', 'failed', 'unknown']),
   status: z.number().nullable(),
-  /** Of the order in the answer; of a counter: of the latest order that it counts. */
+  /** The ID of the returned order. For a counter, the ID of the latest order that it includes. */
   orderId: z.string().nullable(),
-  /** Of the order in the answer: where, and under which epoch, it was accepted. */
+  /** The region and epoch in which the returned order was accepted. */
   region: z.string().nullable(),
   epoch: z.number().nullable(),
-  /** What a counter was at; only where one was read. */
+  /** The value returned by a counter read. */
   total: z.number().optional(),
   reason: z.string().nullable(),
-  /** Never tried, since too many were under way or no socket was left: the client's doing, not the service's. */
+  /** True if the client dropped the operation because it had reached its concurrency or socket limit. */
   shed: z.boolean().default(false),
 })
 export type Operation = z.infer<typeof operation>

@@ -1,4 +1,4 @@
-// The order service's API, as its clients see it through the gate, and the events that leave it.
+// The order service's public HTTP API and the events that it publishes.
 import { z } from 'zod'
 
 /** POST /orders; header `idempotency-key` (8 to 128 printable characters) is required. */
@@ -10,15 +10,15 @@ export const orderRequest = z.strictObject({
 export type OrderRequest = z.infer<typeof orderRequest>
 
 /**
- * 201 (200 for a known idempotency key): the write is confirmed. `region` and `epoch` are those that confirmed this very
- * answer; of a known key they may be later than the order's own (GET gives those).
+ * Acknowledges a write with 201, or with 200 for a repeated idempotency key. `region` and `epoch` describe this
+ * acknowledgement, so for a repeated key they may differ from those stored with the order.
  */
 export const orderReply = z.object({ id: z.uuid(), region: z.string(), epoch: z.number() })
 export type OrderReply = z.infer<typeof orderReply>
 
 /**
- * ISO 8601; kept to the millisecond, whatever the app's language writes. Not by zod's own pattern: V8 throws compiled patterns away, and
- * this one took half a millisecond again for each event.
+ * An ISO 8601 timestamp, normalized to milliseconds. Avoids zod's datetime pattern, because V8 kept recompiling it at
+ * a cost of 0.5 ms per event.
  */
 const instant = z.string().transform((text, context) => {
   const at = new Date(text)
@@ -28,8 +28,8 @@ const instant = z.string().transform((text, context) => {
 })
 
 /**
- * GET /orders/:id. `x-firedrill-source` says `cache` or `app`, or `forwarded` if the region's own app could not be
- * asked and another region's gate was (once: its own request carries `x-firedrill-forwarded`).
+ * GET /orders/:id. The header `x-firedrill-source` is `cache`, `app`, or `forwarded` if another region served the read
+ * because the local app was unavailable. The header `x-firedrill-forwarded` prevents a second hop.
  */
 export const order = orderRequest.extend({
   id: z.uuid(),
@@ -39,14 +39,14 @@ export const order = orderRequest.extend({
 })
 export type Order = z.infer<typeof order>
 
-/** GET /customers/:customer/total: the sum of the quantities, and the id of the latest order in it. An app of your own need not have it. */
+/** GET /customers/:customer/total: the total quantity ordered and the latest order's ID. Optional for custom apps. */
 export const orderTotal = z.object({ total: z.number().int(), latest: z.uuid().nullable() })
 export type OrderTotal = z.infer<typeof orderTotal>
 
 /**
- * Every error. `outcome`: `failed` is definitely not done; `unknown` may have been done (HTTP 504 for unknown writes).
- * 400 malformed, 404 no such order, 409 idempotency key reused with another body, 503 not here (`primary` names the write region),
- * 421 the user has moved (`home` names the data set to ask).
+ * The body of every error. With the outcome `failed` the request had no effect; with `unknown` (504) it may have had one.
+ * 400: malformed. 404: no such order. 409: idempotency key reused with a different body. 421: the user has moved to the
+ * data set `home`. 503: unavailable in this region; `primary` names the write region.
  */
 export const errorReply = z.object({
   error: z.string(),
@@ -58,16 +58,16 @@ export const errorReply = z.object({
 export type ErrorReply = z.infer<typeof errorReply>
 
 /** 421, Misdirected Request (RFC 9110, 15.5.20). */
-export const misdirected = 421
+export const misdirectedStatus = 421
 
-/** Kafka topic and header names. Record key: order id; value: `orderEvent` as JSON. An event of another type says that in the header `type`. */
+/** Records have the order ID as key and a JSON `orderEvent` as value. Other event types set the header `event-type`. */
 export const ordersTopic = 'orders'
 export const eventHeaders = { id: 'event-id', origin: 'origin-region', epoch: 'epoch', type: 'event-type' } as const
 export const orderEvent = z.object({ type: z.literal('order-placed'), eventId: z.uuid(), order })
 
 /** Redis keys of a region. */
 export const redisKeys = {
-  /** What the app has answered at a path, with its epoch, JSON. */
+  /** The app's cached response for a path, with its epoch, as JSON. */
   page: (path: string): string => `cache:${path}`,
   /** Projection: hash of an order's summary, one per applied event. */
   projection: (id: string): string => `projection:order:${id}`,
@@ -75,9 +75,9 @@ export const redisKeys = {
   applied: 'projection:applied',
   /** Set of applied event ids. An event keeps its id when another region sends it again. */
   seen: 'projection:seen',
-  /** Hash: id of the Kafka topic (`topic`), and by partition number the next offset to apply. Written with the effect itself. */
+  /** Hash of the Kafka topic ID (`topic`) and each partition's next offset. Updated atomically with the projection. */
   position: 'projection:position',
-  /** Hash: by partition number the highest epoch seen in it. */
+  /** Hash of the highest epoch observed in each partition. */
   epoch: 'projection:epoch',
   /** Hash: `delivered`, `duplicates`, `refused`. */
   counts: 'projection:counts',

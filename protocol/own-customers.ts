@@ -1,17 +1,19 @@
-// The names under which firedrill itself orders.
+// Customer names for the synthetic orders that firedrill places.
 import type { Area } from './sites.ts'
 
-/** Whose orders are no data of anybody's: `up` places them to see that a world takes writes. */
+/** The customer of the test orders with which `up` verifies that a world accepts writes. */
 export const readinessCustomer = 'readiness'
 
-const customersOfAnArea = 100
+const customersPerArea = 100
 
-/** Who places the load's order number `seq` of an area. */
+/** The customer of an area's operation number `seq`. */
 export function loadCustomer(area: Area, seq: number): string {
-  return `${area}-${seq % customersOfAnArea}`
+  return `${area}-${seq % customersPerArea}`
 }
 
-export function isOwnCustomer(areas: readonly Area[], customer: string): boolean {
-  const ofLoad = areas.flatMap((area) => Array.from({ length: customersOfAnArea }, (_, seq) => loadCustomer(area, seq)))
-  return [readinessCustomer, ...ofLoad].includes(customer)
+export function isSyntheticCustomer(areas: readonly Area[], customer: string): boolean {
+  const loadCustomers = areas.flatMap((area) =>
+    Array.from({ length: customersPerArea }, (_, seq) => loadCustomer(area, seq)),
+  )
+  return [readinessCustomer, ...loadCustomers].includes(customer)
 }

@@ -1,20 +1,18 @@
-// What the holder of an epoch tells apps, bridges and DNS servers (HTTP on their ports.control, bearer token `control`).
+// Commands from an epoch's leader to gates, bridges and DNS servers (on ports.control, with the bearer token `control`).
 import { z } from 'zod'
 import { lsn } from './epoch.ts'
 import { regionName } from './sites.ts'
 
 /**
- * When the primary region's app asked for a permit, in a run of its own and on its own monotonic clock. Whoever grants the permit gives
- * this back as it is: the number says nothing on another machine. The first one is the answer to POST /permit-request, each later one
- * that to a permit.
+ * Identifies when a gate requested a permit, by its process run and its own monotonic clock. The controller echoes the
+ * value unchanged. POST /permit-request returns the first request, and each PUT /permit returns the next.
  */
 export const permitRequest = z.strictObject({ run: z.string(), atNs: z.string() })
 export type PermitRequest = z.infer<typeof permitRequest>
 
 /**
- * PUT /permit, to the same app, every `permitRenewMs`. Valid for `validForMs` from the app's own request on, never from the receipt.
- * The answer is the app's next request. An app refuses (409) a permit of a lower epoch than one it has seen, and one that answers a
- * request of another run.
+ * PUT /permit, sent every `permitRenewMs`. Validity is measured from the gate's request, so a delayed delivery cannot
+ * extend it. Returns 409 if the epoch is stale or the request came from a previous run of the gate.
  */
 export const permit = z.strictObject({
   dataSet: z.string(),
@@ -25,7 +23,7 @@ export const permit = z.strictObject({
 })
 export type Permit = z.infer<typeof permit>
 
-/** PUT /write-region, to every app, bridge and DNS server: the steer effect. Lower epochs are refused (409). */
+/** PUT /write-region: announces the write region to every gate, bridge and DNS server. Returns 409 for a stale epoch. */
 export const writeRegion = z.strictObject({
   dataSet: z.string(),
   epoch: z.number().int().positive(),
@@ -34,12 +32,12 @@ export const writeRegion = z.strictObject({
 export type WriteRegion = z.infer<typeof writeRegion>
 
 /**
- * POST /drain, to the primary's app before a planned switchover: hold new writes (do not fail them), answer as soon as every
- * write in flight has its commit record in the local WAL (its session waits for nothing but synchronous replication), with the
- * WAL position that covers them all. From then on the app writes nothing to its Postgres, is not ready for reads, and forwards
- * held and new writes to `forwardTo`'s app, for at most `holdMs`; if `forwardTo` is the app's own region they are kept. A write
- * region of a later epoch ends the drain: writes go there, or on locally. DELETE /drain takes it back. 409 unless `epoch` is
- * above every epoch that the app knows of; 503 if the writes did not settle within 1.5 s.
+ * POST /drain: prepares the primary's gate for a switchover. The gate queues new writes, waits until every in-flight
+ * write has its commit record in the local WAL, and returns an LSN that covers them. For up to `holdMs` it then reports
+ * not ready for reads and forwards all writes to `forwardTo`, or keeps them queued if that is its own region.
+ *
+ * The drain ends with DELETE /drain or the announcement of a later epoch's write region. Returns 409 unless `epoch` is
+ * newer than any that the gate knows, and 503 if the in-flight writes take more than 1.5 s.
  */
 export const drainRequest = z.strictObject({
   dataSet: z.string(),
@@ -47,14 +45,14 @@ export const drainRequest = z.strictObject({
   forwardTo: regionName,
   holdMs: z.number().positive(),
 })
-export const drainReply = z.object({ drained: z.boolean(), inFlight: z.number(), lsn: lsn, atNs: z.string() })
+export const drainReply = z.object({ drained: z.boolean(), inFlight: z.number(), lsn, atNs: z.string() })
 
 /**
- * POST /leave, to a gate that is about to be stopped: for so long it says that it is not ready for reads, and answers them all the same.
+ * POST /leave: makes a gate that is about to stop report not ready for `forMs`, while it continues to serve reads.
  * The gate of the write region stays ready.
  */
 export const leaveRequest = z.strictObject({ forMs: z.number().positive() })
 
 export const permitRenewMs = 500
-/** Longer than an etcd leader election (see services/etcd): async mode would otherwise stop at each. */
+/** Longer than an etcd leader election (see services/etcd), which would otherwise interrupt writes in async mode. */
 export const permitValidMs = 3000

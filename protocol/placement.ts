@@ -1,5 +1,5 @@
-// Which regions hold what: the `replicas` of data sets and the `stores` of a topology (docs/decisions/012). What is not named is in every
-// region.
+// The topology settings `replicas` and `stores`, which restrict a data set or a store to certain regions
+// (docs/decisions/012). The default is all regions.
 import { z } from 'zod'
 import { type Region, regionName } from './sites.ts'
 import { storeNames } from './stores.ts'
@@ -12,20 +12,20 @@ const someRegions = z
   .refine((regions) => new Set(regions).size === regions.length, 'expected each region once')
   .readonly()
 
-/** That the names fit the rest of a topology: `runbook/placement-problems.ts`. */
-export const replicasShape = z.record(z.string(), someRegions)
-export const storesShape = z.partialRecord(z.enum(storeNames), someRegions)
+/** runbook/placement-problems.ts checks the names against the rest of the topology. */
+export const replicasSchema = z.record(z.string(), someRegions)
+export const storesSchema = z.partialRecord(z.enum(storeNames), someRegions)
 
-/** `stock:b+c+d,users:a+b+c`, for environments; the same for the same placement, in whichever order it was stated. */
-export function placementWord(placement: Placement = {}): string {
+/** Encodes a placement in a canonical form for environment variables, such as `stock:b+c+d,users:a+b+c`. */
+export function encodePlacement(placement: Placement = {}): string {
   return Object.entries(placement)
     .map(([name, regions = []]) => `${name}:${regions.toSorted().join('+')}`)
     .toSorted()
     .join(',')
 }
 
-/** From `placementWord` to what the shapes above take. */
-export const placementInWord = z.string().transform((word): unknown => {
+/** Decodes the output of `encodePlacement` into input for `replicasSchema` or `storesSchema`. */
+export const encodedPlacement = z.string().transform((word): unknown => {
   const pairs = word === '' ? [] : word.split(',').map((pair) => pair.split(':', 2))
   return Object.fromEntries(pairs.map(([name, regions]) => [name, regions === '' ? [] : regions?.split('+')]))
 })

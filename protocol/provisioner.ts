@@ -1,69 +1,69 @@
-// What the provisioner speaks: the cloud's control plane, which gives a region its size (docs/decisions/014).
+// The API of the provisioner, which simulates a cloud control plane that scales regions (docs/decisions/014).
 import { z } from 'zod'
 import { type Region, regionName } from './sites.ts'
-import { breakState } from './wan.ts'
+import { deviceFaultState } from './wan.ts'
 
-/** What a pattern makes of them: `protocol/patterns/`. A region that was never ordered anything is `full`. */
+/** Each pattern in protocol/patterns/ defines its standby size. A region is `full` until it is first resized. */
 const sizes = ['full', 'standby'] as const
 
 /**
- * POST /provision on a site's WAN address (bearer token `provisioner`), and an operator's POST /provisioner/orders at the gateway. The
- * answer is the order. 409: the epoch is below one already seen. 503: the provisioner is down, or has no capacity.
+ * POST /provision on a site's WAN address (bearer token `provisioner`), or POST /provisioner/orders at the gateway.
+ * Returns the queued job, 409 for a stale epoch, or 503 if the provisioner is down or has no capacity.
  */
 export const provisionRequest = z.strictObject({
   region: regionName,
   size: z.enum(sizes),
   epoch: z.number().int().positive(),
-  /** A gate that is to be stopped is taken out of the steering so long before. Absent: it is stopped at once. */
+  /** How long to steer traffic away from the gate before stopping it. By default it is stopped immediately. */
   drainMs: z.number().nonnegative().optional(),
 })
 export type ProvisionRequest = z.infer<typeof provisionRequest>
 
-export const provisionOrder = z.object({
+/** A request that the provisioner has accepted. */
+export const provisionJob = z.object({
   ...provisionRequest.shape,
-  /** Grows from order to order. */
+  /** Increases with each job. */
   id: z.number().int(),
   orderedNs: z.string(),
-  /** When it was carried out, or a later one for its region. Null: not yet. */
+  /** When this job, or a later one for the same region, was completed; null while pending. */
   doneNs: z.string().nullable(),
 })
-export type ProvisionOrder = z.infer<typeof provisionOrder>
+export type ProvisionJob = z.infer<typeof provisionJob>
 
-/** `down`: it takes no order, and carries none out. `no-capacity`: it refuses to scale up or, with `delayMs`, does it so much later. */
+/** `down` neither accepts nor executes requests. `no-capacity` rejects scale-ups, or delays them by `delayMs`. */
 export const provisionerFailure = z.strictObject({
   mode: z.enum(['down', 'no-capacity']),
   delayMs: z.number().positive().optional(),
 })
 export type ProvisionerFailure = z.infer<typeof provisionerFailure>
 
-/** POST /provisioner/break at the gateway (chaos). POST /provisioner/mend undoes it. */
+/** POST /provisioner/break at the gateway injects a failure. POST /provisioner/repair removes it. */
 export const provisionerBreak = z.strictObject({
-  /** Whose it is; a renewal of that ledger entry renews it. */
+  /** The fault's ledger ID. Renewing the ledger entry also renews the failure. */
   id: z.string().min(1),
   failure: provisionerFailure,
-  /** The WAN itself mends it after this time. */
+  /** The WAN removes the failure automatically after this time. */
   expiresInMs: z.number().positive(),
 })
 
-/** GET /provisioner at the gateway. The harness is told this also while the provisioner is down. */
-export const provisionerState = breakState.extend({
+/** GET /provisioner at the gateway. Available even while the provisioner is down. */
+export const provisionerState = deviceFaultState.extend({
   broken: provisionerFailure.nullable(),
-  /** The services of a region that its orders change. */
+  /** The services that resizing a region affects. */
   hosts: z.array(z.string()),
-  /** Oldest first: the recent ones, and the last one of each region. */
-  orders: z.array(provisionOrder),
+  /** Recent jobs, oldest first. Always includes the latest job of each region. */
+  orders: z.array(provisionJob),
 })
 export type ProvisionerState = z.infer<typeof provisionerState>
 
-/** GET /provisioner/next: what the guard is to carry out. It waits a moment for one. POST /provisioner/done/:id ends it. */
-export const nextOrderReply = z.object({ order: provisionOrder.nullable() })
+/** GET /provisioner/next: long-polls for the watchdog's next job. POST /provisioner/done/:id completes it. */
+export const nextJobReply = z.object({ order: provisionJob.nullable() })
 
-/** The order in force for each region that has one. */
-export function inForce(orders: readonly ProvisionOrder[]): readonly ProvisionOrder[] {
-  return [...new Map(orders.map((order) => [order.region, order])).values()]
+export function latestJobPerRegion(jobs: readonly ProvisionJob[]): readonly ProvisionJob[] {
+  return [...new Map(jobs.map((order) => [order.region, order])).values()]
 }
 
-/** The regions that are declared to be at their standby size. */
-export function atStandbySize(orders: readonly ProvisionOrder[]): readonly Region[] {
-  return inForce(orders).flatMap(({ region, size }) => (size === 'standby' ? [region] : []))
+/** The regions whose most recently requested size is `standby`. */
+export function regionsAtStandbySize(jobs: readonly ProvisionJob[]): readonly Region[] {
+  return latestJobPerRegion(jobs).flatMap(({ region, size }) => (size === 'standby' ? [region] : []))
 }

@@ -1,4 +1,4 @@
-// One line of samples.ndjson: how the world and the machine were, about once a second while a drill ran.
+// One line of samples.ndjson: the state of the world and the machine, sampled about once a second during a drill.
 import { z } from 'zod'
 import { nodeStates } from './agent.ts'
 import { cpuWaitIntervals } from './cpu-wait.ts'
@@ -9,7 +9,7 @@ import { regionName, siteName } from './sites.ts'
 export const sample = z.object({
   /** Monotonic nanoseconds. */
   atNs: signedNanoseconds,
-  /** What each region's Postgres agent said of it; a region whose agent did not answer is absent. */
+  /** The Postgres status of each region whose agent responded. */
   nodes: z.record(
     regionName,
     z.object({
@@ -27,9 +27,9 @@ export const sample = z.object({
   /** Run-queue delay fetched since the previous sample, by host (`gate.a`). Each interval has its own times. */
   cpuWait: z.record(z.string(), cpuWaitIntervals).optional(),
   machine: z.object({
-    /** Share of the processors' time that was spent on anything since the last sample, 0..1. */
+    /** CPU utilization since the previous sample, 0..1. */
     busyShare: z.number().nullable(),
-    /** How late the harness's own loop was at worst since the last sample. */
+    /** Maximum event loop lag of the harness since the previous sample. */
     lateMs: z.number(),
   }),
 })

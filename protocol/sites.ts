@@ -1,38 +1,37 @@
-// The names of a world's sites, their hosts with numbers and ports, and the classes of what they send. Which sites a world has, and
-// where they are: layout.ts.
+// Site names, host numbers, ports and traffic classes. See layout.ts for the sites of a particular world.
 import { z } from 'zod'
 
 /**
- * A site's name as part of a pattern. It becomes part of host names and of names of containers and networks (`app.a`), of variables,
- * in capital letters (`FIREDRILL_NET_A`), and of names in Postgres (`a-7`): all of them take these letters.
+ * Regular expression source for a site name. It allows only characters that are valid in host, container and network
+ * names (`app.a`), environment variables (`FIREDRILL_NET_A`) and Postgres names (`a-7`).
  */
-export const siteWord = '[a-z][a-z0-9]{0,11}'
+export const siteNamePattern = '[a-z][a-z0-9]{0,11}'
 
-const rule = '(1 to 12 lower-case letters and digits, a letter first)'
-/** What a shape expects. Whoever knows the world says which names it has. */
-export const regionWords = `the name of a region ${rule}`
-export const areaWords = `the name of a client area ${rule}`
+const rule = '(1 to 12 lower-case letters and digits, starting with a letter)'
+/** Used in schema errors. Callers that know the topology replace this text with the actual names. */
+export const regionNameRule = `the name of a region ${rule}`
+export const areaNameRule = `the name of a client area ${rule}`
 
-/** What means something else in targets, networks or JavaScript. */
-const taken: readonly string[] = ['all', 'bridge', 'constructor', 'oob', 'region', 'wan']
+/** These names have a special meaning in fault targets, network names or JavaScript. */
+const reservedNames: readonly string[] = ['all', 'bridge', 'constructor', 'oob', 'region', 'wan']
 
-function nameOf(words: string): z.ZodString {
+function nameSchema(description: string): z.ZodString {
   return z
-    .string({ error: `expected ${words}` })
-    .regex(new RegExp(`^${siteWord}$`), `expected ${words}`)
+    .string({ error: `expected ${description}` })
+    .regex(new RegExp(`^${siteNamePattern}$`), `expected ${description}`)
     .refine(
-      (name) => !taken.includes(name),
-      `expected another name than ${taken.join(', ')}: these mean something else`,
+      (name) => !reservedNames.includes(name),
+      `expected a name that is not reserved (${reservedNames.join(', ')})`,
     )
 }
 
-/** Any well-formed name: whether a world has a region that is called so, its layout says. */
-export const regionName = nameOf(regionWords).brand<'region'>()
+/** Checks the syntax only, not whether the region exists. */
+export const regionName = nameSchema(regionNameRule).brand<'region'>()
 export type Region = z.infer<typeof regionName>
-export const areaName = nameOf(areaWords).brand<'area'>()
+export const areaName = nameSchema(areaNameRule).brand<'area'>()
 export type Area = z.infer<typeof areaName>
-/** Of a region or an area. */
-export const siteName = nameOf(`the name of a site ${rule}`) as unknown as typeof regionName | typeof areaName
+/** The name of a region or a client area. */
+export const siteName = nameSchema(`the name of a site ${rule}`) as unknown as typeof regionName | typeof areaName
 export type Site = z.infer<typeof siteName>
 
 /** Host numbers inside a region. */
@@ -89,7 +88,7 @@ export const ports = {
 export const linkClasses = ['control', 'postgres', 'kafka', 'app', 'dns', 'objects'] as const
 export type LinkClass = (typeof linkClasses)[number]
 
-/** The class of a packet between two hosts: the first class of `linkClasses`' order (app last) that either end has. */
+/** The class of a packet: whichever of its two endpoints' classes has higher precedence. */
 export function packetClass(from: LinkClass, to: LinkClass): LinkClass {
   const precedence: readonly LinkClass[] = ['control', 'postgres', 'kafka', 'objects', 'dns', 'app']
   return precedence.find((each) => each === from || each === to) ?? 'app'

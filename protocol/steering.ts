@@ -1,15 +1,15 @@
-// The ways in which clients find a region. A new one also needs its line in services/client/locate.ts and observe/dashboard/steering.ts.
+// Traffic steering modes. A new mode also needs an entry in services/client/locate.ts and observe/dashboard/steering.ts.
 export const steeringNames = ['glb', 'dns'] as const
 export type SteeringName = (typeof steeringNames)[number]
 
-interface Way {
-  /** The container of an area that carries all its requests: without it no region is reached. Null: they go to a region directly. */
+interface SteeringMode {
+  /** The proxy through which all of an area's requests pass; null if clients connect to regions directly. */
   readonly carriedBy: 'glb' | null
-  /** Clients ask the regions' DNS servers, and may keep an answer for the topology's `dns-ttl`. */
-  readonly asksDns: boolean
+  /** Whether clients query the regions' DNS servers and cache the responses for `dns-ttl`. */
+  readonly usesDns: boolean
 }
 
-export const steerings: Readonly<Record<SteeringName, Way>> = {
-  glb: { carriedBy: 'glb', asksDns: false },
-  dns: { carriedBy: null, asksDns: true },
+export const steeringModes: Readonly<Record<SteeringName, SteeringMode>> = {
+  glb: { carriedBy: 'glb', usesDns: false },
+  dns: { carriedBy: null, usesDns: true },
 }

@@ -1,23 +1,24 @@
-// The stores that hold what clients wrote. Postgres acknowledges it; the others are derived: filled from its outbox, or beside it, in every region.
-// Probes, health, measuring and reports go over this table. A store more is an entry more here, and its final reads (measure/final-reads/).
+// The stores that contain client data. Postgres is the source of truth, and the others are derived stores.
+// Probes, health checks, measurements and reports iterate over this table. To add a store, add an entry here and
+// implement its final reads in measure/final-reads/.
 import { ports, type RegionHost } from './sites.ts'
 
 interface Store {
-  /** What people call it. */
+  /** Display name. */
   readonly label: string
-  /** What is compared between regions after a drill, in the plural. */
+  /** A plural noun for the items that are compared between regions after a drill. */
   readonly compared: string
-  /** What no write can do without it; null: a topology may leave it out of any region. */
+  /** Why a write region needs this store, for error messages; null if the store is optional. */
   readonly neededFor: string | null
-  /** The containers of a region that are there only where it is. */
+  /** The containers that exist only in regions with this store. */
   readonly hosts: readonly RegionHost[]
 }
 
 interface Derived extends Store {
-  /** What it has of each order: the event itself, what comes of applying it, or a file. */
+  /** The kind of item that the store has for each order. */
   readonly holds: 'event' | 'projection' | 'attachment'
-  /** What is sent to which port, and how the answer begins if it is ready. One character is one byte. */
-  readonly probe: { readonly port: number; readonly question: string; readonly ready: string }
+  /** A TCP readiness probe: the request, and the expected prefix of the response. One character is one byte. */
+  readonly probe: { readonly port: number; readonly request: string; readonly ready: string }
 }
 
 const derived = {
@@ -30,7 +31,7 @@ const derived = {
     // ApiVersions (kafka.apache.org/protocol): size 10, API key 18, version 0, correlation id 1, no client id. Any answer will do.
     probe: {
       port: ports.kafka,
-      question: String.fromCodePoint(0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff),
+      request: String.fromCodePoint(0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff),
       ready: '',
     },
   },
@@ -40,18 +41,18 @@ const derived = {
     neededFor: null,
     hosts: ['redis'],
     holds: 'projection',
-    // One that still loads its data answers otherwise.
-    probe: { port: ports.redis, question: 'PING\r\n', ready: '+PONG' },
+    // Redis returns an error instead while it is loading its data.
+    probe: { port: ports.redis, request: 'PING\r\n', ready: '+PONG' },
   },
   objects: {
     label: 'Objects',
     compared: 'attachments of the drill',
     neededFor: 'its attachments',
-    // Its container is there for backups too (`hostsOf`).
+    // The container is also needed for backups, so `hostsOf` handles it separately.
     hosts: [],
     holds: 'attachment',
     // The control listener opens once S3 answers. Any answer will do.
-    probe: { port: ports.control, question: 'GET / HTTP/1.1\r\nhost: objects\r\n\r\n', ready: 'HTTP/' },
+    probe: { port: ports.control, request: 'GET / HTTP/1.1\r\nhost: objects\r\n\r\n', ready: 'HTTP/' },
   },
 } as const satisfies Record<string, Derived>
 
@@ -70,14 +71,14 @@ export type DerivedStore = keyof typeof derived
 export const derivedStores = Object.keys(derived) as readonly DerivedStore[]
 export const storeNames = ['postgres', ...derivedStores] as const
 
-export const fedByEvents = derivedStores.filter((store) => stores[store].holds !== 'attachment')
-/** Those of them that keep the events themselves. The others apply them. */
+export const eventFedStores = derivedStores.filter((store) => stores[store].holds !== 'attachment')
+/** The stores that keep raw events rather than a projection. */
 export const eventStores = derivedStores.filter((store) => stores[store].holds === 'event')
 
-export const storeLabels = ofStores(storeNames, (store) => stores[store].label)
+export const storeLabels = mapStores(storeNames, (store) => stores[store].label)
 
-/** A table that has a value for each of these stores. */
-export function ofStores<Name extends StoreName, Value>(
+/** Builds a record with one value per store. */
+export function mapStores<Name extends StoreName, Value>(
   names: readonly Name[],
   valueFor: (store: Name) => Value,
 ): Record<Name, Value> {

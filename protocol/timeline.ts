@@ -1,31 +1,31 @@
-// One event of a drill, from whichever process saw it. Controllers keep theirs in memory (GET /events?from=N) and log them.
+// An event in a drill's timeline. Controllers log their events and serve them from memory (GET /events?from=N).
 import { z } from 'zod'
 import { hybridStamp } from './hybrid-stamp.ts'
 import { signedNanoseconds } from './nanoseconds.ts'
 /**
- * Kinds that figures are computed from; others may be added freely for people to read:
+ * Metrics are computed from the following kinds. Any other kind is informational.
  * `suspect`: a controller suspects the primary (detail.region).
  * `epoch-taken`: compare-and-swap won.
  * `promised`: one node promised (detail.region, detail.position).
  * `fenced`: majority of promises, or fence device confirmed, or lease expired (detail.way).
- * `promote`: the promotion was ordered (detail.region).
+ * `promote`: the promotion was requested (detail.region).
  * `promoted`: the epoch's first commit has its quorum.
  * `steered`: the write region was published.
  * `followed`: a standby streams from the new primary.
- * `refused`: the data-loss gate or a quorum rule said no.
+ * `refused`: the data loss limit or a quorum rule prevented a promotion.
  * `switchover`: a planned switchover began (detail.to).
  */
 export const timelineEvent = z.object({
   /** Monotonic nanoseconds of the machine that it happened on. */
   atNs: signedNanoseconds,
-  /** Higher than those of all events that heartbeats or control calls had told this process of; absent in what the harness adds. */
+  /** Hybrid logical timestamp, which orders causally related events across machines. Absent in harness events. */
   hybrid: hybridStamp.optional(),
   source: z.enum(['controller', 'agent', 'gate', 'app', 'bridge', 'wan', 'client', 'harness']),
   site: z.string(),
   kind: z.string(),
   dataSet: z.string().optional(),
   epoch: z.number().optional(),
-  /** One sentence: what was seen and what was therefore decided. */
+  /** One sentence that gives the observation and the resulting decision. */
   reason: z.string(),
   detail: z.record(z.string(), z.unknown()).optional(),
 })

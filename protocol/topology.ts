@@ -1,94 +1,87 @@
-// The topology of a world, as runbooks state it and as containers get it in their environment.
+// The topology schema, used in runbooks and in container environments.
 import { z } from 'zod'
-import { type DataSet, dataSetName, mostFurtherDataSets } from './data-set.ts'
+import { type DataSet, dataSetName, maxAdditionalDataSets } from './data-set.ts'
 import { failoverPolicy } from './failover-policy.ts'
-import { layoutShape, majorityOf, regionAt, regionsWith, standardLayout, storesIn } from './layout.ts'
+import { layoutSchema, majorityOf, regionAt, regionsWith, standardLayout, storesIn } from './layout.ts'
 import { linksInText } from './links.ts'
-import { patternNames, usualPattern } from './patterns/patterns.ts'
-import { replicasShape } from './placement.ts'
+import { patternNames, defaultPattern } from './patterns/patterns.ts'
+import { replicasSchema } from './placement.ts'
 import { type Region, regionName } from './sites.ts'
 import { steeringNames } from './steering.ts'
-import { ofStores, storeNames } from './stores.ts'
+import { mapStores, storeNames } from './stores.ts'
 import { diskBytes, dnsTtlS, durationText, durationWithin, maxLossMs, memorySize } from './values.ts'
 
 export const commitModes = ['quorum', 'async'] as const
 export type CommitMode = (typeof commitModes)[number]
 export const fencePaths = ['in-band', 'out-of-band'] as const
 
-/** Two nodes, each of which can be lost: a commit is confirmed by both, or by the primary alone (docs/decisions/008). */
+/** Whether the two-region protocol applies, in which the primary may commit alone after a failure (docs/decisions/008). */
 export function isPair(regions: readonly Region[], commit: CommitMode): boolean {
   return commit === 'quorum' && regions.length === 2
 }
 
-/** How many Postgres have to be there for a write to be acknowledged. */
-export function nodesToWrite({ regions, commit }: { regions: readonly Region[]; commit: CommitMode }): number {
+/** The minimum number of Postgres nodes needed to acknowledge a write. */
+export function writeQuorumSize({ regions, commit }: { regions: readonly Region[]; commit: CommitMode }): number {
   return commit === 'async' || isPair(regions, commit) ? 1 : majorityOf({ regions })
 }
 
-export const furtherDataSets = z
+export const additionalDataSets = z
   .record(dataSetName, regionName)
   .refine(
-    (sets) => Object.keys(sets).length <= mostFurtherDataSets,
-    `expected at most ${mostFurtherDataSets} further data sets`,
+    (sets) => Object.keys(sets).length <= maxAdditionalDataSets,
+    `expected at most ${maxAdditionalDataSets} additional data sets`,
   )
 
 export const topology = z.strictObject({
   pattern: z
     .enum(patternNames)
-    .default(usualPattern)
-    .meta({ description: 'What standby regions run, and what a failover has to start.' }),
-  /** How clients find the write region: by their point of presence, or by DNS. */
-  steering: z
-    .enum(steeringNames)
-    .default('glb')
-    .meta({ description: 'How clients find the write region: by their point of presence, or by DNS.' }),
-  commit: z
-    .enum(commitModes)
-    .default('quorum')
-    .meta({ description: 'quorum: no acked write can be lost. async: fast, and the last writes can be lost.' }),
-  /** With `areas` a `Layout`: whoever has a topology has one. */
-  regions: layoutShape.shape.regions
+    .default(defaultPattern)
+    .meta({ description: 'The disaster recovery pattern, which determines the services that standby regions run.' }),
+  steering: z.enum(steeringNames).default('glb').meta({
+    description: 'How clients reach the write region: through a global load balancer (`glb`) or through DNS (`dns`).',
+  }),
+  commit: z.enum(commitModes).default('quorum').meta({
+    description:
+      'When a write is acknowledged. `quorum` waits for a majority of regions, so a failover loses no writes. `async` waits only for the primary, so a failover can lose the latest writes.',
+  }),
+  regions: layoutSchema.shape.regions
     .default([...standardLayout.regions])
-    .meta({ description: 'The regions of the world.' }),
-  areas: layoutShape.shape.areas
+    .meta({ description: 'The names of the regions, from 1 to 7.' }),
+  areas: layoutSchema.shape.areas
     .default(standardLayout.areas)
-    .meta({ description: 'The client areas, each with the region nearest to it.' }),
-  witness: layoutShape.shape.witness.meta({
-    description: 'A site beside an even number of regions that votes on who is primary, and holds no data.',
+    .meta({ description: 'The client areas, each mapped to its nearest region.' }),
+  witness: layoutSchema.shape.witness.meta({
+    description:
+      'The name of a site that votes in elections but stores no data. Allowed only with an even number of regions, and required for two regions with `commit: quorum`.',
   }),
   links: linksInText.optional().meta({
     description:
-      'One-way delays, such as `a <-> b: 35ms`: of all links between regions, and of all links of a client area. Without them regions are 40ms apart.',
+      'One-way link delays, such as `a <-> b: 35ms`. List either all or none of the links between regions, and likewise for each client area. By default regions are 40ms apart.',
   }),
-  /** The region that is primary when all is well. */
   home: regionName
     .default(regionAt(standardLayout.regions, 0))
-    .meta({ description: 'The region that is primary when all is well.' }),
-  /** Beside `orders`, whose home is `home`. */
-  'more-data-sets': furtherDataSets.default({}).meta({
-    description: 'Further data sets on the same hosts, each with its home region. `orders` is always there, at home.',
-  }),
-  replicas: replicasShape.optional().meta({
+    .meta({ description: 'The primary region in normal operation. By default, the first region.' }),
+  'more-data-sets': additionalDataSets.default({}).meta({
     description:
-      'The regions that hold a further data set, such as `stock: [b, c, d]`. One that is not named is in every region.',
+      'Data sets in addition to the built-in `orders`, each mapped to its home region. Each fails over independently.',
   }),
-  stores: layoutShape.shape.stores.meta({
+  replicas: replicasSchema.optional().meta({
     description:
-      'The regions in which a store runs, such as `redis: [a, b]`. One that is not named runs in every region.',
+      'The regions that replicate each additional data set, such as `stock: [b, c, d]`. By default, all regions.',
+  }),
+  stores: layoutSchema.shape.stores.meta({
+    description: 'The regions in which each store runs, such as `redis: [a, b]`. By default, all regions.',
   }),
   backups: z.boolean().default(false).meta({
-    description:
-      'Each region has an object store. The primary puts backups and its WAL there, and the stores copy each other.',
+    description: 'Archive backups and WAL to an object store that is replicated to every region.',
   }),
   attachments: z.boolean().default(false).meta({
-    description:
-      'Each region has an object store, and each order of a drill gets an attachment of 64 KiB in it. The stores copy each other.',
+    description: 'Upload a 64 KiB attachment for each order to an object store that is replicated to every region.',
   }),
   'failover-region': failoverPolicy.default('most-wal').meta({
     description:
-      'Which region takes over, of those that have the most WAL. most-wal: any. nearest: to the clients. capacity: one that runs, and is home to the fewest data sets. Or a list of regions, the first choice first.',
+      'How to choose the new primary among the regions with the most WAL. `most-wal`: no further preference. `nearest`: closest to the clients. `capacity`: a running region that is home to the fewest data sets. A list of regions gives an explicit order of preference.',
   }),
-  /** With `null` the order service that comes with every world. */
   app: z
     .string()
     .regex(/^[a-z0-9](?:[\w./:@-]{0,253}\w)?$/, 'expected the name of an image, such as my-app:latest')
@@ -96,46 +89,41 @@ export const topology = z.strictObject({
     .default(null)
     .meta({
       description:
-        "The image of an app of your own, in place of the world's order service (docs/how-to/bring-your-own-app.md).",
+        'The Docker image of your own app, which replaces the built-in order service. See docs/how-to/bring-your-own-app.md.',
     }),
-  /** `commit: async` only: the most replication lag, at the old primary's loss, above which the gate refuses to promote. */
-  'max-loss': durationWithin(maxLossMs).default(5000).meta({
-    description: 'With commit: async: the most replication lag with which a region is still promoted.',
+  'max-loss': durationWithin(maxLossMs).prefault('5s').meta({
+    description:
+      'With `commit: async`, the maximum replication lag at which a standby is still promoted automatically.',
   }),
   'accept-data-loss': z
     .boolean()
     .default(false)
-    .meta({ description: 'With commit: async: promote however many writes are lost.' }),
-  /** `in-band`: the fence device does not answer a site whose own control links are down. */
-  'fence-path': z
-    .enum(fencePaths)
-    .default('in-band')
-    .meta({ description: 'in-band: the fence device does not answer a site whose own control links are down.' }),
+    .meta({ description: 'With `commit: async`, promote a standby even if its lag exceeds `max-loss`.' }),
+  'fence-path': z.enum(fencePaths).default('in-band').meta({
+    description:
+      'How controllers reach the fence device. With `in-band`, a site whose control links are down cannot reach it; with `out-of-band`, it can.',
+  }),
   'stream-ahead': z.boolean().default(true).meta({
     description:
-      'Agents ask a new primary for WAL ahead of Postgres, which saves round trips in a failover. false: as Postgres does by itself.',
+      'Let agents request WAL from a new primary before Postgres does, which saves round trips during a failover. Set to false for standard Postgres behavior.',
   }),
-  /** Milliseconds, of whole seconds. */
+  /** In milliseconds; always a multiple of 1000. */
   'dns-ttl': durationText
-    .pipe(
-      z
-        .number()
-        .refine((ms) => dnsTtlS.safeParse(ms / 1000).success, 'expected whole seconds: DNS knows no parts of them'),
-    )
-    .default(30_000)
-    .meta({ description: 'How long resolvers may keep an answer.' }),
+    .pipe(z.number().refine((ms) => dnsTtlS.safeParse(ms / 1000).success, 'expected a DNS TTL in whole seconds'))
+    .prefault('30s')
+    .meta({ description: 'How long resolvers may cache DNS records, in whole seconds.' }),
   disk: memorySize.pipe(diskBytes).nullable().default(null).meta({
     description:
-      "Size of each Postgres's disk, then a file system of its own, kept in memory; null: the machine's disk, without a limit.",
+      'Give each Postgres an in-memory disk of this size, such as `256MiB`. Required by the `disk-full` fault. By default Postgres uses the host disk without a limit.',
   }),
 })
 export type Topology = z.infer<typeof topology>
 
-/** A world as if this data set were its only one: all sites stay, and a region that does not hold it has no store. */
-export function seenThrough({ replicas: _stated, ...world }: Topology, { home, replicas }: DataSet): Topology {
+/** Restricts a topology to one data set. All sites remain, but regions that do not replicate it have no stores. */
+export function topologyForDataSet({ replicas: _stated, ...world }: Topology, { home, replicas }: DataSet): Topology {
   const alone = { ...world, home, 'more-data-sets': {} }
   if (replicas.length === world.regions.length) return alone
-  const stores = ofStores(storesIn(world, storeNames), (store) =>
+  const stores = mapStores(storesIn(world, storeNames), (store) =>
     regionsWith(world, store).filter((each) => replicas.includes(each)),
   )
   return { ...alone, stores: { ...world.stores, ...stores } }

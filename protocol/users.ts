@@ -1,11 +1,11 @@
-// Whose users the clients of an area are.
+// Assigns client areas to data sets.
 import { areasOf, baseDelayMs, type Layout } from './layout.ts'
 import { type PatternName, patterns } from './patterns/patterns.ts'
 import type { Area, Region } from './sites.ts'
 
 /**
  * The client areas that use the data set with this home.
- * @param homes of all data sets; of two that are equally near, the first one counts
+ * @param homes the home regions of all data sets; the first wins if two are equally near
  */
 export function areasUsing(
   world: Layout & { readonly pattern: PatternName },

@@ -1,52 +1,66 @@
-// Every value that a person states and a program is given: its text, its bounds and its unit, once. Runbooks, the options of `up`,
-// the containers' environment, the load client and the WAN all read values by these.
+// The syntax, bounds and units of user-supplied values. Runbooks, CLI options, container environments, the load client
+// and the WAN all share these schemas.
 import { z } from 'zod'
 
-/** The load of a drill ends by itself after so long, so nothing in a drill may take longer. */
-export const longestDrillMs = 24 * 3_600_000
-/** Node's timers go off at once if they are asked to wait for longer. */
-const longestTimerMs = 2 ** 31 - 1
+/** The load stops automatically after this time, which limits every duration in a drill. */
+export const maxDrillMs = 24 * 3_600_000
+/** Node fires a timer immediately if its delay exceeds this value. */
+const maxTimerMs = 2 ** 31 - 1
+
+const unitMs = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 }
+
+/** Regular expression source for a duration: `0`, or one or more amounts with a unit, such as `1m30s`. */
+export const durationPattern = '(?:0|(?:\\d+(?:\\.\\d+)?(?:ms|s|m|h|d))+)'
+const durationSyntax = new RegExp(`^${durationPattern}$`)
 
 /**
- * @returns milliseconds; a text such as `33.3s` gives 33300, not what floating point makes of it
- * @throws RangeError if the text is no duration
+ * Parses a duration such as `250ms`, `1m30s`, `1d` or `0`.
+ * @returns milliseconds, without floating-point error: `33.3s` is exactly 33300
+ * @throws RangeError if the text is not a duration
  */
 export function parseDuration(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text)
-  if (match === null) throw new RangeError(`expected a duration such as 250ms, 30s, 5m, saw ${JSON.stringify(text)}`)
-  const factor = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 }[match[2] as 'ms' | 's' | 'm' | 'h']
-  const ms = Number(match[1]) * factor
+  if (!durationSyntax.test(text))
+    throw new RangeError(`invalid duration ${JSON.stringify(text)}; use a value such as 250ms, 30s or 1m30s`)
+  const ms = text
+    .matchAll(/([\d.]+)([a-z]+)/g)
+    .reduce((sum, [, amount, unit]) => sum + Number(amount) * unitMs[unit as keyof typeof unitMs], 0)
   return Math.abs(ms - Math.round(ms)) < 1e-6 ? Math.round(ms) : ms
 }
 
+const durationMessage = 'expected a duration such as 250ms, 30s, 5m'
+/** YAML parses an unquoted `0` as a number. */
 const anyDurationText = z
-  .string({ error: 'expected a duration such as 250ms, 30s, 5m' })
-  .regex(/^\d+(\.\d+)?(ms|s|m|h)$/, 'expected a duration such as 250ms, 30s, 5m')
-  .transform((text) => parseDuration(text))
+  .union(
+    [
+      z.string({ error: durationMessage }).regex(durationSyntax, durationMessage),
+      z.literal(0, { error: durationMessage }),
+    ],
+    { error: durationMessage },
+  )
+  .transform((value) => parseDuration(String(value)))
 
-/** Milliseconds. What travels is whole: ledgers and environments know no parts of them. */
-const wholeMs = z.number().refine(Number.isInteger, 'expected a duration of whole milliseconds')
+/** The ledger and container environments store durations as integers. */
+const integerMs = z.number().refine(Number.isInteger, 'expected a duration of whole milliseconds')
 
-/** Milliseconds from a duration such as `250ms`, `30s`, `5m`, `1h`, within bounds of its own. */
+/** A schema that parses a duration to milliseconds and checks it against `bounds`. */
 export function durationWithin<Bounds extends z.ZodType<number, number>>(
   bounds: Bounds,
-): z.ZodPipe<z.ZodPipe<typeof anyDurationText, typeof wholeMs>, Bounds> {
-  return anyDurationText.pipe(wholeMs).pipe(bounds)
+): z.ZodPipe<z.ZodPipe<typeof anyDurationText, typeof integerMs>, Bounds> {
+  return anyDurationText.pipe(integerMs).pipe(bounds)
 }
 
 const drillMs = z
   .number()
-  .max(longestDrillMs, `expected a duration of at most ${longestDrillMs / 3_600_000}h, the longest of a drill`)
-/** Any that fits a drill. */
+  .max(maxDrillMs, `expected a duration of at most ${maxDrillMs / 3_600_000}h (the maximum length of a drill)`)
+/** A duration from 0 to the maximum length of a drill. */
 export const durationText = durationWithin(drillMs)
-/** The same, above 0. */
-export const someTimeText = durationWithin(drillMs.positive('expected a duration above 0'))
-/** Milliseconds that a fault may last by its own words. */
+export const positiveDurationText = durationWithin(drillMs.positive('expected a duration above 0'))
+/** The duration of a fault (`for`), parsed to milliseconds. */
 export const faultTimeText = durationWithin(
   z
     .number()
-    .min(1000, 'expected at least 1s, in which it can be shown to be in force')
-    .max(3_600_000, 'expected at most 1h: no fault may last for ever'),
+    .min(1000, 'expected at least 1s (the time needed to verify a fault)')
+    .max(3_600_000, 'expected at most 1h'),
 )
 
 const largestBytes = 64 * 2 ** 30
@@ -59,80 +73,74 @@ export const memorySize = z
     return Math.round(Number.parseFloat(text) * factor)
   })
 
-/** Docker refuses less. */
-const leastMemoryBytes = 6 * 2 ** 20
+const minMemoryBytes = 6 * 2 ** 20
 /** Bytes that a container may use. */
 export const memoryLimitText = memorySize.pipe(
   z
     .number()
-    .min(leastMemoryBytes, 'expected at least 6MiB: Docker grants no container less')
+    .min(minMemoryBytes, "expected at least 6MiB (Docker's minimum)")
     .max(largestBytes, 'expected at most 64GiB'),
 )
 
-/** Two copies of a fresh cluster while one is recreated, and the WAL that Postgres keeps. */
-export const leastDiskBytes = 256 * 2 ** 20
-/** Bytes of each Postgres's disk. Three of them lie in the machine's memory. */
+/** Space for two copies of a new cluster during a rebuild, plus retained WAL. */
+export const minDiskBytes = 256 * 2 ** 20
+/** The size of each Postgres disk, which is allocated in the host's memory. */
 export const diskBytes = z
   .number()
-  .min(leastDiskBytes, 'expected a disk of at least 256MiB')
-  .max(largestBytes, 'expected a disk of at most 64GiB: it lies in memory')
+  .min(minDiskBytes, 'expected a disk of at least 256MiB')
+  .max(largestBytes, 'expected a disk of at most 64GiB (it is kept in memory)')
 
 /** Milliseconds of replication lag. 0: nothing may be lost. */
 export const maxLossMs = drillMs.min(0)
-/** Seconds: DNS knows no parts of them. */
 export const dnsTtlS = z
   .number()
-  .refine(Number.isInteger, 'expected whole seconds: DNS knows no parts of them')
+  .refine(Number.isInteger, 'expected a DNS TTL in whole seconds')
   .min(0)
-  .max(longestDrillMs / 1000)
+  .max(maxDrillMs / 1000)
 
 /** Milliseconds, one way. */
-export const delayMs = z
-  .number()
-  .min(0)
-  .max(60_000, 'expected a delay of at most 60s: the WAN holds no packet for longer')
-/** A share, 0 to 1: of a delay, of packets, of operations. */
-export const share = z.number({ error: 'expected a share from 0 to 1, such as 0.05' }).min(0).max(1)
-/** A shorter turn would be over before a packet has crossed a link. */
-export const shortestTurnMs = 50
+export const delayMs = z.number().min(0).max(60_000, 'expected a delay of at most 60s')
+export const fraction = z.number({ error: 'expected a fraction from 0 to 1, such as 0.05' }).min(0).max(1)
+/** A shorter flap phase would end before a packet has crossed the link. */
+export const minFlapPhaseMs = 50
 /** Milliseconds that a flapping link is up, or down. */
-export const turnMs = z
+export const flapPhaseMs = z
   .number()
-  .min(shortestTurnMs, `expected a duration of at least ${shortestTurnMs}ms`)
-  .max(3_600_000, 'expected a turn of at most 1h: no fault lasts for longer')
-/** Bits per second: less carries no packet of usual size in ten seconds, more is beyond any link. */
+  .min(minFlapPhaseMs, `expected a duration of at least ${minFlapPhaseMs}ms`)
+  .max(3_600_000, 'expected a duration of at most 1h')
+/** Bits per second. Below the minimum, a typical packet takes more than ten seconds. */
 export const bandwidthBps = z
   .number()
-  .min(1000, 'expected a bandwidth of at least 1kbit: on less no packet arrives in time, which makes it a partition')
+  .min(1000, 'expected a bandwidth of at least 1kbit (use a partition to block all traffic)')
   .max(100e9, 'expected at most 100Gbit')
 
-/** Milliseconds; what a clock is ahead or behind. libfaketime is read once a second, and asking takes part of one. */
+/** A signed clock offset, parsed to milliseconds. An offset below 1 s is too small to verify. */
 export const skewText = z
   .string({ error: 'expected a skew such as +90s or -5m' })
-  .regex(/^[+-]\d+(\.\d+)?(ms|s|m|h)$/, 'expected a skew such as +90s or -5m')
+  .regex(new RegExp(`^[+-]${durationPattern}$`), 'expected a skew such as +90s or -5m')
   .transform((text) => (text.startsWith('-') ? -1 : 1) * parseDuration(text.slice(1)))
   .pipe(
-    wholeMs
+    integerMs
       .refine((ms) => ms !== 0, 'expected a skew other than 0')
-      .refine((ms) => Math.abs(ms) >= 1000, 'expected a skew of at least 1s: less can not be shown')
-      .refine((ms) => Math.abs(ms) <= longestTimerMs, 'expected a skew of at most 596h'),
+      .refine((ms) => Math.abs(ms) >= 1000, 'expected a skew of at least 1s (a smaller one cannot be verified)')
+      .refine((ms) => Math.abs(ms) <= maxTimerMs, 'expected a skew of at most 596h'),
   )
 
-/** Operations per second of all areas together, and of one client. */
-export const mostPerSecond = 10_000
-export const mostPerSecondOfArea = 5000
-/** Less is so little that no area is shown to be steady within the 30 s that a drill waits for it. */
-export const leastPerSecondOfArea = 0.1
+/** Maximum operations per second, in total and per client area. */
+export const maxTotalRate = 10_000
+export const maxAreaRate = 5000
+/** At a lower rate, a drill cannot verify the steady state within its 30 s timeout. */
+export const minAreaRate = 0.1
 /** Operations per second of one area. */
-export const areaRate = z.number().positive().max(mostPerSecondOfArea)
-/** Each operation under way is a connection, and an address has a limited number of ports for them. */
-export const mostInFlight = 20_000
-/** Milliseconds after which a client gives an operation up. A drill's end waits for the last one. */
+export const areaRate = z.number().positive().max(maxAreaRate)
+/** Each in-flight operation uses a connection, and a client has a limited number of ephemeral ports. */
+export const maxInFlightPerArea = 20_000
+/** Bounded because a drill cannot end until its last operation has finished. */
 export const clientTimeoutMs = z
   .number()
   .positive('expected a duration above 0')
-  .max(600_000, 'expected a time-out of at most 10m: the end of a drill waits for the last operation')
+  .max(600_000, 'expected a timeout of at most 10m')
 
-export const mostSeed = 2 ** 31 - 1
-/** What the arrivals of the load are drawn from. */
-export const seed = z.number().int().min(0).max(mostSeed)
+export const maxSeed = 2 ** 31 - 1
+/** The random seed for load generation. */
+export const seed = z.number().int().min(0).max(maxSeed)

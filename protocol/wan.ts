@@ -1,29 +1,29 @@
-// What the WAN container speaks: link settings, the fence device, the clock, the ledger of faults, the gateway.
-// Every refusal (400, 401, 404, 407, 502, 503, 504) has the body {error, reason}.
+// The API of the WAN container: link settings, the fence device, the clock, the fault ledger and the gateway.
+// Every error response (400, 401, 404, 407, 502, 503, 504) has the body {error, reason}.
 import { z } from 'zod'
 import { linkClasses, regionName, siteName } from './sites.ts'
-import { bandwidthBps, delayMs, share, turnMs } from './values.ts'
+import { bandwidthBps, delayMs, fraction, flapPhaseMs } from './values.ts'
 
 /** Settings of one directed link, for all traffic or one class. Absent fields stay as they are. */
 export const linkSetting = z.strictObject({
   up: z.boolean().optional(),
   delayMs: delayMs.optional(),
-  /** Uniform, plus or minus, as a share of the delay: 0.1 is +-10 %. */
-  jitter: share.optional(),
+  /** Uniform variation as a fraction of the delay: 0.1 means ±10 %. */
+  jitter: fraction.optional(),
   /** Probability 0..1 that a packet is dropped. */
-  loss: share.optional(),
+  loss: fraction.optional(),
   /** Probability 0..1 that a packet is let through without its delay, so that it overtakes others. */
-  reorder: share.optional(),
+  reorder: fraction.optional(),
   /** Bits per second; 0 is unlimited. */
   bandwidthBps: z.literal(0).or(bandwidthBps).optional(),
 })
 export type LinkSetting = z.infer<typeof linkSetting>
 
-/** A change that comes and goes by itself: in force for `onMs`, then not for `offMs`, and so on. */
-export const linkTurns = z.strictObject({ onMs: turnMs, offMs: turnMs })
-export type LinkTurns = z.infer<typeof linkTurns>
+/** A flapping schedule: the change is alternately active for `onMs` and inactive for `offMs`. */
+export const flapSchedule = z.strictObject({ onMs: flapPhaseMs, offMs: flapPhaseMs })
+export type FlapSchedule = z.infer<typeof flapSchedule>
 
-/** One change of links. Every combination of from x to (from != to) gets the setting. */
+/** Applies a setting to every link from a site in `from` to a different site in `to`. */
 export const linkChange = z.strictObject({
   /** Names the change: healing removes all changes with this id. The base settings have the id `base`. */
   id: z.string().min(1),
@@ -31,8 +31,8 @@ export const linkChange = z.strictObject({
   to: z.array(siteName).min(1),
   class: z.enum(linkClasses).optional(),
   set: linkSetting,
-  /** The WAN itself takes the turns, counted from its arrival. Absent: it is in force all the time. */
-  turns: linkTurns.optional(),
+  /** The schedule starts when the WAN receives the change. Without one, the change is always active. */
+  turns: flapSchedule.optional(),
   /** The WAN itself removes the change after this time; absent: it stays until it is healed. */
   expiresInMs: z.number().positive().optional(),
 })
@@ -40,31 +40,34 @@ export type LinkChange = z.infer<typeof linkChange>
 
 /** POST /links: changes are applied together at one instant. Later changes win over earlier ones, field by field. */
 export const linkRequest = z.strictObject({ changes: z.array(linkChange).min(1) })
-/** Answer of POST /links and DELETE /links/:id. `atNs` is taken right after the change took effect. */
+/** Response to POST /links and DELETE /links/:id. `atNs` is taken right after the change took effect. */
 export const linkReply = z.object({ atNs: z.string() })
 
-/** What was in force here and is not any more, and why: its time was over, it was healed by its id, another took its place. */
-export const ending = z.object({ id: z.string(), why: z.enum(['expired', 'removed', 'replaced']), atNs: z.string() })
-export type Ending = z.infer<typeof ending>
+/** Records when and why a link change or a device failure ended. */
+export const endedFault = z.object({
+  id: z.string(),
+  why: z.enum(['expired', 'removed', 'replaced']),
+  atNs: z.string(),
+})
+export type EndedFault = z.infer<typeof endedFault>
 
-/** GET /links: the changes that have not expired, lowest first, and what they come to now for each directed link and class. */
+/** GET /links: the active changes, lowest precedence first, and the effective settings of each link and class. */
 export const linksReply = z.object({
   atNs: z.string(),
-  /** When this WAN began: no change of links and no break of the fence device outlives its process. */
+  /** Start time of the WAN process. Link changes and fence device failures do not survive a restart. */
   sinceNs: z.string(),
-  /** The latest, oldest first; `atNs` is when packets went by it no more. */
-  ended: z.array(ending),
-  /** `expiresInMs` is what is left of it. */
+  /** Recently ended changes, oldest first. */
+  ended: z.array(endedFault),
+  /** `expiresInMs` is the remaining time. */
   layers: z.array(linkChange),
-  /** Sites that the fence device has cut off, whatever the layers say. */
+  /** Sites that the fence device has isolated. Fencing overrides the layers. */
   fenced: z.array(siteName),
   effective: z.array(linkSetting.required().extend({ from: siteName, to: siteName, class: z.enum(linkClasses) })),
 })
 export type LinksReply = z.infer<typeof linksReply>
 
 /**
- * GET /clock: the kernel's monotonic clock (nanoseconds, as a string: it exceeds 2^53), wall time for people, and which kernel it is since
- * which boot (null: it does not say).
+ * GET /clock: the kernel's monotonic and wall clocks. `kernel` identifies the kernel and its boot; null if unavailable.
  */
 export const clockReply = z.object({
   monotonicNs: z.string(),
@@ -72,9 +75,9 @@ export const clockReply = z.object({
   kernel: z.string().nullable().default(null),
 })
 
-/** GET /processors: the time of all processors of the machine under the containers since it began, in the kernel's ticks. */
-export const processorTimes = z.object({ all: z.number(), idle: z.number() })
-export type ProcessorTimes = z.infer<typeof processorTimes>
+/** GET /cpu-times: cumulative time of all CPUs of the Docker host since boot, in kernel ticks. */
+export const cpuTimes = z.object({ all: z.number(), idle: z.number() })
+export type CpuTimes = z.infer<typeof cpuTimes>
 
 /** GET /counters. */
 export const counters = z.object({
@@ -87,7 +90,7 @@ export const counters = z.object({
       packets: z.number(),
       bytes: z.number(),
       dropped: z.number(),
-      /** Let through without their delay, as `reorder` says. */
+      /** Packets that skipped the delay because of the `reorder` setting. */
       reordered: z.number(),
     }),
   ),
@@ -110,28 +113,28 @@ export const fenceReply = z.object({
 })
 export type FenceReply = z.infer<typeof fenceReply>
 
-/** POST /fence/break at the gateway (chaos): the device answers 503, or never. POST /fence/mend undoes it. */
+/** POST /fence/break at the gateway makes the device return 503 or hang. POST /fence/repair undoes this. */
 export const fenceBreak = z.strictObject({
-  /** Whose it is; a renewal of that ledger entry renews it. */
+  /** The fault's ledger ID. Renewing the ledger entry also renews the failure. */
   id: z.string().min(1).optional(),
   mode: z.enum(['refuse', 'silent']),
-  /** The WAN itself mends the device after this time. */
+  /** The WAN repairs the device automatically after this time. */
   expiresInMs: z.number().positive().optional(),
 })
 export type FenceBreak = z.infer<typeof fenceBreak>
 
-/** What each device of the WAN tells of its breaks. */
-export const breakState = z.object({
+/** The injected-failure status of the fence device or the provisioner. */
+export const deviceFaultState = z.object({
   atNs: z.string(),
-  /** The id that it was broken with. */
+  /** The ID of the active failure. */
   brokenBy: z.string().nullable(),
-  /** The latest ends of breaks that had an id, oldest first. */
-  ended: z.array(ending),
+  /** Recently ended failures that had an ID, oldest first. */
+  ended: z.array(endedFault),
 })
-export type BreakState = z.infer<typeof breakState>
+export type DeviceFaultState = z.infer<typeof deviceFaultState>
 
-/** GET /fence at the gateway, and the answer of POST /fence/break, POST /fence/mend and DELETE /fence/:site there. */
-export const fenceState = breakState.extend({
+/** Response to GET /fence, POST /fence/break, POST /fence/repair and DELETE /fence/:site at the gateway. */
+export const fenceState = deviceFaultState.extend({
   broken: z.enum(['refuse', 'silent']).nullable(),
   dataSets: z.array(
     z.object({
@@ -144,7 +147,7 @@ export const fenceState = breakState.extend({
 })
 export type FenceState = z.infer<typeof fenceState>
 
-/** Whose fault it is that no drill has injected but a person, by `chaos inject` or the dashboard: it goes by its time alone. */
+/** The drill name recorded for faults from `chaos inject` or the dashboard. No drill renews or heals them. */
 export const manualDrill = 'manual'
 
 /** One entry of the ledger of faults: written before the fault is injected, removed after it is proven healed. */
@@ -154,32 +157,32 @@ export const ledgerEntry = z.object({
   drill: z.string(),
   kind: z.string(),
   target: z.string(),
-  /** What heal needs to know; owned by the fault's file in chaos/. */
+  /** Data needed to heal the fault. Its format is defined by the fault's handler in chaos/. */
   detail: z.record(z.string(), z.unknown()),
   injectedNs: z.string(),
   expiresNs: z.string(),
-  /** It has no planned end: its drill renews it while it lives. */
+  /** True if the fault has no fixed duration, so that the running drill keeps renewing it. */
   leased: z.boolean().optional(),
-  /** Somebody heals it: it holds nothing any more that another fault could have to leave alone. */
+  /** True once healing has begun. The fault's claims then no longer restrict other faults. */
   healing: z.boolean().optional(),
-  /** Since when. */
+  /** When healing began. */
   healingNs: z.string().optional(),
 })
 export type LedgerEntry = z.infer<typeof ledgerEntry>
-/** An entry that was removed, as it was then, and when that was. */
+/** A removed entry and the time of its removal. */
 export const pastEntry = z.object({ entry: ledgerEntry, goneNs: z.string() })
 /**
- * GET /ledger. PUT /ledger/:id (body `ledgerEntry`) answers with the entry; DELETE /ledger/:id with the rest; POST /ledger/:id/healing
- * marks the entry, if there is one, and answers with all.
+ * The ledger's entries. Returned by DELETE /ledger/:id and by POST /ledger/:id/healing, which sets `healing` if the
+ * entry exists. PUT /ledger/:id takes and returns a single `ledgerEntry`.
  */
 export const ledgerReply = z.object({ entries: z.array(ledgerEntry) })
-/** GET /ledger: also the latest that were removed since this WAN began, oldest first. */
+/** GET /ledger. `past` lists the entries most recently removed since the WAN started, oldest first. */
 export const ledgerHistory = ledgerReply.extend({ past: z.array(pastEntry).default([]) })
 export type LedgerHistory = z.infer<typeof ledgerHistory>
 
 /**
- * POST /ledger/:id/renew: the entry, its changes of links and its break of a device end so long from now. Their turns and
- * their order stay, and what has ended already stays so.
+ * POST /ledger/:id/renew: resets the expiry of the entry and of its link changes and device failures. Flap schedules
+ * and precedence are unaffected, and expired changes are not revived.
  */
 export const renewRequest = z.strictObject({ expiresInMs: z.number().positive() })
 /** `renewed` is false if there is no such entry. */

@@ -1,4 +1,3 @@
-// What the clients of a drill do: `load.workload` in a runbook. services/client/workloads/ makes the requests, measure/workloads/ reads and checks
-// what became of them.
+// The values of `load.workload`. services/client/workloads/ generates the requests; measure/workloads/ checks the results.
 export const workloadNames = ['set', 'counter'] as const
 export type WorkloadName = (typeof workloadNames)[number]

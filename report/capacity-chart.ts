@@ -1,29 +1,29 @@
-// Capacity over time, for patterns with a standby size: what was offered and what was served in time; below, each region's size.
+// Charts offered and served throughput above each region's size, for patterns with scaled-down standby regions.
 import { areasOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { hasStandbySize } from '#world/view/sizes.ts'
 import { gridPath, hatchPath, laneRows, legendLine, linePath, panelRows, ticksRow, xOf } from './chart.ts'
-import { behindLegend, frameOf, hatches, type Frame } from './chart-frame.ts'
+import { backgroundLegend, frameOf, renderMissingDataHatching, type ChartFrame } from './chart-frame.ts'
 import { lanesOf } from './chart-lanes.ts'
 import { escapeMarkup } from './escape.ts'
 import type { ReportInput } from './report-input.ts'
-import { fullSizeTexts, sizesOf, type Size } from './region-sizes.ts'
-import { patternOf } from './words.ts'
+import { describeTimeToFullSize, regionSizesOf, type RegionSize } from './region-sizes.ts'
+import { patternOf } from './format.ts'
 
 const levels = { standby: 0.1, refused: 0.1, ordered: 0.5, full: 0.9, unknown: null } satisfies Record<
-  Size,
+  RegionSize,
   number | null
 >
 const ticked = ['standby', 'ordered', 'full'] as const
 
-/** An even multiple of a round step, so that its half is a round tick too. */
-function topAbove(most: number): number {
-  const step = 2 * 10 ** Math.max(0, Math.floor(Math.log10(most / 2)))
-  return (Math.floor(most / step) + 1) * step
+/** Returns an axis maximum above the value, chosen so that the midpoint is also a round number. */
+function topAbove(max: number): number {
+  const step = 2 * 10 ** Math.max(0, Math.floor(Math.log10(max / 2)))
+  return (Math.floor(max / step) + 1) * step
 }
 
-function servedPanel({ journal, load }: ReportInput, frame: Frame): string {
+function servedPanel({ journal, load }: ReportInput, frame: ChartFrame): string {
   const { axis } = frame
   const top = topAbove(Math.max(1, ...load.throughput.map(({ perSecond }) => perSecond?.offered ?? 0)))
   const line = (kind: 'offered' | 'served'): string => {
@@ -32,9 +32,9 @@ function servedPanel({ journal, load }: ReportInput, frame: Frame): string {
     )
     return `<path class="line ${kind}" d="${linePath(axis, points)}"/>`
   }
-  const missing = areasOf(journal.topology).map((area) => hatches(journal, area, frame))
+  const missing = areasOf(journal.topology).map((area) => renderMissingDataHatching(journal, area, frame))
   return panelRows({
-    head: { text: 'Operations per second', more: 'of all areas, by the time at which they were due' },
+    head: { text: 'Operations per second', more: 'all client areas, by scheduled time' },
     isTall: true,
     ticks: [0, 0.5, 1].map((at) => ({ at, text: `${top * at}/s` })),
     body: `${gridPath(axis, [0.5, 1])}${frame.behind}${missing.join('')}${line('offered')}${line('served')}`,
@@ -46,9 +46,9 @@ function sizePanel(
   { journal, events }: ReportInput,
   region: Region,
   fromNs: string,
-  { axis, clock, behind }: Frame,
+  { axis, clock, behind }: ChartFrame,
 ): string {
-  const changes = sizesOf(journal, events, region, fromNs)
+  const changes = regionSizesOf(journal, events, region, fromNs)
     .map(({ atNs, size }) => ({ fromS: clock.secondsOf(atNs), size }))
     .filter(({ fromS }) => fromS < axis.toS)
   const spans = changes.map((each, index) => ({ ...each, toS: changes[index + 1]?.fromS ?? axis.toS }))
@@ -61,7 +61,7 @@ function sizePanel(
       [fromS, toS].map((atS) => ({ atS, value: levels.refused })),
     )}"/>`
   })
-  const told = spans
+  const description = spans
     .map(({ fromS, size }, index) => (index === 0 ? size : `${size} from ${formatMs(fromS * 1000)}`))
     .join(', ')
   return panelRows({
@@ -69,18 +69,18 @@ function sizePanel(
     isTall: false,
     ticks: ticked.map((size) => ({ at: levels[size], text: size })),
     body: `${gridPath(axis, [])}${behind}<path class="line size" d="${linePath(axis, points)}"/>${marks.join('')}`,
-    label: `Size of region ${region} over time: ${told}`,
+    label: `Size of region ${region} over time: ${description}`,
   })
 }
 
-/** Empty if there was no load, or the pattern has one size. */
+/** Returns an empty string if there was no load or the pattern never scales regions. */
 export function renderCapacityChart(input: ReportInput): string {
   const { journal, events, load } = input
   const { loadNs, topology, thresholds } = journal
   if (loadNs === null || !hasStandbySize({ pattern: patternOf(journal) })) return ''
   const frame = frameOf(journal, loadNs)
   const sizes = new Set(
-    topology.regions.flatMap((region) => sizesOf(journal, events, region, loadNs.from)).map(({ size }) => size),
+    topology.regions.flatMap((region) => regionSizesOf(journal, events, region, loadNs.from)).map(({ size }) => size),
   )
   const unknown = [
     ...(load.throughput.some(({ perSecond }) => perSecond === null) ? ['operations are missing'] : []),
@@ -90,11 +90,11 @@ export function renderCapacityChart(input: ReportInput): string {
     legendLine('offered', 'offered'),
     legendLine('served', `served in time: succeeded within ${formatMs(thresholds.p99Ms)}`),
     legendLine('size', 'size of a region'),
-    ...(sizes.has('refused') ? [legendLine('refused', 'full size is refused')] : []),
-    ...behindLegend(journal, unknown.length === 0 ? null : `unknown: ${unknown.join(', or ')}`),
+    ...(sizes.has('refused') ? [legendLine('refused', 'scale-up request rejected')] : []),
+    ...backgroundLegend(journal, unknown.length === 0 ? null : `unknown: ${unknown.join(', or ')}`),
   ]
-  return `<p>${escapeMarkup(fullSizeTexts(journal, events, loadNs.from).join(' '))}</p>
-<figure class="chart"><figcaption>Seconds from ${frame.clock.zero}. A size counts from when a controller heard of it from the provisioner. A region that is lost keeps its size.</figcaption>
+  return `<p>${escapeMarkup(describeTimeToFullSize(journal, events, loadNs.from).join(' '))}</p>
+<figure class="chart"><figcaption>Seconds from ${frame.clock.zero}. Size changes are shown when the provisioner reported them to a controller. A failed region is shown at its last size.</figcaption>
 <ul class="legend">${legend.join('')}</ul>
 ${lanesOf(journal, frame)
   .map((lane) => laneRows(frame.axis, lane))

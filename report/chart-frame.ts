@@ -1,19 +1,19 @@
-// The axis that all plots of a report share, and what is drawn behind each: spans of faults and of incidents, marks of epochs.
+// The time axis and the background (faults, incidents and epoch markers) shared by all plots in a report.
 import type { Incident, Journal } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
 import { hatchPath, legendItem, xOf, type Axis } from './chart.ts'
-import { clockOf, type Clock } from './clock.ts'
-import { overNs } from './harness-words.ts'
+import { clockOf, type ReportClock } from './clock.ts'
+import { faultEndNs } from './measurement-warnings.ts'
 
-export interface Frame {
+export interface ChartFrame {
   readonly axis: Axis
-  readonly clock: Clock
-  /** Spans of faults and incidents, marks of epochs, for every panel. */
+  readonly clock: ReportClock
+  /** Background SVG for every panel. */
   readonly behind: string
 }
 
-/** Of incidents, and of spans of one area. */
-export const mostBars = 60
+/** Maximum number of bars in one lane. */
+export const maxBars = 60
 
 function shade(axis: Axis, kind: string, fromS: number, toS: number): string {
   const from = xOf(axis, fromS)
@@ -21,10 +21,10 @@ function shade(axis: Axis, kind: string, fromS: number, toS: number): string {
   return `<rect class="shade${kind}" x="${from.toFixed(1)}" y="0" width="${Math.max(1, to - from).toFixed(1)}" height="100"/><path class="edge${kind}" d="M${from.toFixed(1)} 0V100M${to.toFixed(1)} 0V100"/>`
 }
 
-/** From t0 until service was restored, or to the load's end. Null: when that was is unknown. */
+/** Returns [start, end] in seconds. The end is the recovery time, the end of the load, or null if unknown. */
 export function incidentSpan(
   { t0, restoredMs, stillOutMs }: Incident,
-  { secondsOf }: Clock,
+  { secondsOf }: ReportClock,
   axis: Axis,
 ): readonly [number, number | null] {
   const fromS = secondsOf(t0.ns)
@@ -32,13 +32,13 @@ export function incidentSpan(
   return [fromS, restoredMs === null ? null : fromS + restoredMs / 1000]
 }
 
-export function frameOf(journal: Journal, loadNs: { readonly from: string; readonly to: string }): Frame {
+export function frameOf(journal: Journal, loadNs: { readonly from: string; readonly to: string }): ChartFrame {
   const clock = clockOf(journal)
   const { secondsOf } = clock
   const axis = { fromS: secondsOf(loadNs.from), toS: secondsOf(loadNs.to) }
   const at = (atS: number): string => `M${xOf(axis, atS).toFixed(1)} 0V100`
   const shades = journal.faults.map((fault) => {
-    const endNs = overNs(fault)
+    const endNs = faultEndNs(fault)
     return shade(
       axis,
       fault.background ? ' background' : '',
@@ -46,7 +46,7 @@ export function frameOf(journal: Journal, loadNs: { readonly from: string; reado
       endNs === null ? axis.toS : secondsOf(endNs),
     )
   })
-  const incidents = journal.incidents.slice(0, mostBars).map((each) => {
+  const incidents = journal.incidents.slice(0, maxBars).map((each) => {
     const [fromS, toS] = incidentSpan(each, clock, axis)
     const from = xOf(axis, fromS)
     const rect =
@@ -61,11 +61,11 @@ export function frameOf(journal: Journal, loadNs: { readonly from: string; reado
   return { axis, clock, behind: [...shades, ...incidents, ...marks].join('') }
 }
 
-/** Where operations of the area are missing, nothing is known of the service. */
-export function hatches({ collection }: Journal, area: Area, { axis, clock }: Frame): string {
+/** Renders hatching over the periods in which an area's operations were not collected. */
+export function renderMissingDataHatching({ collection }: Journal, area: Area, { axis, clock }: ChartFrame): string {
   const missing = (collection[area]?.spans ?? []).filter((each) => each.kind === 'missing')
   return missing
-    .slice(0, mostBars)
+    .slice(0, maxBars)
     .map(({ fromNs, toNs }) => {
       const fromX = xOf(axis, clock.secondsOf(fromNs))
       const toX = Math.max(fromX + 3, xOf(axis, clock.secondsOf(toNs)))
@@ -74,19 +74,19 @@ export function hatches({ collection }: Journal, area: Area, { axis, clock }: Fr
     .join('')
 }
 
-/** The legend of what is drawn behind the lines. @param hatched what a hatch means; null: there is none */
-export function behindLegend(journal: Journal, hatched: string | null): readonly string[] {
+/** @param hatched the label for hatched areas; null if the chart has none */
+export function backgroundLegend(journal: Journal, hatched: string | null): readonly string[] {
   return [
-    ...(journal.faults.length > 0 ? [legendItem('<rect class="shade" width="26" height="12"/>', 'a fault lasts')] : []),
+    ...(journal.faults.length > 0 ? [legendItem('<rect class="shade" width="26" height="12"/>', 'fault active')] : []),
     ...(journal.incidents.length > 0
       ? [
           legendItem(
             '<rect class="shade incident" x="4" width="22" height="12"/><path class="t0" d="M4 0V12"/>',
-            `an incident: t0, until restored${journal.incidents.length > mostBars ? ` (the first ${mostBars})` : ''}`,
+            `incident, from t0 until restored${journal.incidents.length > maxBars ? ` (the first ${maxBars})` : ''}`,
           ),
         ]
       : []),
     ...(hatched !== null ? [legendItem(`<path class="hatch" d="M1 12L7 0M9 12L15 0M17 12L23 0"/>`, hatched)] : []),
-    legendItem('<path class="mark" d="M13 0V12"/>', 'an epoch is taken'),
+    legendItem('<path class="mark" d="M13 0V12"/>', 'new epoch'),
   ]
 }

@@ -1,24 +1,24 @@
-// Lanes above the plots: who was primary, what was broken and ordered, incidents until restored, what clients did not do as planned.
+// Lanes above the plots: primary region, faults, operator commands, incidents and load deviations.
 import type { Journal } from '#protocol/journal.ts'
-import { namesOf } from '#protocol/layout.ts'
+import { siteKeys } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
-import { incidentSpan, mostBars, type Frame } from './chart-frame.ts'
+import { incidentSpan, maxBars, type ChartFrame } from './chart-frame.ts'
 import type { Bar, Lane } from './chart.ts'
-import { restoredOf } from './figures.ts'
-import { overNs } from './harness-words.ts'
+import { formatRestored } from './format-metrics.ts'
+import { faultEndNs } from './measurement-warnings.ts'
 
-function incidentBars(journal: Journal, { axis, clock }: Frame): readonly Bar[] {
-  return journal.incidents.slice(0, mostBars).map((each, index): Bar => {
+function incidentBars(journal: Journal, { axis, clock }: ChartFrame): readonly Bar[] {
+  return journal.incidents.slice(0, maxBars).map((each, index): Bar => {
     const [fromS, toS] = incidentSpan(each, clock, axis)
-    const { text } = restoredOf(journal, `incidents[${index}]`, each, true)
+    const { text } = formatRestored(journal, `incidents[${index}]`, each, true)
     return { fromS, toS: toS ?? fromS, kind: 'incident', text: each.id, more: `restored: ${text}` }
   })
 }
 
-/** What the client did not do as planned, or nobody collected. */
-function missingBars({ collection }: Journal, area: Area, { clock }: Frame): readonly Bar[] {
+/** Bars for missing, late and shed operations. */
+function missingBars({ collection }: Journal, area: Area, { clock }: ChartFrame): readonly Bar[] {
   const spans = collection[area]?.spans ?? []
-  return spans.slice(0, mostBars).map((each): Bar => ({
+  return spans.slice(0, maxBars).map((each): Bar => ({
     fromS: clock.secondsOf(each.fromNs),
     toS: clock.secondsOf(each.toNs),
     kind: 'missing',
@@ -26,7 +26,7 @@ function missingBars({ collection }: Journal, area: Area, { clock }: Frame): rea
   }))
 }
 
-export function lanesOf(journal: Journal, frame: Frame): readonly Lane[] {
+export function lanesOf(journal: Journal, frame: ChartFrame): readonly Lane[] {
   const { axis, clock } = frame
   const { secondsOf } = clock
   const epochs = journal.epochs.map((epoch, index): Bar => {
@@ -40,10 +40,10 @@ export function lanesOf(journal: Journal, frame: Frame): readonly Lane[] {
     }
   })
   const faults = journal.faults.map((fault): Bar => {
-    const endNs = overNs(fault)
+    const endNs = faultEndNs(fault)
     const more = [
       ...(fault.background ? ['(background)'] : []),
-      ...(fault.outside ? ['(not by this drill)'] : []),
+      ...(fault.outside ? ['(external)'] : []),
       ...(fault.endedNs === null ? [] : ['ended early']),
     ]
     return {
@@ -54,7 +54,7 @@ export function lanesOf(journal: Journal, frame: Frame): readonly Lane[] {
       ...(more.length === 0 ? {} : { more: more.join(', ') }),
     }
   })
-  const orders = journal.steps
+  const commands = journal.steps
     .filter((step) => step.kind === 'action')
     .map((step): Bar => ({
       fromS: secondsOf(step.fromNs),
@@ -65,9 +65,9 @@ export function lanesOf(journal: Journal, frame: Frame): readonly Lane[] {
   return [
     { name: 'Primary', bars: epochs },
     { name: 'Faults', bars: faults },
-    { name: 'Orders', bars: orders },
+    { name: 'Commands', bars: commands },
     { name: 'Incident', bars: incidentBars(journal, frame) },
-    ...namesOf(journal.collection).map((area) => ({
+    ...siteKeys(journal.collection).map((area) => ({
       name: area,
       bars: missingBars(journal, area, frame),
     })),

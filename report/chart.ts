@@ -1,7 +1,7 @@
-// Charts whose plots stretch with the page while their texts keep their size: strips of SVG in percent, with labels in HTML. Pure.
+// Chart primitives. Plots are SVG and stretch with the page, while labels are HTML and keep their size.
 import { escapeMarkup } from './escape.ts'
 
-/** Seconds, from t0 where there is one. */
+/** Time range in seconds, relative to the report's time origin. */
 export interface Axis {
   readonly fromS: number
   readonly toS: number
@@ -12,7 +12,7 @@ export interface Bar {
   readonly toS: number
   readonly kind: 'epoch' | 'fault' | 'background' | 'order' | 'incident' | 'missing'
   readonly text: string
-  /** Left out on narrow screens. */
+  /** Additional text, hidden on narrow screens. */
   readonly more?: string
 }
 
@@ -22,14 +22,14 @@ export interface Lane {
 }
 
 export interface Panel {
-  /** Above the panel; null: it belongs to the one before. */
+  /** Heading; null to continue the previous panel. */
   readonly head: { readonly text: string; readonly more: string } | null
   readonly isTall: boolean
   /** `at`: 0 is the bottom, 1 the top. */
   readonly ticks: readonly { readonly at: number; readonly text: string }[]
   /** SVG in a box of 1000 by 100. */
   readonly body: string
-  /** What is seen, in a sentence. */
+  /** Text alternative for screen readers. */
   readonly label: string
 }
 
@@ -43,8 +43,8 @@ const width = 1000
 const height = 100
 
 export function xOf(axis: Axis, atS: number): number {
-  const share = (Math.min(Math.max(atS, axis.fromS), axis.toS) - axis.fromS) / Math.max(1e-9, axis.toS - axis.fromS)
-  return share * width
+  const extent = (Math.min(Math.max(atS, axis.fromS), axis.toS) - axis.fromS) / Math.max(1e-9, axis.toS - axis.fromS)
+  return extent * width
 }
 
 export function linePath(axis: Axis, points: readonly Point[]): string {
@@ -62,7 +62,7 @@ export function linePath(axis: Axis, points: readonly Point[]): string {
     .join('')
 }
 
-/** Step, and every how manieth tick is kept on narrow screens. */
+/** Returns evenly spaced ticks. Narrow screens hide the minor ones, keeping every third tick. */
 export function timeTicks({ fromS, toS }: Axis): readonly { readonly atS: number; readonly isMinor: boolean }[] {
   const steps = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200]
   const step = steps.find((each) => (toS - fromS) / each <= 12) ?? 14_400
@@ -86,7 +86,7 @@ export function ticksRow(axis: Axis, name: string, unit: (atS: number) => string
   return `<div class="row" aria-hidden="true"><div class="name xname">${escapeMarkup(name)}</div><div class="track xticks">${ticks.join('')}</div></div>`
 }
 
-/** Strokes from bottom to top between two places of the box: what is not known there. */
+/** Diagonal hatching between two x coordinates, used to mark missing data. */
 export function hatchPath(fromX: number, toX: number): string {
   const slant = 12
   const step = 16
@@ -108,19 +108,20 @@ export function gridPath(axis: Axis, levels: readonly number[]): string {
   return `<path class="grid" d="${[...across, ...down].join('')}"/>`
 }
 
-/** Those are many, one after another, and share a line: words that find no room are in their titles. */
+/** Bars of these kinds share one row. Labels that do not fit appear only as tooltips. */
 const sharing: ReadonlySet<Bar['kind']> = new Set(['epoch', 'missing'])
 
-/** Where a bar is too short for its words they stand beside it. */
+/** Places the label beside the bar if it does not fit inside. */
 function barHtml(axis: Axis, { fromS, toS, kind, text, more }: Bar): string {
   const left = xOf(axis, fromS) / 10
-  const share = xOf(axis, toS) / 10 - left
+  const extent = xOf(axis, toS) / 10 - left
   const label = `${escapeMarkup(text)}${more === undefined ? '' : `<span class="wide"> ${escapeMarkup(more)}</span>`}`
   const title = escapeMarkup([text, more].filter((each) => each !== undefined).join(' '))
-  const place = `left:${left.toFixed(2)}%;width:${share.toFixed(2)}%`
-  if (share >= 9 && kind !== 'order') return `<div class="bar ${kind}" style="${place}" title="${title}">${label}</div>`
+  const place = `left:${left.toFixed(2)}%;width:${extent.toFixed(2)}%`
+  if (extent >= 9 && kind !== 'order')
+    return `<div class="bar ${kind}" style="${place}" title="${title}">${label}</div>`
   if (sharing.has(kind)) return `<div class="bar thin ${kind}" style="${place}" title="${title}"></div>`
-  const beside = left + share < 60 ? `left:${(left + share).toFixed(2)}%` : `right:${(100 - left).toFixed(2)}%`
+  const beside = left + extent < 60 ? `left:${(left + extent).toFixed(2)}%` : `right:${(100 - left).toFixed(2)}%`
   return `<div class="bar thin ${kind}" style="${place}" title="${title}"></div><span class="beside" style="${beside}">${label}</span>`
 }
 

@@ -1,42 +1,36 @@
-// Drills or designs side by side: n, min, median and max of each figure for each group, and their dots on one axis. Pure.
-import { withoutSuccess, type Journal } from '#protocol/journal.ts'
+// Compares groups of drills: n, min, median and max of each metric, as tables and dot plots.
+import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import { derivedStores, storeLabels } from '#protocol/stores.ts'
 import { distribution, renderTable, type Distribution } from './distribution.ts'
-import { formatMs } from '#runbook/objectives.ts'
+import { formatMs, formatRangeMs } from '#runbook/objectives.ts'
 import { escapeMarkup } from './escape.ts'
-import { reasonOf } from './figures.ts'
-import { figure, section, table, words } from './markup.ts'
+import { failbackGapResolution, unknownReason } from './format-metrics.ts'
+import { numberCell, section, table, textCell } from './markup.ts'
 import { style } from './style.ts'
-import { phaseNames } from './words.ts'
+import { phaseNames } from './format.ts'
 
-export interface Group {
+export interface DrillGroup {
   readonly name: string
   readonly drills: readonly Journal[]
-  /** One sentence for each file of a drill that is not as the drill wrote it. */
+  /** One warning for each file that was modified after its drill. */
   readonly changed: readonly string[]
 }
 
-interface FigureKind {
+interface MetricDefinition {
   readonly name: string
-  /** Where the journal keeps it, and why it is unknown. */
+  /** The metric's path in the journal, which is also its key in `unknown`. */
   readonly path: string
   readonly isMs: boolean
   readonly of: (journal: Journal) => number | null
-  /** It was still going on when the load ended, which is worse than any number. */
+  /** Whether the outage was still in progress when the load ended. */
   readonly isOut?: (journal: Journal) => boolean
-  /** How far it may be from the truth, ms. */
+  /** Measurement uncertainty in ms. */
   readonly resolutionOf?: (journal: Journal) => number | null
-  /** The truth can only be less than what was seen. */
+  /** The measured value is an upper bound. */
   readonly isUpperEnd?: true
 }
 
-/** Of the failback with the longest. */
-function failbackGapResolution({ incidents, failback }: Journal): number | null {
-  const worst = incidents.find(({ cause, longestGapMs }) => cause === 'failback' && longestGapMs === failback.outageMs)
-  return worst?.longestGapResolutionMs ?? null
-}
-
-const kinds: readonly FigureKind[] = [
+const kinds: readonly MetricDefinition[] = [
   {
     name: 'RTO first write',
     path: 'rto.firstWriteMs',
@@ -54,7 +48,7 @@ const kinds: readonly FigureKind[] = [
     isOut: ({ rto }) => rto.stillOutMs !== null,
     resolutionOf: ({ rto }) => rto.resolutionMs,
   },
-  ...phaseNames.map((phase): FigureKind => ({
+  ...phaseNames.map((phase): MetricDefinition => ({
     name: `phase ${phase}`,
     path: `rto.phases.${phase}Ms`,
     isMs: true,
@@ -88,44 +82,46 @@ const kinds: readonly FigureKind[] = [
     of: ({ rpo }: Journal) => rpo[store].lostCount,
   })),
   { name: 'split brain', path: 'splitBrain.count', isMs: false, of: ({ splitBrain }) => splitBrain.count },
-  { name: 'failed or unknown', path: 'requests.failed', isMs: false, of: withoutSuccess },
+  { name: 'failed or unknown', path: 'requests.failed', isMs: false, of: countUnsuccessfulRequests },
 ]
 
-/** Drills that have no number of a figure, and so are not in its n. */
-interface NotKnown {
+/** Counts of drills that have no value for a metric and are therefore excluded from n. */
+interface ExcludedCounts {
   readonly unknown: number
-  /** Service did not come back: worse than any number. */
+  /** Drills in which service never recovered. */
   readonly stillOut: number
 }
 
-export interface ComparedFigure {
-  readonly figure: string
+export interface ComparedMetric {
+  readonly metric: string
   readonly unit: 'ms' | 'count'
-  /** Null: known of no drill of the group. */
+  /** Distribution by group name; null if no drill in the group has a value. */
   readonly groups: Readonly<Record<string, Distribution | null>>
-  readonly notKnown: Readonly<Record<string, NotKnown>>
+  readonly notKnown: Readonly<Record<string, ExcludedCounts>>
   readonly values: Readonly<Record<string, readonly number[]>>
-  /** The largest of the group, ms; null: it has none. */
+  /** Largest uncertainty in each group, in ms; null if not applicable. */
   readonly resolutions: Readonly<Record<string, number | null>>
-  /** The truth can only be less than what was seen: by the resolution at most. */
+  /** The values are upper bounds, so the uncertainty applies only downward. */
   readonly isUpperEnd: boolean
   /**
-   * True if the ranges of two groups, of at least three values each and widened by their resolutions, don't overlap: more than chance
-   * may be at work.
+   * Whether two groups with at least three values each have disjoint ranges, even after allowing for uncertainty.
    */
   readonly differs: boolean
 }
 
-const noneUnknown: NotKnown = { unknown: 0, stillOut: 0 }
+const noneUnknown: ExcludedCounts = { unknown: 0, stillOut: 0 }
 
-/** Of fewer values, ranges that don't overlap say nothing. */
-const leastRuns = 3
+/** With fewer runs, disjoint ranges are too likely to be random. */
+const minRuns = 3
 
-function notKnownOf(journals: readonly Journal[], { path, of, isOut = () => false }: FigureKind): NotKnown {
+function countExcluded(
+  journals: readonly Journal[],
+  { path, of, isOut = () => false }: MetricDefinition,
+): ExcludedCounts {
   const without = journals.filter((each) => of(each) === null)
   return {
     stillOut: without.filter(isOut).length,
-    unknown: without.filter((each) => !isOut(each) && reasonOf(each, path) !== null).length,
+    unknown: without.filter((each) => !isOut(each) && unknownReason(each, path) !== null).length,
   }
 }
 
@@ -135,12 +131,12 @@ interface Range {
   readonly max: number
 }
 
-function apart(ranges: readonly Range[]): boolean {
-  const known = ranges.filter((each) => each.n >= leastRuns)
+function hasDisjointRanges(ranges: readonly Range[]): boolean {
+  const known = ranges.filter((each) => each.n >= minRuns)
   return known.some((left) => known.some((right) => left.max < right.min))
 }
 
-function compareFigure(kind: FigureKind, groups: readonly Group[]): ComparedFigure | null {
+function compareMetric(kind: MetricDefinition, groups: readonly DrillGroup[]): ComparedMetric | null {
   const isUpperEnd = kind.isUpperEnd === true
   const byGroup = groups.map(({ name, drills }) => {
     const resolutions = drills.flatMap((each) => kind.resolutionOf?.(each) ?? [])
@@ -148,67 +144,84 @@ function compareFigure(kind: FigureKind, groups: readonly Group[]): ComparedFigu
       name,
       seen: distribution(drills.map(kind.of)),
       values: drills.map(kind.of).filter((each) => each !== null),
-      notKnown: notKnownOf(drills, kind),
+      notKnown: countExcluded(drills, kind),
       resolution: resolutions.length === 0 ? null : Math.max(...resolutions),
     }
   })
-  if (byGroup.every(({ seen, notKnown }) => seen === null && notKnown.unknown + notKnown.stillOut === 0)) return null
+  if (byGroup.every(({ seen: observed, notKnown }) => observed === null && notKnown.unknown + notKnown.stillOut === 0))
+    return null
   const record = <Value>(of: (group: (typeof byGroup)[number]) => Value): Readonly<Record<string, Value>> =>
     Object.fromEntries(byGroup.map((group) => [group.name, of(group)]))
-  const ranges = byGroup.flatMap(({ seen, resolution }) =>
-    seen === null
+  const ranges = byGroup.flatMap(({ seen: observed, resolution }) =>
+    observed === null
       ? []
-      : [{ n: seen.n, min: seen.min - (resolution ?? 0), max: seen.max + (isUpperEnd ? 0 : (resolution ?? 0)) }],
+      : [
+          {
+            n: observed.n,
+            min: observed.min - (resolution ?? 0),
+            max: observed.max + (isUpperEnd ? 0 : (resolution ?? 0)),
+          },
+        ],
   )
   return {
-    figure: kind.name,
+    metric: kind.name,
     unit: kind.isMs ? 'ms' : 'count',
-    groups: record(({ seen }) => seen),
+    groups: record(({ seen: observed }) => observed),
     notKnown: record(({ notKnown }) => notKnown),
     values: record(({ values }) => values),
     resolutions: record(({ resolution }) => resolution),
     isUpperEnd,
-    differs: apart(ranges),
+    differs: hasDisjointRanges(ranges),
   }
 }
 
-export function compareGroups(groups: readonly Group[]): readonly ComparedFigure[] {
-  return kinds.map((kind) => compareFigure(kind, groups)).filter((each) => each !== null)
+export function compareGroups(groups: readonly DrillGroup[]): readonly ComparedMetric[] {
+  return kinds.map((kind) => compareMetric(kind, groups)).filter((each) => each !== null)
 }
 
-function shown(value: number, unit: ComparedFigure['unit']): string {
+function formatValue(value: number, unit: ComparedMetric['unit']): string {
   return unit === 'ms' ? formatMs(value) : String(value)
 }
 
-/** `2 unknown, 1 still out`; empty where all are known. */
-export function notKnownText({ unknown, stillOut }: NotKnown): string {
-  return [...(unknown === 0 ? [] : [`${unknown} unknown`]), ...(stillOut === 0 ? [] : [`${stillOut} still out`])].join(
-    ', ',
-  )
+/** Example: `2 unknown, 1 not recovered`. Empty if no drill was excluded. */
+export function formatExcludedCounts({ unknown, stillOut }: ExcludedCounts): string {
+  return [
+    ...(unknown === 0 ? [] : [`${unknown} unknown`]),
+    ...(stillOut === 0 ? [] : [`${stillOut} not recovered`]),
+  ].join(', ')
 }
 
-const heads = ['n', 'min', 'median', 'max', 'doubt', 'not in n'] as const
+const heads = ['n', 'min', 'median', 'max', 'with uncertainty', 'excluded'] as const
 
-function doubtText(resolution: number | null, isUpperEnd: boolean): string {
-  if (resolution === null) return ''
-  return `${isUpperEnd ? '-' : '±'} ${formatMs(resolution)}`
+function formatBounds(values: Distribution | null, resolution: number | null, isUpperEnd: boolean): string {
+  if (values === null || resolution === null) return ''
+  return formatRangeMs(values.min - resolution, values.max + (isUpperEnd ? 0 : resolution))
 }
 
-function cells({ groups, notKnown, resolutions, isUpperEnd, unit }: ComparedFigure, group: string): readonly string[] {
-  const seen = groups[group] ?? null
-  const rest = [doubtText(resolutions[group] ?? null, isUpperEnd), notKnownText(notKnown[group] ?? noneUnknown)]
-  return seen === null
+function cells({ groups, notKnown, resolutions, isUpperEnd, unit }: ComparedMetric, group: string): readonly string[] {
+  const observed = groups[group] ?? null
+  const rest = [
+    formatBounds(observed, resolutions[group] ?? null, isUpperEnd),
+    formatExcludedCounts(notKnown[group] ?? noneUnknown),
+  ]
+  return observed === null
     ? ['0', '-', '-', '-', ...rest]
-    : [String(seen.n), shown(seen.min, unit), shown(seen.median, unit), shown(seen.max, unit), ...rest]
+    : [
+        String(observed.n),
+        formatValue(observed.min, unit),
+        formatValue(observed.median, unit),
+        formatValue(observed.max, unit),
+        ...rest,
+      ]
 }
 
-export function verdictsText({ drills }: Group): string {
+export function verdictsText({ drills }: DrillGroup): string {
   const count = (verdict: Journal['verdict']): number => drills.filter((each) => each.verdict === verdict).length
   return `${count('pass')} of ${drills.length} passed, ${count('fail')} failed, ${count('unknown')} unknown`
 }
 
-/** Objectives by how often each was met. */
-function objectivesOf({ drills }: Group): readonly string[] {
+/** Describes how often each objective was met. */
+function objectivesOf({ drills }: DrillGroup): readonly string[] {
   const names = [...new Set(drills.flatMap((each) => each.objectives.map(({ name }) => name)))]
   return names.map((name) => {
     const all = drills.flatMap((each) => each.objectives.filter((objective) => objective.name === name))
@@ -216,10 +229,10 @@ function objectivesOf({ drills }: Group): readonly string[] {
   })
 }
 
-export function compareScreen(groups: readonly Group[], compared: readonly ComparedFigure[]): string {
+export function renderComparisonText(groups: readonly DrillGroup[], compared: readonly ComparedMetric[]): string {
   const rows = compared.flatMap((each) =>
     groups.map((group, index) => [
-      index === 0 ? `${each.differs ? '* ' : '  '}${each.figure}` : '',
+      index === 0 ? `${each.differs ? '* ' : '  '}${each.metric}` : '',
       group.name,
       ...cells(each, group.name),
     ]),
@@ -228,70 +241,70 @@ export function compareScreen(groups: readonly Group[], compared: readonly Compa
     ...groups.map((group) => `${group.name}: ${[verdictsText(group), ...objectivesOf(group)].join('; ')}`),
     ...groups.flatMap(({ changed }) => changed.map((each) => `! ${each}`)),
     '',
-    renderTable([['  figure', 'group', ...heads], ...rows]),
+    renderTable([['  metric', 'group', ...heads], ...rows]),
     '',
-    '* the ranges of two groups of at least three do not overlap, even with their doubt (±: either way; -: the truth can only be less)',
+    '* two groups of at least three drills have ranges that do not overlap, even with measurement uncertainty',
   ].join('\n')
 }
 
-function dots({ figure: name, groups, values, unit }: ComparedFigure): string {
-  const most = Math.max(1, ...Object.values(values).flat())
+function dots({ metric: name, groups, values, unit }: ComparedMetric): string {
+  const max = Math.max(1, ...Object.values(values).flat())
   const rows = Object.entries(values).map(([group, all]) => {
     const median = groups[group]?.median ?? null
     const marks = all.map(
-      (value) => `<circle cx="${(10 + (value / most) * 980).toFixed(1)}" cy="12" r="5" class="dot"/>`,
+      (value) => `<circle cx="${(10 + (value / max) * 980).toFixed(1)}" cy="12" r="5" class="dot"/>`,
     )
-    const line = median === null ? '' : `<path class="median" d="M${(10 + (median / most) * 980).toFixed(1)} 1V23"/>`
-    const label = `${group}: ${all.length} values, median ${median === null ? 'unknown' : shown(median, unit)}`
+    const line = median === null ? '' : `<path class="median" d="M${(10 + (median / max) * 980).toFixed(1)} 1V23"/>`
+    const label = `${group}: ${all.length} values, median ${median === null ? 'unknown' : formatValue(median, unit)}`
     return `<div class="row"><div class="name">${escapeMarkup(group)}</div><svg viewBox="0 0 1000 24" role="img" aria-label="${escapeMarkup(label)}">${marks.join('')}${line}</svg></div>`
   })
-  return `<figure><figcaption>${escapeMarkup(`${name}, 0 to ${shown(most, unit)}; the line is the median`)}</figcaption>${rows.join('\n')}</figure>`
+  return `<figure><figcaption>${escapeMarkup(`${name}, 0 to ${formatValue(max, unit)}; the line is the median`)}</figcaption>${rows.join('\n')}</figure>`
 }
 
-function stacked(groups: readonly Group[], compared: readonly ComparedFigure[]): string {
+function stacked(groups: readonly DrillGroup[], compared: readonly ComparedMetric[]): string {
   const medians = groups.map((group) => ({
     group: group.name,
     parts: phaseNames.flatMap((phase) => {
-      const median = compared.find((each) => each.figure === `phase ${phase}`)?.groups[group.name]?.median
+      const median = compared.find((each) => each.metric === `phase ${phase}`)?.groups[group.name]?.median
       return median === undefined ? [] : [{ phase, median }]
     }),
   }))
-  const most = Math.max(1, ...medians.map(({ parts }) => parts.reduce((sum, { median }) => sum + median, 0)))
+  const max = Math.max(1, ...medians.map(({ parts }) => parts.reduce((sum, { median }) => sum + median, 0)))
   const rows = medians.map(({ group, parts }) => {
     let left = 0
     const bars = parts.map(({ phase, median }) => {
       const from = left
-      left += (median / most) * 100
-      return `<div class="bar epoch" style="left:${from.toFixed(2)}%;width:${((median / most) * 100).toFixed(2)}%" title="${phase} ${formatMs(median)}">${phase}</div>`
+      left += (median / max) * 100
+      return `<div class="bar epoch" style="left:${from.toFixed(2)}%;width:${((median / max) * 100).toFixed(2)}%" title="${phase} ${formatMs(median)}">${phase}</div>`
     })
-    const track = bars.length === 0 ? 'not known' : bars.join('')
+    const track = bars.length === 0 ? 'unknown' : bars.join('')
     return `<div class="row lane"><div class="name">${escapeMarkup(group)}</div><div class="track">${track}</div></div>`
   })
-  return `<figure><figcaption>Median of each phase, one after another; the whole width is ${formatMs(most)}.</figcaption>${rows.join('\n')}</figure>`
+  return `<figure><figcaption>Stacked phase medians; the full width is ${formatMs(max)}.</figcaption>${rows.join('\n')}</figure>`
 }
 
-/** A plot of each figure that was measured; those that are always 0 have no distribution to show. */
-function distributions(compared: readonly ComparedFigure[]): readonly string[] {
-  const figures = compared.filter((each) => !each.figure.startsWith('phase '))
-  const seen = ({ values }: ComparedFigure): readonly number[] => Object.values(values).flat()
-  const hasSpread = (each: ComparedFigure): boolean => seen(each).some((value) => value !== 0)
-  const zeros = figures.filter((each) => seen(each).length > 0 && !hasSpread(each)).map((each) => each.figure)
+/** Plots each measured metric. Metrics that are always 0 are only listed. */
+function distributions(compared: readonly ComparedMetric[]): readonly string[] {
+  const metrics = compared.filter((each) => !each.metric.startsWith('phase '))
+  const observed = ({ values }: ComparedMetric): readonly number[] => Object.values(values).flat()
+  const hasSpread = (each: ComparedMetric): boolean => observed(each).some((value) => value !== 0)
+  const zeros = metrics.filter((each) => observed(each).length > 0 && !hasSpread(each)).map((each) => each.metric)
   return [
-    ...figures.filter(hasSpread).map(dots),
+    ...metrics.filter(hasSpread).map(dots),
     zeros.length === 0 ? '' : `<p class="soft">${escapeMarkup(`0 in every drill: ${zeros.join(', ')}`)}</p>`,
   ]
 }
 
-export function compareHtml(groups: readonly Group[], compared: readonly ComparedFigure[]): string {
+export function renderComparisonHtml(groups: readonly DrillGroup[], compared: readonly ComparedMetric[]): string {
   const rows = compared.flatMap((each) =>
     groups.map((group) => [
-      words(each.figure),
-      words(group.name),
-      ...cells(each, group.name).map(figure),
-      words(each.differs ? 'apart' : ''),
+      textCell(each.metric),
+      textCell(group.name),
+      ...cells(each, group.name).map(numberCell),
+      textCell(each.differs ? 'differs' : ''),
     ]),
   )
-  const title = groups.map((group) => group.name).join(' against ')
+  const title = groups.map((group) => group.name).join(' vs. ')
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><title>${escapeMarkup(title)}</title><style>${style}
 .row > svg { width: 100%; height: auto; min-height: 14px } .dot { fill: var(--blue); fill-opacity: .55 } .median { stroke: var(--ink); stroke-width: 2 } .row > .name { overflow-wrap: anywhere; line-height: 1.2 } .row { margin: .35rem 0; grid-template-columns: 8rem minmax(0, 1fr) }</style></head>
@@ -300,7 +313,7 @@ ${groups.map((group) => `<p>${escapeMarkup(`${group.name}: ${[verdictsText(group
 ${groups.flatMap(({ changed }) => changed.map((each) => `<p class="alert bad">${escapeMarkup(each)}</p>`)).join('\n')}
 ${section('phases', 'Phases', stacked(groups, compared))}
 ${section('plots', 'Distributions', ...distributions(compared))}
-${section('figures', 'Figures', table({ caption: 'Apart: the ranges of two groups of at least three do not overlap, even with their doubt (±: either way; -: the truth can only be less).', heads: ['figure', 'group', ...heads, ''], rows }))}
+${section('metrics', 'Metrics', table({ caption: 'A metric differs if two groups of at least three drills have ranges that do not overlap, even with measurement uncertainty.', heads: ['metric', 'group', ...heads, ''], rows }))}
 </main></body></html>
 `
 }

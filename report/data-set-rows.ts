@@ -1,58 +1,61 @@
-// The data sets of a drill side by side: the same figures on the screen, in HTML and in Markdown. Pure.
-import { figuresOf } from '#measure/data-sets.ts'
-import type { DataSetFigures, Journal } from '#protocol/journal.ts'
+// Per-data-set results, shared by the terminal, HTML and Markdown reports.
+import { summarizeDataSet } from '#measure/data-sets.ts'
+import type { DataSetMetrics, Journal } from '#protocol/journal.ts'
 import { firstDataSet } from '#protocol/data-set.ts'
-import { formatMeasured } from '#runbook/objectives.ts'
-import { figureOf, isPause, lostOf, restoredOf, type Figure } from './figures.ts'
+import {
+  formatMetric,
+  recoveredWithoutFailover,
+  formatLostWrites,
+  formatRestored,
+  type FormattedMetric,
+} from './format-metrics.ts'
+import { formatUpperBound } from './uncertainty.ts'
 
 export interface DataSetRow {
   readonly name: string
   readonly home: string
-  readonly verdict: DataSetFigures['verdict']
-  /** Its primaries, one after another: `a, b, a`. */
+  readonly verdict: DataSetMetrics['verdict']
+  /** Sequence of primary regions, such as `a, b, a`. */
   readonly primaries: string
-  readonly firstWrite: Figure
-  readonly restored: Figure
-  readonly gap: Figure
-  readonly lost: Figure
+  readonly firstWrite: FormattedMetric
+  readonly restored: FormattedMetric
+  readonly gap: FormattedMetric
+  readonly lost: FormattedMetric
   readonly splitBrain: string
-  /** Its own report, from that of the drill on; null: this one. */
+  /** Path of the data set's report, relative to the main report; null for the first data set. */
   readonly report: string | null
 }
 
-/** In short: a table has no room for more. */
-function firstWriteIn(own: Journal): Figure {
+function firstWriteIn(own: Journal): FormattedMetric {
   const { firstWriteMs, firstWriteResolutionMs, firstWriteIncident } = own.rto
   const incident = own.incidents.find(({ id }) => id === firstWriteIncident)
-  if (incident !== undefined && isPause(incident)) return { text: 'role stayed', why: null }
-  return figureOf(own, 'rto.firstWriteMs', firstWriteMs, (value) =>
-    formatMeasured(value, firstWriteResolutionMs, 'lessShort'),
-  )
+  if (incident !== undefined && recoveredWithoutFailover(incident)) return { text: 'no failover', why: null }
+  return formatMetric(own, 'rto.firstWriteMs', firstWriteMs, (value) => formatUpperBound(value, firstWriteResolutionMs))
 }
 
-export const dataSetHeads = ['data set', 'home', 'primary', 'first write', 'restored', 'longest gap', 'lost'] as const
+export const dataSetHeaders = ['data set', 'home', 'primary', 'first write', 'restored', 'longest gap', 'lost'] as const
 
-/** Empty where the world had but one. */
+/** Returns no rows if the world has only one data set. */
 export function dataSetRows(journal: Journal): readonly DataSetRow[] {
-  return journal.dataSets === undefined ? [] : everyDataSet(journal)
+  return journal.dataSets === undefined ? [] : allDataSetRows(journal)
 }
 
-/** Also the only one. */
-export function everyDataSet(journal: Journal): readonly DataSetRow[] {
-  return Object.entries(journal.dataSets ?? { [firstDataSet]: figuresOf(journal) }).map(([name, figures]) => {
-    const own: Journal = { ...journal, ...figures }
+/** Returns a row for each data set, even if there is only one. */
+export function allDataSetRows(journal: Journal): readonly DataSetRow[] {
+  return Object.entries(journal.dataSets ?? { [firstDataSet]: summarizeDataSet(journal) }).map(([name, metrics]) => {
+    const own: Journal = { ...journal, ...metrics }
     return {
       name,
-      home: figures.home,
-      verdict: figures.verdict,
-      primaries: figures.epochs.map(({ region }) => region ?? '?').join(', '),
+      home: metrics.home,
+      verdict: metrics.verdict,
+      primaries: metrics.epochs.map(({ region }) => region ?? '?').join(', '),
       firstWrite: firstWriteIn(own),
-      restored: restoredOf(own, 'rto', figures.rto, true),
-      gap: figureOf(own, 'outage.longestMs', figures.outage.longestMs, (value) =>
-        formatMeasured(value, figures.outage.resolutionMs, 'lessShort'),
+      restored: formatRestored(own, 'rto', metrics.rto, true),
+      gap: formatMetric(own, 'outage.longestMs', metrics.outage.longestMs, (value) =>
+        formatUpperBound(value, metrics.outage.resolutionMs),
       ),
-      lost: lostOf(own, 'rpo', figures.rpo),
-      splitBrain: String(figures.splitBrain.count ?? 'unknown'),
+      lost: formatLostWrites(own, 'rpo', metrics.rpo),
+      splitBrain: String(metrics.splitBrain.count ?? 'unknown'),
       report: name === firstDataSet ? null : `${name}/report.html`,
     }
   })

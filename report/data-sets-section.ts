@@ -1,24 +1,24 @@
-// The data sets of a drill as a table of its report.
+// The data sets table of the HTML report.
 import type { Journal } from '#protocol/journal.ts'
-import { dataSetHeads, dataSetRows } from './data-set-rows.ts'
+import { dataSetHeaders, dataSetRows } from './data-set-rows.ts'
 import { escapeMarkup } from './escape.ts'
-import { known, state, table, words } from './markup.ts'
+import { metricCell, statusBadge, table, textCell } from './markup.ts'
 
-/** Empty where the world had but one. */
+/** Returns an empty string if the world has only one data set. */
 export function renderDataSets(journal: Journal): string {
   const rows = dataSetRows(journal)
   if (rows.length === 0) return ''
   return table({
-    caption: `Each data set has a primary of its own. The other tables and charts of this page are those of ${rows[0]?.name}.`,
-    heads: [...dataSetHeads, 'result'],
+    caption: `Each data set has its own primary. The other tables and charts on this page show ${rows[0]?.name}.`,
+    heads: [...dataSetHeaders, 'result'],
     rows: rows.map((row) => [
       row.report === null
-        ? words(row.name)
+        ? textCell(row.name)
         : { html: `<a href="${escapeMarkup(row.report)}">${escapeMarkup(row.name)}</a>` },
-      words(row.home),
-      words(row.primaries),
-      ...[row.firstWrite, row.restored, row.gap, row.lost].map(known),
-      { html: state(row.verdict) },
+      textCell(row.home),
+      textCell(row.primaries),
+      ...[row.firstWrite, row.restored, row.gap, row.lost].map(metricCell),
+      { html: statusBadge(row.verdict) },
     ]),
   })
 }

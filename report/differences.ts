@@ -1,32 +1,34 @@
-// Which figures of two journals differ, by their path: `rto.firstWriteMs: the journal says 1050, the raw files say 1200`. Pure.
+// Compares a stored journal with a recomputed one and lists the differences by path.
+import { isDeepStrictEqual } from 'node:util'
 
-const mostTold = 20
-const mostText = 120
+const maxDifferences = 20
+const maxValueLength = 120
 
 type Parts = ReadonlyMap<string, unknown>
 
-/** What tells an entry of a list from the others, wherever it stands: an incident's id, an epoch's number. */
-const names = ['id', 'name', 'epoch', 'orderId', 'at'] as const
+/** Fields that can identify a list entry regardless of its position. */
+const identityKeys = ['id', 'name', 'epoch', 'orderId', 'at'] as const
 
-function isTold(list: readonly unknown[], name: (typeof names)[number]): boolean {
-  const seen = list.map((each) => (isObject(each) ? each[name] : undefined))
+function isUniqueKey(list: readonly unknown[], name: (typeof identityKeys)[number]): boolean {
+  const values = list.map((each) => (isObject(each) ? each[name] : undefined))
   return (
-    seen.every((each) => typeof each === 'string' || typeof each === 'number') && new Set(seen).size === seen.length
+    values.every((each) => typeof each === 'string' || typeof each === 'number') &&
+    new Set(values).size === values.length
   )
 }
 
-/** Null: by their places. */
-function nameIn(before: unknown, after: unknown): (typeof names)[number] | null {
+/** Returns null if the entries must be matched by index. */
+function findIdentityKey(before: unknown, after: unknown): (typeof identityKeys)[number] | null {
   if (!Array.isArray(before) || !Array.isArray(after)) return null
-  return names.find((name) => isTold(before, name) && isTold(after, name)) ?? null
+  return identityKeys.find((name) => isUniqueKey(before, name) && isUniqueKey(after, name)) ?? null
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null
 }
 
-/** Both are taken apart alike, so that an entry is compared with its own. Null: it has no parts. */
-function partsOf(value: unknown, name: (typeof names)[number] | null): Parts | null {
+/** Returns the children of an object or array by path segment; null for a scalar. */
+function partsOf(value: unknown, name: (typeof identityKeys)[number] | null): Parts | null {
   if (!isObject(value)) return null
   if (!Array.isArray(value)) return new Map(Object.entries(value).map(([key, each]) => [keyed(key), each]))
   return new Map(
@@ -34,23 +36,25 @@ function partsOf(value: unknown, name: (typeof names)[number] | null): Parts | n
   )
 }
 
-/** A key that is a path itself, as those of reasons are, stands in brackets. */
+/** Uses brackets for keys that are themselves paths, such as the keys of `unknown`. */
 function keyed(key: string): string {
   return /^[\w-]+$/.test(key) ? `.${key}` : `[${key}]`
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing'
-  return text.length > mostText ? `${text.slice(0, mostText)}…` : text
+  return text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text
 }
 
 function collect(path: string, before: unknown, after: unknown, into: string[]): void {
-  const name = nameIn(before, after)
+  const name = findIdentityKey(before, after)
   const left = partsOf(before, name)
   const right = partsOf(after, name)
   if (left === null || right === null || Array.isArray(before) !== Array.isArray(after)) {
     if (JSON.stringify(before) !== JSON.stringify(after))
-      into.push(`${path.replace(/^\./, '')}: the journal says ${shown(before)}, the raw files say ${shown(after)}`)
+      into.push(
+        `${path.replace(/^\./, '')}: the journal says ${formatValue(before)}, the raw files say ${formatValue(after)}`,
+      )
     return
   }
   for (const key of new Set([...left.keys(), ...right.keys()]))
@@ -66,13 +70,37 @@ function parsed(text: string): { readonly value: unknown } | null {
 }
 
 /** @returns at least one sentence for texts that differ; the first 20 and how many more there are */
-export function differences(journalJson: string, recomputedJson: string): readonly string[] {
+export function diffJournals(journalJson: string, recomputedJson: string): readonly string[] {
   const before = parsed(journalJson)
   const after = parsed(recomputedJson)
-  if (before === null || after === null) return ['journal.json is no JSON any more']
+  if (before === null || after === null) return ['journal.json is not valid JSON']
   const found: string[] = []
   collect('', before.value, after.value, found)
-  if (found.length === 0) return ['journal.json is written otherwise (blanks or order), with the same figures']
-  const rest = found.length - mostTold
-  return rest > 0 ? [...found.slice(0, mostTold), `and ${rest} more`] : found
+  if (found.length === 0) return ['journal.json has the same values, but different whitespace or key order']
+  const rest = found.length - maxDifferences
+  return rest > 0 ? [...found.slice(0, maxDifferences), `and ${rest} more`] : found
+}
+
+/** Paths of the journal's free-text fields, including those of each data set. */
+const prosePath =
+  /\.(objectives\..*\.(measured|demanded)|checks\.\d+\.(name|reason)|incidents\.\d+\.title|collection\.[^.]+\.reason|troubles\.\d+|unknown\..+)$/
+
+/** Replaces free text in `stored` with the text at the same position in `recomputed`. */
+function adoptWording(stored: unknown, recomputed: unknown, path: string): unknown {
+  if (typeof stored === 'string' && typeof recomputed === 'string') return prosePath.test(path) ? recomputed : stored
+  if (!isObject(stored) || !isObject(recomputed)) return stored
+  const adopt = (value: unknown, key: string | number): unknown =>
+    adoptWording(value, recomputed[key], `${path}.${key}`)
+  // Positions do not correspond if an entry was added or removed.
+  if (Array.isArray(stored)) return stored.length === recomputed['length'] ? stored.map(adopt) : stored
+  return Object.fromEntries(Object.entries(stored).map(([key, value]) => [key, adopt(value, key)]))
+}
+
+/** Compares numbers, statuses, IDs and structure, but not the wording of messages. Returns no messages if they match. */
+export function diffJournalResults(journalJson: string, recomputedJson: string): readonly string[] {
+  const stored = parsed(journalJson)
+  if (stored === null) return diffJournals(journalJson, recomputedJson)
+  const recomputed: unknown = JSON.parse(recomputedJson)
+  const reworded = adoptWording(stored.value, recomputed, '')
+  return isDeepStrictEqual(reworded, recomputed) ? [] : diffJournals(JSON.stringify(reworded), recomputedJson)
 }

@@ -1,4 +1,4 @@
-// Distributions: n, min, median, max. No percentile of few runs is given.
+// Summary statistics: n, min, median and max. There are too few runs for meaningful percentiles.
 
 export interface Distribution {
   readonly n: number
@@ -7,7 +7,7 @@ export interface Distribution {
   readonly max: number
 }
 
-/** Values that were not measured are left out, and so lower n. Null if none is left. */
+/** Ignores null values. Returns null if no value remains. */
 export function distribution(values: readonly (number | null)[]): Distribution | null {
   const sorted = values.filter((value) => value !== null).toSorted((left, right) => left - right)
   const [min] = sorted
@@ -22,7 +22,7 @@ export function sum(values: readonly number[]): number {
   return values.reduce((all, each) => all + each, 0)
 }
 
-/** Columns padded to their widest cell; the first column is text, the others stand right. */
+/** Renders a plain-text table with the first column left-aligned and the others right-aligned. */
 export function renderTable(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? '').length)))
   return rows

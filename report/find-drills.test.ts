@@ -1,4 +1,4 @@
-// Past drills by name: each once, and whatever is left out or was changed is told.
+// Lookup of stored drills, with warnings for skipped and modified ones.
 import assert from 'node:assert/strict'
 import { appendFile, cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,7 +8,7 @@ import { journalText } from '#measure/record/drill-folder.ts'
 import { writeManifest } from '#measure/record/drill-manifest.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { measure } from '#measure/measure.ts'
-import { allDrills, findGroup, sameGroups } from './find-drills.ts'
+import { allDrills, findGroup, findDuplicateGroups } from './find-drills.ts'
 
 async function drillsFolder(context: TestContext): Promise<string> {
   const drills = await mkdtemp(join(tmpdir(), 'firedrill-find-'))
@@ -21,55 +21,55 @@ async function drillsFolder(context: TestContext): Promise<string> {
   return drills
 }
 
-void test('a copy and a killed drill are left out, each with a line', async (context) => {
+void test('copies and killed drills are skipped with a warning', async (context) => {
   const drills = await drillsFolder(context)
   await cp(join(drills, 'one'), join(drills, 'one-again'), { recursive: true })
   await mkdir(join(drills, 'killed'))
   await writeFile(join(drills, 'killed', 'ops.ndjson'), '')
-  const said: string[] = []
-  const all = await allDrills(drills, (line) => said.push(line))
+  const warnings: string[] = []
+  const all = await allDrills(drills, (line) => warnings.push(line))
   assert.deepEqual([...all.keys()], ['one', 'two'])
-  assert.deepEqual(said, [
-    'left out: killed has no journal.json: it was killed before its end, or still runs',
-    'left out: one-again is a copy of one',
+  assert.deepEqual(warnings, [
+    'skipped: killed has no journal.json: it was killed or is still running',
+    'skipped: one-again is a copy of one',
   ])
 })
 
-void test('a group has each drill once, however it is named, and tells which was changed', async (context) => {
+void test('a group contains each drill once and reports modified files', async (context) => {
   const drills = await drillsFolder(context)
   await appendFile(join(drills, 'two', 'journal.json'), '\n')
-  const said: string[] = []
-  const say = (line: string): unknown => said.push(line)
-  const all = await allDrills(drills, say)
-  const group = await findGroup(`A=one,two,one,${join(drills, 'two')}`, drills, all, say)
+  const warnings: string[] = []
+  const warn = (line: string): unknown => warnings.push(line)
+  const all = await allDrills(drills, warn)
+  const group = await findGroup(`A=one,two,one,${join(drills, 'two')}`, drills, all, warn)
   assert.deepEqual(
     group.drills.map(({ drill }) => drill),
     ['one', 'two'],
   )
   assert.equal(group.changed.length, 1)
   assert.match(group.changed[0] ?? '', /^two: journal\.json was changed after the drill: /)
-  assert.deepEqual(said, [
-    `left out: ${join(drills, 'one')} is in A already`,
-    `left out: ${join(drills, 'two')} is in A already`,
+  assert.deepEqual(warnings, [
+    `skipped: ${join(drills, 'one')} is already in A`,
+    `skipped: ${join(drills, 'two')} is already in A`,
   ])
 })
 
-void test('two groups of the same drills are none to compare, whatever they are called', async (context) => {
+void test('groups with the same drills are detected under different names', async (context) => {
   const drills = await drillsFolder(context)
   await cp(join(drills, 'one'), join(drills, 'one-again'), { recursive: true })
   const all = await allDrills(drills, () => {})
   const groupOf = (word: string): ReturnType<typeof findGroup> => findGroup(word, drills, all, () => {})
   const groups = await Promise.all(['two', 'one-again', 'one'].map(groupOf))
-  assert.deepEqual(sameGroups(groups), ['one-again', 'one'])
-  assert.equal(sameGroups(await Promise.all(['two', 'A=one,two', 'one'].map(groupOf))), null)
+  assert.deepEqual(findDuplicateGroups(groups), ['one-again', 'one'])
+  assert.equal(findDuplicateGroups(await Promise.all(['two', 'A=one,two', 'one'].map(groupOf))), null)
 })
 
-void test('a pattern that stands for thousands of others is refused', async (context) => {
+void test('a pattern with too many brace groups is rejected', async (context) => {
   const drills = await drillsFolder(context)
   const all = await allDrills(drills, () => {})
   assert.equal((await findGroup('{one,two}', drills, all, () => {})).drills.length, 2)
   await assert.rejects(
     findGroup('{a,b}'.repeat(20), drills, all, () => {}),
-    /expected a pattern with at most 4 braces/,
+    /has too many brace groups\. Use at most 4/,
   )
 })

@@ -1,30 +1,30 @@
-// Past drills by what people type: a folder, a name, a runbook's name, a pattern with `*`, or `NAME=drill,drill`.
+// Finds stored drills by folder, drill name, runbook name, glob pattern, or `NAME=drill,drill`.
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, join, matchesGlob } from 'node:path'
 import type { Journal } from '#protocol/journal.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { checkManifest } from '#measure/record/drill-manifest.ts'
-import type { Group } from './compare.ts'
+import type { DrillGroup } from './compare.ts'
 import { readJournal } from './past-drill.ts'
 
-/** Each may double what a pattern stands for. */
-const mostBraces = 4
+/** Brace expansion is exponential, so limit the number of groups. */
+const maxBraces = 4
 
-type Say = (line: string) => unknown
+type Warn = (line: string) => unknown
 
-/** Two folders of one drill are one drill, unless they are of two data sets, which their titles say. */
+/** Identifies copies of the same drill. The title distinguishes the data sets of one drill. */
 function identityOf({ drill, world, startedAt, title }: Journal): string {
   return [drill, world, startedAt, title].join(' ')
 }
 
-/** A sentence for each file that is not as its drill wrote it. */
-export async function changedIn(folder: string): Promise<readonly string[]> {
+/** Returns one warning for each file that was modified after the drill. */
+export async function integrityWarnings(folder: string): Promise<readonly string[]> {
   return (await checkManifest(folder)).changed.map((each) => `${basename(folder)}: ${each}`)
 }
 
-/** Every finished drill once, by its folder's name; a journal that can't be read, and a copy of another drill, is left out and told. */
-export async function allDrills(drillsFolder: string, say: Say): Promise<ReadonlyMap<string, Journal>> {
+/** Loads all finished drills, keyed by folder name. Skips unreadable journals and duplicates with a warning. */
+export async function allDrills(drillsFolder: string, warn: Warn): Promise<ReadonlyMap<string, Journal>> {
   const names = existsSync(drillsFolder) ? (await readdir(drillsFolder)).toSorted() : []
   const drills = new Map<string, Journal>()
   const known = new Map<string, string>()
@@ -32,7 +32,7 @@ export async function allDrills(drillsFolder: string, say: Say): Promise<Readonl
     if (name === 'latest') continue
     if (!existsSync(join(drillsFolder, name, 'journal.json'))) {
       if (existsSync(join(drillsFolder, name, 'ops.ndjson')))
-        say(`left out: ${name} has no journal.json: it was killed before its end, or still runs`)
+        warn(`skipped: ${name} has no journal.json: it was killed or is still running`)
       continue
     }
     try {
@@ -40,64 +40,66 @@ export async function allDrills(drillsFolder: string, say: Say): Promise<Readonl
       const identity = identityOf(journal)
       const other = known.get(identity)
       if (other === undefined) drills.set(name, journal)
-      else say(`left out: ${name} is a copy of ${other}`)
+      else warn(`skipped: ${name} is a copy of ${other}`)
       known.set(identity, other ?? name)
     } catch (error) {
-      say(`left out: ${(error as Error).message}`)
+      warn(`skipped: ${(error as Error).message}`)
     }
   }
   return drills
 }
 
-interface Found {
+interface StoredDrill {
   readonly folder: string
   readonly journal: Journal
 }
 
 async function drillsOf(
-  word: string,
+  selector: string,
   drillsFolder: string,
   all: ReadonlyMap<string, Journal>,
-): Promise<readonly Found[]> {
-  const folder = [join(drillsFolder, word), word].find((each) => existsSync(join(each, 'journal.json')))
+): Promise<readonly StoredDrill[]> {
+  const folder = [join(drillsFolder, selector), selector].find((each) => existsSync(join(each, 'journal.json')))
   if (folder !== undefined) return [{ folder, journal: await readJournal(folder) }]
-  if (word.split('{').length - 1 > mostBraces)
-    throw new EnvironmentError(`expected a pattern with at most ${mostBraces} braces, found ${JSON.stringify(word)}`)
-  const found = [...all].filter(([name, journal]) => journal.runbook === word || matchesGlob(name, word))
+  if (selector.split('{').length - 1 > maxBraces)
+    throw new EnvironmentError(
+      `the pattern ${JSON.stringify(selector)} has too many brace groups. Use at most ${maxBraces}`,
+    )
+  const found = [...all].filter(([name, journal]) => journal.runbook === selector || matchesGlob(name, selector))
   if (found.length > 0) return found.map(([name, journal]) => ({ folder: join(drillsFolder, name), journal }))
   throw new EnvironmentError(
-    `expected a drill, a runbook with drills, or a pattern of names in ${drillsFolder}, found ${JSON.stringify(word)}`,
+    `no drill in ${drillsFolder} matches ${JSON.stringify(selector)}. Specify a drill name, a runbook name or a glob pattern`,
   )
 }
 
 /**
- * Each drill once, however often it is named, with what was changed in it since.
- * @throws EnvironmentError for a word that names no drill
+ * Resolves a selector to a group of distinct drills and verifies their files.
+ * @throws EnvironmentError if the selector matches no drill
  */
 export async function findGroup(
-  word: string,
+  selector: string,
   drillsFolder: string,
   all: ReadonlyMap<string, Journal>,
-  say: Say,
-): Promise<Group> {
-  const named = /^([^=/]+)=(.+)$/.exec(word)
-  const parts = named === null ? [word] : (named[2] ?? '').split(',')
-  const name = named?.[1] ?? word
+  warn: Warn,
+): Promise<DrillGroup> {
+  const named = /^([^=/]+)=(.+)$/.exec(selector)
+  const parts = named === null ? [selector] : (named[2] ?? '').split(',')
+  const name = named?.[1] ?? selector
   const found = await Promise.all(parts.map((part) => drillsOf(part, drillsFolder, all)))
   const drills = new Map<string, Journal>()
   const changed: string[] = []
   for (const { folder, journal } of found.flat()) {
     const identity = identityOf(journal)
-    if (drills.has(identity)) say(`left out: ${folder} is in ${name} already`)
-    else changed.push(...(await changedIn(folder)))
+    if (drills.has(identity)) warn(`skipped: ${folder} is already in ${name}`)
+    else changed.push(...(await integrityWarnings(folder)))
     drills.set(identity, journal)
   }
   return { name, drills: [...drills.values()], changed }
 }
 
-/** Names of two groups that hold the same drills, though by other names; null: there are none. */
-export function sameGroups(groups: readonly Group[]): readonly [string, string] | null {
-  const keyOf = ({ drills }: Group): string => drills.map(identityOf).toSorted().join('; ')
+/** Returns the names of two groups that contain the same drills, or null. */
+export function findDuplicateGroups(groups: readonly DrillGroup[]): readonly [string, string] | null {
+  const keyOf = ({ drills }: DrillGroup): string => drills.map(identityOf).toSorted().join('; ')
   for (const [index, one] of groups.entries()) {
     const other = groups.slice(index + 1).find((each) => keyOf(each) === keyOf(one))
     if (other !== undefined) return [one.name, other.name]

@@ -1,12 +1,13 @@
-// Game days over time: mean and median time to restore (MTTR), RTO and RPO of each drill, oldest first. Pure.
+// Drill history: mean and median time to restore (MTTR), and the RTO and RPO of each drill, oldest first.
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
-import { usualPattern } from '#protocol/patterns/patterns.ts'
+import { defaultPattern } from '#protocol/patterns/patterns.ts'
 import { distribution, renderTable, type Distribution } from './distribution.ts'
-import { formatMeasured, formatMs } from '#runbook/objectives.ts'
-import { notKnownText } from './compare.ts'
-import { figureOf, lostOf, restoredOf } from './figures.ts'
-import { patternOf, shortened } from './words.ts'
+import { formatMs } from '#runbook/objectives.ts'
+import { formatExcludedCounts } from './compare.ts'
+import { formatMetric, formatLostWrites, formatRestored } from './format-metrics.ts'
+import { patternOf, truncate } from './format.ts'
+import { formatUpperBound } from './uncertainty.ts'
 
 interface PastDrill {
   readonly drill: string
@@ -14,26 +15,26 @@ interface PastDrill {
   readonly verdict: Journal['verdict']
   readonly firstWriteMs: number | null
   readonly restoredMs: number | null
-  /** Of Postgres. */
+  /** Acknowledged writes lost in Postgres. */
   readonly lost: number | null
-  /** As people read them, resolution and all. */
-  readonly told: { readonly firstWrite: string; readonly restored: string; readonly lost: string }
-  /** The first reason for which one of them is unknown; null: all are known. */
+  /** Formatted values, including uncertainty. */
+  readonly formatted: { readonly firstWrite: string; readonly restored: string; readonly lost: string }
+  /** The reason for the first missing value; null if none is missing. */
   readonly why: string | null
 }
 
 export interface History {
   readonly runbook: string
-  /** Regions and witness, if these are not the usual ones. */
+  /** Regions and witness; null for the default layout. */
   readonly sites: string | null
-  /** Null: the usual one. */
+  /** Null for the default pattern. */
   readonly pattern: string | null
   readonly n: number
   readonly passed: number
-  /** Of those drills in which service was restored. */
+  /** Mean over the drills in which service was restored. */
   readonly mttrMeanMs: number | null
   readonly restored: Distribution | null
-  /** How many drills are not among them, and why: `1 unknown, 2 still out`; empty: none. */
+  /** Describes the drills excluded from MTTR, such as `1 unknown, 2 not recovered`; empty if there are none. */
   readonly notRestored: string
   readonly firstWrite: Distribution | null
   readonly lost: Distribution | null
@@ -42,12 +43,12 @@ export interface History {
 
 function pastDrill(journal: Journal): PastDrill {
   const { rto, rpo } = journal
-  const figures = {
-    firstWrite: figureOf(journal, 'rto.firstWriteMs', rto.firstWriteMs, (value) =>
-      formatMeasured(value, rto.firstWriteResolutionMs, 'lessShort'),
+  const metrics = {
+    firstWrite: formatMetric(journal, 'rto.firstWriteMs', rto.firstWriteMs, (value) =>
+      formatUpperBound(value, rto.firstWriteResolutionMs),
     ),
-    restored: restoredOf(journal, 'rto', rto, true),
-    lost: lostOf(journal, 'rpo', rpo),
+    restored: formatRestored(journal, 'rto', rto, true),
+    lost: formatLostWrites(journal, 'rpo', rpo),
   }
   return {
     drill: journal.drill,
@@ -56,8 +57,8 @@ function pastDrill(journal: Journal): PastDrill {
     firstWriteMs: rto.firstWriteMs,
     restoredMs: rto.restoredMs,
     lost: rpo.postgres.lostCount,
-    told: { firstWrite: figures.firstWrite.text, restored: figures.restored.text, lost: figures.lost.text },
-    why: Object.values(figures).find(({ why }) => why !== null)?.why ?? null,
+    formatted: { firstWrite: metrics.firstWrite.text, restored: metrics.restored.text, lost: metrics.lost.text },
+    why: Object.values(metrics).find(({ why }) => why !== null)?.why ?? null,
   }
 }
 
@@ -68,13 +69,13 @@ function sitesOf({ topology: { regions, witness } }: Journal): string | null {
 
 function subjectOf(journal: Journal): Pick<History, 'runbook' | 'sites' | 'pattern'> {
   const pattern = patternOf(journal)
-  return { runbook: journal.runbook, sites: sitesOf(journal), pattern: pattern === usualPattern ? null : pattern }
+  return { runbook: journal.runbook, sites: sitesOf(journal), pattern: pattern === defaultPattern ? null : pattern }
 }
 
 const titleOf = ({ runbook, sites, pattern }: ReturnType<typeof subjectOf>): string =>
   `${runbook}${sites === null ? '' : ` in ${sites}`}${pattern === null ? '' : `, ${pattern}`}`
 
-/** One history for each runbook in each world, by name: worlds of other sizes or patterns don't compare. */
+/** Groups drills by runbook, layout and pattern, because results are comparable only within such a group. */
 export function historiesOf(journals: readonly Journal[]): readonly History[] {
   const byTitle = Map.groupBy(journals, (each) => titleOf(subjectOf(each)))
   return [...byTitle]
@@ -93,7 +94,7 @@ export function historiesOf(journals: readonly Journal[]): readonly History[] {
         passed: drills.filter(({ verdict }) => verdict === 'pass').length,
         mttrMeanMs: restored.length === 0 ? null : restored.reduce((sum, each) => sum + each, 0) / restored.length,
         restored: distribution(drills.map((each) => each.restoredMs)),
-        notRestored: notKnownText({ stillOut, unknown: without.length - stillOut }),
+        notRestored: formatExcludedCounts({ stillOut, unknown: without.length - stillOut }),
         firstWrite: distribution(drills.map((each) => each.firstWriteMs)),
         lost: distribution(drills.map((each) => each.lost)),
         drills,
@@ -101,35 +102,35 @@ export function historiesOf(journals: readonly Journal[]): readonly History[] {
     })
 }
 
-/** One sign for each value, from the lowest to the highest; a dot where it is not known. */
+/** Renders one block character per value, scaled to the maximum, and a dot for each unknown value. */
 export function sparkline(values: readonly (number | null)[]): string {
-  const most = Math.max(...values.map((each) => each ?? 0), 1)
-  return values.map((each) => (each === null ? '·' : '▁▂▃▄▅▆▇█'[Math.min(7, Math.floor((each / most) * 8))])).join('')
+  const max = Math.max(...values.map((each) => each ?? 0), 1)
+  return values.map((each) => (each === null ? '·' : '▁▂▃▄▅▆▇█'[Math.min(7, Math.floor((each / max) * 8))])).join('')
 }
 
 function mttrText({ mttrMeanMs, restored, notRestored }: History): string {
-  const rest = notRestored === '' ? '' : `; ${notRestored} left out`
+  const rest = notRestored === '' ? '' : `; ${notRestored} excluded`
   if (mttrMeanMs === null || restored === null) return `MTTR unknown (n 0${rest})`
   return `MTTR mean ${formatMs(mttrMeanMs)}, median ${formatMs(restored.median)} (n ${restored.n}${rest})`
 }
 
-/** @param changed a sentence for each file that is not as its drill wrote it */
-export function historyScreen(histories: readonly History[], changed: readonly string[] = []): string {
+/** @param changed warnings about files that were modified after their drill */
+export function renderHistoryText(histories: readonly History[], changed: readonly string[] = []): string {
   const warnings = changed.map((each) => `! ${each}\n`).join('')
   const tables = histories
     .map((each) => {
-      const rows = each.drills.map(({ startedAt, verdict, told, why }) => [
+      const rows = each.drills.map(({ startedAt, verdict, formatted, why }) => [
         `  ${startedAt.slice(0, 16).replace('T', ' ')}`,
         verdict,
-        told.firstWrite,
-        told.restored,
-        told.lost,
-        why === null ? '' : shortened(why),
+        formatted.firstWrite,
+        formatted.restored,
+        formatted.lost,
+        why === null ? '' : truncate(why),
       ])
       return [
         `${titleOf(each)}: n ${each.n}, ${each.passed} passed; ${mttrText(each)}`,
         `  restored  ${sparkline(each.drills.map(({ restoredMs }) => restoredMs))}`,
-        renderTable([['  began (UTC)', 'verdict', 'first write', 'restored', 'lost', ''], ...rows]),
+        renderTable([['  started (UTC)', 'verdict', 'first write', 'restored', 'lost', ''], ...rows]),
         '',
       ].join('\n')
     })

@@ -1,53 +1,53 @@
-// What clients saw of each incident, area by area, and what became of the operations that were planned: tables of the report.
+// HTML tables of incidents, recovery by client area, and planned versus collected operations.
 import type { AreaRto, Journal } from '#protocol/journal.ts'
-import { settledMs } from '#measure/incidents.ts'
+import { stableRecoveryMs } from '#measure/incidents.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { clockOf } from './clock.ts'
-import { flowingText } from './escape.ts'
-import { figureOf, restoredOf, shareText, type Figure } from './figures.ts'
-import { spansText } from './harness-words.ts'
+import { escapeProse } from './escape.ts'
+import { formatMetric, formatRestored, formatExactPercent, type FormattedMetric } from './format-metrics.ts'
+import { formatCountWithSpans } from './measurement-warnings.ts'
 import { incidentRows } from './incident-rows.ts'
-import { figure, known, state, table, words, type Cell } from './markup.ts'
+import { numberCell, metricCell, statusBadge, table, textCell, type Cell } from './markup.ts'
 
-const mostIncidents = 200
+const maxIncidents = 200
 
-/** With one incident alone the objectives themselves say it. */
-function judged(journal: Journal): readonly (readonly Cell[])[] {
+/** Skips objectives with a single incident, which the main objectives table already covers. */
+function objectiveRows(journal: Journal): readonly (readonly Cell[])[] {
   return journal.objectives.flatMap(({ name, demanded, incidents }) =>
     incidents.length < 2
       ? []
       : incidents.map((each) => [
-          words(each.id),
-          words(name),
-          words(demanded),
-          words(each.measured),
-          { html: state(each.status) },
+          textCell(each.id),
+          textCell(name),
+          textCell(demanded),
+          textCell(each.measured),
+          { html: statusBadge(each.status) },
         ]),
   )
 }
 
-/** Empty where there was none. */
+/** Returns an empty string if there were no incidents. */
 export function renderIncidents(journal: Journal): string {
   const rows = incidentRows(journal)
   if (rows.length === 0) return ''
   const rest =
-    rows.length > mostIncidents ? `<p class="soft">and ${rows.length - mostIncidents} more in journal.json</p>` : ''
+    rows.length > maxIncidents ? `<p class="soft">and ${rows.length - maxIncidents} more in journal.json</p>` : ''
   const list = table({
-    caption: `Each incident by itself: t0 counts from ${clockOf(journal).zero}, everything else from that t0.`,
-    heads: ['incident', 't0', 'first write', 'restored', 'longest gap', 'without success', 'lost', 'split brain'],
+    caption: `Each incident starts at its t0, measured from ${clockOf(journal).zero}. Its other times are relative to that t0.`,
+    heads: ['incident', 't0', 'first write', 'restored', 'longest gap', 'unsuccessful', 'lost', 'split brain'],
     rows: rows
-      .slice(0, mostIncidents)
-      .map(({ incident, what, at, firstWrite, restored, gap, failed, lost, splitBrain }) => [
-        { html: `${flowingText(incident.id)} <small class="why">${flowingText(what)}</small>` },
-        figure(at),
-        ...[firstWrite, restored, gap, failed, lost, splitBrain].map(known),
+      .slice(0, maxIncidents)
+      .map(({ incident, description, at, firstWrite, restored, gap, failed, lost, splitBrain }) => [
+        { html: `${escapeProse(incident.id)} <small class="why">${escapeProse(description)}</small>` },
+        numberCell(at),
+        ...[firstWrite, restored, gap, failed, lost, splitBrain].map(metricCell),
       ]),
   })
-  const objectives = judged(journal)
+  const objectives = objectiveRows(journal)
   if (objectives.length === 0) return `${list}${rest}`
   const each = table({
-    caption: 'What is demanded of each incident',
-    heads: ['incident', 'objective', 'demanded', 'measured', 'result'],
+    caption: 'Objective results for each incident',
+    heads: ['incident', 'objective', 'target', 'measured', 'result'],
     rows: objectives,
   })
   return `${list}${rest}<details><summary>Objectives by incident</summary>${each}</details>`
@@ -56,8 +56,8 @@ export function renderIncidents(journal: Journal): string {
 interface AreaRow {
   readonly incident: string
   readonly area: string
-  readonly firstWrite: Figure
-  readonly restored: Figure
+  readonly firstWrite: FormattedMetric
+  readonly restored: FormattedMetric
 }
 
 function areaRow(journal: Journal, incident: string, path: string, area: string, each: AreaRto): AreaRow {
@@ -65,19 +65,19 @@ function areaRow(journal: Journal, incident: string, path: string, area: string,
   return {
     incident,
     area,
-    firstWrite: figureOf(journal, `${where}.firstWriteMs`, each.firstWriteMs, (value) => formatMs(value)),
-    restored: restoredOf(journal, where, each, true),
+    firstWrite: formatMetric(journal, `${where}.firstWriteMs`, each.firstWriteMs, (value) => formatMs(value)),
+    restored: formatRestored(journal, where, each, true),
   }
 }
 
-/** Empty where nothing was asked of any area. */
+/** Returns an empty string if no recovery was measured. */
 export function renderAreas(journal: Journal): string {
   const sources =
     journal.incidents.length > 0
       ? journal.incidents.map(({ id, areas }, index) => ({ id, areas, path: `incidents[${index}]` }))
       : [{ id: '', areas: journal.rto.areas, path: 'rto' }]
   const rows = sources
-    .slice(0, mostIncidents)
+    .slice(0, maxIncidents)
     .flatMap(({ id, areas, path }) =>
       Object.entries(areas).map(([area, each]) => areaRow(journal, id, path, area, each)),
     )
@@ -85,37 +85,37 @@ export function renderAreas(journal: Journal): string {
   const { thresholds } = journal
   const isSeveral = sources.length > 1
   return table({
-    caption: `Recovery as each client area saw it. Restored: the first ${thresholds.windowMs / 1000} s in which at least ${shareText(thresholds.successRate)} succeed with a p99 of at most ${formatMs(thresholds.p99Ms)}, and every such window after it for ${settledMs / 1000} s, or until the next heal, fault or order.`,
+    caption: `Recovery by client area. Restored: the first ${thresholds.windowMs / 1000} s in which at least ${formatExactPercent(thresholds.successRate)} succeed with a p99 of at most ${formatMs(thresholds.p99Ms)}, and every such window after it for ${stableRecoveryMs / 1000} s, or until the next heal, fault or operator command.`,
     heads: [...(isSeveral ? ['incident'] : []), 'area', 'first write', 'restored'],
     rows: rows.map(({ incident, area, firstWrite, restored }) => [
-      ...(isSeveral ? [words(incident)] : []),
-      words(area),
-      known(firstWrite),
-      known(restored),
+      ...(isSeveral ? [textCell(incident)] : []),
+      textCell(area),
+      metricCell(firstWrite),
+      metricCell(restored),
     ]),
   })
 }
 
-/** Empty in journals of versions that did not count them. */
+/** Returns an empty string if there was no load. */
 export function renderCollection(journal: Journal): string {
   const clock = clockOf(journal)
   const rows = Object.entries(journal.collection).map(([area, each]) => [
-    words(area),
-    figure(String(each.planned)),
-    known(
+    textCell(area),
+    numberCell(String(each.planned)),
+    metricCell(
       each.sent === null
-        ? { text: 'unknown', why: each.reason ?? 'the client did not say' }
+        ? { text: 'unknown', why: each.reason ?? 'not reported by the client' }
         : { text: String(each.sent), why: null },
     ),
-    figure(String(each.collected)),
-    ...(['missing', 'late', 'shed'] as const).map((kind) => figure(spansText(each, kind, clock))),
-    figure(String(each.repeated)),
-    words(each.reason ?? ''),
+    numberCell(String(each.collected)),
+    ...(['missing', 'late', 'shed'] as const).map((kind) => numberCell(formatCountWithSpans(each, kind, clock))),
+    numberCell(String(each.repeated)),
+    textCell(each.reason ?? ''),
   ])
   if (rows.length === 0) return ''
   return table({
-    caption: `Operations by client area: those that the seed plans, and what became of them. Late and shed ones are the client’s doing; times count from ${clock.zero}.`,
-    heads: ['area', 'planned', 'sent', 'collected', 'missing', 'late', 'shed', 'twice', 'why'],
+    caption: `Planned and collected operations by client area. Late and shed operations are caused by the load client; times are from ${clock.zero}.`,
+    heads: ['area', 'planned', 'sent', 'collected', 'missing', 'late', 'shed', 'duplicates', 'reason'],
     rows,
   })
 }

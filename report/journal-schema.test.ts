@@ -1,4 +1,4 @@
-// docs/journal.schema.json is what the code says. To renew it: node --test --test-update-snapshots report/journal-schema.test.ts
+// To regenerate docs/journal.schema.json: node --test --test-update-snapshots report/journal-schema.test.ts
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { format } from 'oxfmt'
@@ -8,7 +8,7 @@ import { journal } from '#protocol/journal.ts'
 void test('the published JSON Schema of journal.json is current', async (context) => {
   const schema = z.toJSONSchema(journal, {
     io: 'output',
-    // What has a default came later than the first journals, which are without it.
+    // Fields with a default may be absent from a stored journal.
     override: ({ jsonSchema }) => {
       const { properties = {}, required } = jsonSchema
       const hasDefault = (name: string): boolean => Object.hasOwn(Object(properties[name]), 'default')

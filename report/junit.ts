@@ -1,4 +1,4 @@
-// junit.xml: a suite for each drill, in it one case for each objective, of the drill and of each incident, and each check.
+// Renders junit.xml: one suite per drill, with a test case for each objective, per-incident objective and check.
 import type { Journal, ObjectiveResult } from '#protocol/journal.ts'
 import { escapeMarkup } from './escape.ts'
 
@@ -8,7 +8,7 @@ interface Case {
   readonly message: string
 }
 
-/** The cases of one drill, or of one that was refused. */
+/** Test cases of one drill, which may have been rejected before it ran. */
 export interface Suite {
   readonly name: string
   readonly className: string
@@ -17,10 +17,10 @@ export interface Suite {
   readonly cases: readonly Case[]
 }
 
-/** @param changed a sentence for each file that is not as the drill wrote it */
+/** @param changed warnings about files that were modified after the drill */
 export function renderJunit(journal: Journal, changed: readonly string[] = []): string {
   const suite = suiteOf(journal)
-  const cases = changed.map((message): Case => ({ name: 'files as the drill wrote them', outcome: 'unknown', message }))
+  const cases = changed.map((message): Case => ({ name: 'file integrity', outcome: 'unknown', message }))
   return renderSuites([{ ...suite, cases: [...suite.cases, ...cases] }])
 }
 
@@ -33,11 +33,11 @@ function objectiveCase(where: string, { name, status, demanded, measured }: Obje
 export function suiteOf(journal: Journal): Suite {
   const cases: readonly Case[] = [
     ...journal.objectives.map((each) => objectiveCase('', each)),
-    // With one incident alone the objective itself says it.
+    // With a single incident, this case would duplicate the objective's own.
     ...journal.objectives.flatMap((each) =>
       each.incidents.length < 2
         ? []
-        : each.incidents.map(({ id, ...seen }) => objectiveCase(`incident ${id}: `, { ...each, ...seen })),
+        : each.incidents.map(({ id, ...result }) => objectiveCase(`incident ${id}: `, { ...each, ...result })),
     ),
     ...journal.checks.map(({ name, status, reason }): Case => ({ name, outcome: outcomes[status], message: reason })),
   ]
@@ -57,7 +57,7 @@ function suiteLines(suite: Suite): readonly string[] {
   const lines = suite.cases.map((each) => {
     const open = `    <testcase classname="${escapeMarkup(suite.className)}" name="${escapeMarkup(each.name)}"`
     if (each.outcome === 'passed') return `${open}/>`
-    // What could not be measured is neither passed nor failed: JUnit's word for it is error.
+    // Report an unknown result as a JUnit error, to distinguish it from a failure.
     const element = each.outcome === 'failed' ? 'failure' : 'error'
     return `${open}><${element} message="${escapeMarkup(each.message)}"/></testcase>`
   })

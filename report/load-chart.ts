@@ -1,62 +1,61 @@
-// What clients and replicas saw over time: lanes for primary, faults and orders; below them, on the same axis, success rate and
-// latency of each client area, and the WAL lag of each standby.
+// Charts the success rate and latency of each client area and the WAL lag of each standby on a shared time axis.
 import type { Journal } from '#protocol/journal.ts'
 import { areasOf, nearestRegion, regionsWith } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { gridPath, laneRows, legendItem, legendLine, linePath, panelRows, ticksRow } from './chart.ts'
-import { behindLegend, frameOf, hatches, type Frame } from './chart-frame.ts'
+import { backgroundLegend, frameOf, renderMissingDataHatching, type ChartFrame } from './chart-frame.ts'
 import { lanesOf } from './chart-lanes.ts'
-import { figureOf, restoredOf } from './figures.ts'
-import type { AreaSeen } from './load-seen.ts'
+import { formatMetric, formatRestored } from './format-metrics.ts'
+import type { AreaLoadStats } from './load-stats.ts'
 import type { ReportInput } from './report-input.ts'
 import { lagBytes } from './series.ts'
-import { bytesText, percent } from './words.ts'
+import { formatBytes, formatPercent } from './format.ts'
 
 const latencyTicks = [10, 100, 1000, 10_000]
 const lagTicks = [1e3, 1e6, 1e9]
 
 function greatest(values: readonly number[]): number {
-  return values.reduce((most, each) => Math.max(most, each), 0)
+  return values.reduce((max, each) => Math.max(max, each), 0)
 }
 
-/** A logarithmic scale: `least` and below is the bottom. */
-function onLog(value: number, least: number, most: number): number {
-  return Math.log10(Math.min(Math.max(value, least), most) / least) / Math.log10(most / least)
+/** Maps a value to 0..1 on a logarithmic scale, clamping it to the range. */
+function logScale(value: number, min: number, max: number): number {
+  return Math.log10(Math.min(Math.max(value, min), max) / min) / Math.log10(max / min)
 }
 
-/** What is told of an area beside its name. */
-function areaText(journal: Journal, area: Area, { all, ok }: AreaSeen): string {
+/** Subtitle of a client area's panel. */
+function areaText(journal: Journal, area: Area, { all, ok }: AreaLoadStats): string {
   const missing = journal.collection[area]?.missing ?? 0
   const counts = `near region ${nearestRegion(journal.topology, area)}: ${ok} of ${all} succeeded${missing === 0 ? '' : `, ${missing} more are missing`}`
   const rto = journal.rto.areas[area]
   if (rto === undefined) return counts
   const path = `rto.areas.${area}`
-  const first = figureOf(journal, `${path}.firstWriteMs`, rto.firstWriteMs, formatMs).text
+  const first = formatMetric(journal, `${path}.firstWriteMs`, rto.firstWriteMs, formatMs).text
   const of = journal.incidents.length > 1 && journal.rto.incident !== null ? `in ${journal.rto.incident}: ` : ''
-  return `${counts}; ${of}first write ${first}, restored ${restoredOf(journal, path, rto, true).text}`
+  return `${counts}; ${of}first write ${first}, restored ${formatRestored(journal, path, rto, true).text}`
 }
 
-function areaPanels(journal: Journal, area: Area, seen: AreaSeen, frame: Frame): string {
+function areaPanels(journal: Journal, area: Area, observed: AreaLoadStats, frame: ChartFrame): string {
   const { axis } = frame
-  const behind = `${frame.behind}${hatches(journal, area, frame)}`
-  const slices = seen.slices.map((slice) => ({ ...slice, atS: slice.atS + axis.fromS }))
+  const behind = `${frame.behind}${renderMissingDataHatching(journal, area, frame)}`
+  const slices = observed.slices.map((slice) => ({ ...slice, atS: slice.atS + axis.fromS }))
   const rate = slices.map(({ atS, successRate }) => ({ atS, value: successRate }))
   const worst = Math.min(1, ...slices.flatMap(({ successRate }) => (successRate === null ? [] : [successRate])))
   const latency = (value: number | null): number | null =>
-    value === null ? null : onLog(value, latencyTicks[0] ?? 1, latencyTicks.at(-1) ?? 1)
-  const bound = (100 * (1 - onLog(journal.thresholds.p99Ms, 10, 10_000))).toFixed(1)
+    value === null ? null : logScale(value, latencyTicks[0] ?? 1, latencyTicks.at(-1) ?? 1)
+  const bound = (100 * (1 - logScale(journal.thresholds.p99Ms, 10, 10_000))).toFixed(1)
   const slowest = Math.max(0, ...slices.map(({ p99Ms }) => p99Ms ?? 0))
   return [
     panelRows({
-      head: { text: `From ${area}`, more: areaText(journal, area, seen) },
+      head: { text: `From ${area}`, more: areaText(journal, area, observed) },
       isTall: false,
       ticks: [
         { at: 0, text: '0 %' },
         { at: 1, text: '100 %' },
       ],
       body: `${gridPath(axis, [])}${behind}<path class="line rate" d="${linePath(axis, rate)}"/>`,
-      label: `Success rate from ${area} over time: ${percent(seen.all === 0 ? null : seen.ok / seen.all, 1)} in all, ${percent(worst)} in the worst slice`,
+      label: `Success rate from ${area} over time: ${formatPercent(observed.all === 0 ? null : observed.ok / observed.all, 1)} overall, ${formatPercent(worst)} in the worst slice`,
     }),
     panelRows({
       head: null,
@@ -78,15 +77,15 @@ function areaPanels(journal: Journal, area: Area, seen: AreaSeen, frame: Frame):
           slices.map(({ atS, p50Ms }) => ({ atS, value: latency(p50Ms) })),
         )}"/>`,
       ].join(''),
-      label: `Latency of what succeeded from ${area} over time, median and p99: the slowest slice has a p99 of ${formatMs(slowest)}`,
+      label: `Latency of successful operations from ${area} over time, median and p99: the slowest slice has a p99 of ${formatMs(slowest)}`,
     }),
   ].join('\n')
 }
 
-function lagPanel({ journal, samples }: ReportInput, { axis, clock, behind }: Frame): string {
+function lagPanel({ journal, samples }: ReportInput, { axis, clock, behind }: ChartFrame): string {
   if (samples.length === 0) return ''
   const regions = regionsWith(journal.topology, 'postgres')
-  const level = (bytes: number): number => onLog(bytes, 100, 1e9)
+  const level = (bytes: number): number => logScale(bytes, 100, 1e9)
   const lines = regions.map((region, index) => {
     const points = samples.map((sample) => {
       const bytes = lagBytes(sample, region)
@@ -97,32 +96,34 @@ function lagPanel({ journal, samples }: ReportInput, { axis, clock, behind }: Fr
       points.filter(({ atS }) => atS >= axis.fromS && atS <= axis.toS),
     )}"/>`
   })
-  const most = regions.map((region) => {
-    const seen = samples.flatMap((sample) => lagBytes(sample, region) ?? [])
-    return seen.length === 0 ? `${region} not seen as standby` : `${region} at most ${bytesText(greatest(seen))}`
+  const max = regions.map((region) => {
+    const observed = samples.flatMap((sample) => lagBytes(sample, region) ?? [])
+    return observed.length === 0
+      ? `${region} not observed as a standby`
+      : `${region} at most ${formatBytes(greatest(observed))}`
   })
   return panelRows({
-    head: { text: 'WAL lag', more: `bytes that a standby had not replayed yet: ${most.join(', ')}` },
+    head: { text: 'WAL lag', more: `bytes that a standby had not replayed yet: ${max.join(', ')}` },
     isTall: true,
     ticks: [
       { at: 0, text: '≤ 100 B' },
-      ...lagTicks.map((bytes) => ({ at: level(bytes), text: bytesText(bytes).replace('.0', '') })),
+      ...lagTicks.map((bytes) => ({ at: level(bytes), text: formatBytes(bytes).replace('.0', '') })),
     ],
     body: `${gridPath(axis, lagTicks.map(level))}${behind}${lines.join('')}`,
-    label: `WAL lag of each standby over time: ${most.join(', ')}`,
+    label: `WAL lag of each standby over time: ${max.join(', ')}`,
   })
 }
 
-function busyPanel({ samples }: ReportInput, { axis, clock, behind }: Frame): string {
+function busyPanel({ samples }: ReportInput, { axis, clock, behind }: ChartFrame): string {
   const points = samples.map((sample) => ({ atS: clock.secondsOf(sample.atNs), value: sample.machine.busyShare }))
   const inside = points.filter(({ atS }) => atS >= axis.fromS && atS <= axis.toS)
-  const seen = inside.flatMap(({ value }) => value ?? [])
-  if (seen.length === 0) return ''
-  const mean = seen.reduce((sum, each) => sum + each, 0) / seen.length
+  const observed = inside.flatMap(({ value }) => value ?? [])
+  if (observed.length === 0) return ''
+  const mean = observed.reduce((sum, each) => sum + each, 0) / observed.length
   return panelRows({
     head: {
-      text: 'The machine',
-      more: `share of its processors in use: ${percent(mean)} on average, ${percent(greatest(seen))} at most`,
+      text: 'Machine',
+      more: `CPU utilization: ${formatPercent(mean)} on average, ${formatPercent(greatest(observed))} at most`,
     },
     isTall: false,
     ticks: [
@@ -130,26 +131,23 @@ function busyPanel({ samples }: ReportInput, { axis, clock, behind }: Frame): st
       { at: 1, text: '100 %' },
     ],
     body: `${gridPath(axis, [])}${behind}<path class="line lag-0" d="${linePath(axis, inside)}"/>`,
-    label: `Share of the machine's processors in use over time: ${percent(mean)} on average`,
+    label: `CPU utilization over time: ${formatPercent(mean)} on average`,
   })
 }
 
 function legend(journal: Journal, hasSamples: boolean): string {
   const isMissing = Object.values(journal.collection).some((each) => each.missing > 0)
   return `<ul class="legend">${[
-    legendLine('rate', 'share that succeeded'),
+    legendLine('rate', 'success rate'),
     legendLine('p50', 'median latency'),
-    legendLine('p99', 'p99 latency (the slowest, in a slice of fewer than 100)'),
-    legendItem(
-      '<path class="floor" d="M1 6H25"/>',
-      `bound of the steady state, p99 ${formatMs(journal.thresholds.p99Ms)}`,
-    ),
+    legendLine('p99', 'p99 latency (the maximum, for intervals with fewer than 100 operations)'),
+    legendItem('<path class="floor" d="M1 6H25"/>', `steady-state limit, p99 ${formatMs(journal.thresholds.p99Ms)}`),
     ...(hasSamples
       ? regionsWith(journal.topology, 'postgres').map((region, index) =>
           legendLine(`lag-${index}`, `WAL lag of ${region}`),
         )
       : []),
-    ...behindLegend(journal, isMissing ? 'operations are missing: nothing is known' : null),
+    ...backgroundLegend(journal, isMissing ? 'operations are missing: no data' : null),
   ].join('')}</ul>`
 }
 
@@ -159,10 +157,10 @@ export function renderLoadChart(input: ReportInput): string {
   if (journal.loadNs === null) return ''
   const frame = frameOf(journal, journal.loadNs)
   const panels = areasOf(journal.topology).flatMap((area) => {
-    const seen = load.areas.get(area)
-    return seen === undefined ? [] : [areaPanels(journal, area, seen, frame)]
+    const observed = load.areas.get(area)
+    return observed === undefined ? [] : [areaPanels(journal, area, observed, frame)]
   })
-  return `<figure class="chart"><figcaption>Seconds from ${frame.clock.zero}. Latency counts from the moment at which a request was due, on a logarithmic scale.</figcaption>
+  return `<figure class="chart"><figcaption>Seconds from ${frame.clock.zero}. Latency is measured from each request’s scheduled time and shown on a logarithmic scale.</figcaption>
 ${legend(journal, samples.length > 0)}
 ${lanesOf(journal, frame)
   .map((lane) => laneRows(frame.axis, lane))

@@ -1,20 +1,34 @@
-// A drill for a pull request or a chat: verdict, objectives, phases, loss, and how to get the same.
+// Renders a Markdown report for a pull request or chat: verdict, objectives, phases, data loss and the command line.
 import type { Journal, Phases } from '#protocol/journal.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { clockOf } from './clock.ts'
-import { dataSetHeads, dataSetRows } from './data-set-rows.ts'
-import { failbackGapOf, figureOf, firstWriteOf, lostOf, movedIn, requestsOf, restoredOf, unknownOf } from './figures.ts'
-import { collectionTexts, endedEarlyText, outsideTexts, stallTexts } from './harness-words.ts'
-import { listedIncidents, restoredInText } from './incident-rows.ts'
-import { busyMachine, phaseNames } from './words.ts'
+import { dataSetHeaders, dataSetRows } from './data-set-rows.ts'
+import {
+  formatFailbackGap,
+  formatMetric,
+  formatFirstWrite,
+  formatLostWrites,
+  firstWriteIncidentSuffix,
+  formatRequestCounts,
+  formatRestored,
+  groupUnknownMetrics,
+} from './format-metrics.ts'
+import {
+  describeLoadDeviations,
+  describeEarlyEnd,
+  describeExternalFaults,
+  describeStalls,
+} from './measurement-warnings.ts'
+import { listedIncidents, recoveryScopeSuffix } from './incident-rows.ts'
+import { busyMachineWarning, phaseNames } from './format.ts'
 
-const mostIncidents = 50
-const mostReasons = 8
+const maxIncidents = 50
+const maxReasons = 8
 
 const marks = { met: '✅', missed: '❌', unknown: '❔', pass: '✅', fail: '❌' } as const
 
-/** Text from a runbook or a machine: no table cell may be left by it, and no markup be made. */
-function safe(text: string): string {
+/** Escapes untrusted text so that it cannot break out of a table cell or create markup. */
+function escapeMarkdown(text: string): string {
   return text.replaceAll(/\s+/g, ' ').replaceAll(/[\\`*_{}[\]<>#|~]/g, (sign) => `\\${sign}`)
 }
 
@@ -32,92 +46,107 @@ function phasesLine(phases: Phases): string {
 
 function dataSets(journal: Journal): readonly string[] {
   const cells = dataSetRows(journal).map((each) => [
-    safe(each.name),
-    ...[each.home, each.primaries, each.firstWrite.text, each.restored.text, each.gap.text, each.lost.text].map(safe),
+    escapeMarkdown(each.name),
+    ...[each.home, each.primaries, each.firstWrite.text, each.restored.text, each.gap.text, each.lost.text].map(
+      escapeMarkdown,
+    ),
     `${marks[each.verdict]} ${each.verdict}`,
   ])
-  return table([...dataSetHeads, ''], cells)
+  return table([...dataSetHeaders, ''], cells)
 }
 
 function incidents(journal: Journal): readonly string[] {
   const rows = listedIncidents(journal)
   if (rows.length === 0) return []
-  const cells = ({ incident, what, at, firstWrite, restored, gap, failed, lost }: (typeof rows)[number]): string[] =>
-    [incident.id, what, at, ...[firstWrite, restored, gap, failed, lost].map(({ text }) => text)].map(safe)
-  const rest = rows.length > mostIncidents ? [`and ${rows.length - mostIncidents} more in journal.json`, ''] : []
+  const cells = ({
+    incident,
+    description,
+    at,
+    firstWrite,
+    restored,
+    gap,
+    failed,
+    lost,
+  }: (typeof rows)[number]): string[] =>
+    [incident.id, description, at, ...[firstWrite, restored, gap, failed, lost].map(({ text }) => text)].map(
+      escapeMarkdown,
+    )
+  const rest = rows.length > maxIncidents ? [`and ${rows.length - maxIncidents} more in journal.json`, ''] : []
   return [
     `**Incidents:** ${rows.length}; t0 from ${clockOf(journal).zero}`,
     '',
     ...table(
-      ['incident', 'what', 't0', 'first write', 'restored', 'longest gap', 'without success', 'lost'],
-      rows.slice(0, mostIncidents).map(cells),
+      ['incident', 'cause', 't0', 'first write', 'restored', 'longest gap', 'unsuccessful', 'lost'],
+      rows.slice(0, maxIncidents).map(cells),
     ),
     ...rest,
   ]
 }
 
-/** What a reader must know before the figures are trusted. */
-function doubts(journal: Journal): readonly string[] {
-  const busy = busyMachine(journal)
+/** Caveats about the reliability of the results. */
+function warnings(journal: Journal): readonly string[] {
+  const busy = busyMachineWarning(journal)
   return [
-    ...unknownOf(journal)
-      .slice(0, mostReasons)
-      .map(({ reason, figures }) => `**Unknown:** ${safe(`${figures.join(', ')}: ${reason}`)}`),
-    ...collectionTexts(journal).map((text) => `**Operations:** ${safe(text)}`),
-    ...journal.faults.flatMap((fault) => endedEarlyText(fault) ?? []).map((text) => `**Fault:** ${safe(text)}`),
-    ...outsideTexts(journal).map((text) => `**Outside:** ${safe(text)}`),
-    ...stallTexts(journal).map((text) => `**Stall:** ${safe(text)}`),
+    ...groupUnknownMetrics(journal)
+      .slice(0, maxReasons)
+      .map(({ reason, metrics }) => `**Unknown:** ${escapeMarkdown(`${metrics.join(', ')}: ${reason}`)}`),
+    ...describeLoadDeviations(journal).map((text) => `**Operations:** ${escapeMarkdown(text)}`),
+    ...journal.faults
+      .flatMap((fault) => describeEarlyEnd(fault) ?? [])
+      .map((text) => `**Fault:** ${escapeMarkdown(text)}`),
+    ...describeExternalFaults(journal).map((text) => `**External:** ${escapeMarkdown(text)}`),
+    ...describeStalls(journal).map((text) => `**Stall:** ${escapeMarkdown(text)}`),
     ...(busy === null ? [] : [`**Machine:** ${busy}`]),
   ]
 }
 
-function figures(journal: Journal): readonly string[] {
+function metricLines(journal: Journal): readonly string[] {
   const { rto, failback } = journal
   const phases = phasesLine(rto.phases)
   const failbackPhases = phasesLine(failback.phases)
-  const first = firstWriteOf(journal)
-  const split = figureOf(journal, 'splitBrain.count', journal.splitBrain.count)
-  const gap = failbackGapOf(journal)
+  const first = formatFirstWrite(journal)
+  const split = formatMetric(journal, 'splitBrain.count', journal.splitBrain.count)
+  const gap = formatFailbackGap(journal)
   return [
-    `**RTO:** first write ${first.text}, restored ${restoredOf(journal, 'rto', rto).text}${safe(restoredInText(journal))}`,
-    ...(phases === '' ? [] : [`**Phases:** ${phases}${safe(movedIn(journal))}`]),
+    `**RTO:** first write ${first.text}, restored ${formatRestored(journal, 'rto', rto).text}${escapeMarkdown(recoveryScopeSuffix(journal))}`,
+    ...(phases === '' ? [] : [`**Phases:** ${phases}${escapeMarkdown(firstWriteIncidentSuffix(journal))}`]),
     ...(failbackPhases === '' ? [] : [`**Failback:** ${failbackPhases}; gap ${gap.text}`]),
-    `**Acked and lost:** ${lostOf(journal, 'rpo', journal.rpo).text}; split brain ${split.text}`,
-    `**Requests:** ${requestsOf(journal).text}`,
+    `**RPO (acked writes lost):** ${formatLostWrites(journal, 'rpo', journal.rpo).text}; split brain ${split.text}`,
+    `**Requests:** ${formatRequestCounts(journal).text}`,
   ]
 }
 
 function lines(journal: Journal, changed: readonly string[]): readonly string[] {
   const troubles = journal.checks.filter((each) => each.status !== 'pass')
   return [
-    `### ${marks[journal.verdict]} ${safe(journal.title)}: ${journal.verdict}`,
+    `### ${marks[journal.verdict]} ${escapeMarkdown(journal.title)}: ${journal.verdict}`,
     '',
-    ...changed.flatMap((each) => [`**Changed:** ${safe(each)}`, '']),
-    ...(journal.interruption === null ? [] : [`**Ended early:** ${safe(journal.interruption)}`, '']),
+    ...changed.flatMap((each) => [`**Changed:** ${escapeMarkdown(each)}`, '']),
+    ...(journal.interruption === null ? [] : [`**Ended early:** ${escapeMarkdown(journal.interruption)}`, '']),
     ...table(
-      ['', 'objective', 'demanded', 'measured'],
+      ['', 'objective', 'target', 'measured'],
       journal.objectives.map((each) => [
         `${marks[each.status]} ${each.status}`,
-        safe(each.name),
-        safe(each.demanded),
-        safe(each.measured),
+        escapeMarkdown(each.name),
+        escapeMarkdown(each.demanded),
+        escapeMarkdown(each.measured),
       ]),
     ),
     `**Checks:** ${troubles.length === 0 ? `all ${journal.checks.length} passed` : ''}`.trimEnd(),
-    ...troubles.map((each) => `- ${marks[each.status]} ${safe(each.name)}: ${safe(each.reason)}`),
+    ...troubles.map((each) => `- ${marks[each.status]} ${escapeMarkdown(each.name)}: ${escapeMarkdown(each.reason)}`),
     '',
     ...dataSets(journal),
     ...incidents(journal),
-    ...figures(journal),
-    ...doubts(journal),
+    ...metricLines(journal),
+    ...warnings(journal),
     '',
-    ...(journal.command === null ? [] : [`Run the same: \`${journal.command.replaceAll('`', "'")}\``, '']),
+    ...(journal.command === null ? [] : [`Reproduce: \`${journal.command.replaceAll('`', "'")}\``, '']),
   ]
 }
 
-/** @param changed a sentence for each file that is not as the drill wrote it */
+/** @param changed warnings about files that were modified after the drill */
 export function renderMarkdown(journal: Journal, changed: readonly string[] = []): string {
-  // Two blanks end a line without ending its paragraph.
+  // Two trailing spaces make a Markdown line break.
   return `${lines(journal, changed)
     .map((line) => (line.startsWith('**') ? `${line}  ` : line))
     .join('\n')

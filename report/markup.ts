@@ -1,51 +1,51 @@
-// Pieces of HTML that sections are put together from. Texts are escaped here; cells are HTML already.
-import { escapeMarkup, flowingText } from './escape.ts'
-import type { Figure } from './figures.ts'
+// HTML building blocks. Plain text is escaped here; `Cell.html` must already be escaped.
+import { escapeMarkup, escapeProse } from './escape.ts'
+import type { FormattedMetric } from './format-metrics.ts'
 
-/** A cell of a table: HTML, and whether it is a number that stands to the right. */
+/** A table cell. Numeric cells are right-aligned. */
 export interface Cell {
   readonly html: string
-  readonly isFigure?: boolean
+  readonly isNumeric?: boolean
 }
 
 export interface Table {
   readonly caption: string
   readonly heads: readonly string[]
-  /** The first cell of each row heads it. */
+  /** The first cell of each row is its header. */
   readonly rows: readonly (readonly Cell[])[]
   /** On narrow screens rows become blocks, instead of the table being scrolled. */
   readonly stacks?: boolean
 }
 
-export function words(text: string): Cell {
-  return { html: flowingText(text) }
+export function textCell(text: string): Cell {
+  return { html: escapeProse(text) }
 }
 
-export function figure(text: string): Cell {
-  return { html: escapeMarkup(text), isFigure: true }
+export function numberCell(text: string): Cell {
+  return { html: escapeMarkup(text), isNumeric: true }
 }
 
-/** With the reason beside what is unknown. */
-export function known({ text, why }: Figure): Cell {
-  if (why === null) return { html: flowingText(text), isFigure: true }
-  return { html: `${escapeMarkup(text)} <small class="why">${flowingText(why)}</small>`, isFigure: true }
+/** Shows the reason next to an unknown value. */
+export function metricCell({ text, why }: FormattedMetric): Cell {
+  if (why === null) return { html: escapeProse(text), isNumeric: true }
+  return { html: `${escapeMarkup(text)} <small class="why">${escapeProse(why)}</small>`, isNumeric: true }
 }
 
 const marks: Readonly<Record<string, string>> = { pass: '✓', met: '✓', fail: '✕', missed: '✕', unknown: '?' }
 
-/** The word with its sign: colour is never the only one. */
-export function state(value: string): string {
+/** Includes a symbol and text, so that the status does not depend on colour alone. */
+export function statusBadge(value: string): string {
   return `<span class="state ${escapeMarkup(value)}"><span aria-hidden="true">${marks[value] ?? ''}</span> ${escapeMarkup(value)}</span>`
 }
 
 export function table({ caption, heads, rows, stacks = true }: Table): string {
   const kind = (column: number): string =>
-    rows.length > 0 && rows.every((row) => row[column]?.isFigure === true) ? ' class="figure"' : ''
+    rows.length > 0 && rows.every((row) => row[column]?.isNumeric === true) ? ' class="number"' : ''
   const head = heads.map((each, column) => `<th scope="col"${kind(column)}>${escapeMarkup(each)}</th>`).join('')
   const line = (row: readonly Cell[]): string =>
     row
       .map((cell, column) => {
-        const shape = cell.isFigure === true ? ' class="figure"' : ''
+        const shape = cell.isNumeric === true ? ' class="number"' : ''
         return column === 0
           ? `<th scope="row"${shape}>${cell.html}</th>`
           : `<td${shape} data-head="${escapeMarkup(heads[column] ?? '')}">${cell.html}</td>`
@@ -53,7 +53,7 @@ export function table({ caption, heads, rows, stacks = true }: Table): string {
       .join('')
   const body = rows.map((row) => `<tr>${line(row)}</tr>`).join('\n')
   const label = escapeMarkup(caption)
-  // What may scroll must be reachable by keyboard.
+  // Scrollable regions must be focusable by keyboard.
   const scroller = stacks
     ? '<div class="table">'
     : `<div class="table" tabindex="0" role="region" aria-label="${label}">`
@@ -64,19 +64,18 @@ export function section(id: string, title: string, ...parts: readonly string[]):
   return `<section aria-labelledby="${id}"><h2 id="${id}">${escapeMarkup(title)}</h2>\n${parts.filter((part) => part !== '').join('\n')}\n</section>`
 }
 
-/** Names and what they are, in two columns. */
-export function facts(pairs: readonly (readonly [string, string])[]): string {
+export function definitionList(pairs: readonly (readonly [string, string])[]): string {
   const items = pairs.map(([name, value]) => `<dt>${escapeMarkup(name)}</dt><dd>${escapeMarkup(value)}</dd>`)
   return `<dl class="facts">${items.join('')}</dl>`
 }
 
 const shownIds = 12
-const mostIds = 500
+const maxIds = 500
 
-/** Ids; beyond a dozen they are folded away, beyond 500 they are left to the journal. */
+/** Renders a list of IDs, collapsed above 12 entries and truncated at 500. */
 export function idList(title: string, ids: readonly string[]): string {
-  const items = ids.slice(0, mostIds).map((id) => `<li><code>${escapeMarkup(id)}</code></li>`)
-  const rest = ids.length > mostIds ? `<p class="soft">and ${ids.length - mostIds} more in journal.json</p>` : ''
+  const items = ids.slice(0, maxIds).map((id) => `<li><code>${escapeMarkup(id)}</code></li>`)
+  const rest = ids.length > maxIds ? `<p class="soft">and ${ids.length - maxIds} more in journal.json</p>` : ''
   const list = `<ul class="ids">${items.join('')}</ul>${rest}`
   const heading = escapeMarkup(`${title}: ${ids.length}`)
   return ids.length <= shownIds

@@ -1,4 +1,4 @@
-// A past drill from its files: printed again, its report written again, its figures measured again.
+// Loads a stored drill to print its results, regenerate its reports or recompute its metrics.
 import { existsSync } from 'node:fs'
 import { readdir, readFile, realpath } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -9,26 +9,26 @@ import { timelineEvent } from '#protocol/timeline.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { journalText } from '#measure/record/drill-folder.ts'
-import { checkManifest, type Integrity } from '#measure/record/drill-manifest.ts'
-import { versionHere } from '#measure/record/environment.ts'
-import { inOrderOfTime } from '#measure/history.ts'
-import { figuresOf } from '#measure/data-sets.ts'
+import { checkManifest, type IntegrityResult } from '#measure/record/drill-manifest.ts'
+import { firedrillVersion } from '#measure/record/environment.ts'
+import { sortByTime } from '#measure/history.ts'
+import { summarizeDataSet } from '#measure/data-sets.ts'
 import { measure } from '#measure/measure.ts'
-import { recordFrom, type Lines } from '#measure/record/record-files.ts'
-import { differences } from './differences.ts'
-import { notAsDrawn } from './not-as-drawn.ts'
+import { parseRecord, type RecordLines } from '#measure/record/record-files.ts'
+import { diffJournalResults } from './differences.ts'
+import { findSeedMismatches } from './seed-mismatches.ts'
 import { readLines } from './read-lines.ts'
-import { renderScreen } from './screen.ts'
+import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
 import { writeReport } from './write-report.ts'
 
 const operationsOf = (folder: string): AsyncGenerator<Operation> => readLines(join(folder, 'ops.ndjson'), operation)
 
-async function readSeen(folder: string): Promise<Omit<Lines, 'operations'>> {
+async function readEventsAndSamples(folder: string): Promise<Omit<RecordLines, 'operations'>> {
   const [events, samples] = await Promise.all([
     Array.fromAsync(readLines(join(folder, 'timeline.ndjson'), timelineEvent)),
     Array.fromAsync(readLines(join(folder, 'samples.ndjson'), sample)),
   ])
-  return { events: inOrderOfTime(events), samples }
+  return { events: sortByTime(events), samples }
 }
 
 /**
@@ -42,35 +42,35 @@ export async function findDrill(drillsFolder: string, drill: string | undefined)
   const unfinished = candidates.find((each) => existsSync(join(each, 'ops.ndjson')))
   if (unfinished !== undefined)
     throw new EnvironmentError(
-      `${unfinished} has no journal.json: that drill was killed before its end, or still runs; what it saw is in its ops.ndjson and timeline.ndjson`,
+      `${unfinished} has no journal.json because the drill was killed or is still running. See its ops.ndjson and timeline.ndjson for partial results`,
     )
   throw new EnvironmentError(
-    `expected a drill with a journal.json at ${candidates.join(' or ')}, found none: list ${drillsFolder}/ for its name`,
+    `no drill with a journal.json was found at ${candidates.join(' or ')}. List ${drillsFolder}/ to see the available drills`,
   )
 }
 
-/** What is read and written; anything else in the folder is a person's own. */
-const ofDrill = /^(.+\.(json|ndjson)|report\.(html|md)|junit\.xml|exports)$/
+/** Files that firedrill reads or writes. Other files in the folder are ignored. */
+const drillFilePattern = /^(.+\.(json|ndjson)|report\.(html|md)|junit\.xml|exports)$/
 
 /**
- * A folder may come from somebody else: a link in it leads to any file of whoever reads it, and a device has no end.
- * @throws EnvironmentError for what no drill leaves
+ * The folder may be untrusted: a symbolic link could expose or overwrite any file, and reading a device may never end.
+ * @throws EnvironmentError if a drill file is not a regular file
  */
-async function refuseOddFiles(folder: string): Promise<void> {
-  const entries = (await readdir(folder, { withFileTypes: true })).filter(({ name }) => ofDrill.test(name))
+async function requireRegularFiles(folder: string): Promise<void> {
+  const entries = (await readdir(folder, { withFileTypes: true })).filter(({ name }) => drillFilePattern.test(name))
   const exported = entries.find((each) => each.name === 'exports' && each.isDirectory())
   const inside = exported === undefined ? [] : await readdir(join(folder, 'exports'), { withFileTypes: true })
   const odd = [...entries, ...inside].find((each) => each !== exported && !each.isFile())
   if (odd === undefined) return
-  const what = odd.isSymbolicLink() ? 'a link' : odd.isDirectory() ? 'a folder' : 'a pipe or a device'
+  const fileType = odd.isSymbolicLink() ? 'a link' : odd.isDirectory() ? 'a folder' : 'a pipe or a device'
   throw new EnvironmentError(
-    `${join(odd.parentPath, odd.name)}: expected files as a drill leaves them, saw ${what}; remove it, or copy what it leads to in its place`,
+    `${join(odd.parentPath, odd.name)} is ${fileType}, not a regular file. Remove it or replace it with a regular file`,
   )
 }
 
-/** @throws EnvironmentError if the folder has no journal that this version understands, or what no drill leaves */
+/** @throws EnvironmentError if the journal is invalid or a drill file is not a regular file */
 export async function readJournal(folder: string): Promise<Journal> {
-  await refuseOddFiles(folder)
+  await requireRegularFiles(folder)
   const file = join(folder, 'journal.json')
   const text = await readFile(file, 'utf8')
   try {
@@ -78,7 +78,7 @@ export async function readJournal(folder: string): Promise<Journal> {
     if (parsed.success) return parsed.data
     throw new Error(firstIssue(parsed.error))
   } catch (error) {
-    throw new EnvironmentError(`expected a journal of this version in ${file}: ${(error as Error).message}`, {
+    throw new EnvironmentError(`${file} is not a valid journal: ${(error as Error).message}`, {
       cause: error,
     })
   }
@@ -87,8 +87,11 @@ export async function readJournal(folder: string): Promise<Journal> {
 export interface PastDrill {
   readonly journal: Journal
   readonly folder: string
+  /** Terminal summary of at most 15 lines. */
+  readonly summary: string
+  /** Full terminal report, for `--verbose`. */
   readonly screen: string
-  readonly integrity: Integrity
+  readonly integrity: IntegrityResult
 }
 
 /** @throws EnvironmentError if there is no such drill, or its files can't be read */
@@ -96,113 +99,112 @@ export async function reportDrill(drillsFolder: string, drill: string | undefine
   const folder = await findDrill(drillsFolder, drill)
   const journal = await readJournal(folder)
   const integrity = await checkManifest(folder)
-  await writeReport(folder, { journal, integrity, ...(await readSeen(folder)), operations: operationsOf(folder) })
-  return { journal, folder, integrity, screen: renderScreen(journal, folder, integrity.changed) }
+  await writeReport(folder, {
+    journal,
+    integrity,
+    ...(await readEventsAndSamples(folder)),
+    operations: operationsOf(folder),
+  })
+  return {
+    journal,
+    folder,
+    integrity,
+    summary: renderTerminalSummary(journal, folder, integrity.changed),
+    screen: renderTerminalReport(journal, folder, integrity.changed),
+  }
 }
 
-export interface Recomputed {
+export interface RecomputedDrill {
   readonly folder: string
   readonly journal: Journal
-  readonly integrity: Integrity
-  /** One sentence for each figure that comes out otherwise than journal.json says; first that another version wrote it, if so. */
+  readonly integrity: IntegrityResult
+  /** One message for each value that differs from journal.json, preceded by a note if the firedrill version differs. */
   readonly different: readonly string[]
-  /** One sentence for each area whose operations are not those that the seed draws. */
+  /** One message for each client area whose operations do not match the seed. */
   readonly undrawn: readonly string[]
 }
 
 /**
- * Measures a drill again, from its raw files alone.
+ * Recomputes a drill's journal from its raw files and compares it with the stored one.
  * @throws EnvironmentError if there is no such drill, it was recorded without raw files, or they can't be read
  */
-export async function recomputeDrill(drillsFolder: string, drill: string | undefined): Promise<Recomputed> {
+export async function recomputeDrill(drillsFolder: string, drill: string | undefined): Promise<RecomputedDrill> {
   return recomputeFolder(await findDrill(drillsFolder, drill))
 }
 
-/** Each further data set has a folder of its own, from which it is measured again as well. */
-async function recomputeDataSets(folder: string, names: readonly string[]): Promise<ReadonlyMap<string, Recomputed>> {
+/** Recomputes each additional data set from its subfolder. */
+async function recomputeDataSets(
+  folder: string,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, RecomputedDrill>> {
   const missing = names.filter((name) => !existsSync(join(folder, name, 'journal.json')))
   if (missing.length > 0)
     throw new EnvironmentError(
-      `${basename(folder)}: expected the folders of its data sets, saw no ${missing.join(', no ')}; copy the drill's folder whole`,
+      `${basename(folder)} has no folder for data set ${missing.join(', ')}. Copy the complete drill folder`,
     )
-  const again = new Map<string, Recomputed>()
-  for (const name of names) again.set(name, await recomputeFolder(join(folder, name)))
-  return again
+  const recomputed = new Map<string, RecomputedDrill>()
+  for (const name of names) recomputed.set(name, await recomputeFolder(join(folder, name)))
+  return recomputed
 }
 
-async function recomputeFolder(folder: string): Promise<Recomputed> {
+async function recomputeFolder(folder: string): Promise<RecomputedDrill> {
   const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
   if (missing.length > 0)
     throw new EnvironmentError(
-      `${basename(folder)} has no ${missing.join(' and no ')} (removed, or recorded by an older version), so it can't be measured again: run the drill again`,
+      `${basename(folder)} has no ${missing.join(' and no ')}, so it cannot be recomputed. Run the drill again`,
     )
-  await refuseOddFiles(folder)
+  await requireRegularFiles(folder)
   const integrity = await checkManifest(folder)
-  const lines = { ...(await readSeen(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
+  const lines = { ...(await readEventsAndSamples(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
   const texts = await Promise.all(
     ['record.json', 'final-reads.json', 'journal.json'].map((name) => readFile(join(folder, name), 'utf8')),
   )
   const [recordJson = '', finalReadsJson = '', journalJson = ''] = texts
   const recorded = readRecord(folder, recordJson, finalReadsJson, lines)
   const others = await recomputeDataSets(folder, Object.keys(recorded.dataSets))
-  const dataSets = Object.fromEntries([...others].map(([name, { journal }]) => [name, figuresOf(journal)]))
+  const dataSets = Object.fromEntries([...others].map(([name, { journal }]) => [name, summarizeDataSet(journal)]))
   const record = { ...recorded, dataSets }
   const journal = measure(record)
-  const asThen = journalJson.includes('"objects": [') ? journal : withoutObjects(journal)
-  const again = journalText(saysSites(journalJson) ? asThen : withoutSites(asThen))
+  const recomputed = journalText(journal)
+  // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
+  const mismatches = diffJournalResults(journalJson, recomputed)
   const different =
-    again === journalJson
+    mismatches.length === 0
       ? []
-      : [...otherVersion(record.environment?.firedrill, await versionHere()), ...differences(journalJson, again)]
-  const ofAll = (told: (each: Recomputed) => readonly string[], own: readonly string[]): readonly string[] => [
+      : [...otherVersion(record.environment?.firedrill, await firedrillVersion()), ...mismatches]
+  const ofAll = (select: (each: RecomputedDrill) => readonly string[], own: readonly string[]): readonly string[] => [
     ...own,
-    ...[...others].flatMap(([name, each]) => told(each).map((text) => `${name}: ${text}`)),
+    ...[...others].flatMap(([name, each]) => select(each).map((text) => `${name}: ${text}`)),
   ]
   return {
     folder,
     journal,
     integrity: { ...integrity, changed: ofAll((each) => each.integrity.changed, integrity.changed) },
     different: ofAll((each) => each.different, different),
-    undrawn: ofAll((each) => each.undrawn, notAsDrawn(record)),
+    undrawn: ofAll((each) => each.undrawn, findSeedMismatches(record)),
   }
-}
-
-/** Older versions did not: theirs were the usual ones. A text that is none is told elsewhere. */
-function saysSites(journalJson: string): boolean {
-  return !journalJson.startsWith('{') || /"topology": \{[^}]*"regions"/.test(journalJson)
-}
-
-function withoutSites(journal: Journal): Journal {
-  const { regions: _regions, areas: _areas, witness: _witness, ...topology } = journal.topology
-  return { ...journal, topology } as Journal
-}
-
-/** As versions from before attachments wrote it. A drill that has some is no such one. */
-function withoutObjects(journal: Journal): Journal {
-  if (journal.topology.attachments) return journal
-  const without = ({ objects: _objects, ...others }: { objects: unknown }): object => others
-  const incidents = journal.incidents.map((each) => Object.assign({}, each, { rpo: without(each.rpo) }))
-  return { ...journal, incidents, lost: without(journal.lost) } as Journal
 }
 
 type Version = Environment['firedrill']
 
-/** Figures that come out otherwise need not have been changed by a person: versions measure differently. */
+/** Notes a version mismatch, which can explain differences even if no file was modified. */
 function otherVersion(recorded: Version | undefined, here: Version): readonly string[] {
   if (recorded === undefined || (recorded.version === here.version && recorded.commit === here.commit)) return []
   const name = ({ version, commit }: Version): string => (commit === null ? version : `${version} (${commit})`)
-  return [`recorded by firedrill ${name(recorded)}, measured again by ${name(here)}: versions may measure differently`]
+  return [`recorded by firedrill ${name(recorded)}, recomputed by ${name(here)}: versions may measure differently`]
 }
 
 function readRecord(
   folder: string,
   recordJson: string,
   finalReadsJson: string,
-  lines: Lines,
-): ReturnType<typeof recordFrom> {
+  lines: RecordLines,
+): ReturnType<typeof parseRecord> {
   try {
-    return recordFrom(recordJson, finalReadsJson, lines)
+    return parseRecord(recordJson, finalReadsJson, lines)
   } catch (error) {
-    throw new EnvironmentError(`${folder}: ${(error as Error).message}: take another drill`, { cause: error })
+    throw new EnvironmentError(`${folder}: ${(error as Error).message}. Restore the file or choose another drill`, {
+      cause: error,
+    })
   }
 }

@@ -1,13 +1,12 @@
-// The lines of a drill's file one after another: the file may be larger than memory, or than a string can be.
+// Streams a drill's NDJSON files, which may exceed the available memory or the maximum string length.
 import { createReadStream, existsSync } from 'node:fs'
 import type { z } from 'zod'
 import { firstIssue } from '#runtime/first-issue.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 
-/** Bytes that are read at once. */
 const batchBytes = 1 << 20
-/** Letters; far more than any record has. */
-const longestLine = 4 * batchBytes
+/** In characters; far longer than any valid record. */
+const maxLineLength = 4 * batchBytes
 
 function parseLine<Shape extends z.ZodType>(line: string, where: string, shape: Shape): z.infer<Shape> {
   let json: unknown
@@ -15,13 +14,13 @@ function parseLine<Shape extends z.ZodType>(line: string, where: string, shape: 
     json = JSON.parse(line)
   } catch {
     throw new EnvironmentError(
-      `${where}: expected one whole record in JSON, saw ${line.slice(0, 80)}: the file was changed or cut; take another drill`,
+      `${where}: invalid JSON: ${line.slice(0, 80)}. The file was modified or truncated; restore it or choose another drill`,
     )
   }
   const parsed = shape.safeParse(json)
   if (parsed.success) return parsed.data
   throw new EnvironmentError(
-    `${where}: expected a record as a drill writes it, saw another (${firstIssue(parsed.error)}): the file was changed; take another drill`,
+    `${where}: invalid record (${firstIssue(parsed.error)}). The file was modified; restore it or choose another drill`,
   )
 }
 
@@ -30,9 +29,9 @@ async function* textLines(file: string): AsyncGenerator<readonly string[]> {
   for await (const chunk of createReadStream(file, { encoding: 'utf8', highWaterMark: batchBytes })) {
     const lines = (rest + String(chunk)).split('\n')
     rest = lines.pop() ?? ''
-    if (rest.length > longestLine)
+    if (rest.length > maxLineLength)
       throw new EnvironmentError(
-        `${file}: expected one record in each line, saw a line of more than ${longestLine} letters: the file was changed; take another drill`,
+        `${file}: a line is longer than ${maxLineLength} characters. The file was modified; restore it or choose another drill`,
       )
     yield lines
   }
@@ -40,8 +39,8 @@ async function* textLines(file: string): AsyncGenerator<readonly string[]> {
 }
 
 /**
- * Nothing if there is no such file.
- * @throws EnvironmentError at the first line that is no whole record of that shape
+ * Yields each parsed line, or nothing if the file does not exist.
+ * @throws EnvironmentError at the first line that is not valid JSON or does not match `shape`
  */
 export async function* readLines<Shape extends z.ZodType>(file: string, shape: Shape): AsyncGenerator<z.infer<Shape>> {
   if (!existsSync(file)) return

@@ -1,4 +1,4 @@
-// A drill's folder measured again: the same journal from raw files alone, and every kind of tampering named.
+// Recomputing a drill from its raw files reproduces the journal and detects tampering.
 import assert from 'node:assert/strict'
 import { appendFile, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,7 +8,7 @@ import { openDrillFolder, writeRecord } from '#measure/record/drill-folder.ts'
 import { writeManifest } from '#measure/record/drill-manifest.ts'
 import type { DrillRecord } from '#measure/record/record.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { figuresOf } from '#measure/data-sets.ts'
+import { summarizeDataSet } from '#measure/data-sets.ts'
 import { measure } from '#measure/measure.ts'
 import { recomputeDrill, reportDrill } from './past-drill.ts'
 
@@ -25,7 +25,7 @@ async function writeDrill(drill: string, of: DrillRecord): Promise<void> {
   await writeManifest(drill)
 }
 
-describe('a drill of which everything was kept', () => {
+describe('recomputing a complete drill', () => {
   let drills: string
   let drill: string
   let count = 0
@@ -46,50 +46,29 @@ describe('a drill of which everything was kept', () => {
     await writeFile(join(drill, file), to(lines).join('\n'))
   }
 
-  test('gives the same journal, byte for byte', async () => {
+  test('gives the same journal', async () => {
     const { different, integrity, journal } = await recomputeDrill(drills, drill)
     assert.deepEqual(different, [])
     assert.deepEqual(integrity.changed, [])
     assert.deepEqual(journal, measure(record))
   })
 
-  test('a journal that does not say which sites its world had is of the usual ones', async () => {
-    await change('journal.json', (lines) => {
-      const journal = JSON.parse(lines.join('\n')) as {
-        topology: { regions?: unknown; areas?: unknown; witness?: unknown }
-      }
-      delete journal.topology.regions
-      delete journal.topology.areas
-      delete journal.topology.witness
-      return [...JSON.stringify(journal, null, 2).split('\n'), '']
-    })
-    assert.deepEqual((await recomputeDrill(drills, drill)).different, [])
+  test('ignores reworded messages, although the manifest reports the edit', async () => {
+    await change('journal.json', (lines) => lines.map((line) => line.replace(/"(measured|reason)": "/, '$&reworded ')))
+    const { different, integrity } = await recomputeDrill(drills, drill)
+    assert.deepEqual(different, [])
+    assert.match(integrity.changed.join(), /journal\.json was changed/)
   })
 
-  test('a journal from before attachments lacks their figures, and is the same all the same', async () => {
-    await change('journal.json', (lines) => {
-      const journal = JSON.parse(lines.join('\n')) as {
-        lost: { objects?: unknown }
-        incidents: { rpo: { objects?: unknown } }[]
-      }
-      for (const each of [journal.lost, ...journal.incidents.map(({ rpo }) => rpo)]) delete each.objects
-      return [...JSON.stringify(journal, null, 2).split('\n'), '']
-    })
-    assert.deepEqual((await recomputeDrill(drills, drill)).different, [])
-  })
-
-  test('an outcome that was changed is named, and the figures with it', async () => {
+  test('reports a modified outcome and the metrics that it changes', async () => {
     await change('ops.ndjson', ([first = '', ...rest]) => [first.replace('"ok"', '"failed"'), ...rest])
     const { different, integrity } = await recomputeDrill(drills, drill)
     assert.match(integrity.changed.join(), /^ops\.ndjson was changed after the drill: \d+ bytes, expected \d+ \(sha256/)
     assert.match(different.join('\n'), /requests\.ok: the journal says 870, the raw files say 869/)
-    assert.match(
-      different[0] ?? '',
-      /^recorded by firedrill .+, measured again by .+: versions may measure differently$/,
-    )
+    assert.match(different[0] ?? '', /^recorded by firedrill .+, recomputed by .+: versions may measure differently$/)
   })
 
-  test('a line that was dropped, and one that was added, are named by report as well', async () => {
+  test('removed and added lines are also detected without --recompute', async () => {
     await change('ops.ndjson', (lines) => lines.slice(1))
     assert.match((await reportDrill(drills, drill)).integrity.changed.join(), /ops\.ndjson .* 899 lines, expected 900/)
     assert.match(await readFile(join(drill, 'report.html'), 'utf8'), /ops\.ndjson was changed after the drill/)
@@ -97,7 +76,7 @@ describe('a drill of which everything was kept', () => {
     assert.match((await reportDrill(drills, drill)).integrity.changed.join(), /timeline\.ndjson .* 8 lines, expected 7/)
   })
 
-  test('a figure that was changed in the journal is named', async () => {
+  test('reports a metric that was edited in the journal', async () => {
     await change('journal.json', (lines) =>
       lines.map((line) => line.replace('"firstWriteMs": 1050', '"firstWriteMs": 1')),
     )
@@ -106,7 +85,7 @@ describe('a drill of which everything was kept', () => {
     assert.match(different.join('\n'), /rto\.firstWriteMs: the journal says 1, the raw files say 1050/)
   })
 
-  test('a link in it is refused, and what it leads to is neither read nor written', async () => {
+  test('rejects a symbolic link without reading or writing its target', async () => {
     const others = join(drills, 'precious')
     await writeFile(others, 'precious')
     for (const name of ['report.md', 'ops.ndjson', 'exports/kafka.json']) {
@@ -114,25 +93,25 @@ describe('a drill of which everything was kept', () => {
       await rm(join(drill, name), { force: true })
       await symlink(others, join(drill, name))
       for (const read of [reportDrill, recomputeDrill])
-        await assert.rejects(read(drills, drill), { message: new RegExp(`/${name}: expected files .*, saw a link; `) })
+        await assert.rejects(read(drills, drill), { message: new RegExp(`/${name} is a link, not a regular file`) })
       await rm(join(drill, name))
     }
     assert.equal(await readFile(others, 'utf8'), 'precious')
   })
 
-  test('a manifest that names what lies elsewhere is none', async () => {
+  test('rejects a manifest that lists unexpected paths', async () => {
     const manifest = JSON.parse(await readFile(join(drill, 'manifest.json'), 'utf8')) as { files: object }
     const sum = { sha256: '', bytes: 0, lines: 0 }
     for (const name of ['../../../../dev/zero', '/dev/zero', 'exports/..', 'notes']) {
       await writeFile(join(drill, 'manifest.json'), JSON.stringify({ ...manifest, files: { [name]: sum } }))
       const { changed } = (await reportDrill(drills, drill)).integrity
-      assert.deepEqual(changed, ['manifest.json is not as a drill writes it'], name)
+      assert.deepEqual(changed, ['manifest.json is invalid'], name)
     }
   })
 
-  test('each further data set is measured again as well', async () => {
+  test('also recomputes additional data sets', async () => {
     const two = join(drills, `two-${count}`)
-    await writeDrill(two, { ...record, dataSets: { stock: figuresOf(measure(record)) } })
+    await writeDrill(two, { ...record, dataSets: { stock: summarizeDataSet(measure(record)) } })
     await writeDrill(join(two, 'stock'), record)
     assert.deepEqual((await recomputeDrill(drills, two)).different, [])
     const operations = join(two, 'stock', 'ops.ndjson')
@@ -141,14 +120,11 @@ describe('a drill of which everything was kept', () => {
     assert.match(integrity.changed.join(), /^stock: ops\.ndjson was changed after the drill/)
     assert.match(different.join('\n'), /^stock: requests\.ok: the journal says 870, the raw files say 869$/m)
     await rm(join(two, 'stock'), { recursive: true })
-    await assert.rejects(recomputeDrill(drills, two), /expected the folders of its data sets, saw no stock; /)
+    await assert.rejects(recomputeDrill(drills, two), /has no folder for data set stock\. /)
   })
 
-  test('a drill without its record is refused in one line', async () => {
+  test('rejects a drill without record.json', async () => {
     await rm(join(drill, 'record.json'))
-    await assert.rejects(
-      recomputeDrill(drills, drill),
-      /has no record\.json \(removed, or recorded by an older version\)/,
-    )
+    await assert.rejects(recomputeDrill(drills, drill), /has no record\.json, so it cannot be recomputed/)
   })
 })

@@ -1,36 +1,36 @@
-// What a report is made from: the journal, what the operations came to, and the raw lines for plots and the timeline.
+// Inputs of a report: the journal, aggregated operations, timeline events and samples.
 import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Sample } from '#protocol/sample.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import type { Integrity } from '#measure/record/drill-manifest.ts'
-import { LoadTally, type LoadSeen } from './load-seen.ts'
-import { scenesOf } from './scenes.ts'
+import type { IntegrityResult } from '#measure/record/drill-manifest.ts'
+import { LoadTally, type LoadStats } from './load-stats.ts'
+import { topologySnapshots } from './topology-snapshots.ts'
 
-interface Told {
+interface ReportData {
   readonly journal: Journal
-  /** In order of time. */
+  /** In chronological order. */
   readonly events: readonly TimelineEvent[]
   readonly samples: readonly Sample[]
-  readonly integrity: Integrity
+  readonly integrity: IntegrityResult
 }
 
-/** As a drill records it, or its files have it: operations are passed over once, and none is kept. */
-export interface RawReport extends Told {
+/** Report data before aggregation. `operations` is iterated once and not retained. */
+export interface RawReport extends ReportData {
   readonly operations: Iterable<Operation> | AsyncIterable<Operation>
 }
 
-export interface ReportInput extends Told {
-  readonly load: LoadSeen
+export interface ReportInput extends ReportData {
+  readonly load: LoadStats
 }
 
-/** @throws EnvironmentError where the operations come from a file that can't be read */
-export async function reportInput({ operations, ...told }: RawReport): Promise<ReportInput> {
+/** @throws EnvironmentError if the operations file cannot be read */
+export async function reportInput({ operations, ...data }: RawReport): Promise<ReportInput> {
   const tally = new LoadTally(
-    told.journal,
-    scenesOf(told.journal, told.samples).map(({ atNs }) => atNs),
+    data.journal,
+    topologySnapshots(data.journal, data.samples).map(({ atNs }) => atNs),
   )
   for await (const each of operations) tally.add(each)
-  const { journal, events, samples, integrity } = told
-  return { journal, events, samples, integrity, load: tally.seen() }
+  const { journal, events, samples, integrity } = data
+  return { journal, events, samples, integrity, load: tally.result() }
 }

@@ -1,33 +1,39 @@
-// One screen that says how a drill went.
+// Renders a drill's results for the terminal, as a short summary or in full.
 import { storesIn } from '#protocol/layout.ts'
 import type { Journal } from '#protocol/journal.ts'
-import { printable } from '#protocol/names.ts'
+import { toPrintable } from '#protocol/names.ts'
 import { renderTable } from './distribution.ts'
-import { formatMeasured, formatMs } from '#runbook/objectives.ts'
-import { settledMs } from '#measure/incidents.ts'
+import { formatMs } from '#runbook/objectives.ts'
+import { stableRecoveryMs } from '#measure/incidents.ts'
 import { clockOf } from './clock.ts'
-import { dataSetHeads, dataSetRows } from './data-set-rows.ts'
+import { dataSetHeaders, dataSetRows } from './data-set-rows.ts'
 import {
-  failbackGapOf,
-  figureOf,
-  firstWriteOf,
-  isPause,
-  longestGapOf,
-  movedIn,
-  requestsOf,
-  restoredOf,
-  shareText,
-  unknownOf,
-} from './figures.ts'
-import { collectionTexts, endedEarlyText, outsideTexts, stallTexts } from './harness-words.ts'
-import { listedIncidents, restoredInText } from './incident-rows.ts'
+  formatFailbackGap,
+  formatMetric,
+  formatFirstWrite,
+  recoveredWithoutFailover,
+  formatLongestGap,
+  firstWriteIncidentSuffix,
+  formatRequestCounts,
+  formatRestored,
+  formatExactPercent,
+  groupUnknownMetrics,
+} from './format-metrics.ts'
+import {
+  describeLoadDeviations,
+  describeEarlyEnd,
+  describeExternalFaults,
+  describeStalls,
+} from './measurement-warnings.ts'
+import { listedIncidents, recoveryScopeSuffix } from './incident-rows.ts'
 import { storeLabels, type StoreName, storeNames } from '#protocol/stores.ts'
-import { busyMachine, many, phaseNames, shortened } from './words.ts'
+import { busyMachineWarning, formatCount, phaseNames, truncate } from './format.ts'
+import { formatUpperBound } from './uncertainty.ts'
 
-const mostIncidents = 20
-const mostReasons = 8
-const mostFigures = 6
-const mostTitle = 40
+const maxIncidents = 20
+const maxReasons = 8
+const maxMetrics = 6
+const maxTitleLength = 40
 
 const marks = { met: '+', missed: 'x', unknown: '?', pass: '+', fail: 'x' } as const
 
@@ -36,37 +42,37 @@ function row(name: string, text: string): string {
 }
 
 function firstWriteText(journal: Journal, path: string, ms: number | null, resolutionMs: number | null): string {
-  return figureOf(journal, `${path}.firstWriteMs`, ms, (value) => formatMeasured(value, resolutionMs, 'less')).text
+  return formatMetric(journal, `${path}.firstWriteMs`, ms, (value) => formatUpperBound(value, resolutionMs)).text
 }
 
-/** Without first writes where the role did not move. */
+/** Omits first-write times if the primary did not change. */
 function areasText(journal: Journal): string {
   const { areas, incident: headline } = journal.rto
-  const hasMoved = !journal.incidents.some((each) => each.id === headline && isPause(each))
-  const told = Object.entries(areas).map(([area, each]) => {
+  const hasMoved = !journal.incidents.some((each) => each.id === headline && recoveredWithoutFailover(each))
+  const parts = Object.entries(areas).map(([area, each]) => {
     const path = `rto.areas.${area}`
     const first = hasMoved ? `${firstWriteText(journal, path, each.firstWriteMs, null)} / ` : ''
-    return `${area} ${first}${restoredOf(journal, path, each, true).text}`
+    return `${area} ${first}${formatRestored(journal, path, each, true).text}`
   })
-  return told.length === 0 ? '' : `${hasMoved ? 'first write / ' : ''}restored: ${told.join('   ')}`
+  return parts.length === 0 ? '' : `${hasMoved ? 'first write / ' : ''}restored: ${parts.join('   ')}`
 }
 
 function phasesText(journal: Journal): string {
   const { rto } = journal
   const known = phaseNames.filter((name) => rto.phases[`${name}Ms`] !== null)
   if (known.length > 0) return known.map((name) => `${name} ${formatMs(rto.phases[`${name}Ms`])}`).join('  ')
-  return figureOf(journal, 'rto.phases', null).text
+  return formatMetric(journal, 'rto.phases', null).text
 }
 
 function lossText(journal: Journal, store: StoreName): string {
   const { lostCount, windowMs } = journal.rpo[store]
-  const window = figureOf(journal, `rpo.${store}.windowMs`, windowMs, formatMs).text
+  const window = formatMetric(journal, `rpo.${store}.windowMs`, windowMs, formatMs).text
   const format = (count: number): string =>
     count === 0 || lostCount === null ? `${count} lost` : `${count} lost, window ${window}`
-  return `${storeLabels[store]} ${figureOf(journal, `rpo.${store}.lostCount`, lostCount, format).text}`
+  return `${storeLabels[store]} ${formatMetric(journal, `rpo.${store}.lostCount`, lostCount, format).text}`
 }
 
-function judgedRows(journal: Journal): readonly string[] {
+function objectiveAndCheckRows(journal: Journal): readonly string[] {
   const troubles = journal.checks.filter((each) => each.status !== 'pass')
   return [
     ...journal.objectives.map((each) =>
@@ -79,25 +85,25 @@ function judgedRows(journal: Journal): readonly string[] {
 
 function rtoRows(journal: Journal): readonly string[] {
   const { thresholds, rto } = journal
-  const hypothesis = `success ${shareText(thresholds.successRate)}, p99 ${formatMs(thresholds.p99Ms)}, over ${thresholds.windowMs / 1000} s, and so for ${settledMs / 1000} s or until the next heal or order`
+  const hypothesis = `success ${formatExactPercent(thresholds.successRate)}, p99 ${formatMs(thresholds.p99Ms)}, over ${thresholds.windowMs / 1000} s, sustained for ${stableRecoveryMs / 1000} s or until the next heal or command`
   return [
-    row('RTO first write', firstWriteOf(journal).text),
-    row('RTO restored', `${restoredOf(journal, 'rto', rto).text} ${restoredInText(journal)}`.trimEnd()),
+    row('RTO first write', formatFirstWrite(journal).text),
+    row('RTO restored', `${formatRestored(journal, 'rto', rto).text} ${recoveryScopeSuffix(journal)}`.trimEnd()),
     row('restored means', hypothesis),
     ...(areasText(journal) === '' ? [] : [row('by area', areasText(journal))]),
-    row('phases', `${phasesText(journal)}${movedIn(journal)}`),
-    row('longest gap', longestGapOf(journal, ' without an ack').text),
+    row('phases', `${phasesText(journal)}${firstWriteIncidentSuffix(journal)}`),
+    row('longest gap', formatLongestGap(journal, ' without an ack').text),
   ]
 }
 
 function incidentLines(journal: Journal): readonly string[] {
   const rows = listedIncidents(journal)
   if (rows.length === 0) return []
-  const shown = rows.slice(0, mostIncidents)
-  const idOf = ({ incident }: (typeof rows)[number]): string => shortened(incident.id, mostTitle)
+  const shown = rows.slice(0, maxIncidents)
+  const idOf = ({ incident }: (typeof rows)[number]): string => truncate(incident.id, maxTitleLength)
   const width = Math.max(...shown.map((each) => idOf(each).length))
   const cells = shown.map((each) => [
-    `    ${idOf(each).padEnd(width)}  ${shortened(each.what, mostTitle)}`,
+    `    ${idOf(each).padEnd(width)}  ${truncate(each.description, maxTitleLength)}`,
     each.at,
     each.firstWrite.text,
     each.restored.text,
@@ -107,9 +113,9 @@ function incidentLines(journal: Journal): readonly string[] {
   const heads = ['    incident', 't0', 'first write', 'restored', 'longest gap', 'lost']
   return [
     '',
-    row('incidents', `${rows.length}; t0 from ${clockOf(journal).zero}, the rest from each one's t0`),
+    row('incidents', `${rows.length}; t0 from ${clockOf(journal).zero}, other times from each incident's t0`),
     ...renderTable([heads, ...cells]).split('\n'),
-    ...(rows.length > mostIncidents ? [`    and ${rows.length - mostIncidents} more in journal.json`] : []),
+    ...(rows.length > maxIncidents ? [`    and ${rows.length - maxIncidents} more in journal.json`] : []),
     '',
   ]
 }
@@ -124,26 +130,26 @@ function dataSetLines(journal: Journal): readonly string[] {
     ...[each.firstWrite, each.restored, each.gap, each.lost].map(({ text }) => text),
     each.verdict,
   ])
-  const [first, ...heads] = dataSetHeads
+  const [first, ...heads] = dataSetHeaders
   return [
     '',
-    row('data sets', `${rows.length}; the figures above are those of ${rows[0]?.name}`),
+    row('data sets', `${rows.length}; the results above are for ${rows[0]?.name}`),
     ...renderTable([[`    ${first}`, ...heads, 'result'], ...cells]).split('\n'),
   ]
 }
 
 function countRows(journal: Journal): readonly string[] {
   const { failback, splitBrain, duplicates, epochs } = journal
-  const figure = (path: string, value: number | null): string => figureOf(journal, path, value).text
+  const metric = (path: string, value: number | null): string => formatMetric(journal, path, value).text
   const split =
     splitBrain.count === null || splitBrain.count === 0
-      ? figure('splitBrain.count', splitBrain.count)
-      : `${splitBrain.count} writes over ${figureOf(journal, 'splitBrain.ms', splitBrain.ms, formatMs).text}`
-  const gap = failbackGapOf(journal).text
-  const failed = figure('failback.failed', failback.failed)
+      ? metric('splitBrain.count', splitBrain.count)
+      : `${splitBrain.count} writes over ${formatMetric(journal, 'splitBrain.ms', splitBrain.ms, formatMs).text}`
+  const gap = formatFailbackGap(journal).text
+  const failed = metric('failback.failed', failback.failed)
   const isWithout = failback.outageMs === null && failback.failed === null && gap === failed
   return [
-    row('failback', isWithout ? gap : `gap ${gap}, ${failed} operations without success`),
+    row('failback', isWithout ? gap : `gap ${gap}, ${failed} unsuccessful operations`),
     row(
       'RPO',
       storesIn(journal.topology, storeNames)
@@ -153,54 +159,54 @@ function countRows(journal: Journal): readonly string[] {
     row('split brain', split),
     row(
       'duplicates',
-      `delivered ${figure('duplicates.delivered', duplicates.delivered)}, applied twice ${figure('duplicates.appliedTwice', duplicates.appliedTwice)}`,
+      `delivered ${metric('duplicates.delivered', duplicates.delivered)}, applied twice ${metric('duplicates.appliedTwice', duplicates.appliedTwice)}`,
     ),
-    row('requests', `${requestsOf(journal).text}; stale reads ${figure('staleReads', journal.staleReads)}`),
+    row('requests', `${formatRequestCounts(journal).text}; stale reads ${metric('staleReads', journal.staleReads)}`),
     row(
       'epochs',
-      epochs.map((each) => `${each.epoch} ${each.region ?? '?'} (${each.cause})`).join(', ') || 'none seen',
+      epochs.map((each) => `${each.epoch} ${each.region ?? '?'} (${each.cause})`).join(', ') || 'none observed',
     ),
   ]
 }
 
 function unknownRows(journal: Journal): readonly string[] {
-  const reasons = unknownOf(journal)
-  const rest = reasons.length - mostReasons
+  const reasons = groupUnknownMetrics(journal)
+  const rest = reasons.length - maxReasons
   return [
-    ...reasons.slice(0, mostReasons).map(({ reason, figures }) => {
-      const more = figures.length > mostFigures ? ` and ${many(figures.length - mostFigures, 'more figure')}` : ''
-      return row('? unknown', `${figures.slice(0, mostFigures).join(', ')}${more}: ${reason}`)
+    ...reasons.slice(0, maxReasons).map(({ reason, metrics }) => {
+      const more = metrics.length > maxMetrics ? ` and ${formatCount(metrics.length - maxMetrics, 'more metric')}` : ''
+      return row('? unknown', `${metrics.slice(0, maxMetrics).join(', ')}${more}: ${reason}`)
     }),
-    ...(rest > 0 ? [row('? unknown', `and ${many(rest, 'more reason')} in journal.json`)] : []),
+    ...(rest > 0 ? [row('? unknown', `and ${formatCount(rest, 'more reason')} in journal.json`)] : []),
   ]
 }
 
 function harnessRows(journal: Journal): readonly string[] {
-  const busy = busyMachine(journal)
+  const busy = busyMachineWarning(journal)
   return [
-    ...collectionTexts(journal).map((text) => row('! operations', text)),
+    ...describeLoadDeviations(journal).map((text) => row('! operations', text)),
     ...journal.faults.flatMap((fault) => {
-      const text = endedEarlyText(fault)
+      const text = describeEarlyEnd(fault)
       return text === null ? [] : [row('! fault', text)]
     }),
-    ...outsideTexts(journal).map((text) => row('! outside', text)),
-    ...stallTexts(journal).map((text) => row('! stall', text)),
+    ...describeExternalFaults(journal).map((text) => row('! external', text)),
+    ...describeStalls(journal).map((text) => row('! stall', text)),
     ...(busy === null ? [] : [row('! machine', busy)]),
   ]
 }
 
 /**
- * Plain text, about 25 lines of up to 110 characters where all went well.
- * @param changed a sentence for each file that is not as the drill wrote it
+ * Renders all results as plain text, about 25 lines for a passing drill.
+ * @param changed warnings about files that were modified after the drill
  */
-export function renderScreen(journal: Journal, folder: string, changed: readonly string[] = []): string {
+export function renderTerminalReport(journal: Journal, folder: string, changed: readonly string[] = []): string {
   return [
     '',
-    `${journal.verdict.toUpperCase()}  ${journal.title} (${journal.runbook}, seed ${journal.seed}, world ${journal.world})`,
+    verdictLine(journal),
     ...changed.map((each) => row('! changed', each)),
     ...(journal.interruption === null ? [] : [row('Ended early', journal.interruption)]),
     '',
-    ...judgedRows(journal),
+    ...objectiveAndCheckRows(journal),
     '',
     ...rtoRows(journal),
     ...incidentLines(journal),
@@ -213,6 +219,80 @@ export function renderScreen(journal: Journal, folder: string, changed: readonly
     row('Report', `${folder}/report.html`),
     '',
   ]
-    .map((line) => printable(line.replaceAll(/[\n\r\t]+/g, ' ')))
+    .map(sanitizeLine)
     .join('\n')
+}
+
+const maxSummaryLines = 15
+const maxSummaryDetailLength = 240
+const severityOrder = { missed: 0, fail: 0, unknown: 1, met: 2, pass: 2 } as const
+
+/** Lists objectives and unsuccessful checks, worst first, so that truncation never hides the cause of the verdict. */
+function summaryResultRows({ objectives, checks, interruption }: Journal, maxRows: number): readonly string[] {
+  const results = [
+    ...objectives.map(({ status, name, measured, demanded: target }) => ({
+      status,
+      name,
+      detail: `${truncate(measured, maxSummaryDetailLength)}  (${target}: ${status})`,
+    })),
+    // An interruption already has its own line.
+    ...checks
+      .filter(({ status, reason }) => status === 'fail' || (status === 'unknown' && reason !== interruption))
+      .map(({ status, name, reason }) => ({
+        status,
+        name: 'check',
+        detail: `${name}: ${truncate(reason, maxSummaryDetailLength)}`,
+      })),
+  ].toSorted((left, right) => severityOrder[left.status] - severityOrder[right.status])
+  const rows = results.map(({ status, name, detail }) => row(`${marks[status]} ${name}`, detail))
+  if (rows.length <= maxRows) return rows
+  const omitted = Map.groupBy(results.slice(maxRows - 1), ({ status }) =>
+    severityOrder[status] === 0 ? 'failed' : status,
+  )
+  const counts = [...omitted].map(([status, { length }]) => `${length} ${status}`)
+  return [...rows.slice(0, maxRows - 1), row('...', `${counts.join(', ')} not shown; use --verbose`)]
+}
+
+function summaryMetricRows(journal: Journal): readonly string[] {
+  const restored = formatRestored(journal, 'rto', journal.rto)
+  const reason = restored.why === null ? '' : ` (${truncate(restored.why, maxSummaryDetailLength)})`
+  const firstWrite = journal.rto.incident === null ? '' : `; first write: ${formatFirstWrite(journal).text}`
+  const losses = storesIn(journal.topology, storeNames).map((store) => lossText(journal, store))
+  // The top-level metrics cover only the first data set.
+  const [dataSet] = Object.keys(journal.dataSets ?? {})
+  const scope = dataSet === undefined ? '' : ` (${dataSet})`
+  return [row(`RTO${scope}`, `${restored.text}${reason}${firstWrite}`), row(`RPO${scope}`, losses.join('; '))]
+}
+
+/**
+ * Renders the verdict, objectives, RTO, RPO and report path in at most 15 lines, without a trailing newline.
+ * @param changed warnings about files that were modified after the drill
+ */
+export function renderTerminalSummary(journal: Journal, folder: string, changed: readonly string[] = []): string {
+  const more = changed.length > 1 ? ` (and ${changed.length - 1} more)` : ''
+  const head = [
+    verdictLine(journal),
+    ...changed.slice(0, 1).map((each) => row('! changed', `${each}${more}`)),
+    ...(journal.interruption === null ? [] : [row('Ended early', journal.interruption)]),
+  ]
+  const tail = [
+    ...(journal.checks.every(({ status }) => status === 'pass')
+      ? [row('+ checks', `all ${journal.checks.length} passed`)]
+      : []),
+    '',
+    ...summaryMetricRows(journal),
+    row('Report', `${folder}/report.html`),
+  ]
+  return [...head, ...summaryResultRows(journal, maxSummaryLines - head.length - tail.length), ...tail]
+    .map(sanitizeLine)
+    .join('\n')
+}
+
+function verdictLine({ verdict, title, runbook, seed, world }: Journal): string {
+  return `${verdict.toUpperCase()}  ${title} (${runbook}, seed ${seed}, world ${world})`
+}
+
+/** Prevents text from a runbook or a log from adding lines or terminal escape sequences. */
+function sanitizeLine(line: string): string {
+  return toPrintable(line.replaceAll(/[\n\r\t]+/g, ' '))
 }

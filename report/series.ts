@@ -1,17 +1,17 @@
-// Who took writes and how far standbys lagged, sample by sample. Pure.
+// Derives the primary region and the standbys' replication lag from a sample.
 import { lsnToBigInt } from '#protocol/epoch.ts'
-import { entriesOf } from '#protocol/layout.ts'
+import { siteEntries } from '#protocol/layout.ts'
 import type { Sample } from '#protocol/sample.ts'
 import type { Region } from '#protocol/sites.ts'
 
-/** The node that took writes: of two that think so, the one of the later epoch. */
+/** Returns the primary's region. If two nodes claim the role, the one with the higher epoch wins. */
 export function primaryOf({ nodes }: Sample): Region | null {
-  const primaries = entriesOf(nodes).filter(([, node]) => node.state === 'primary' && node.epochCommitted)
+  const primaries = siteEntries(nodes).filter(([, node]) => node.state === 'primary' && node.epochCommitted)
   const [last] = primaries.toSorted(([, left], [, right]) => (right.epoch ?? 0) - (left.epoch ?? 0))
   return last?.[0] ?? null
 }
 
-/** Bytes of WAL that a standby had not replayed; null where it, or the primary, did not say. */
+/** Bytes of WAL that a standby had not replayed; null if its LSN or the primary's is unavailable. */
 export function lagBytes(sample: Sample, region: Region): number | null {
   const primary = primaryOf(sample)
   if (primary === null || primary === region) return null

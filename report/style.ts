@@ -37,12 +37,12 @@ caption { text-align: left; font-size: .88rem; padding-bottom: .35rem; max-width
 th, td { text-align: left; padding: .42rem 1rem .42rem 0; border-bottom: 1px solid var(--line); vertical-align: top }
 thead th { color: var(--soft); font-weight: 600; font-size: .82rem; white-space: nowrap } tbody th { font-weight: 600 }
 tbody tr:last-child > * { border-bottom: 0 } th:last-child, td:last-child { padding-right: 0 }
-.figure { text-align: right; white-space: nowrap } .why { display: block; white-space: normal; font-weight: 400 } .figure .why { min-width: 9rem }
+.number { text-align: right; white-space: nowrap } .why { display: block; white-space: normal; font-weight: 400 } .number .why { min-width: 9rem }
 details { margin: .75rem 0 0 } summary { cursor: pointer; font-weight: 600; padding: .2rem 0 } summary:focus-visible { outline: 2px solid var(--blue); outline-offset: 2px }
 .ids { columns: 21rem; column-gap: 2rem; list-style: none; padding: 0; margin: .5rem 0 0; font-size: .9rem } .ids li { break-inside: avoid; padding: .05rem 0 }
 .facts { display: grid; grid-template-columns: max-content 1fr; gap: .35rem 1.5rem; margin: .75rem 0 0; font-size: .93rem } .facts dt { color: var(--soft) } .facts dd { margin: 0; min-width: 0 }`
 
-const figures = `
+const charts = `
 figure { margin: .75rem 0 0 } figcaption { font-size: .88rem; max-width: 75ch }
 .row { display: grid; grid-template-columns: 4.6rem minmax(0, 1fr); column-gap: .6rem } .row > .name { text-align: right; color: var(--soft); font-size: .8rem; line-height: 1.5rem }
 .track { position: relative } .panel .track { border-bottom: 1px solid var(--line) } .track svg { display: block; width: 100%; height: 100% }
@@ -85,4 +85,4 @@ const paper = `
 @media print { :root { --page: #fff; --fault: #c2362d33 } body { font-size: 10.5pt; print-color-adjust: exact; -webkit-print-color-adjust: exact } main { max-width: none; padding: 0 } section { border: 0; border-top: 1px solid var(--line); border-radius: 0; padding: .8rem 0; margin: .6rem 0 }
   h2, h3, caption, figcaption { break-after: avoid } tr, li, .row, .tiles div, .maps figure, .alert { break-inside: avoid } .chart, .gantt { break-inside: avoid } thead { display: table-header-group } .table { overflow: visible } details:not([open]) { display: none } .filter { display: none } .tiles { grid-template-columns: repeat(5, 1fr) } .maps { grid-template-columns: repeat(3, 1fr) } @page { margin: 16mm 14mm } }`
 
-export const style = [palette, text, tables, figures, timeline, narrow, paper].join('\n')
+export const style = [palette, text, tables, charts, timeline, narrow, paper].join('\n')

@@ -1,73 +1,87 @@
-// The head of a report: verdict, the story in short, the figures that people ask for, what must be known before trusting them.
-import { withoutSuccess, type Journal } from '#protocol/journal.ts'
+// The top of the HTML report: verdict, summary, warnings, key metrics and objectives.
+import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { escapeMarkup } from './escape.ts'
-import { figureOf, firstWriteOf, lostOf, restoredOf, type Figure } from './figures.ts'
-import { collectionTexts, endedEarlyText, outsideTexts, stallTexts } from './harness-words.ts'
-import { worstText } from './incident-rows.ts'
-import { section, state, table, words } from './markup.ts'
+import {
+  formatMetric,
+  formatFirstWrite,
+  formatLostWrites,
+  formatRestored,
+  type FormattedMetric,
+} from './format-metrics.ts'
+import {
+  describeLoadDeviations,
+  describeEarlyEnd,
+  describeExternalFaults,
+  describeStalls,
+} from './measurement-warnings.ts'
+import { describeWorstIncident } from './incident-rows.ts'
+import { section, statusBadge, table, textCell } from './markup.ts'
 import type { ReportInput } from './report-input.ts'
-import { backupTexts } from './backup-words.ts'
-import { scalingTexts } from './scaling-words.ts'
-import { storyOf } from './story.ts'
-import { busyMachine, patternOf } from './words.ts'
+import { describeBackupEvents } from './backup-notices.ts'
+import { describeScaleUps } from './scaling-notices.ts'
+import { describeDrill } from './story.ts'
+import { busyMachineWarning, patternOf } from './format.ts'
 
 const signs = { pass: '✓', fail: '✕', unknown: '?' } as const
 
 function alerts({ journal, integrity, events }: ReportInput): readonly string[] {
-  const busy = busyMachine(journal)
-  const operations = collectionTexts(journal)
-  const ended = journal.faults.flatMap((fault) => endedEarlyText(fault) ?? [])
+  const busy = busyMachineWarning(journal)
+  const operations = describeLoadDeviations(journal)
+  const ended = journal.faults.flatMap((fault) => describeEarlyEnd(fault) ?? [])
   return [
     ...integrity.changed.map((each) => ({ kind: 'bad', text: `${each}. This page shows the files as they are now.` })),
     ...(journal.interruption === null ? [] : [{ kind: 'bad', text: `Ended early: ${journal.interruption}` }]),
-    ...ended.map((text) => ({ kind: 'bad', text: `A fault did not last: ${text}.` })),
-    ...outsideTexts(journal).map((text) => ({ kind: 'bad', text: `Somebody else had a hand in it: ${text}.` })),
+    ...ended.map((text) => ({ kind: 'bad', text: `A fault ended early: ${text}.` })),
+    ...describeExternalFaults(journal).map((text) => ({ kind: 'bad', text: `External interference: ${text}.` })),
     ...(operations.length === 0
       ? []
       : [{ kind: '', text: `Not every operation was sent and collected as planned: ${operations.join('. ')}.` }]),
-    ...[...scalingTexts(events), ...backupTexts(events, journal)].map((text) => ({ kind: '', text })),
-    ...stallTexts(journal).map((text) => ({ kind: '', text: `The measuring was held up: ${text}.` })),
+    ...[...describeScaleUps(events), ...describeBackupEvents(events, journal)].map((text) => ({ kind: '', text })),
+    ...describeStalls(journal).map((text) => ({ kind: '', text: `Measurement was interrupted: ${text}.` })),
     ...(busy === null ? [] : [{ kind: '', text: busy }]),
   ].map(({ kind, text }) => `<p class="alert ${kind}">${escapeMarkup(text)}</p>`)
 }
 
-interface Tile extends Figure {
+interface Tile extends FormattedMetric {
   readonly name: string
 }
 
-/** The number stands large, how sure it is beside its name. */
-function timeTile(name: string, { text, why }: Figure): Tile {
+/** Shows the duration as the tile's value and moves any qualifier to its label. */
+function timeTile(name: string, { text, why }: FormattedMetric): Tile {
   const [value = text, ...rest] = text.split(', ')
   return { name: [name, ...rest].join(', '), text: value, why }
 }
 
 function tilesOf(journal: Journal): readonly Tile[] {
   const { rto, rpo, requests, splitBrain } = journal
-  const failed = withoutSuccess(journal)
+  const failed = countUnsuccessfulRequests(journal)
   const all = failed === null || requests.ok === null ? null : requests.ok + failed
   const number = (value: number): string => value.toLocaleString('en-US')
-  const worst = worstText(journal)
+  const worst = describeWorstIncident(journal)
   return [
-    timeTile('first write acknowledged after', firstWriteOf(journal)),
-    timeTile(`restored in the worst area after${worst === '' ? '' : ` (${worst})`}`, restoredOf(journal, 'rto', rto)),
+    timeTile('RTO: first acknowledged write', formatFirstWrite(journal)),
+    timeTile(
+      `RTO: service restored in the worst area${worst === '' ? '' : ` (${worst})`}`,
+      formatRestored(journal, 'rto', rto),
+    ),
     {
-      name: 'acknowledged writes lost',
-      ...lostOf(journal, 'rpo', rpo),
+      name: 'RPO: acknowledged writes lost',
+      ...formatLostWrites(journal, 'rpo', rpo),
     },
     {
-      name: `requests without success${all === null ? '' : `, of ${number(all)}`}`,
-      ...figureOf(journal, 'requests.failed', failed, number),
+      name: `unsuccessful requests${all === null ? '' : `, of ${number(all)}`}`,
+      ...formatMetric(journal, 'requests.failed', failed, number),
     },
-    { name: 'writes in split brain', ...figureOf(journal, 'splitBrain.count', splitBrain.count, number) },
+    { name: 'split-brain writes', ...formatMetric(journal, 'splitBrain.count', splitBrain.count, number) },
   ]
 }
 
 function tiles(journal: Journal): string {
   const items = tilesOf(journal).map(({ name, text, why }) => {
-    const told = why === null ? name : `${name}: ${why}`
+    const label = why === null ? name : `${name}: ${why}`
     const isWord = why !== null || !/^\d/.test(text)
-    return `<div><dt>${escapeMarkup(told)}</dt><dd${isWord ? ' class="none"' : ''}>${escapeMarkup(text)}</dd></div>`
+    return `<div><dt>${escapeMarkup(label)}</dt><dd${isWord ? ' class="none"' : ''}>${escapeMarkup(text)}</dd></div>`
   })
   return `<dl class="tiles">${items.join('')}</dl>`
 }
@@ -82,11 +96,11 @@ export function renderSummary(input: ReportInput): string {
     `world ${journal.world}`,
     `took ${formatMs(journal.durationMs)}`,
   ]
-  return `<header><div class="top"><div><p class="eyebrow">firedrill: report of a game day</p>
+  return `<header><div class="top"><div><p class="eyebrow">firedrill report</p>
 <h1>${escapeMarkup(journal.title)}</h1>
 <p class="meta">${meta.map((each) => `<span>${escapeMarkup(each)}</span>`).join('')}</p></div>
 <p class="badge ${journal.verdict}"><span aria-hidden="true">${signs[journal.verdict]}</span> ${journal.verdict.toUpperCase()}</p></div>
-${storyOf(journal)
+${describeDrill(journal)
   .split('\n')
   .map((each) => `<p class="story">${escapeMarkup(each)}</p>`)
   .join('\n')}
@@ -96,26 +110,30 @@ ${tiles(journal)}</header>`
 
 export function renderObjectives(journal: Journal): string {
   const objectives = journal.objectives.map((each) => [
-    words(each.name),
-    words(each.demanded),
-    words(each.measured),
-    { html: state(each.status) },
+    textCell(each.name),
+    textCell(each.demanded),
+    textCell(each.measured),
+    { html: statusBadge(each.status) },
   ])
-  const checks = journal.checks.map((each) => [words(each.name), words(each.reason), { html: state(each.status) }])
+  const checks = journal.checks.map((each) => [
+    textCell(each.name),
+    textCell(each.reason),
+    { html: statusBadge(each.status) },
+  ])
   const troubles = journal.checks.filter((each) => each.status !== 'pass')
-  const demanded =
+  const objectivesTable =
     objectives.length === 0
-      ? '<p>This runbook demands nothing.</p>'
+      ? '<p>This runbook has no objectives.</p>'
       : table({
-          caption: 'What the runbook demands',
-          heads: ['objective', 'demanded', 'measured', 'result'],
+          caption: 'Objectives set by the runbook',
+          heads: ['objective', 'target', 'measured', 'result'],
           rows: objectives,
         })
-  const checked = table({ caption: 'What every drill checks', heads: ['check', 'seen', 'result'], rows: checks })
+  const checked = table({ caption: 'Checks run in every drill', heads: ['check', 'observed', 'result'], rows: checks })
   return section(
     'objectives',
     'Objectives',
-    demanded,
+    objectivesTable,
     troubles.length === 0
       ? `<details><summary>All ${checks.length} checks passed</summary>${checked}</details>`
       : `<h3>Checks: ${troubles.length} of ${checks.length} did not pass</h3>${checked}`,

@@ -1,22 +1,22 @@
-// What can be known before a drill of the times of its faults: one that ends before its heal, and those that are in force at once.
-import { regionNamed } from '#protocol/fault-target.ts'
-import { conflictOf, holdsOf } from '#chaos/holds.ts'
+// Static checks of fault timing: faults that expire before their heal step, and the effects of overlapping faults.
+import { regionInTarget } from '#protocol/fault-target.ts'
+import { conflictBetween, claimsOf } from '#chaos/conflicts.ts'
 import { handlerOf } from '#chaos/library.ts'
-import { type Link, unlessUnread } from '#chaos/proof/targets.ts'
+import { type Link, parseOrDefault } from '#chaos/proof/targets.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { electorateOf, type Layout, majorityOf, sitesOf } from '#protocol/layout.ts'
 import type { AwaitedEvent, Runbook } from '#protocol/runbook.ts'
 import { type Area, type LinkClass, linkClasses, type Region } from '#protocol/sites.ts'
-import { steerings } from '#protocol/steering.ts'
-import { isPair, nodesToWrite } from '#protocol/topology.ts'
-import { inWords } from '#runtime/in-words.ts'
-import { exactMs } from '#runtime/exact-ms.ts'
-import { allLeaves, type Leaf } from './method.ts'
+import { steeringModes } from '#protocol/steering.ts'
+import { isPair, writeQuorumSize } from '#protocol/topology.ts'
+import { spellNumber } from '#runtime/spell-number.ts'
+import { formatExactMs } from '#runtime/exact-ms.ts'
+import { allLeaves, type LeafStep } from './method.ts'
 import type { Problem } from './problems.ts'
-import { between, isBefore, rowsOf, spanOf, type Placed, type Row } from './spans.ts'
+import { spanBetween, isBefore, rowsOf, spanOf, type PlacedStep, type StepRow } from './spans.ts'
 
 interface PlacedFault {
-  readonly placed: Placed
+  readonly placed: PlacedStep
   readonly fault: FaultSpec
 }
 
@@ -25,124 +25,126 @@ export function faultTimeProblems(runbook: Runbook): readonly Problem[] {
   const all = rows.flat(2)
   const heals = Map.groupBy(all, ({ leaf }) => leaf.step.heal)
   const ends = faultsIn(all).flatMap((each) => endProblems(rows, each, heals.get(each.fault.id) ?? []))
-  // A heal that names no fault is told elsewhere, and leaves open what is in force.
+  // A heal step with an unknown ID is reported elsewhere. It makes the set of active faults uncertain.
   const ids = new Set<string | undefined>(faultsIn(all).map(({ fault }) => fault.id))
   const isOpen = [...heals.keys()].some((id) => id !== undefined && !ids.has(id))
-  return isOpen ? ends : [...ends, ...togetherInRows(rows, runbook)]
+  return isOpen ? ends : [...ends, ...activeFaultProblems(rows, runbook)]
 }
 
-function faultsIn(all: readonly Placed[]): readonly PlacedFault[] {
+function faultsIn(all: readonly PlacedStep[]): readonly PlacedFault[] {
   return all.flatMap((placed) => {
     const { fault } = placed.leaf.step
     return fault === undefined ? [] : [{ placed, fault }]
   })
 }
 
-/** A fault with `for` ends by itself: its heal must come before, or what the drill says of it would be said of no fault. */
+/** A fault must not expire before its heal step, or the drill would measure an interval without the fault. */
 function endProblems(
-  rows: readonly Row[],
+  rows: readonly StepRow[],
   { placed, fault }: PlacedFault,
-  heals: readonly Placed[],
+  heals: readonly PlacedStep[],
 ): readonly Problem[] {
   const plannedMs = fault.for
   const heal = heals.find((each) => isBefore(placed, each))
   if (plannedMs === undefined || heal === undefined) return []
-  const { leastMs, asks } = between(rows, placed, heal)
+  const { minMs, approval } = spanBetween(rows, placed, heal)
   const path = [...placed.leaf.path, 'fault', 'for']
-  const without = 'without "for" the drill renews the fault until its heal'
-  if (asks !== null)
+  const without = 'omit "for" to keep the fault active until it is healed'
+  if (approval !== null)
     return [
       {
         path,
-        expected: `expected no "for" where people are asked before its heal (${heal.leaf.at}), as their answer may take longer; ${without}`,
-        found: `${exactMs(plannedMs)}, and the question ${asks.at}`,
+        message: `the fault lasts ${formatExactMs(plannedMs)} and could expire during the approval at ${approval.at}, before its heal step (${heal.leaf.at}). To avoid this, ${without}.`,
       },
     ]
-  if (leastMs === 0 || plannedMs > leastMs) return []
+  if (minMs === 0 || plannedMs > minMs) return []
   return [
     {
       path,
-      expected: `expected more than the ${exactMs(leastMs)} that surely pass until its heal (${heal.leaf.at}); ${without}`,
-      found: exactMs(plannedMs),
+      message: `the fault lasts ${formatExactMs(plannedMs)}, but its heal step (${heal.leaf.at}) is at least ${formatExactMs(minMs)} later. Make it longer, or ${without}.`,
     },
   ]
 }
 
-function healedIn(branch: readonly Placed[]): ReadonlySet<string | undefined> {
+function healedIn(branch: readonly PlacedStep[]): ReadonlySet<string | undefined> {
   return new Set(branch.map(({ leaf }) => leaf.step.heal))
 }
 
-/** One that runs out by itself is over once its time has surely passed; side by side there is no time between. */
-function isOver(rows: readonly Row[], { fault, placed }: PlacedFault, by: Placed): boolean {
-  return fault.for !== undefined && isBefore(placed, by) && between(rows, placed, by).leastMs >= fault.for
+/** Whether the fault has certainly expired by the given step. Never true for steps in parallel branches. */
+function isOver(rows: readonly StepRow[], { fault, placed }: PlacedFault, by: PlacedStep): boolean {
+  return fault.for !== undefined && isBefore(placed, by) && spanBetween(rows, placed, by).minMs >= fault.for
 }
 
-/** Faults that may be in force at once: what another branch heals at the same time, or injects and heals, need not be. */
-function togetherInRows(rows: readonly Row[], runbook: Runbook): readonly Problem[] {
+/** Checks each step against the faults active at that point, ignoring faults that a parallel branch heals. */
+function activeFaultProblems(rows: readonly StepRow[], runbook: Runbook): readonly Problem[] {
   const { topology } = runbook
   const problems: Problem[] = []
-  let inForce: readonly PlacedFault[] = []
+  let active: readonly PlacedFault[] = []
   for (const row of rows) {
     const healed = healedIn(row.flat())
     for (const branch of row) {
       const healedHere = healedIn(branch)
-      let own = inForce.filter(({ fault }) => !healed.has(fault.id) || healedHere.has(fault.id))
+      let own = active.filter(({ fault }) => !healed.has(fault.id) || healedHere.has(fault.id))
       for (const placed of branch) {
-        const [begun] = faultsIn([placed])
+        const [startedFault] = faultsIn([placed])
         own = own.filter((each) => each.fault.id !== placed.leaf.step.heal && !isOver(rows, each, placed))
-        const lasting = lastingOf(rows, own, placed)
-        if (begun === undefined) problems.push(...idleProblems(placed.leaf, lasting, runbook))
+        const lasting = faultsActiveThrough(rows, own, placed)
+        if (startedFault === undefined) problems.push(...blockedStepProblems(placed.leaf, lasting, runbook))
         else {
           problems.push(
-            ...togetherProblems(topology, begun, own, lasting),
-            ...unseenProblems(topology, begun, own, lasting),
+            ...overlapProblems(topology, startedFault, own, lasting),
+            ...unverifiableFaultProblems(topology, startedFault, own, lasting),
           )
-          own = [...own, begun]
+          own = [...own, startedFault]
         }
       }
     }
     const injected = row.map((branch) => faultsIn(branch).filter(({ fault }) => !healed.has(fault.id)))
-    inForce = inForce.filter(({ fault }) => !healed.has(fault.id))
-    // Side by side, and none of them healed yet at the end of the row.
+    active = active.filter(({ fault }) => !healed.has(fault.id))
+    // Faults from different branches overlap if they are still active when the parallel step ends.
     for (const [index, branch] of injected.entries()) {
-      const others = [...inForce, ...injected.slice(0, index).flat()]
+      const others = [...active, ...injected.slice(0, index).flat()]
       const faults = others.map(({ fault }) => fault)
-      if (row.length > 1) for (const each of branch) problems.push(...togetherProblems(topology, each, others, faults))
+      if (row.length > 1) for (const each of branch) problems.push(...overlapProblems(topology, each, others, faults))
     }
-    inForce = [...inForce, ...injected.flat()]
+    active = [...active, ...injected.flat()]
   }
-  const told = new Set<string>()
-  return problems.filter(({ path }) => !told.has(path.join('.')) && told.add(path.join('.')))
+  const reported = new Set<string>()
+  return problems.filter(({ path }) => !reported.has(path.join('.')) && reported.add(path.join('.')))
 }
 
-/** The region that a fault takes away whole; null for any other fault. */
+/** The region that the fault takes down entirely; null if there is none. */
 export function lostRegion({ kind, target }: Pick<FaultSpec, 'kind' | 'target'>): string | null {
-  return handlerOf(kind).takesRegion !== undefined ? regionNamed(target) : null
+  return handlerOf(kind).takesRegion !== undefined ? regionInTarget(target) : null
 }
 
-/** Whether nothing can be sent that would show a fault, since each of its links ends in one of these regions, which are dark. */
-export function isUnseen(
+/** Whether a link fault cannot be verified because each of its links has an endpoint in a region that is down. */
+export function isUnverifiable(
   layout: Layout,
   { kind, target }: Pick<FaultSpec, 'kind' | 'target'>,
-  dark: readonly string[],
+  downRegions: readonly string[],
 ): boolean {
-  const links = handlerOf(kind).seenOn?.(layout, target) ?? []
-  return links.length > 0 && links.every(({ from, to }) => dark.includes(from) || dark.includes(to))
+  const links = handlerOf(kind).verifiedOn?.(layout, target) ?? []
+  return links.length > 0 && links.every(({ from, to }) => downRegions.includes(from) || downRegions.includes(to))
 }
 
-/** Those that surely are in force until something is done: any other may run out before it has come to its end. */
-function lastingOf(rows: readonly Row[], others: readonly PlacedFault[], until: Placed): readonly FaultSpec[] {
+/** The faults that are certain to remain active until the given step has finished. */
+function faultsActiveThrough(
+  rows: readonly StepRow[],
+  others: readonly PlacedFault[],
+  until: PlacedStep,
+): readonly FaultSpec[] {
   return others
     .filter(({ placed, fault }) => {
       if (fault.for === undefined) return true
       if (!isBefore(placed, until)) return false
-      const { mostMs, asks } = between(rows, placed, until)
-      return asks === null && fault.for > mostMs + spanOf(until.leaf).mostMs
+      const { maxMs, approval } = spanBetween(rows, placed, until)
+      return approval === null && fault.for > maxMs + spanOf(until.leaf).maxMs
     })
     .map(({ fault }) => fault)
 }
 
-function unseenProblems(
+function unverifiableFaultProblems(
   layout: Layout,
   { placed, fault }: PlacedFault,
   others: readonly PlacedFault[],
@@ -150,34 +152,31 @@ function unseenProblems(
 ): readonly Problem[] {
   const path = [...placed.leaf.path, 'fault', 'target']
   const found = JSON.stringify(fault.target)
-  const dark = [...new Set(others.map((each) => lostRegion(each.fault)).filter((region) => region !== null))]
-  if (isUnseen(layout, fault, dark))
+  const downRegions = [...new Set(others.map((each) => lostRegion(each.fault)).filter((region) => region !== null))]
+  if (isUnverifiable(layout, fault, downRegions))
     return [
       {
         path,
-        expected:
-          'expected a link between sites that are neither lost nor frozen, since nothing shows any other to be poor',
-        found: `${found} while ${dark.join(', ')} ${dark.length === 1 ? 'is' : 'are'} dark`,
+        message: `a fault on ${found} cannot be verified while ${downRegions.join(', ')} ${downRegions.length === 1 ? 'is' : 'are'} down. Choose a link between running sites.`,
       },
     ]
-  const stopped = unlessUnread(() => handlerOf(fault.kind).strikes?.(layout, fault) ?? [], [])
+  const stopped = parseOrDefault(() => handlerOf(fault.kind).requiredContainers?.(layout, fault) ?? [], [])
   if (stopped.length === 0 || !stopped.every((name) => isStopped(layout, name, lasting))) return []
   return [
     {
       path,
-      expected: 'expected something that runs, to be struck',
-      found: `${found}, which is dead or paused by then`,
+      message: `${found} is stopped or paused at this step. Heal it first, or choose a running target.`,
     },
   ]
 }
 
-/** `app.a` */
+/** @param name a host name such as `app.a` */
 function isStopped(layout: Layout, name: string, faults: readonly FaultSpec[]): boolean {
   const stopping: readonly string[] = [`dead:${name}`, `paused:${name}`]
-  return faults.some((fault) => holdsOf(layout, fault).some((hold) => stopping.includes(hold)))
+  return faults.some((fault) => claimsOf(layout, fault).some((claim) => stopping.includes(claim)))
 }
 
-/** Whether a link between two sites carries nothing in one direction at least, which no connection outlives. */
+/** Whether the link is cut in at least one direction, which is enough to break a connection. */
 function isCut(layout: Layout, link: Link, faults: readonly FaultSpec[], linkClass: LinkClass): boolean {
   return faults.some((fault) =>
     (handlerOf(fault.kind).cuts?.(layout, fault, linkClass) ?? []).some(
@@ -186,15 +185,15 @@ function isCut(layout: Layout, link: Link, faults: readonly FaultSpec[], linkCla
   )
 }
 
-/** Whether a region's app, or the gate before it, is dead or paused. */
+/** Whether a region's app or gate is stopped or paused. */
 function isServiceStopped(layout: Layout, region: Region, faults: readonly FaultSpec[]): boolean {
   return ['app', 'gate'].some((each) => isStopped(layout, `${each}.${region}`, faults))
 }
 
-/** Areas of the load from which no app is reached. */
+/** The load-generating areas that cannot reach any app. */
 function unservedAreas({ load, topology }: Runbook, faults: readonly FaultSpec[]): readonly Area[] {
   const serving = topology.regions.filter((region) => !isServiceStopped(topology, region, faults))
-  const { carriedBy } = steerings[topology.steering]
+  const { carriedBy } = steeringModes[topology.steering]
   return load.from.filter(
     (area) =>
       (carriedBy !== null && isStopped(topology, `${carriedBy}.${area}`, faults)) ||
@@ -202,12 +201,11 @@ function unservedAreas({ load, topology }: Runbook, faults: readonly FaultSpec[]
   )
 }
 
-/** With no region left there is nothing to look at. */
-export function leavesNone(layout: Layout, faults: readonly FaultSpec[]): boolean {
+export function takesAllRegionsDown(layout: Layout, faults: readonly FaultSpec[]): boolean {
   return layout.regions.every((region) => isGone(layout, region, faults))
 }
 
-/** Dead or frozen but for its stores, or cut off from all other sites: those can't tell it from a lost one. */
+/** Whether a region appears lost to the others: its main services are stopped or paused, or it is fully isolated. */
 function isGone(layout: Layout, region: Region, faults: readonly FaultSpec[]): boolean {
   const parts = ['postgres', 'etcd', 'controller']
   const isDown =
@@ -220,55 +218,61 @@ function isGone(layout: Layout, region: Region, faults: readonly FaultSpec[]): b
   return isDown || isAlone()
 }
 
-/** Regions in which a service is dead or paused, or that no majority of regions has on its side. */
-function unfitRegions(layout: Layout, service: 'postgres' | 'etcd', lasting: readonly FaultSpec[]): readonly Region[] {
+/** The regions in which the service is stopped, paused or cut off from the majority. */
+function unavailableRegions(
+  layout: Layout,
+  service: 'postgres' | 'etcd',
+  lasting: readonly FaultSpec[],
+): readonly Region[] {
   const regions = service === 'etcd' ? electorateOf(layout) : layout.regions
   const linkClass = service === 'etcd' ? 'control' : 'postgres'
   const running = regions.filter((region) => !isStopped(layout, `${service}.${region}`, lasting))
-  // One of them leads, and the others talk to it.
+  // For each possible leader, the members that can reach it.
   const sides = running.map((leader) =>
     running.filter((other) => other === leader || !isCut(layout, { from: leader, to: other }, lasting, linkClass)),
   )
-  // Too few that run have no majority whatever is cut.
-  const least = Math.min(majorityOf(layout), running.length)
-  const fit = new Set(sides.filter((side) => side.length >= least).flat())
+  // If fewer than a majority are running, do not also report the running members as cut off.
+  const minGroupSize = Math.min(majorityOf(layout), running.length)
+  const fit = new Set(sides.filter((side) => side.length >= minGroupSize).flat())
   return regions.filter((region) => !fit.has(region))
 }
 
-/** Steps that can't come to an end as long as what is in force lasts. */
-function idleProblems({ path, step }: Leaf, lasting: readonly FaultSpec[], runbook: Runbook): readonly Problem[] {
+/** Rejects steps that cannot succeed while the given faults are active. */
+function blockedStepProblems(
+  { path, step }: LeafStep,
+  lasting: readonly FaultSpec[],
+  runbook: Runbook,
+): readonly Problem[] {
   if (path[0] === 'rollback') return []
   const { topology, load, 'steady-state-hypothesis': steady } = runbook
   const { regions, home, commit } = topology
   const majority = majorityOf(topology)
   const event = step['wait-for']?.event
   const { action } = step
-  const unfit = unfitRegions(topology, 'postgres', lasting)
-  const silent = unfitRegions(topology, 'etcd', lasting)
+  const unfit = unavailableRegions(topology, 'postgres', lasting)
+  const silent = unavailableRegions(topology, 'etcd', lasting)
   const isEtcdLost = electorateOf(topology).length - silent.length < majority
   const by = lasting.map(({ id }) => id).join(', ')
   const wanted = action?.kind === 'failback' ? home : undefined
   const to = action?.kind === 'switchover' ? action.to : action?.to === undefined ? wanted : undefined
-  // One that is not waited for may be refused: how that ends is what such a drill asks.
+  // With `wait: false`, a drill may deliberately test a command that is rejected.
   if (to !== undefined && action?.wait === true && unfit.some((region) => region === to))
     return [
       {
         path: [...path, 'action'],
-        expected: 'expected an order to a region whose Postgres runs, and is reached',
-        found: `region ${to}, whose Postgres is dead, paused or cut off by then (${by})`,
+        message: `Postgres in the target region ${to} is unavailable at this step (${by}). Add a heal step first.`,
       },
     ]
   const mute = electorateOf(topology).every((region) => isStopped(topology, `controller.${region}`, lasting))
     ? ['every controller']
     : []
-  const members = majority === 1 ? 'its member of etcd' : `${inWords(majority)} members of etcd`
-  const lacking = isEtcdLost ? { needed: members, missing: silent } : { needed: 'a controller', missing: mute }
-  if (action?.wait === true && lacking.missing.length > 0)
+  const members = majority === 1 ? 'its member of etcd' : `${spellNumber(majority)} members of etcd`
+  const requirement = isEtcdLost ? { needed: members, missing: silent } : { needed: 'a controller', missing: mute }
+  if (action?.wait === true && requirement.missing.length > 0)
     return [
       {
         path: [...path, 'action'],
-        expected: `expected a heal before an order, which needs ${lacking.needed}`,
-        found: goneWords(lacking.missing, by),
+        message: `this action needs ${requirement.needed}, but ${describeUnavailable(requirement.missing, by)}. Add a heal step first.`,
       },
     ]
   const unserved = unservedAreas(runbook, lasting)
@@ -278,117 +282,116 @@ function idleProblems({ path, step }: Leaf, lasting: readonly FaultSpec[], runbo
     return [
       {
         path: [...path, 'expect', 'failed'],
-        expected: `expected a heal before a hold in which so few may fail: no app is reached from ${unserved.join(', ')} (${by})`,
-        found: String(step.expect.failed),
+        message: `more than ${step.expect.failed} operations will fail because no app is reachable from ${unserved.join(', ')} (${by}). Add a heal step first, or raise the limit.`,
       },
     ]
-  const noWay = { needed: 'an app that is reached from each client area', missing: unserved }
-  // One of two goes on without the other, if it reaches the votes.
+  const appRequirement = { needed: 'an app that is reachable from each client area', missing: unserved }
+  // With two regions, either can continue alone if it reaches an etcd majority.
   const isLeft = (region: Region): boolean =>
     !isEtcdLost && !silent.includes(region) && !isStopped(topology, `postgres.${region}`, lasting)
   const cutOff = isPair(regions, commit) && unfit.length > 0 ? regions.filter((region) => !isLeft(region)) : unfit
-  const lostQuorum = regions.length - cutOff.length < nodesToWrite(topology) ? cutOff : []
+  const lostQuorum = regions.length - cutOff.length < writeQuorumSize(topology) ? cutOff : []
   const isNoneLeft = regions.every((region) => isStopped(topology, `postgres.${region}`, lasting))
   const writes =
     commit === 'quorum'
-      ? { needed: `${inWords(nodesToWrite(topology))} Postgres, as commit: quorum does`, missing: lostQuorum }
-      : { needed: 'a Postgres', missing: isNoneLeft ? unfit : [] }
-  // A permit that was given before lasts for a few writes.
+      ? {
+          needed: `${spellNumber(writeQuorumSize(topology))} of the Postgres nodes with commit: quorum`,
+          missing: lostQuorum,
+        }
+      : { needed: 'a Postgres node', missing: isNoneLeft ? unfit : [] }
+  // Without etcd, the current permit still allows a few writes, but not a steady state.
   const lastingWrites =
-    commit === 'async' && isEtcdLost
-      ? { needed: `${members}, without which nobody may write`, missing: silent }
-      : writes
+    commit === 'async' && isEtcdLost ? { needed: `${members} to renew the write permit`, missing: silent } : writes
   const needs: Partial<Record<AwaitedEvent, { readonly needed: string; readonly missing: readonly string[] }>> = {
-    'write-acked': unserved.length === load.from.length ? noWay : writes,
-    ...(unserved.length > 0 ? { steady: noWay } : load.reads < steady['success-rate'] ? { steady: lastingWrites } : {}),
+    'write-acked': unserved.length === load.from.length ? appRequirement : writes,
+    ...(unserved.length > 0
+      ? { steady: appRequirement }
+      : load.reads < steady['success-rate']
+        ? { steady: lastingWrites }
+        : {}),
     suspected: { needed: 'a controller', missing: mute },
-    resynced: { needed: 'every Postgres', missing: unfit },
+    resynced: { needed: 'every Postgres node', missing: unfit },
     'home-primary': { needed: 'the home region', missing: unfit.filter((region) => region === home) },
-    'failover-complete': lacking.missing.length > 0 ? lacking : writes,
+    'failover-complete': requirement.missing.length > 0 ? requirement : writes,
   }
   const { needed, missing } = (event === undefined ? undefined : needs[event]) ?? { needed: '', missing: [] }
   if (event === 'failover-complete' && regions.length === 1 && unfit.length === 1)
     return [
       {
         path: [...path, 'wait-for', 'event'],
-        expected: 'expected a world of two regions at least: of one nobody can take over (see region-restart)',
-        found: `one (${regions.join()})`,
+        message: `a failover needs at least two regions, but ${regions.join()} is the only one. Add a region, or see the region-restart runbook.`,
       },
     ]
   const isMoved = allLeaves(runbook).some(
     (leaf) => leaf.step.action !== undefined && leaf.step.action.kind !== 'failback',
   )
-  if (event === 'failover-complete' && !isMoved && isCutInVain(lasting, topology))
+  if (event === 'failover-complete' && !isMoved && homeKeepsMajority(lasting, topology))
     return [
       {
         path: [...path, 'wait-for', 'event'],
-        expected: `expected a partition that leaves region ${home} no majority: it stays primary`,
-        found: by,
+        message: `region ${home} keeps its majority during the partition (${by}), so it stays primary. Separate it from the majority to cause a failover.`,
       },
     ]
   if (missing.length === 0) return []
   return [
     {
       path: [...path, 'wait-for', 'event'],
-      expected: `expected a heal before ${event}, which needs ${needed}`,
-      found: goneWords(missing, by),
+      message: `${event} needs ${needed}, but ${describeUnavailable(missing, by)}. Add a heal step first.`,
     },
   ]
 }
 
-/** The names come last: "a dead" would be read as an article. */
-function goneWords(missing: readonly string[], by: string): string {
-  return `these dead, paused or cut off by then (${by}): ${missing.join(', ')}`
+function describeUnavailable(missing: readonly string[], by: string): string {
+  return `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} unavailable at this step (${by})`
 }
 
-/** Whether links are cut, and home still reaches more than half of the others, itself included: nobody else is promoted. */
-function isCutInVain(lasting: readonly FaultSpec[], topology: Runbook['topology']): boolean {
+/** Whether the active partitions leave the home region with a majority, so that no failover happens. */
+function homeKeepsMajority(lasting: readonly FaultSpec[], topology: Runbook['topology']): boolean {
   const cuts = lasting.filter(({ kind }) => handlerOf(kind).movesRole === 'without-majority')
   const isElse = lasting.some(({ kind }) => handlerOf(kind).movesRole === undefined)
   const isFit = (service: 'postgres' | 'etcd'): boolean =>
-    !unfitRegions(topology, service, cuts).includes(topology.home)
-  // What is wrong with a target is told of it.
-  const isUnread = cuts.some((each) => (handlerOf(each.kind).flaws?.(topology, each) ?? []).length > 0)
-  return cuts.length > 0 && !isElse && !isUnread && isFit('etcd') && isFit('postgres')
+    !unavailableRegions(topology, service, cuts).includes(topology.home)
+  // An invalid target is reported separately.
+  const hasInvalidTarget = cuts.some((each) => (handlerOf(each.kind).validate?.(topology, each) ?? []).length > 0)
+  return cuts.length > 0 && !isElse && !hasInvalidTarget && isFit('etcd') && isFit('postgres')
 }
 
-/** Two that hold one thing so that the heal of one would undo the other. */
+/** Rejects two faults that claim the same resource, because healing one would undo the other. */
 function conflictProblem(
   layout: Layout,
   { placed, fault }: PlacedFault,
   others: readonly PlacedFault[],
 ): Problem | null {
   for (const { fault: other } of others) {
-    const conflict = conflictOf(layout, other, fault)
+    const conflict = conflictBetween(layout, other, fault)
     if (conflict === null) continue
     const until =
-      other.for === undefined ? '' : `; it ends by itself after ${exactMs(other.for)}, which need not have passed`
+      other.for === undefined ? '' : ` (${other.id} lasts ${formatExactMs(other.for)} and may still be active)`
     return {
       path: [...placed.leaf.path, 'fault', 'target'],
-      expected: `expected a fault that holds nothing that ${other.id} holds: ${conflict}${until}`,
-      found: JSON.stringify(fault.target),
+      message: `${conflict}${until}.`,
     }
   }
   return null
 }
 
-/** What is wrong with a fault beside those that are in force when it begins. */
-function togetherProblems(
+/** Checks a new fault against the faults that are already active. */
+function overlapProblems(
   layout: Layout,
-  begun: PlacedFault,
+  startedFault: PlacedFault,
   others: readonly PlacedFault[],
   lasting: readonly FaultSpec[],
 ): readonly Problem[] {
-  const { placed, fault } = begun
-  const conflict = conflictProblem(layout, begun, others)
+  const { placed, fault } = startedFault
+  const conflict = conflictProblem(layout, startedFault, others)
   if (conflict !== null) return [conflict]
   const all = [...lasting, fault]
-  // All disks are healed by an operator's word, which is what such a drill rehearses; a world of one region shows what a restart costs.
-  const { takesDisks } = handlerOf(fault.kind)
-  if (takesDisks === true || layout.regions.length === 1 || !leavesNone(layout, all)) return []
+  // Losing every region is valid in two kinds of drill: recovery from total disk loss, and a single-region restart.
+  const { destroysDisks: takesDisks } = handlerOf(fault.kind)
+  if (takesDisks === true || layout.regions.length === 1 || !takesAllRegionsDown(layout, all)) return []
   const lost = all.filter(
     (each) =>
-      !leavesNone(
+      !takesAllRegionsDown(
         layout,
         all.filter((other) => other !== each),
       ),
@@ -396,9 +399,7 @@ function togetherProblems(
   return [
     {
       path: [...placed.leaf.path, 'fault', 'target'],
-      expected:
-        'expected one region at least that is neither lost, frozen nor cut off: with none there is no failover to measure',
-      found: `${layout.regions.join(', ')} at once (${lost.map(({ id }) => id).join(', ')})`,
+      message: `regions ${layout.regions.join(', ')} would all be down at once (${lost.map(({ id }) => id).join(', ')}). Keep one available for a failover.`,
     },
   ]
 }

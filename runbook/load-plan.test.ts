@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { homesOf } from '#protocol/data-set.ts'
-import { loadOn } from './load-plan.ts'
+import { loadForHome } from './load-plan.ts'
 import { loadRunbook } from './validate.ts'
 
 async function shares(...set: readonly string[]): Promise<readonly string[]> {
   const { runbook } = await loadRunbook('region-loss', { set: ['load.rate=60/s', ...set], canApprove: false })
   return homesOf(runbook.topology).map((home) => {
-    const { rate, from } = loadOn(runbook, home)
+    const { rate, from } = loadForHome(runbook, home)
     return `${home}: ${rate} from ${from.join()}`
   })
 }
@@ -20,20 +20,23 @@ void test('in active-active each home gets the load of the areas near it, and th
     'a: 30 from na,sa',
     'b: 15 from eu',
   ])
-  await assert.rejects(shares(active, 'load.from=[na, eu]'), /load\.from.*expected ap among them/)
-  // The whole load would carry this demand.
+  await assert.rejects(
+    shares(active, 'load.from=[na, eu]'),
+    /load\.from.*gets no load from na, eu\. Add ap to the list/,
+  )
+  // The total load would be enough to measure this objective.
   await assert.rejects(shares(active, 'objectives.rto-first-write=200ms'), /region a gets 20\/s of the load/)
   await shares('objectives.rto-first-write=200ms')
 })
 
-void test('the rate that a refusal advises is that of the whole load, and is accepted', async () => {
+void test('the suggested rate refers to the total load and is the lowest accepted rate', async () => {
   const demanding = ['topology.pattern=active-active', 'objectives.rto-first-write=200ms']
   const refusal = await shares(...demanding).then(String, String)
-  const advised = Number(/say load\.rate >= (\d+)\/s.* with load\.rate 60\/s/.exec(refusal)?.[1])
+  const advised = Number(/at load\.rate 60\/s.*or set load\.rate >= (\d+)\/s/.exec(refusal)?.[1])
   await shares(...demanding, `load.rate=${advised}/s`)
-  await assert.rejects(shares(...demanding, `load.rate=${advised - 1}/s`), /say load\.rate/)
+  await assert.rejects(shares(...demanding, `load.rate=${advised - 1}/s`), /or set load\.rate/)
 })
 
-void test('in other patterns each data set gets all of it', async () => {
+void test('in other patterns each data set receives the full load', async () => {
   assert.deepEqual(await shares('topology.more-data-sets={ stock: b }'), ['a: 60 from na,eu,ap', 'b: 60 from na,eu,ap'])
 })

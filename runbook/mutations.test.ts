@@ -1,16 +1,21 @@
-// Malformed runbooks, made by mutation of good ones: each is refused before anything starts, by lines that name what was spoilt.
+// Mutates valid runbooks and checks that each mutant is rejected with an error at the mutated line.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
-import { malformedRunbooks, mutationNames, type Book, type Malformed } from '#test/fixtures/runbook-mutations.ts'
+import {
+  malformedRunbooks,
+  mutationNames,
+  type RunbookSource,
+  type MalformedRunbook,
+} from '#test/fixtures/runbook-mutations.ts'
 import { parseRunbook, RunbookInvalid, shippedRunbooks } from './validate.ts'
 
-/** What the shipped ones have little of. */
-const own: Book = {
+/** Covers features that the built-in runbooks rarely use. */
+const own: RunbookSource = {
   name: 'own',
-  text: `title: Hurt what is not the primary
+  text: `title: Faults that spare the primary
 topology: { commit: quorum, home: a }
 load: { rate: 30/s, reads: 0.5, from: [na, eu], timeout: 2s }
 steady-state-hypothesis: { success-rate: '>= 90%', p99: '<= 1s' }
@@ -29,18 +34,18 @@ rollback:
 `,
 }
 
-async function goodBooks(): Promise<readonly Book[]> {
+async function validRunbooks(): Promise<readonly RunbookSource[]> {
   const shipped = (await shippedRunbooks()).map(async (name) => ({
     name,
     text: await readFile(join(checkout, 'runbooks', `${name}.yaml`), 'utf8'),
   }))
-  // One that asks is refused here for that alone.
+  // Runbooks with approvals would be rejected anyway, because `canApprove` is false.
   const silent = (await Promise.all(shipped)).filter(({ text }) => !/^ +- approve: /m.test(text))
   return [...silent, own]
 }
 
-/** @returns what is wrong with how it was refused; empty: nothing */
-function judged({ book, what, text, line }: Malformed): string {
+/** @returns a description of the mismatch, or '' if the runbook was rejected correctly */
+function checkRejection({ book, what, text, line }: MalformedRunbook): string {
   const file = `${book}.yaml`
   const where = `${what} in ${file}:${line}`
   try {
@@ -48,38 +53,47 @@ function judged({ book, what, text, line }: Malformed): string {
     return `${where}: was not refused\n${text}`
   } catch (error) {
     if (!(error instanceof RunbookInvalid)) return `${where}: crashed: ${String((error as Error).stack)}`
-    const told = error.problems.join('\n')
-    const lines = told.split('\n')
-    const odd = lines.find((each) => !new RegExp(`^${file}:\\d+:\\d+: .*expected .*found`).test(each))
-    if (odd !== undefined) return `${where}: told oddly: ${odd}`
-    // What was spoilt may have been the only place of a key, or the only use of a parameter.
+    const message = error.problems.join('\n')
+    const lines = message.split('\n')
+    const odd = lines.find(
+      (each) =>
+        !new RegExp(
+          `^${file}:\\d+:\\d+: (.*expected .*found|\\S+: .+\\. [A-Z].+\\.$|invalid YAML: |duplicate key |the alias |the file |.* conflict: both |.*the default client areas |a value that contains )`,
+        ).test(each),
+    )
+    if (odd !== undefined) return `${where}: unexpected message format: ${odd}`
+    // The mutation may have removed a required key or the only use of a parameter.
     const wrong = lines.filter(
-      (each) => !each.startsWith(`${file}:${line}:`) && !/found (nothing|it nowhere)$/.test(each),
+      (each) =>
+        !each.startsWith(`${file}:${line}:`) &&
+        !/(found nothing|is never used\. Refer to it as \S+, or remove it\.)$/.test(each),
     )
     const named = lines.some((each) => each.startsWith(`${file}:${line}:`))
-    return named && wrong.length === 0 ? '' : `${where}: told otherwise:\n  ${told}\n  of ${text.split('\n')[line - 1]}`
+    return named && wrong.length === 0
+      ? ''
+      : `${where}: reported at the wrong line:\n  ${message}\n  of ${text.split('\n')[line - 1]}`
   }
 }
 
-void test('the runbooks that are spoilt are good', async () => {
-  for (const { name, text } of await goodBooks()) parseRunbook(`${name}.yaml`, text, { set: [], canApprove: false })
+void test('the runbooks are valid before mutation', async () => {
+  for (const { name, text } of await validRunbooks()) parseRunbook(`${name}.yaml`, text, { set: [], canApprove: false })
 })
 
-void test('300 malformed runbooks are refused by lines that name what was spoilt', async () => {
-  const malformed = malformedRunbooks(await goodBooks(), 1, 300)
+void test('300 mutated runbooks are rejected at the mutated line', async () => {
+  const malformed = malformedRunbooks(await validRunbooks(), 1, 300)
   assert.equal(malformed.length, 300)
   assert.equal(new Set(malformed.map((each) => each.text)).size, 300)
   assert.deepEqual(
     mutationNames.filter((name) => !malformed.some((each) => each.what === name)),
     [],
   )
-  const wrong = malformed.map(judged).filter((each) => each !== '')
+  const wrong = malformed.map(checkRejection).filter((each) => each !== '')
   assert.equal(wrong.length, 0, `${wrong.length} of 300:\n${wrong.join('\n')}`)
 })
 
-void test('so is every twelfth of all others that the mutations make', async () => {
-  const malformed = malformedRunbooks(await goodBooks(), 1, Infinity).filter((_, index) => index % 12 === 0)
+void test('every twelfth of all possible mutations is rejected at the mutated line', async () => {
+  const malformed = malformedRunbooks(await validRunbooks(), 1, Infinity).filter((_, index) => index % 12 === 0)
   assert.ok(malformed.length > 300)
-  const wrong = malformed.map(judged).filter((each) => each !== '')
+  const wrong = malformed.map(checkRejection).filter((each) => each !== '')
   assert.equal(wrong.length, 0, `${wrong.length} of ${malformed.length}:\n${wrong.slice(0, 20).join('\n')}`)
 })

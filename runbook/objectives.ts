@@ -1,56 +1,55 @@
-// From measured figures to demands met or missed, checks passed or failed, and one verdict.
+// Evaluates a drill's metrics against its objectives and computes the verdict.
 import type { Check, IncidentCause, ObjectiveResult, StoreLoss, Verdict } from '#protocol/journal.ts'
 import type { Objectives } from '#protocol/runbook.ts'
 import type { StoreName } from '#protocol/stores.ts'
-import { isWorse, judgeTiming, resolutionOf, type Judged, type Timing } from './timing.ts'
+import { isWorse, evaluateTiming, resolutionOf, type ObjectiveStatus, type Timing } from './timing.ts'
 
-/** A count, or why it is unknown and what was found all the same. */
-export interface Counted {
+/** A count that may be unknown. In that case `unknown` gives the reason and `atLeast` a lower bound. */
+export interface MeasuredCount {
   readonly count: number | null
   readonly atLeast: number
   readonly unknown: string | null
 }
 
-export interface DemandedStore extends StoreLoss {
+export interface StoreLossMetrics extends StoreLoss {
   readonly atLeast: number
   readonly unknown: string | null
 }
 
 /** Describes a cause other than the service that can explain why `limit` (ms, or a count) was exceeded; null if there is none. */
-export type Excuse = (limit: number) => string | null
+export type ExternalCauseFinder = (limit: number) => string | null
 
 type TimeMetric = 'restored' | 'firstWrite' | 'gap'
 
-/** An incident as objectives see it. */
-export interface DemandedIncident {
+/** The metrics of one incident that objectives are evaluated against. */
+export interface IncidentMetrics {
   readonly id: string
   readonly cause: IncidentCause
-  /** An order that was refused, or whose answer was not received. */
+  /** True if the incident's operator command was rejected or received no response. */
   readonly refused: boolean
   readonly firstWrite: Timing
-  /** Of each area: one that surely missed decides, whatever is unknown of the others. */
+  /** One timing per area. A definite miss in one area fails the objective even if other areas are unknown. */
   readonly restored: readonly Timing[]
   readonly gap: Timing
-  readonly failed: Counted
-  readonly excuses: Readonly<Partial<Record<TimeMetric | 'failed', Excuse>>>
+  readonly failed: MeasuredCount
+  readonly excuses: Readonly<Partial<Record<TimeMetric | 'failed', ExternalCauseFinder>>>
   /** The reason why a time cannot meet an objective, however short it is. */
   readonly disqualified: Readonly<Partial<Record<TimeMetric, string | null>>>
 }
 
-/** The figures that a runbook can demand something of. */
-export interface DemandedFigures {
-  readonly incidents: readonly DemandedIncident[]
+export interface ObjectiveMetrics {
+  readonly incidents: readonly IncidentMetrics[]
   readonly longestGap: Timing
-  readonly longestGapExcuse: Excuse
-  /** Those that the topology has. */
-  readonly stores: Readonly<Partial<Record<StoreName, DemandedStore>> & { postgres: DemandedStore }>
+  readonly longestGapExcuse: ExternalCauseFinder
+  /** Only the stores that exist in the topology. */
+  readonly stores: Readonly<Partial<Record<StoreName, StoreLossMetrics>> & { postgres: StoreLossMetrics }>
   /** Why the drill ended early; null: it did not. */
   readonly interruption: string | null
-  /** The world has no second region, so the role is always at home. */
+  /** With one region, the primary is always in the home region and no failback is needed. */
   readonly hasOneRegion: boolean
-  /** All orders of the method to go home, and all others, were left out: they were about other data sets. */
+  /** Whether all failbacks, or all other actions, were skipped because they concerned other data sets. */
   readonly isSpared: { readonly failbacks: boolean; readonly moves: boolean }
-  /** Mean time between operations of the area with the fewest, ms: what a load must be for a figure to be told. */
+  /** Mean time between operations in the least active area. Used to suggest a higher load. */
   readonly meanGapMs: number | null
 }
 
@@ -60,98 +59,88 @@ export function formatMs(value: number | null): string {
   return Math.abs(value) < 1000 ? `${Math.round(value)} ms` : `${(value / 1000).toFixed(2)} s`
 }
 
-/** What stands around a doubt. A first write and a gap can only be less than what was seen. */
-const doubtWords = {
-  eitherWay: [', give or take ', ''],
-  eitherWayShort: [' ± ', ''],
-  less: [', or up to ', ' less'],
-  lessShort: [' (-', ')'],
-} as const
-
-/** `1.90 s, give or take 0.04 s`: how far it may be from the truth, as the load is not continuous. */
-export function formatMeasured(
-  ms: number,
-  resolutionMs: number | null,
-  doubt: keyof typeof doubtWords = 'eitherWay',
-): string {
-  if (resolutionMs === null || resolutionMs < 0.5) return formatMs(ms)
-  // In one unit, so that both are compared at a look.
-  const inSeconds = Math.abs(ms) >= 1000 && resolutionMs >= 10
-  const [before, after] = doubtWords[doubt]
-  return `${formatMs(ms)}${before}${inSeconds ? `${(resolutionMs / 1000).toFixed(2)} s` : formatMs(resolutionMs)}${after}`
-}
-
-/** The same of an interval, or why there is none; the doubt only where it can be seen in the figure. */
+/** Formats a timing as a range, as one value if the uncertainty is below 1 %, or as the reason why it has no value. */
 export function formatTiming(timing: Timing): string {
-  const { ms, highMs, stillOutMs, unknown } = timing
+  const { ms, lowMs, highMs, stillOutMs, unknown } = timing
   if (unknown !== null) return `unknown: ${unknown}`
-  if (ms === null) return `still out when the load ended, after ${formatMs(stillOutMs)}`
-  const doubtMs = resolutionOf(timing) ?? 0
-  return formatMeasured(ms, doubtMs < ms / 100 ? null : doubtMs, highMs > ms ? 'eitherWay' : 'less')
+  if (ms === null) return `not recovered when the load ended, after ${formatMs(stillOutMs)}`
+  if ((resolutionOf(timing) ?? 0) < Math.max(0.5, ms / 100)) return formatMs(ms)
+  return Number.isFinite(highMs) ? formatRangeMs(lowMs, highMs) : `at least ${formatMs(lowMs)}`
 }
 
-const worstJudged = (all: readonly Judged[]): Judged =>
+const worstStatus = (all: readonly ObjectiveStatus[]): ObjectiveStatus =>
   (['missed', 'unknown', 'met'] as const).find((each) => all.includes(each)) ?? 'unknown'
 
-interface Judging {
+interface Evaluation {
   readonly id: string
-  readonly status: Judged
+  readonly status: ObjectiveStatus
   readonly text: string
-  /** It is above what is demanded, for which something else than the service may be to blame. */
+  /** True if the target was exceeded, but possibly for a reason other than the service. */
   readonly isExcused: boolean
 }
 
-/** Met is met, whatever excuses what would be missed. */
-function unlessExcused(judging: Judging, excuse: string | null): Judging {
-  if (judging.status !== 'missed' || excuse === null) return judging
-  return { ...judging, status: 'unknown', text: `${judging.text}, ${excuse}`, isExcused: true }
+/** Changes `missed` to `unknown` if an external cause can explain the miss. */
+function unlessExcused(evaluation: Evaluation, excuse: string | null): Evaluation {
+  if (evaluation.status !== 'missed' || excuse === null) return evaluation
+  return { ...evaluation, status: 'unknown', text: `${evaluation.text}, ${excuse}`, isExcused: true }
 }
 
 /**
- * An order that was refused moved nothing, and so can't meet an objective: beside others it says nothing then. What broke after it all
- * the same counts: the answer may be what was lost, or the primary was fenced before.
+ * Evaluates incidents, ignoring rejected commands that would meet the objective trivially. An outage after a rejected
+ * command still counts, because the response may have been lost or the primary may already have been fenced.
  */
 function withoutRefused(
-  incidents: readonly DemandedIncident[],
-  judge: (incident: DemandedIncident) => Judging,
-): readonly Judging[] {
-  const all = incidents.map((each) => ({ judging: judge(each), saysNothing: each.refused }))
-  const telling = all.filter(({ judging, saysNothing }) => !saysNothing || judging.status !== 'met')
-  if (telling.length > 0) return telling.map(({ judging }) => judging)
-  return all.map(({ judging }) => ({ ...judging, status: 'unknown', text: 'unknown: the order was refused' }))
+  incidents: readonly IncidentMetrics[],
+  judge: (incident: IncidentMetrics) => Evaluation,
+): readonly Evaluation[] {
+  const all = incidents.map((each) => ({ judging: judge(each), refused: each.refused }))
+  const relevant = all.filter(
+    ({ judging: evaluation, refused: saysNothing }) => !saysNothing || evaluation.status !== 'met',
+  )
+  if (relevant.length > 0) return relevant.map(({ judging: evaluation }) => evaluation)
+  return all.map(({ judging: evaluation }) => ({
+    ...evaluation,
+    status: 'unknown',
+    text: 'unknown: the command was rejected',
+  }))
 }
 
-const timingsOf = (incident: DemandedIncident, metric: TimeMetric): readonly Timing[] => [incident[metric]].flat()
+const timingsOf = (incident: IncidentMetrics, metric: TimeMetric): readonly Timing[] => [incident[metric]].flat()
 
-function judged(incident: DemandedIncident, metric: TimeMetric, demandedMs: number, meanGapMs: number | null): Judging {
+function evaluateIncident(
+  incident: IncidentMetrics,
+  metric: TimeMetric,
+  targetMs: number,
+  meanGapMs: number | null,
+): Evaluation {
   const { id, excuses, disqualified } = incident
   const timings = timingsOf(incident, metric)
-  const status = worstJudged(timings.map((each) => judgeTiming(each, demandedMs)))
-  const ofStatus = timings.filter((each) => judgeTiming(each, demandedMs) === status)
+  const status = worstStatus(timings.map((each) => evaluateTiming(each, targetMs)))
+  const ofStatus = timings.filter((each) => evaluateTiming(each, targetMs) === status)
   const worst = ofStatus.reduce((left, right) => (isWorse(right, left) ? right : left), ofStatus[0] as Timing)
   const isOpen = worst.ms !== null && worst.highMs === Number.POSITIVE_INFINITY
-  const isDoubt = status === 'unknown' && worst.ms !== null && !isOpen
+  const isInconclusive = status === 'unknown' && worst.ms !== null && !isOpen
   const rate = meanGapMs === null ? null : Math.ceil((1000 / meanGapMs) * 3)
-  const doubt = isDoubt
-    ? `: too few operations to tell${rate === null ? '' : `, say a load.rate that makes ${rate}/s or more from each area`}`
+  const hint = isInconclusive
+    ? `; the load is too low to resolve this objective, so raise load.rate${rate === null ? '' : ` to at least ${rate}/s per area`}`
     : ''
   const value =
     status === 'missed' && worst.unknown !== null ? `at least ${formatMs(worst.lowMs)}` : formatTiming(worst)
   const reason = worst.ms === null ? null : (disqualified[metric] ?? null)
-  const note = isOpen ? ', and no write was acked any more when the load ended' : doubt
+  const note = isOpen ? ', and writes had not resumed when the load ended' : hint
   const text = reason === null ? `${value}${note}` : `${value}, ${reason}`
   if (reason !== null && status === 'met') return { id, status: 'unknown', text, isExcused: false }
-  return unlessExcused({ id, status, text, isExcused: false }, excuses[metric]?.(demandedMs) ?? null)
+  return unlessExcused({ id, status, text, isExcused: false }, excuses[metric]?.(targetMs) ?? null)
 }
 
-function headline(name: string, demanded: string, all: readonly Judging[], none: string): ObjectiveResult {
-  const status = worstJudged(all.map((each) => each.status))
+function combineEvaluations(name: string, target: string, all: readonly Evaluation[], none: string): ObjectiveResult {
+  const status = worstStatus(all.map((each) => each.status))
   const ofStatus = all.filter((each) => each.status === status)
-  // What is known to be long says more than what is not known.
+  // Prefer an excused miss, which has a measured value, to a result without one.
   const worst = ofStatus.find(({ isExcused }) => isExcused) ?? ofStatus[0]
   return {
     name,
-    demanded,
+    demanded: target,
     measured:
       worst === undefined ? `not measured: ${none}` : all.length === 1 ? worst.text : `${worst.text} (${worst.id})`,
     status,
@@ -159,80 +148,80 @@ function headline(name: string, demanded: string, all: readonly Judging[], none:
   }
 }
 
-/** The worst first, so that it is the one that is told. */
-function worstFirst(all: readonly Judging[], of: (id: string) => Timing): readonly Judging[] {
+/** Sorts the worst result first, because the first result becomes the objective's measured value. */
+function worstFirst(all: readonly Evaluation[], of: (id: string) => Timing): readonly Evaluation[] {
   return all.toSorted((left, right) =>
     isWorse(of(left.id), of(right.id)) ? -1 : isWorse(of(right.id), of(left.id)) ? 1 : 0,
   )
 }
 
-function timed(
+function evaluateTimeObjective(
   name: string,
-  demandedMs: number | undefined,
-  incidents: readonly DemandedIncident[],
+  targetMs: number | undefined,
+  incidents: readonly IncidentMetrics[],
   metric: TimeMetric,
   { none, meanGapMs }: { readonly none: string; readonly meanGapMs: number | null },
 ): readonly ObjectiveResult[] {
-  if (demandedMs === undefined) return []
+  if (targetMs === undefined) return []
   const worstOfId = new Map(
     incidents.map(
       (each) =>
         [each.id, timingsOf(each, metric).reduce((left, right) => (isWorse(right, left) ? right : left))] as const,
     ),
   )
-  const all = withoutRefused(incidents, (each) => judged(each, metric, demandedMs, meanGapMs))
+  const all = withoutRefused(incidents, (each) => evaluateIncident(each, metric, targetMs, meanGapMs))
   const sorted = worstFirst(all, (id) => worstOfId.get(id) as Timing)
-  return [headline(name, `at most ${formatMs(demandedMs)}`, sorted, none)]
+  return [combineEvaluations(name, `at most ${formatMs(targetMs)}`, sorted, none)]
 }
 
-function countWords({ count, atLeast, unknown }: Counted): string {
+function formatCount({ count, atLeast, unknown }: MeasuredCount): string {
   if (count !== null) return String(count)
   return `unknown: ${unknown ?? 'not measured'}${atLeast > 0 ? `; at least ${atLeast}` : ''}`
 }
 
-function judgeCount({ count, atLeast }: Counted, most: number): Judged {
-  if (count !== null) return count <= most ? 'met' : 'missed'
-  return atLeast > most ? 'missed' : 'unknown'
+function judgeCount({ count, atLeast }: MeasuredCount, max: number): ObjectiveStatus {
+  if (count !== null) return count <= max ? 'met' : 'missed'
+  return atLeast > max ? 'missed' : 'unknown'
 }
 
-function counted(
+function evaluateCountObjective(
   name: string,
-  most: number | undefined,
-  incidents: readonly DemandedIncident[],
+  max: number | undefined,
+  incidents: readonly IncidentMetrics[],
   none: string,
 ): readonly ObjectiveResult[] {
-  if (most === undefined) return []
-  const found = ({ failed }: DemandedIncident): number => failed.count ?? failed.atLeast
+  if (max === undefined) return []
+  const found = ({ failed }: IncidentMetrics): number => failed.count ?? failed.atLeast
   const all = withoutRefused(
     incidents.toSorted((left, right) => found(right) - found(left)),
     ({ id, failed, excuses }) =>
       unlessExcused(
-        { id, status: judgeCount(failed, most), text: countWords(failed), isExcused: false },
-        excuses.failed?.(most) ?? null,
+        { id, status: judgeCount(failed, max), text: formatCount(failed), isExcused: false },
+        excuses.failed?.(max) ?? null,
       ),
   )
-  return [headline(name, `at most ${most}`, all, none)]
+  return [combineEvaluations(name, `at most ${max}`, all, none)]
 }
 
-/** `rpo: 0s` allows no loss at all; more allows losses whose oldest ack lies at most so long before t0. */
-function rpo(demandedMs: number | undefined, stores: DemandedFigures['stores']): readonly ObjectiveResult[] {
-  if (demandedMs === undefined) return []
+/** A target of 0 allows no loss. Otherwise the oldest lost write may be at most that old when the fault begins. */
+function rpo(targetMs: number | undefined, stores: ObjectiveMetrics['stores']): readonly ObjectiveResult[] {
+  if (targetMs === undefined) return []
   const results = Object.entries(stores).map(([name, { lostCount, windowMs, atLeast, unknown }]) => {
     if (lostCount === null) {
       const found = atLeast > 0 ? `, at least ${atLeast} lost` : ''
-      const status = atLeast > 0 && demandedMs === 0 ? ('missed' as const) : ('unknown' as const)
+      const status = atLeast > 0 && targetMs === 0 ? ('missed' as const) : ('unknown' as const)
       return { text: `${name} unknown (${unknown ?? 'not measured'})${found}`, status }
     }
     if (lostCount > 0 && windowMs === null)
       return {
-        text: `${name} ${lostCount} lost, in no incident`,
-        status: demandedMs === 0 ? ('missed' as const) : ('unknown' as const),
+        text: `${name} ${lostCount} lost outside any incident`,
+        status: targetMs === 0 ? ('missed' as const) : ('unknown' as const),
       }
-    const met = lostCount === 0 || (demandedMs > 0 && (windowMs ?? 0) <= demandedMs)
+    const met = lostCount === 0 || (targetMs > 0 && (windowMs ?? 0) <= targetMs)
     const text = lostCount === 0 ? `${name} 0` : `${name} ${lostCount} lost, ${formatMs(windowMs)}`
     return { text, status: met ? ('met' as const) : ('missed' as const) }
   })
-  // One reason for all of them is told once.
+  // If all stores are unknown for the same reason, report it once.
   const reasons = new Set(Object.values(stores).map((each) => (each.lostCount === null ? each.unknown : undefined)))
   const [reason] = reasons
   const isAlike =
@@ -240,60 +229,60 @@ function rpo(demandedMs: number | undefined, stores: DemandedFigures['stores']):
   return [
     {
       name: 'rpo',
-      demanded: demandedMs === 0 ? 'nothing acked is lost' : `at most ${formatMs(demandedMs)}`,
+      demanded: targetMs === 0 ? 'no acknowledged write lost' : `at most ${formatMs(targetMs)}`,
       measured: isAlike
         ? `${Object.keys(stores).join(', ')} unknown: ${reason ?? 'not measured'}`
         : results.map((each) => each.text).join(', '),
-      status: worstJudged(results.map((each) => each.status)),
+      status: worstStatus(results.map((each) => each.status)),
       incidents: [],
     },
   ]
 }
 
-/** @param none why what was to be lost could not be: the drill did not get so far */
+/** @param none the reason why the drill never reached the point of data loss; null if it did */
 function lostWrites(
-  demanded: number | undefined,
-  { lostCount, atLeast, unknown }: DemandedStore,
+  target: number | undefined,
+  { lostCount, atLeast, unknown }: StoreLossMetrics,
   none: string | null,
 ): readonly ObjectiveResult[] {
-  if (demanded === undefined) return []
+  if (target === undefined) return []
   const found = Math.max(lostCount ?? 0, atLeast)
   return [
     {
       name: 'lost-writes',
-      demanded: `at least ${demanded} found`,
+      demanded: `at least ${target} found`,
       measured:
         lostCount === null
           ? `unknown: ${unknown ?? 'not measured'}; at least ${found}`
           : `${lostCount}${none === null ? '' : `: ${none}`}`,
-      status: found >= demanded ? 'met' : lostCount === null || none !== null ? 'unknown' : 'missed',
+      status: found >= target ? 'met' : lostCount === null || none !== null ? 'unknown' : 'missed',
       incidents: [],
     },
   ]
 }
 
-/** Objectives of outages are judged for all incidents but failbacks, which have their own, and what somebody else did. */
-export function isOfDrill(cause: IncidentCause): boolean {
+/** Failbacks have separate objectives, and faults from outside the drill are not evaluated. */
+export function countsTowardsRto(cause: IncidentCause): boolean {
   return cause !== 'failback' && cause !== 'outside'
 }
 
-/** Of what could not come, or was not about this data set: nothing is unknown of it. */
-const unneeded =
+/** Marks an objective as met because it does not apply to this world or data set. */
+const notApplicable =
   (why: string) =>
-  (result: ObjectiveResult): ObjectiveResult => ({ ...result, measured: `none was needed: ${why}`, status: 'met' })
+  (result: ObjectiveResult): ObjectiveResult => ({ ...result, measured: `not applicable: ${why}`, status: 'met' })
 
-export function judgeObjectives(objectives: Objectives, figures: DemandedFigures): readonly ObjectiveResult[] {
-  const { hasOneRegion, isSpared, incidents, interruption, meanGapMs, longestGap, longestGapExcuse, stores } = figures
+export function evaluateObjectives(objectives: Objectives, metrics: ObjectiveMetrics): readonly ObjectiveResult[] {
+  const { hasOneRegion, isSpared, incidents, interruption, meanGapMs, longestGap, longestGapExcuse, stores } = metrics
   const failbacks = incidents.filter(({ cause }) => cause === 'failback')
-  const others = incidents.filter(({ cause }) => isOfDrill(cause))
+  const others = incidents.filter(({ cause }) => countsTowardsRto(cause))
   const noOther = { none: 'there was no fault, switchover or failover', meanGapMs }
-  const isStruck = incidents.some(({ cause }) => cause !== 'unexplained' && cause !== 'outside')
-  const ofMoves = [
-    ...timed('rto', objectives.rto, others, 'restored', noOther),
-    ...timed('rto-first-write', objectives['rto-first-write'], others, 'firstWrite', noOther),
+  const hasPlannedIncident = incidents.some(({ cause }) => cause !== 'unexplained' && cause !== 'outside')
+  const rtoResults = [
+    ...evaluateTimeObjective('rto', objectives.rto, others, 'restored', noOther),
+    ...evaluateTimeObjective('rto-first-write', objectives['rto-first-write'], others, 'firstWrite', noOther),
   ]
   const noFailback = { none: 'there was no failback', meanGapMs }
-  const whole: DemandedIncident[] = [
+  const overall: IncidentMetrics[] = [
     {
       id: 'drill',
       cause: 'fault',
@@ -306,45 +295,59 @@ export function judgeObjectives(objectives: Objectives, figures: DemandedFigures
       disqualified: {},
     },
   ]
-  const ofFailbacks = [
-    ...timed('failback-gap', objectives['failback-gap'], failbacks, 'gap', noFailback),
-    ...counted('failback-failed', objectives['failback-failed'], failbacks, noFailback.none),
+  const failbackResults = [
+    ...evaluateTimeObjective('failback-gap', objectives['failback-gap'], failbacks, 'gap', noFailback),
+    ...evaluateCountObjective('failback-failed', objectives['failback-failed'], failbacks, noFailback.none),
   ]
   return [
-    ...(isSpared.moves && others.length === 0 ? ofMoves.map(unneeded('no order was about this data set')) : ofMoves),
+    ...(isSpared.moves && others.length === 0
+      ? rtoResults.map(notApplicable('no command affected this data set'))
+      : rtoResults),
     ...rpo(objectives.rpo, stores),
-    ...lostWrites(objectives['lost-writes'], stores.postgres, isStruck ? interruption : noOther.none),
-    ...timed('longest-gap', objectives['longest-gap'], whole, 'gap', { none: '', meanGapMs }).map((each) => ({
-      ...each,
-      incidents: [],
-    })),
+    ...lostWrites(objectives['lost-writes'], stores.postgres, hasPlannedIncident ? interruption : noOther.none),
+    ...evaluateTimeObjective('longest-gap', objectives['longest-gap'], overall, 'gap', { none: '', meanGapMs }).map(
+      (each) => ({
+        ...each,
+        incidents: [],
+      }),
+    ),
     ...(hasOneRegion
-      ? ofFailbacks.map(unneeded('the only region is home'))
+      ? failbackResults.map(notApplicable('there is only one region'))
       : isSpared.failbacks && failbacks.length === 0
-        ? ofFailbacks.map(unneeded('home was primary'))
-        : ofFailbacks),
+        ? failbackResults.map(notApplicable('the home region was already primary'))
+        : failbackResults),
   ]
 }
 
-/** A check that a figure is zero; `unknown` if it was not measured. */
-export function mustBeZero(name: string, measured: number | null, what: string): Check {
-  if (measured === null) return { name, status: 'unknown', reason: `${what}: not measured` }
-  return { name, status: measured === 0 ? 'pass' : 'fail', reason: `${what}: ${measured}` }
+/** A check that a metric is zero; `unknown` if it was not measured. */
+export function checkZero(name: string, measured: number | null, description: string): Check {
+  if (measured === null) return { name, status: 'unknown', reason: `${description}: not measured` }
+  return { name, status: measured === 0 ? 'pass' : 'fail', reason: `${description}: ${measured}` }
 }
 
-/** The same of a count that may be unknown: what was found all the same fails it. */
-export function mustBeNone(name: string, counted: Counted, what: string): Check {
+/** Like `checkZero`, but an unknown count also fails if its lower bound is above zero. */
+export function checkZeroCount(name: string, counted: MeasuredCount, description: string): Check {
   const { count, atLeast, unknown } = counted
-  if (count !== null) return mustBeZero(name, count, what)
+  if (count !== null) return checkZero(name, count, description)
   const status = atLeast > 0 ? 'fail' : 'unknown'
-  return { name, status, reason: `${what}: ${countWords({ count, atLeast, unknown })}` }
+  return { name, status, reason: `${description}: ${formatCount({ count, atLeast, unknown })}` }
 }
 
-/** One failure makes a drill fail; without one, anything unknown makes it unknown. */
+/** `fail` if anything failed, otherwise `unknown` if anything is unknown, otherwise `pass`. */
 export function verdictOf(objectives: readonly ObjectiveResult[], checks: readonly Check[]): Verdict {
   if (objectives.some((each) => each.status === 'missed') || checks.some((each) => each.status === 'fail'))
     return 'fail'
   if (objectives.some((each) => each.status === 'unknown') || checks.some((each) => each.status === 'unknown'))
     return 'unknown'
   return 'pass'
+}
+
+/** Formats an uncertain duration, such as `1.1-1.3 s` or `860-940 ms`. Rounds outwards, so the bounds remain valid. */
+export function formatRangeMs(lowMs: number, highMs: number): string {
+  const [low, high] = [Math.round(Math.max(0, lowMs)), Math.round(highMs)]
+  if (low >= high) return formatMs(highMs)
+  if (high < 1000) return `${low}-${high} ms`
+  const hundredths = [Math.floor(low / 10), Math.ceil(high / 10)]
+  const digits = hundredths.every((each) => each % 10 === 0) ? 1 : 2
+  return `${hundredths.map((each) => (each / 100).toFixed(digits)).join('-')} s`
 }

@@ -1,16 +1,17 @@
-// A YAML file that an option names: one that comes with the tool by its name, any other by its path.
+// Loads the YAML file given to a CLI option, either by its built-in name or by its path.
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { LineCounter } from 'yaml'
-import { printable } from '#protocol/names.ts'
-import { placeIn } from './places.ts'
-import { type Problem, problemWords, RunbookInvalid } from './problems.ts'
+import { toPrintable } from '#protocol/names.ts'
+import { didYouMean } from '#runtime/did-you-mean.ts'
+import { formatLocation, sortByLocation } from './locations.ts'
+import { type Problem, formatProblem, RunbookInvalid } from './problems.ts'
 import { readText, readYaml, toPlain, type YamlKind } from './read-yaml.ts'
 
 export interface OptionFile extends YamlKind {
   readonly option: string
-  /** Of the checkout: where those are that come with the tool. */
+  /** The folder of the built-in files, relative to the package root. */
   readonly folder: string
 }
 
@@ -22,27 +23,28 @@ export async function shippedNames({ folder }: OptionFile): Promise<readonly str
 }
 
 /**
- * @returns `file` as it is named in errors
- * @throws RunbookInvalid if there is none, or it can't be read
+ * @returns the file's display name and its text
+ * @throws RunbookInvalid if the file is missing or unreadable
  */
-export async function readNamed(
+export async function readOptionFile(
   nameOrPath: string,
   kind: OptionFile,
 ): Promise<{ readonly file: string; readonly text: string }> {
   const shipped = `${kind.folder}/${nameOrPath}.yaml`
   if (/^[\w-]+$/.test(nameOrPath) && existsSync(join(root, shipped)))
     return { file: shipped, text: await readText(join(root, shipped), kind) }
-  if (existsSync(nameOrPath)) return { file: printable(nameOrPath), text: await readText(nameOrPath, kind) }
+  if (existsSync(nameOrPath)) return { file: toPrintable(nameOrPath), text: await readText(nameOrPath, kind) }
+  const names = await shippedNames(kind)
   throw new RunbookInvalid([
-    `${kind.option}: expected one of ${(await shippedNames(kind)).join(', ')}, or the path of a YAML file, found ${JSON.stringify(nameOrPath)}`,
+    `${kind.option}: ${JSON.stringify(nameOrPath)} was not found${didYouMean(nameOrPath, names)}. Use one of ${names.join(', ')}, or the path of a YAML file.`,
   ])
 }
 
 /**
- * @returns what the text states
+ * Parses YAML and validates it with `problemsIn`.
  * @throws RunbookInvalid with a line for each problem
  */
-export function parseChecked(
+export function parseAndValidate(
   file: string,
   text: string,
   kind: YamlKind,
@@ -54,6 +56,8 @@ export function parseChecked(
   const problems = problemsIn(stated)
   if (problems.length === 0) return stated
   throw new RunbookInvalid(
-    problems.map((problem) => `${placeIn(file, document, lineCounter, problem)}: ${problemWords(problem)}`),
+    sortByLocation(document, problems).map(
+      (problem) => `${formatLocation(file, document, lineCounter, problem)}: ${formatProblem(problem)}`,
+    ),
   )
 }

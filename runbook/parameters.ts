@@ -1,25 +1,25 @@
-// Parameters of a runbook: `${name}` in its values gives way to a value before anything is checked, so that errors still name their place.
+// Runbook parameters. `${name}` is substituted in the YAML syntax tree, so validation errors keep their line numbers.
 import { isMap, isPair, isScalar, isSeq, visit, type Document, type Scalar, type YAMLSeq } from 'yaml'
 import { parameterName, runbook as runbookShape, type ParameterValue, type Runbook } from '#protocol/runbook.ts'
-import { pathText, type Path } from './method.ts'
+import { formatPath, type Path } from './method.ts'
 import type { Problem } from './problems.ts'
 import { parseValue } from './read-yaml.ts'
 
-/** No name holds a `$` or a brace, so that a text full of beginnings is looked at once. */
+/** Excluding `$` and braces from names keeps matching linear on input with many unclosed `${`. */
 const reference = /\$\{([^${}]*)\}/g
-const longestNamed = 200
+const maxQuotedLength = 200
 
-interface Declared {
+interface ParameterDeclaration {
   readonly value: unknown
   readonly oneOf: readonly unknown[] | null
 }
 
-/** What is declared, as far as it can be read: the schema says what is wrong with the rest. */
-function declaredIn(document: Document): ReadonlyMap<string, Declared> {
+/** Reads the declarations leniently. The schema reports malformed ones later. */
+function declaredIn(document: Document): ReadonlyMap<string, ParameterDeclaration> {
   const block: unknown = document.get('parameters', true)
   if (!isMap(block)) return new Map()
   return new Map(
-    block.items.flatMap((pair): [string, Declared][] => {
+    block.items.flatMap((pair): [string, ParameterDeclaration][] => {
       if (!isScalar(pair.key)) return []
       const { value } = pair
       const oneOf: unknown = isMap(value) ? value.toJS(document)['one-of'] : null
@@ -37,7 +37,7 @@ export function declaredNames(document: Document): readonly string[] {
   return [...declaredIn(document).keys()]
 }
 
-/** The values that a runbook was filled with. */
+/** The effective parameter values, including `--set` overrides. */
 export function parameterValues(runbook: Runbook): Record<string, ParameterValue> {
   return Object.fromEntries(
     Object.entries(runbook.parameters).map(([name, each]) => [name, typeof each === 'object' ? each.default : each]),
@@ -45,16 +45,16 @@ export function parameterValues(runbook: Runbook): Record<string, ParameterValue
 }
 
 /**
- * Sets a declared parameter to what stands after `--set name=`.
- * @throws RangeError that says what was expected
+ * Applies `--set name=text` to a declared parameter.
+ * @throws RangeError if the value has the wrong type or is not in `one-of`
  */
 export function setParameter(document: Document, name: string, text: string): void {
   const declared = declaredIn(document).get(name)
-  // A default that is text makes every value text: 1s and 10 are both meant as they are written.
+  // A string parameter takes the value verbatim, even if it looks like a number.
   const value: unknown = typeof declared?.value === 'string' ? text : parseValue(text)
   if (declared !== undefined && typeof value !== typeof declared.value)
     throw new RangeError(
-      `expected a ${typeof declared.value}, as the default of ${name} is one, found ${JSON.stringify(text)}`,
+      `expected a ${typeof declared.value} like the default of ${name}, found ${JSON.stringify(text)}`,
     )
   if (declared?.oneOf != null && !declared.oneOf.includes(value))
     throw new RangeError(`expected ${name} to be one of ${declared.oneOf.map(String).join(', ')}, found ${text}`)
@@ -62,14 +62,14 @@ export function setParameter(document: Document, name: string, text: string): vo
   document.setIn(isBlock ? ['parameters', name, 'default'] : ['parameters', name], value)
 }
 
-export interface Filled {
+export interface SubstitutionResult {
   readonly problems: readonly Problem[]
-  /** What stood at a path before it was filled in, by the path's text. */
+  /** The original text of each substituted value, by formatted path. */
   readonly templates: ReadonlyMap<string, string>
 }
 
-/** Names that stand somewhere as `${name}`, but in the block that declares them. */
-export function usedIn(document: Document): ReadonlySet<string> {
+/** The names referenced as `${name}` outside the `parameters` block. */
+export function referencedParameters(document: Document): ReadonlySet<string> {
   const used = new Set<string>()
   visit(document, {
     Pair: (_key, { key }) => (isScalar(key) && key.value === 'parameters' ? visit.SKIP : undefined),
@@ -82,30 +82,34 @@ export function usedIn(document: Document): ReadonlySet<string> {
 }
 
 /**
- * Puts values in the place of `${name}`, everywhere but in the block that declares them.
- * @param before names that were used until a setting took their place
+ * Substitutes `${name}` in place, everywhere except in the `parameters` block.
+ * @param before names that were referenced before `--set` was applied, which must not be reported as unused
  */
-export function fillParameters(document: Document, before: ReadonlySet<string> = new Set()): Filled {
+export function substituteParameters(document: Document, before: ReadonlySet<string> = new Set()): SubstitutionResult {
   const declared = declaredIn(document)
   const problems: Problem[] = []
   const templates = new Map<string, string>()
   const used = new Set(before)
-  const places: Places = new WeakMap()
+  const places: ItemIndexes = new WeakMap()
   visit(document, {
     Scalar(key, node, ancestors) {
       if (key === 'key' || typeof node.value !== 'string' || !node.value.includes('${')) return
       const path = pathOf(key, ancestors, places)
       if (path[0] === 'parameters') return
-      templates.set(pathText(path), node.value)
+      templates.set(formatPath(path), node.value)
       problems.push(...fill(node, path, declared, used))
     },
   })
   for (const [name, { value, oneOf }] of declared) {
     const path = ['parameters', name]
     if (Object.hasOwn(runbookShape.shape, name))
-      problems.push({ path, expected: 'expected a name that no part of a runbook has', found: name, atKey: true })
+      problems.push({ path, message: `${name} is a top-level runbook key. Rename the parameter.`, atKey: true })
     else if (parameterName.test(name) && !used.has(name))
-      problems.push({ path, expected: `expected \${${name}} somewhere`, found: 'it nowhere', atKey: true })
+      problems.push({
+        path,
+        message: `this parameter is never used. Refer to it as \${${name}}, or remove it.`,
+        atKey: true,
+      })
     if (oneOf !== null && value != null && !oneOf.includes(value))
       problems.push({
         path: [...path, 'default'],
@@ -119,7 +123,7 @@ export function fillParameters(document: Document, before: ReadonlySet<string> =
 function fill(
   node: Scalar,
   path: Path,
-  declared: ReadonlyMap<string, Declared>,
+  declared: ReadonlyMap<string, ParameterDeclaration>,
   used: Set<string>,
 ): readonly Problem[] {
   const text = String(node.value)
@@ -130,7 +134,7 @@ function fill(
     return [
       {
         path,
-        expected: `expected a parameter that is declared (${shortened([...declared.keys()].join(', ')) || 'none is declared'})`,
+        expected: `expected a declared parameter (${shortened([...declared.keys()].join(', ')) || 'none is declared'})`,
         found: shortened(unknown.length > 0 ? unknown.map((name) => `\${${name}}`).join(', ') : JSON.stringify(text)),
       },
     ]
@@ -142,13 +146,13 @@ function fill(
 }
 
 function shortened(text: string): string {
-  return text.length > longestNamed ? `${text.slice(0, longestNamed)}…` : text
+  return text.length > maxQuotedLength ? `${text.slice(0, maxQuotedLength)}…` : text
 }
 
-/** Places of the entries of each list, looked up once a list. */
-type Places = WeakMap<YAMLSeq, ReadonlyMap<unknown, number>>
+/** Caches the index of each list item, to avoid quadratic searches. */
+type ItemIndexes = WeakMap<YAMLSeq, ReadonlyMap<unknown, number>>
 
-function pathOf(key: number | 'key' | 'value' | null, ancestors: readonly unknown[], places: Places): Path {
+function pathOf(key: number | 'key' | 'value' | null, ancestors: readonly unknown[], places: ItemIndexes): Path {
   return ancestors.flatMap((ancestor, index): Path => {
     if (isPair(ancestor)) return [isScalar(ancestor.key) ? String(ancestor.key.value) : '?']
     if (!isSeq(ancestor)) return []

@@ -1,80 +1,103 @@
-// Whether a pattern fits the rest of a topology, and the load of a runbook.
-import { homesOf, mostFurtherDataSets } from '#protocol/data-set.ts'
-import { patterns, usualPattern } from '#protocol/patterns/patterns.ts'
+// Checks that a pattern is compatible with the rest of the topology and with the load.
+import { homesOf, maxAdditionalDataSets } from '#protocol/data-set.ts'
+import { patterns, defaultPattern } from '#protocol/patterns/patterns.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { areasUsing } from '#protocol/users.ts'
-import { valueWord } from '#world/topology-difference.ts'
-import { loadOn } from './load-plan.ts'
-import { pathText } from './method.ts'
+import { formatSettingValue } from '#world/topology-difference.ts'
+import { loadForHome } from './load-plan.ts'
+import { formatPath } from './method.ts'
 import type { Problem } from './problems.ts'
 
-type Patterned = Pick<Topology, 'pattern' | 'regions' | 'areas' | 'witness' | 'home' | 'commit' | 'more-data-sets'>
+type PatternTopology = Pick<
+  Topology,
+  'pattern' | 'regions' | 'areas' | 'witness' | 'home' | 'commit' | 'app' | 'more-data-sets'
+>
 
-type Implying = Pick<Topology, 'pattern' | 'regions' | 'home'>
+type PatternSites = Pick<Topology, 'pattern' | 'regions' | 'home'>
 
-function impliesTooMany(topology: Implying): boolean {
+function impliesTooMany(topology: PatternSites): boolean {
   const further = patterns[topology.pattern].implies?.(topology)['more-data-sets'] ?? {}
-  return Object.keys(further).length > mostFurtherDataSets
+  return Object.keys(further).length > maxAdditionalDataSets
 }
 
-/** The values that come with a topology's pattern. None for more data sets than a world can have: that is told of the pattern. */
-export function impliedBy(topology: Implying): Readonly<Record<string, unknown>> {
+/** The settings that the pattern requires. Empty if it needs too many data sets, which `patternProblems` reports. */
+export function settingsImpliedByPattern(topology: PatternSites): Readonly<Record<string, unknown>> {
   return impliesTooMany(topology) ? {} : (patterns[topology.pattern].implies?.(topology) ?? {})
 }
 
-/** Where a pattern can't be, as the end of a sentence; null: it can. */
-function misfit(topology: Patterned): string | null {
+/** Explains why the pattern cannot be used, as a predicate for "pattern X ..."; null if it can be used. */
+function describeIncompatibility(topology: PatternTopology): string | null {
   const { standby, usersHaveHomes } = patterns[topology.pattern]
   const { regions } = topology
   if (standby === null && usersHaveHomes !== true) return null
-  if (regions.length === 1) return 'in a world of one region: it has no standby'
+  if (regions.length === 1) return 'needs at least two regions. Add a region'
   if (standby !== null && Object.keys(topology['more-data-sets']).length > 0)
-    return 'beside more-data-sets: a region has one size for all of them'
+    return 'cannot be combined with more-data-sets, because it scales whole regions. Remove more-data-sets'
   if (usersHaveHomes !== true) return null
-  if (impliesTooMany(topology))
-    return `in a world of more than ${mostFurtherDataSets + 1} regions: it can't have a data set for each`
-  if (topology.commit === 'async') return `where commit is async, since ${topology.pattern} needs commit: quorum`
+  if (impliesTooMany(topology)) return `supports at most ${maxAdditionalDataSets + 1} regions. Remove some regions`
+  if (topology.commit === 'async') return 'does not support commit: async. Set commit: quorum'
+  if (topology.app !== null)
+    return `needs one database per region, but a custom app (${topology.app}) has only one. Remove topology.app`
   const homes = homesOf(topology)
   const lonely = homes.find((home) => regions.includes(home) && areasUsing(topology, home, homes).length === 0)
   if (lonely === undefined) return null
-  return `where no client area is near region ${lonely}: it would be home to nobody; give it one in "areas"`
+  return `needs a client area near every region, but region ${lonely} has none. Add one to "areas"`
 }
 
-/** Paths are from the topology on. */
-export function patternProblems(topology: Patterned): readonly Problem[] {
+/** Problem paths are relative to the topology. */
+export function patternProblems(topology: PatternTopology): readonly Problem[] {
   const { pattern } = topology
-  const where = misfit(topology)
-  if (where !== null)
-    return [{ path: ['pattern'], expected: `expected ${usualPattern} ${where}`, found: JSON.stringify(pattern) }]
-  return Object.entries(impliedBy(topology)).flatMap(([key, value]) => {
-    const [wanted, found] = [valueWord(value), valueWord(Reflect.get(topology, key))]
-    const expected = `expected ${wanted}, as pattern ${pattern} needs it: leave ${key} out`
-    return wanted === found ? [] : [{ path: [key], expected, found: found || 'none' }]
+  const reason = describeIncompatibility(topology)
+  if (reason !== null)
+    return [
+      {
+        path: ['pattern'],
+        message: `${pattern} ${reason}, or use the pattern ${defaultPattern}.`,
+      },
+    ]
+  return Object.entries(settingsImpliedByPattern(topology)).flatMap(([key, value]) => {
+    const [wanted, found] = [formatSettingValue(value), formatSettingValue(Reflect.get(topology, key))]
+    return wanted === found
+      ? []
+      : [{ path: [key], message: `pattern ${pattern} requires ${wanted}, not ${found || 'none'}. Omit ${key}.` }]
   })
 }
 
-/** A data set without load has no figures. */
-export function unusedHomes({ topology, load }: Runbook): readonly Problem[] {
+/** Rejects a load that leaves a data set without traffic, because that data set could not be measured. */
+export function unloadedHomeProblems({ topology, load }: Runbook): readonly Problem[] {
   return homesOf(topology).flatMap((home, _, homes) => {
     const areas = areasUsing(topology, home, homes)
     if (areas.some((area) => load.from.includes(area))) return []
-    const expected = `expected ${areas.join(' or ')} among them: in ${topology.pattern} nobody else uses region ${home}`
-    return [{ path: ['load', 'from'], expected, found: load.from.join(', ') }]
+    return [
+      {
+        path: ['load', 'from'],
+        message: `with ${topology.pattern}, region ${home} gets no load from ${load.from.join(', ')}. Add ${areas.join(' or ')} to the list.`,
+      },
+    ]
   })
 }
 
-/** Where users have homes, each data set is judged with its share of the load. Of problems at one place the first is told. */
-export function ofEachHome(runbook: Runbook, problemsOf: (share: Runbook) => readonly Problem[]): readonly Problem[] {
+/** If the pattern splits the load by home region, checks each part separately. Reports one problem per path. */
+export function checkEachHome(
+  runbook: Runbook,
+  problemsOf: (share: Runbook) => readonly Problem[],
+): readonly Problem[] {
   const { topology } = runbook
   if (patterns[topology.pattern].usersHaveHomes !== true) return problemsOf(runbook)
-  if (unusedHomes(runbook).length > 0) return []
+  if (unloadedHomeProblems(runbook).length > 0) return []
   const all = homesOf(topology).flatMap((home) => {
-    const load = loadOn(runbook, home)
-    const share = `; region ${home} gets ${Number(load.rate.toPrecision(3))}/s of the load`
+    const load = loadForHome(runbook, home)
+    const share = `region ${home} gets ${Number(load.rate.toPrecision(3))}/s of the load`
     return problemsOf({ ...runbook, load, topology: { ...topology, home } }).map((each) =>
-      Object.assign({}, each, { found: `${each.found}${share}` }),
+      Object.assign(
+        {},
+        each,
+        'message' in each
+          ? { message: each.message.replace(/\.?$/, ` (${share}).`) }
+          : { found: `${each.found}; ${share}` },
+      ),
     )
   })
-  return all.filter(({ path }, index) => all.findIndex((each) => pathText(each.path) === pathText(path)) === index)
+  return all.filter(({ path }, index) => all.findIndex((each) => formatPath(each.path) === formatPath(path)) === index)
 }

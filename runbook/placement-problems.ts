@@ -1,4 +1,4 @@
-// Whether `replicas` and `stores` fit the rest of a topology (docs/decisions/012).
+// Checks `replicas` and `stores` against the rest of the topology (docs/decisions/012).
 import { firstDataSet } from '#protocol/data-set.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -6,9 +6,9 @@ import { storeNames, stores } from '#protocol/stores.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Problem } from './problems.ts'
 
-type Placed = Pick<Topology, 'regions' | 'areas' | 'witness' | 'more-data-sets' | 'replicas' | 'stores'>
+type PlacementTopology = Pick<Topology, 'regions' | 'areas' | 'witness' | 'more-data-sets' | 'replicas' | 'stores'>
 
-function unknownRegions(topology: Placed, key: 'replicas' | 'stores'): readonly Problem[] {
+function unknownRegions(topology: PlacementTopology, key: 'replicas' | 'stores'): readonly Problem[] {
   const expected = `expected one of ${topology.regions.join(', ')}`
   return Object.entries(topology[key] ?? {}).flatMap(([name, regions]) =>
     regions.flatMap((region, index) =>
@@ -17,33 +17,40 @@ function unknownRegions(topology: Placed, key: 'replicas' | 'stores'): readonly 
   )
 }
 
-function replicaProblems(topology: Placed, name: string, replicas: readonly Region[]): readonly Problem[] {
+function replicaProblems(topology: PlacementTopology, name: string, replicas: readonly Region[]): readonly Problem[] {
   const path = ['replicas', name]
   const home = new Map(Object.entries(topology['more-data-sets'])).get(name)
   if (home === undefined) {
-    const why = name === firstDataSet ? `: every region holds ${firstDataSet}` : ''
+    const why = name === firstDataSet ? ` (${firstDataSet} is always in every region)` : ''
     return [{ path, expected: `expected a name from more-data-sets${why}`, found: JSON.stringify(name), atKey: true }]
   }
-  const found = `[${replicas.join(', ')}]`
-  if (!replicas.includes(home)) return [{ path, expected: `expected its home, ${home}, among its replicas`, found }]
+  if (!replicas.includes(home))
+    return [{ path, message: `the replicas [${replicas.join(', ')}] do not include the home region. Add ${home}.` }]
   if (replicas.length >= (topology.witness === null ? 3 : 2)) return []
-  const expected =
-    'expected three replicas, or two in a world with a witness: with fewer, one fault can stop all writes'
-  return [{ path, expected, found }]
+  return [
+    {
+      path,
+      message: `with replicas only in ${replicas.join(', ')}, one fault can stop all writes. Use at least three replicas, or two and a witness.`,
+    },
+  ]
 }
 
-function missingStores(topology: Placed): readonly Problem[] {
+function missingStores(topology: PlacementTopology): readonly Problem[] {
   return storeNames.flatMap((store) => {
     const { label, neededFor } = stores[store]
     const without = topology.regions.filter((region) => topology.stores?.[store]?.includes(region) === false)
     if (neededFor === null || without.length === 0) return []
-    const expected = `expected ${label} in every region: each may become primary, and every workload needs it there for ${neededFor}`
-    return [{ path: ['stores', store], expected, found: `none in ${without.join(', ')}` }]
+    return [
+      {
+        path: ['stores', store],
+        message: `${label} is missing in ${without.join(', ')}. Add it, because any region may become primary and then needs it for ${neededFor}.`,
+      },
+    ]
   })
 }
 
-/** Paths are from the topology on. The sites and the homes must be right. */
-export function placementProblems(topology: Placed): readonly Problem[] {
+/** Assumes that the sites and home regions are valid. Problem paths are relative to the topology. */
+export function placementProblems(topology: PlacementTopology): readonly Problem[] {
   const unknown = [...unknownRegions(topology, 'replicas'), ...unknownRegions(topology, 'stores')]
   if (unknown.length > 0) return unknown
   const replicas = Object.entries(topology.replicas ?? {})

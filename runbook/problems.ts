@@ -1,40 +1,58 @@
-// Turns what a schema found wrong into one line each: where, what was expected, what was found.
+// Converts schema errors to one-line messages with the path, the expected value and the actual value.
 import { z } from 'zod'
-import { printable } from '#protocol/names.ts'
-import { ToldError } from '#runtime/told-error.ts'
-import { pathText } from './method.ts'
+import { faultKinds } from '#protocol/faults.ts'
+import { toPrintable } from '#protocol/names.ts'
+import { didYouMean } from '#runtime/did-you-mean.ts'
+import { UserError } from '#runtime/user-error.ts'
+import { formatPath } from './method.ts'
 
-export interface Problem {
+interface Located {
   readonly path: readonly (string | number)[]
-  readonly expected: string
-  readonly found: string
-  /** The trouble is the key itself, not its value. */
+  /** True if the problem is in the key rather than its value. */
   readonly atKey?: boolean
 }
 
+/** A wrong type, an unknown key or a value out of range. */
+export interface SchemaProblem extends Located {
+  readonly expected: string
+  readonly found: string
+}
+
+/** Settings that do not work together. The message says what is wrong and what to do. */
+interface SemanticProblem extends Located {
+  readonly message: string
+}
+
+export type Problem = SchemaProblem | SemanticProblem
+
+export function problemText(problem: Problem): string {
+  return 'message' in problem ? problem.message : `${problem.expected}, found ${problem.found}`
+}
+
 /** `load.rate: expected …, found …` */
-export function problemWords({ path, expected, found }: Problem): string {
-  return `${path.length === 0 ? '' : `${pathText(path)}: `}${expected}, found ${found}`
+export function formatProblem(problem: Problem): string {
+  const { path } = problem
+  const text = problemText(problem)
+  return path.length === 0 ? text : `${formatPath(path)}: ${text}`
 }
 
-/** Of a file that is wrong all over, the first say enough. */
-export const mostTold = 100
+export const maxReportedProblems = 100
 
-/** What a file has may stand in it, however long that is. */
-const longestLine = 1000
+/** Messages can quote arbitrarily long input. */
+const maxLineLength = 1000
 
-/** Where it is, and what was expected, may stand at either end. */
+/** Truncates the middle, because the location and the explanation are at the two ends. */
 function withoutMiddle(line: string): string {
-  return line.length > longestLine ? `${line.slice(0, longestLine / 2)}…${line.slice(-longestLine / 2)}` : line
+  return line.length > maxLineLength ? `${line.slice(0, maxLineLength / 2)}…${line.slice(-maxLineLength / 2)}` : line
 }
 
-/** Every problem is one line: file, line, column, expected, found. */
-export class RunbookInvalid extends ToldError {
+/** An invalid runbook or other YAML input. The message has one line per problem. */
+export class RunbookInvalid extends UserError {
   readonly problems: readonly string[]
-  /** @param more how many there are that are not told */
-  constructor(told: readonly string[], more = 0) {
-    const lines = told.map((each) => withoutMiddle(printable(each.replaceAll('\n', ' '))))
-    const problems = more > 0 ? [...lines, `and ${more} more like these`] : lines
+  /** @param more the number of omitted problems */
+  constructor(messages: readonly string[], more = 0) {
+    const lines = messages.map((each) => withoutMiddle(toPrintable(each.replaceAll('\n', ' '))))
+    const problems = more > 0 ? [...lines, `and ${more} more problems`] : lines
     super(problems.join('\n'))
     this.name = 'RunbookInvalid'
     this.problems = problems
@@ -45,23 +63,23 @@ function valueAt(root: unknown, path: readonly PropertyKey[]): unknown {
   return path.reduce<unknown>((value, key) => (value as Record<PropertyKey, unknown> | null | undefined)?.[key], root)
 }
 
-const longestShown = 200
+const maxQuotedLength = 200
 
-export function cut(text: string): string {
-  return text.length > longestShown ? `${text.slice(0, longestShown)}…` : text
+export function truncate(text: string): string {
+  return text.length > maxQuotedLength ? `${text.slice(0, maxQuotedLength)}…` : text
 }
 
-/** Each is held against each other. */
-const mostLookedAt = 500
+/** Limits the cost of deduplication, which is quadratic. */
+const maxIssues = 500
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === undefined || value === null) return 'nothing'
   if (typeof value === 'number') return String(value)
-  // JSON has no word for numbers that are not finite.
+  // JSON.stringify would print non-finite numbers as null.
   const text = JSON.stringify(value, (_key, each: unknown) =>
     typeof each === 'number' && !Number.isFinite(each) ? String(each) : each,
   )
-  return cut(text)
+  return truncate(text)
 }
 
 /** Peels defaults, optionals and transforms off a schema. */
@@ -101,7 +119,7 @@ function keysAt(schema: z.core.$ZodType, path: readonly PropertyKey[], value: un
   return child === undefined ? [] : keysAt(child, rest, (value as Record<PropertyKey, unknown> | null)?.[key])
 }
 
-const kindWords: Readonly<Record<string, string>> = {
+const typeNames: Readonly<Record<string, string>> = {
   object: 'a mapping',
   array: 'a list',
   record: 'a mapping',
@@ -111,14 +129,14 @@ const kindWords: Readonly<Record<string, string>> = {
 }
 
 function expectedOf(issue: z.core.$ZodIssue): string {
-  // The schema's own words are better than any made here.
+  // Prefer a custom message from the schema.
   if (issue.message.startsWith('expected')) return issue.message
-  // Of a key it is the key's own schema that says what is wrong.
+  // For an invalid key, the nested issue has the specific message.
   const [ofKey] = issue.code === 'invalid_key' ? issue.issues : []
   if (ofKey !== undefined) return expectedOf(ofKey)
   if (issue.code === 'invalid_value') return `expected one of ${issue.values.map(String).join(', ')}`
   if (issue.code === 'invalid_type') {
-    return `expected ${kindWords[issue.expected] ?? `a ${issue.expected}`}`
+    return `expected ${typeNames[issue.expected] ?? `a ${issue.expected}`}`
   }
   if (issue.code === 'too_small')
     return `expected at least ${String(issue.minimum)}${issue.origin !== 'array' ? '' : issue.minimum === 1 ? ' entry' : ' entries'}`
@@ -126,19 +144,19 @@ function expectedOf(issue: z.core.$ZodIssue): string {
   return 'expected another value'
 }
 
-function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIssue): readonly Problem[] {
+function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIssue): readonly SchemaProblem[] {
   const path = issue.path.map((key) => (typeof key === 'symbol' ? String(key) : key))
   if (issue.code === 'unrecognized_keys') {
     const known = keysAt(schema, issue.path, root)
     return issue.keys.map((key) => ({
       path: [...path, key],
-      expected: known.length === 0 ? 'expected no such key' : `expected a key of ${known.join(', ')}`,
-      found: `the key ${JSON.stringify(key)}`,
+      expected: known.length === 0 ? 'expected no such key' : `expected one of the keys ${known.join(', ')}`,
+      found: `the key ${JSON.stringify(key)}${didYouMean(key, known)}`,
       atKey: true,
     }))
   }
   if (issue.code === 'invalid_union') {
-    // The branch that got furthest knows best what is wrong.
+    // The branch that failed deepest is probably the one that the user intended.
     const branches = issue.errors.toSorted((left, right) => depth(right) - depth(left))
     const best = branches[0] ?? []
     if (depth(best) > 0)
@@ -146,29 +164,33 @@ function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIss
     const options = issue.errors
       .flat()
       .flatMap((each) => (each.code === 'invalid_value' ? each.values.map(String) : []))
-    const isSaid = issue.message.startsWith('expected')
+    const hasCustomMessage = issue.message.startsWith('expected')
     const expected =
-      options.length > 0 && !isSaid ? `expected one of ${[...new Set(options)].join(', ')}` : expectedOf(issue)
-    return [{ path, expected, found: shown(valueAt(root, issue.path)) }]
+      options.length > 0 && !hasCustomMessage
+        ? `expected one of ${[...new Set(options)].join(', ')}`
+        : expectedOf(issue)
+    const actual = valueAt(root, issue.path)
+    const hint = issue.discriminator === 'kind' && typeof actual === 'string' ? didYouMean(actual, faultKinds) : ''
+    return [{ path, expected, found: `${formatValue(actual)}${hint}` }]
   }
   if (issue.code === 'invalid_key')
     return [{ path, expected: expectedOf(issue), found: `the key ${JSON.stringify(path.at(-1))}`, atKey: true }]
   const value = valueAt(root, issue.path)
-  return [{ path, expected: expectedOf(issue), found: shown(value) }]
+  return [{ path, expected: expectedOf(issue), found: formatValue(value) }]
 }
 
 function depth(issues: readonly z.core.$ZodIssue[]): number {
   return Math.max(0, ...issues.map((issue) => issue.path.length + (issue.code === 'unrecognized_keys' ? 1 : 0)))
 }
 
-export function problemsOf(schema: z.core.$ZodType, root: unknown, error: z.core.$ZodError): readonly Problem[] {
-  const issues = error.issues.slice(0, mostLookedAt)
-  // What is wrong with a whole follows from what is wrong inside it, and would only say it twice.
+export function problemsOf(schema: z.core.$ZodType, root: unknown, error: z.core.$ZodError): readonly SchemaProblem[] {
+  const issues = error.issues.slice(0, maxIssues)
+  // Omit a failed refinement that merely follows from another error in the same value.
   const follows = (issue: z.core.$ZodIssue, at: number): boolean =>
     issue.code === 'custom' &&
     issues.some((other, otherAt) => {
       const isWithin = issue.path.every((key, index) => other.path[index] === key)
-      // Of two that say something of the same value, the first is told.
+      // Of two failed refinements on the same value, keep the first.
       return isWithin && (other.path.length > issue.path.length || other.code !== 'custom' || otherAt < at)
     })
   return issues.filter((issue, at) => !follows(issue, at)).flatMap((issue) => fromIssue(schema, root, issue))

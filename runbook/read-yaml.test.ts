@@ -1,5 +1,4 @@
-// Files that are meant to break their reader: each is told in few lines, without a stack trace, and costs little more than a
-// harmless file of the greatest length.
+// Hostile input must produce a short error without a stack trace, at about the CPU cost of a large ordinary file.
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -7,7 +6,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { printable } from '#protocol/names.ts'
+import { toPrintable } from '#protocol/names.ts'
 import { createDrillFolder, drillName } from '#measure/record/drill-folder.ts'
 import { readText } from './read-yaml.ts'
 import { loadRunbook, parseRunbook, RunbookInvalid } from './validate.ts'
@@ -29,18 +28,15 @@ const bomb = times(
 const hostile: readonly (readonly [string, string])[] = [
   ['8,000 aliases', `x: &x 1\ny: [${times(8000, () => '*x, ')}]\n`],
   ['8,000 anchors and aliases', times(4000, (index) => `a${index}: &a${index} 1\nb${index}: *a${index}\n`)],
-  ['100 kB of beginnings of parameters', good.replace('A drill', `'${'${'.repeat(50_000)}'`)],
+  ['100 kB of unclosed parameter references', good.replace('A drill', `'${'${'.repeat(50_000)}'`)],
   ['100 kB of parameters', good.replace('A drill', `'${'${x}'.repeat(25_000)}'`)],
-  ['a bomb of aliases', `${good}x:\n${bomb}`],
-  [
-    'a bomb of aliases as the values of a parameter',
-    `${good}x:\n${bomb}parameters:\n  a: { default: 1, one-of: *x29 }\n`,
-  ],
-  ['20,000 steps that are none', `${good}${times(20_000, () => '  - {}\n')}`],
+  ['an alias bomb', `${good}x:\n${bomb}`],
+  ['an alias bomb as the values of a parameter', `${good}x:\n${bomb}parameters:\n  a: { default: 1, one-of: *x29 }\n`],
+  ['20,000 empty steps', `${good}${times(20_000, () => '  - {}\n')}`],
   ['20,000 parameters in a list', `${good.replace('hold: 1s', 'hold: 1s\nx:')}${times(15_000, () => "  - '${a}'\n")}`],
   ['24,000 keys', times(24_000, (index) => `k${index}: 1\n`)],
-  ['3,000 lists inside each other', `x: ${'['.repeat(3000)}${']'.repeat(3000)}\n`],
-  ['100,000 lists inside each other', '['.repeat(100_000)],
+  ['3,000 nested lists', `x: ${'['.repeat(3000)}${']'.repeat(3000)}\n`],
+  ['100,000 nested lists', '['.repeat(100_000)],
   [
     'a link with 100,000 ends',
     good.replace(
@@ -53,7 +49,7 @@ const hostile: readonly (readonly [string, string])[] = [
   ['a title of 90 MB', good.replace('A drill', 'x'.repeat(90_000_000))],
 ]
 
-/** Processor time of reading a text that is refused, in ms. */
+/** The CPU time needed to reject the text, in ms. */
 function costOf(text: string, judge: (error: RunbookInvalid) => void): number {
   const began = process.cpuUsage()
   assert.throws(
@@ -69,20 +65,20 @@ function costOf(text: string, judge: (error: RunbookInvalid) => void): number {
 }
 
 const harmless = `${good}${times(2900, (index) => `  - fault: { id: x${index}, kind: link-degrade, target: 'na -> eu', loss: 1, duration: 1s }\n`)}`
-/** Nothing hostile about it but its length. What it costs says how fast this machine is. */
+/** The baseline for this machine: the cost of a large but otherwise ordinary file. */
 const harmlessMs = costOf(harmless, () => undefined)
 
-for (const [what, text] of hostile)
-  void test(`${what} is told shortly`, () => {
+for (const [label, text] of hostile)
+  void test(`rejects ${label} quickly, with a short message`, () => {
     const ms = costOf(text, (error) => {
-      assert.ok(error.message.length < 60_000, `${error.message.length} letters`)
+      assert.ok(error.message.length < 60_000, `${error.message.length} characters`)
       for (const line of error.problems) assert.ok(!line.includes('\n') && line.length < 1500, line.slice(0, 300))
     })
-    // All cost less than a harmless file. Two planted mistakes that grow with the square of a length cost 6 and 46 times as much.
-    assert.ok(ms < 4 * harmlessMs, `${ms} ms of a processor, and ${harmlessMs} ms for a harmless file`)
+    // All cases cost less than the baseline. Two deliberately introduced quadratic bugs cost 6 and 46 times as much.
+    assert.ok(ms < 4 * harmlessMs, `${ms} ms of CPU time, and ${harmlessMs} ms for a harmless file`)
   })
 
-void test('a setting that goes on and on is refused, and told shortly', () => {
+void test('rejects an oversized --set with a short message', () => {
   for (const set of [`load${'.a'.repeat(50_000)}=1`, `load.${'a'.repeat(9000)}=1`, `title=${'['.repeat(9000)}`])
     assert.throws(
       () => parseRunbook('book.yaml', good, { set: [set], canApprove: true }),
@@ -90,24 +86,24 @@ void test('a setting that goes on and on is refused, and told shortly', () => {
     )
 })
 
-void test('a key that is no text is told at its line', () => {
+void test('reports a non-string key at its line', () => {
   assert.throws(
     () => parseRunbook('book.yaml', `${good}1: x\n`, { set: [], canApprove: true }),
     /^RunbookInvalid: book\.yaml:6:1: /,
   )
 })
 
-void test('a key that stands twice is told where it stands again', () => {
+void test('reports a duplicate key at its second occurrence', () => {
   const twice = good.replace('load:', 'title: x\nload:')
   assert.throws(() => parseRunbook('book.yaml', twice, { set: [], canApprove: true }), {
-    message: 'book.yaml:2:1: expected each key once, found "title" again',
+    message: 'book.yaml:2:1: duplicate key "title"',
   })
 })
 
-void test('a file without an end, or of many pages, is read no further than a runbook is long', async () => {
+void test('stops reading an endless file at the size limit', async () => {
   for (const file of ['/dev/zero', '/dev/urandom'])
     await assert.rejects(loadRunbook(file, { set: [], canApprove: true }), {
-      message: `${file}: expected a runbook of at most 256 KiB, found more`,
+      message: `${file}: the file is too large; the limit for a runbook is 256 KiB`,
     })
 })
 
@@ -131,18 +127,18 @@ for (const name of fileNames)
       const file = join(folder, `${name}.yaml`)
       await writeFile(file, good)
       const loaded = await loadRunbook(file, { set: [], canApprove: true })
-      assert.equal(printable(loaded.name + loaded.file), loaded.name + loaded.file)
+      assert.equal(toPrintable(loaded.name + loaded.file), loaded.name + loaded.file)
       if (!name.includes('\u001b')) assert.equal(loaded.name, name)
       const drills = join(folder, 'drills')
-      const made = await createDrillFolder(drills, drillName(loaded.name, new Date(0)))
-      await made.close()
-      assert.match(made.path, /\/drills\/1970-01-01T00-00-00Z-[A-Za-z0-9._-]{1,40}$/)
+      const drillFolder = await createDrillFolder(drills, drillName(loaded.name, new Date(0)))
+      await drillFolder.close()
+      assert.match(drillFolder.path, /\/drills\/1970-01-01T00-00-00Z-[A-Za-z0-9._-]{1,40}$/)
     } finally {
       await rm(folder, { recursive: true })
     }
   })
 
-void test('a pipe is read as its writer writes, and one without a writer is refused', async () => {
+void test('reads from a slow pipe, and rejects a pipe without a writer', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-pipe-'))
   try {
     const pipe = join(folder, 'pipe.yaml')

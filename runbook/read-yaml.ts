@@ -1,4 +1,4 @@
-// A runbook's text and its YAML, read so that nothing that a file may hold fills the memory, takes long, or ends in a stack trace.
+// Reads untrusted YAML with limits on memory and time, and reports every failure as a validation error.
 import { constants } from 'node:fs'
 import { open, type FileHandle } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -19,39 +19,38 @@ import {
   type YAMLParseError,
   type YAMLWarning,
 } from 'yaml'
-import { printable } from '#protocol/names.ts'
+import { toPrintable } from '#protocol/names.ts'
 import { RunbookInvalid } from './problems.ts'
 
-const tooDeep = 'expected YAML of some levels, found it nested too deeply to be read'
-/** Far more than any runbook, and little enough to be read at once. */
-const longestText = 256 * 1024
-const silentPipeMs = 10_000
-const writerComesMs = 1000
-const pipeLookMs = 20
+const tooDeep = 'the YAML is nested too deeply'
+const maxFileBytes = 256 * 1024
+const readTimeoutMs = 10_000
+const writerTimeoutMs = 1000
+const pipePollMs = 20
 
-/** What a file is to be, and what it may have. */
+/** A type of YAML file: its name in error messages ("a runbook") and its parsing limits. */
 export interface YamlKind {
-  readonly what: string
-  readonly mostAliases: number
-  /** Tags that nobody here understands are let pass. */
-  readonly hasOwnTags: boolean
+  readonly label: string
+  readonly maxAliases: number
+  /** Whether unknown YAML tags are accepted. */
+  readonly allowsCustomTags: boolean
 }
-/** As many aliases as the YAML reader itself allows. */
-const runbookKind: YamlKind = { what: 'a runbook', mostAliases: 100, hasOwnTags: false }
-/** Mappings and lists inside each other, their entries counted as well. */
-const deepest = 100
+/** The alias limit is the YAML library's default. */
+const runbookKind: YamlKind = { label: 'a runbook', maxAliases: 100, allowsCustomTags: false }
+/** Maximum syntax tree depth. Each nested mapping counts twice: once for the mapping and once for its entry. */
+const maxDepth = 100
 
-/** @throws RunbookInvalid for what can't be read, or is no runbook by its size */
-export async function readText(file: string, { what } = runbookKind): Promise<string> {
-  const shown = printable(file)
+/** @throws RunbookInvalid if the file is unreadable or too large */
+export async function readText(file: string, { label } = runbookKind): Promise<string> {
+  const shown = toPrintable(file)
   try {
-    // A pipe that nobody writes to would be waited for without end.
+    // Without O_NONBLOCK, opening a pipe that has no writer would block forever.
     await using handle = await open(file, constants.O_RDONLY | constants.O_NONBLOCK)
     const isPipe = (await handle.stat()).isFIFO()
     const chunks: Buffer[] = []
     let length = 0
-    // By pieces, since a pipe or a device has no size that it says before.
-    while (length <= longestText) {
+    // Read in chunks, because pipes and devices do not report a size.
+    while (length <= maxFileBytes) {
       const chunk = await readSome(handle, isPipe && length === 0)
       if (chunk.length === 0) return Buffer.concat(chunks).toString('utf8')
       chunks.push(chunk)
@@ -60,47 +59,49 @@ export async function readText(file: string, { what } = runbookKind): Promise<st
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     const found: Readonly<Record<string, string>> = {
-      EISDIR: 'a folder',
-      EACCES: 'one that may not be read',
-      EAGAIN: `a pipe or a terminal that said nothing for ${silentPipeMs / 1000} s`,
+      EISDIR: 'it is a folder',
+      EACCES: 'permission denied',
+      EAGAIN: `no input arrived within ${readTimeoutMs / 1000} s`,
     }
-    throw new RunbookInvalid([`${shown}: expected a readable YAML file, found ${found[code ?? ''] ?? message}`])
+    throw new RunbookInvalid([`${shown}: cannot read the file: ${found[code ?? ''] ?? message}`])
   }
-  throw new RunbookInvalid([tooLong(shown, what)])
+  throw new RunbookInvalid([tooLong(shown, label)])
 }
 
 /**
- * @param awaitsWriter a pipe whose writer may be about to open it: until then it looks as if it were at its end
- * @throws Error EAGAIN of a pipe or a terminal that said nothing for so long
+ * @param awaitsWriter retry briefly at end of file, which a pipe reports until its writer has opened it
+ * @throws Error with the code EAGAIN if a pipe or terminal provides no input in time
  */
 async function readSome(handle: FileHandle, awaitsWriter: boolean): Promise<Buffer> {
-  const begunMs = performance.now()
+  const startedMs = performance.now()
   for (;;) {
-    const spentMs = performance.now() - begunMs
+    const spentMs = performance.now() - startedMs
     try {
       const { bytesRead, buffer } = await handle.read(Buffer.alloc(65_536), 0, 65_536, null)
-      if (bytesRead > 0 || !awaitsWriter || spentMs > writerComesMs) return buffer.subarray(0, bytesRead)
+      if (bytesRead > 0 || !awaitsWriter || spentMs > writerTimeoutMs) return buffer.subarray(0, bytesRead)
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || spentMs > silentPipeMs) throw error
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || spentMs > readTimeoutMs) throw error
     }
-    await sleep(pipeLookMs)
+    await sleep(pipePollMs)
   }
 }
 
-function tooLong(file: string, what: string): string {
-  return `${file}: expected ${what} of at most ${longestText / 1024} KiB, found more`
+function tooLong(file: string, label: string): string {
+  return `${file}: the file is too large; the limit for ${label} is ${maxFileBytes / 1024} KiB`
 }
 
-/** @throws RunbookInvalid for aliases of aliases of aliases, which would fill all memory */
-export function toPlain(document: Document, file: string, { what, mostAliases } = runbookKind): unknown {
+/** @throws RunbookInvalid if nested aliases expand excessively (the "billion laughs" attack) */
+export function toPlain(document: Document, file: string, { label, maxAliases } = runbookKind): unknown {
   try {
-    return document.toJS({ maxAliasCount: mostAliases })
+    return document.toJS({ maxAliasCount: maxAliases })
   } catch (error) {
-    throw new RunbookInvalid([`${file}:1:1: expected ${what} of some pages, found: ${(error as Error).message}`])
+    throw new RunbookInvalid([
+      `${file}:1:1: the aliases expand to too much data for ${label}: ${(error as Error).message}`,
+    ])
   }
 }
 
-/** What a text editor would not show, and no YAML may hold: control characters, and what stands for bytes that are no UTF-8. */
+/** The index of the first control character or invalid UTF-8 sequence; -1 if there is none. */
 function unreadableAt(text: string): number {
   return text.split('').findIndex((each) => {
     const code = each.charCodeAt(0)
@@ -109,8 +110,8 @@ function unreadableAt(text: string): number {
 }
 
 /**
- * Where the mistake was made, which its reader meets later or remembers earlier: what is opened and never closed is told at the end,
- * what stands too far right at the value that it was taken for a part of.
+ * Finds the offset of the likely mistake. The parser reports an unclosed bracket or quote at the end of the value, and
+ * an over-indented line at the preceding value.
  */
 function causeOf({ message, pos: [at] }: YAMLParseError | YAMLWarning, document: Document, text: string): number {
   if (/^Flow (map|sequence)|^Missing closing/.test(message)) {
@@ -131,66 +132,63 @@ function causeOf({ message, pos: [at] }: YAMLParseError | YAMLWarning, document:
     const isValue = text.slice(text.lastIndexOf('\n', at) + 1, at).includes(': ')
     if (isValue && colonAt > at && lineAt > at) return lineAt + text.slice(lineAt).search(/\S/)
   }
-  // A comment is never the mistake: what follows it is.
+  // Skip comments, which cannot be the cause.
   return at + (/^(?:[ \t]*#.*\n)+[ \t]*/.exec(text.slice(at))?.[0].length ?? 0)
 }
 
 type Refuse = (offset: number, message: string) => never
 
-/** @throws RunbookInvalid for what is no YAML, or YAML that nothing of its kind needs */
+/** @throws RunbookInvalid if the text is not valid YAML or exceeds the limits of `kind` */
 export function readYaml(file: string, text: string, lineCounter: LineCounter, kind = runbookKind): Document {
   const refuse: Refuse = (offset, message) => {
     const { line, col } = lineCounter.linePos(offset)
     throw new RunbookInvalid([`${file}:${Math.max(line, 1)}:${Math.max(col, 1)}: ${message}`])
   }
-  if (text.length > longestText) throw new RunbookInvalid([tooLong(file, kind.what)])
+  if (text.length > maxFileBytes) throw new RunbookInvalid([tooLong(file, kind.label)])
   const junkAt = unreadableAt(text)
   if (junkAt >= 0) {
     const before = text.slice(0, junkAt).split('\n')
     const code = text.charCodeAt(junkAt)
-    const found = code === 0xfffd ? 'bytes that are none' : `the character 0x${code.toString(16).padStart(2, '0')}`
+    const found = code === 0xfffd ? 'invalid bytes' : `the character 0x${code.toString(16).padStart(2, '0')}`
     throw new RunbookInvalid([
       `${file}:${before.length}:${(before.at(-1)?.length ?? 0) + 1}: expected text in UTF-8, found ${found}`,
     ])
   }
   let document: Document
   try {
-    // Its own look for keys that stand twice compares each with each.
+    // The library's duplicate key check is quadratic, so `refuseKeys` replaces it.
     document = parseDocument(text, { lineCounter, prettyErrors: false, uniqueKeys: false })
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     return refuse(0, tooDeep)
   }
-  // What comes after the first error mostly follows from it. A warning is a tag that nobody here understands.
-  const wrong = [...document.errors, ...(kind.hasOwnTags ? [] : document.warnings)]
+  // Report only the first error, which usually causes the others. Warnings indicate unknown tags.
+  const wrong = [...document.errors, ...(kind.allowsCustomTags ? [] : document.warnings)]
   const [broken] = wrong.toSorted((left, right) => left.pos[0] - right.pos[0])
   if (broken !== undefined && text.startsWith('${', broken.pos[0] - 1))
-    return refuse(broken.pos[0] - 1, 'expected quotes around text with ${...} between { and }, found none')
+    return refuse(broken.pos[0] - 1, 'a value that contains ${...} must be quoted inside { }')
   if (broken?.code === 'MULTIPLE_DOCS')
-    return refuse(
-      broken.pos[0],
-      `expected ${kind.what} alone in a file, found a second document after "---": give it a file of its own`,
-    )
-  // The library takes its own want of a stack for a mistake in the text.
+    return refuse(broken.pos[0], 'the file contains a second YAML document after "---"; move it to a separate file')
+  // The library reports a stack overflow as a parse error.
   if (broken !== undefined && /stack/i.test(broken.message)) return refuse(broken.pos[0], tooDeep)
   if (broken !== undefined)
-    return refuse(causeOf(broken, document, text), `expected YAML, found: ${broken.message.split('\n')[0]}`)
-  refuseUnneeded(document, refuse, kind)
-  // Aliases of aliases are found here, before anybody looks at a part of them.
+    return refuse(causeOf(broken, document, text), `invalid YAML: ${broken.message.split('\n')[0]}`)
+  checkStructure(document, refuse, kind)
+  // Detect excessive alias expansion before any caller converts part of the document.
   toPlain(document, file, kind)
   return document
 }
 
 /**
- * A value that stands behind an option, as a runbook would have it.
- * @throws YAMLParseError for what is no YAML; a warning would be printed by the library itself, and is ignored
+ * Parses the value of a command-line option as YAML, suppressing the library's warnings.
+ * @throws YAMLParseError
  */
 export function parseValue(text: string): unknown {
   return parse(text, { logLevel: 'error' })
 }
 
-/** What is no YAML is text: a bound such as `>= 99%` means itself. So does nothing, as a variable that is not set leaves it: it is no `null`. */
-export function valueOf(text: string): unknown {
+/** Parses a value as YAML, but keeps invalid YAML (`>= 99%`) and blank input (an unset shell variable) as text. */
+export function parseValueOrText(text: string): unknown {
   if (text.trim() === '') return text
   try {
     return parseValue(text)
@@ -199,16 +197,15 @@ export function valueOf(text: string): unknown {
   }
 }
 
-/** One walk, since each `resolve` of the library is one. */
-function refuseUnneeded(document: Document, refuse: Refuse, { mostAliases }: YamlKind): void {
+/** Checks depth, aliases and keys in one pass. The library's `resolve` would traverse the document for each alias. */
+function checkStructure(document: Document, refuse: Refuse, { maxAliases }: YamlKind): void {
   const anchors = new Map<string, Node>()
   let aliases = 0
   visit(document, (_key, node, ancestors) => {
-    if (ancestors.length > deepest)
-      refuse(startOf(node), `expected at most ${deepest / 2} values inside each other, found more`)
+    if (ancestors.length > maxDepth) refuse(startOf(node), `the YAML is nested more than ${maxDepth / 2} levels deep`)
     if (isAlias(node)) {
       aliases += 1
-      if (aliases > mostAliases) refuse(startOf(node), `expected at most ${mostAliases} aliases, found more`)
+      if (aliases > maxAliases) refuse(startOf(node), `the file has more than ${maxAliases} aliases`)
       refuseAlias(node, anchors.get(node.source), ancestors, refuse)
     } else if (isNode(node) && node.anchor !== undefined) anchors.set(node.anchor, node)
     if (isMap(node)) refuseKeys(node, refuse)
@@ -220,8 +217,8 @@ function startOf(node: unknown): number {
 }
 
 function refuseAlias(alias: Alias, anchored: Node | undefined, ancestors: readonly unknown[], refuse: Refuse): void {
-  if (anchored === undefined) refuse(startOf(alias), `expected an anchor before its alias, found *${alias.source}`)
-  if (ancestors.includes(anchored)) refuse(startOf(alias), `expected no value inside itself, found *${alias.source}`)
+  if (anchored === undefined) refuse(startOf(alias), `the alias *${alias.source} has no preceding anchor`)
+  if (ancestors.includes(anchored)) refuse(startOf(alias), `the alias *${alias.source} is circular`)
 }
 
 function refuseKeys(map: YAMLMap, refuse: Refuse): void {
@@ -229,9 +226,9 @@ function refuseKeys(map: YAMLMap, refuse: Refuse): void {
   for (const { key } of map.items) {
     if (!isScalar(key) && !isAlias(key)) refuse(startOf(key), 'expected text as a key, found a list or a mapping')
     if (!isScalar(key)) continue
-    // Schemas drop it without a word.
-    if (key.value === '__proto__') refuse(startOf(key), 'expected another key than __proto__')
-    if (seen.has(key.value)) refuse(startOf(key), `expected each key once, found ${JSON.stringify(key.value)} again`)
+    // zod would silently drop this key.
+    if (key.value === '__proto__') refuse(startOf(key), 'the key __proto__ is not allowed')
+    if (seen.has(key.value)) refuse(startOf(key), `duplicate key ${JSON.stringify(key.value)}`)
     seen.add(key.value)
   }
 }

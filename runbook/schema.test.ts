@@ -1,4 +1,4 @@
-// The published JSON Schema: it is current, every key is described, good runbooks are valid by it, and bad ones are not.
+// The published JSON Schema must be up to date, describe every key, and agree with the validator.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -25,7 +25,7 @@ interface Branch {
   }
 }
 
-/** With a parameter wherever one may stand that is not text anyhow. */
+/** Uses a parameter for every type of constrained value. */
 const parametrised = `title: \${name}
 parameters:
   name: A drill
@@ -58,7 +58,7 @@ rollback:
   - heal: outage
 `
 
-void test('it is current', async () => {
+void test('runbook.schema.json is up to date', async () => {
   assert.equal(
     await readFile(join(folder, 'runbook.schema.json'), 'utf8'),
     runbookSchema(),
@@ -66,7 +66,7 @@ void test('it is current', async () => {
   )
 })
 
-void test('an editor shows for each kind what it does, and where, with examples that are right', () => {
+void test('every fault kind has a description and valid example targets', () => {
   const { fault } = schema['definitions'] as Record<string, { readonly oneOf: readonly Branch[] }>
   const branches = fault?.oneOf.map(({ properties }) => properties) ?? []
   assert.equal(new Set(branches.map(({ kind }) => kind.description)).size, faultKinds.length)
@@ -77,7 +77,7 @@ void test('an editor shows for each kind what it does, and where, with examples 
   }
 })
 
-void test('shipped runbooks, and one with parameters everywhere, are valid by it, and name it', async () => {
+void test('built-in runbooks reference and match the schema, which also accepts parameters', async () => {
   for (const name of await shippedRunbooks()) {
     const text = await readFile(join(folder, `${name}.yaml`), 'utf8')
     assert.match(text, /^# yaml-language-server: \$schema=\.\/runbook\.schema\.json\n/, name)
@@ -96,10 +96,10 @@ for (const [from, to] of [
   ['hold: ${time}', 'hold: 5'],
   ['- heal: outage', '- approve: Really?'],
 ] as const)
-  void test(`an editor marks ${to}`, () => {
-    const spoilt = parametrised.replace(from, () => to)
-    assert.notEqual(spoilt, parametrised)
-    assert.ok(!check(parse(spoilt)))
+  void test(`the schema rejects ${to}`, () => {
+    const mutated = parametrised.replace(from, () => to)
+    assert.notEqual(mutated, parametrised)
+    assert.ok(!check(parse(mutated)))
   })
 
 function undescribed(value: unknown, path: string): readonly string[] {
@@ -115,6 +115,6 @@ function undescribed(value: unknown, path: string): readonly string[] {
   ])
 }
 
-void test('every key says what it is for', () => {
+void test('every key has a description', () => {
   assert.deepEqual(undescribed(schema, ''), [])
 })

@@ -1,10 +1,10 @@
-// The runbook's JSON Schema, for editors: made of the schema that runbooks are checked by.
+// Generates the runbook JSON Schema for editors from the zod schema.
 import { z } from 'zod'
 import { faultExamples } from '#chaos/fault-examples.ts'
 import type { FaultKind } from '#protocol/faults.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { runbook } from '#protocol/runbook.ts'
-import { describeFaults } from './fault-words.ts'
+import { describeFaults } from './fault-descriptions.ts'
 
 type Json = { readonly [key: string]: unknown }
 
@@ -12,23 +12,25 @@ function isJson(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** What may stand where a number, a word of some, or text of some form is expected: `${name}`, alone or inside. */
+/** Any constrained scalar may instead be a string that contains `${name}`. */
 const parameterReference = { type: 'string', pattern: '\\$\\{[a-z][a-z0-9-]*\\}' }
 
-function takesParameter({ type, enum: words, pattern }: Json): boolean {
-  return Array.isArray(words) || typeof pattern === 'string' || ['number', 'integer', 'boolean'].includes(String(type))
+function takesParameter({ type, enum: enumValues, pattern }: Json): boolean {
+  return (
+    Array.isArray(enumValues) || typeof pattern === 'string' || ['number', 'integer', 'boolean'].includes(String(type))
+  )
 }
 
 function allowParameters(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(allowParameters)
   if (!isJson(value)) return value
-  // A kind tells which keys there are: it is written out.
+  // Constants such as `kind` select a branch of the schema, so they must be literal.
   if (takesParameter(value) && value['const'] === undefined) {
     const { description, examples, default: fallback, ...rest } = value
     return {
       ...(description === undefined ? {} : { description }),
       ...(examples === undefined ? {} : { examples }),
-      // What zod calls the default is what text has become.
+      // Omit a default that zod gives in parsed form, such as milliseconds for a duration.
       ...(fallback === undefined || typeof fallback !== rest['type'] ? {} : { default: fallback }),
       anyOf: [rest, { $ref: '#/definitions/parameter' }],
     }
@@ -38,49 +40,43 @@ function allowParameters(value: unknown): unknown {
   )
 }
 
-/** Each kind by what it does, and its target by what may stand there, with examples: what an editor shows while one is chosen. */
+/** Adds each fault kind's summary and example targets, for completion in editors. */
 function describeKinds(definitions: Json): Json {
   const { fault } = definitions
   if (!isJson(fault) || !Array.isArray(fault['oneOf'])) throw new TypeError('the schema defines no fault')
   const kinds = describeFaults(standardLayout)
   const oneOf = fault['oneOf'].map((branch: unknown) => {
     const properties = isJson(branch) && isJson(branch['properties']) ? branch['properties'] : {}
-    const { kind: allNames, target } = properties
-    const kind = isJson(allNames) ? presentName(allNames) : undefined
-    const words = kinds.find((each) => each.kind === kind?.['const'])
-    if (words === undefined || kind === undefined || !isJson(target))
-      throw new TypeError('the schema defines no kind of fault')
+    const { kind, target } = properties
+    const help = kinds.find((each) => isJson(kind) && each.kind === kind['const'])
+    if (help === undefined || !isJson(kind) || !isJson(target))
+      throw new TypeError('a fault schema has no valid kind or target')
     const described = {
-      kind: { description: words.summary, ...kind },
-      target: { description: words.target, examples: targetExamples(words.kind), ...target },
+      kind: { description: help.summary, ...kind },
+      target: { examples: targetExamples(help.kind), ...target },
     }
     return { ...(isJson(branch) ? branch : {}), properties: { ...properties, ...described } }
   })
   return { ...definitions, fault: { ...fault, oneOf } }
 }
 
-/** Editors offer the name that a kind has now; what it was called before is taken all the same. */
-function presentName({ enum: names, ...rest }: Json): Json {
-  return Array.isArray(names) ? { ...rest, const: names[0] as unknown } : rest
-}
-
 function targetExamples(kind: FaultKind): readonly string[] {
   return [...new Set(faultExamples[kind].map(({ target }) => String(target)))]
 }
 
-/** Parameters are declared without parameters. */
+/** Keys and parameter declarations cannot reference parameters. */
 function isDeclaration(key: string, value: unknown): boolean {
   return key === 'propertyNames' || (key === 'parameters' && isJson(value) && 'propertyNames' in value)
 }
 
-/** As it is kept in runbooks/runbook.schema.json. Draft 7 is what every editor knows. */
+/** The content of runbooks/runbook.schema.json. Uses draft 7, which has the widest editor support. */
 export function runbookSchema(): string {
   const { definitions: plain, ...bare } = z.toJSONSchema(runbook, { io: 'input', target: 'draft-7' })
-  const made = allowParameters({ ...bare, definitions: describeKinds(isJson(plain) ? plain : {}) })
-  const { $schema, definitions, ...rest } = isJson(made) ? made : {}
+  const generated = allowParameters({ ...bare, definitions: describeKinds(isJson(plain) ? plain : {}) })
+  const { $schema, definitions, ...rest } = isJson(generated) ? generated : {}
   const schema = {
     $schema,
-    title: 'A runbook of firedrill',
+    title: 'firedrill runbook',
     ...rest,
     definitions: { parameter: parameterReference, ...(isJson(definitions) ? definitions : {}) },
   }

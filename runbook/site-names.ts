@@ -1,71 +1,72 @@
-// Which regions and client areas a runbook or a fault may name: the shapes take any well-formed name, and here it is held against a
-// layout.
+// Checks that the regions and client areas named in a runbook or fault exist, and that the topology is consistent.
 import { z } from 'zod'
-import { endsOf, readTarget, servicesNamed } from '#protocol/fault-target.ts'
+import { linkEndpointsOf, parseFaultTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import {
   areasOf,
-  entriesOf,
+  siteEntries,
   hasObjectStores,
   isArea,
   isRegion,
   isSite,
   type Layout,
-  namesOf,
+  siteKeys,
   regionAt,
   sitesOf,
   standardLayout,
 } from '#protocol/layout.ts'
-import { areaWords, regionWords } from '#protocol/sites.ts'
+import { patterns } from '#protocol/patterns/patterns.ts'
+import { areaNameRule, regionNameRule } from '#protocol/sites.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
-import { leastDiskBytes } from '#protocol/values.ts'
+import { minDiskBytes } from '#protocol/values.ts'
 import { linkProblems } from './link-problems.ts'
-import { pathText, type Path } from './method.ts'
-import { impliedBy, patternProblems } from './pattern-problems.ts'
+import { formatPath, type Path } from './method.ts'
+import { settingsImpliedByPattern, patternProblems } from './pattern-problems.ts'
 import { placementProblems } from './placement-problems.ts'
-import type { Problem } from './problems.ts'
+import type { Problem, SchemaProblem } from './problems.ts'
 
-type Told = Pick<Problem, 'expected' | 'found'>
+type Mismatch = Pick<SchemaProblem, 'expected' | 'found'>
 
 const oneOf = (names: readonly string[]): string => `one of ${names.join(', ')}`
 
-/** What a shape expects, with the names that there are. */
-export function withNames(layout: Layout, expected: string): string {
-  return expected.replace(regionWords, oneOf(layout.regions)).replace(areaWords, oneOf(areasOf(layout)))
+/** Replaces the generic naming rule in a schema error with the layout's actual region or area names. */
+export function insertSiteNames(layout: Layout, expected: string): string {
+  return expected.replace(regionNameRule, oneOf(layout.regions)).replace(areaNameRule, oneOf(areasOf(layout)))
 }
 
-/** Null: there is such a region. */
-export function unknownRegion(layout: Layout, name: string): Told | null {
+/** Returns null if the region exists. */
+export function unknownRegion(layout: Layout, name: string): Mismatch | null {
   return isRegion(layout, name) ? null : { expected: `expected ${oneOf(layout.regions)}`, found: JSON.stringify(name) }
 }
 
-function unknownArea(layout: Layout, name: string): Told | null {
+function unknownArea(layout: Layout, name: string): Mismatch | null {
   return isArea(layout, name) ? null : { expected: `expected ${oneOf(areasOf(layout))}`, found: JSON.stringify(name) }
 }
 
-/** What a target names that a world does not have; null: nothing. */
-export function unknownInTarget(layout: Layout, target: string): Told | null {
+/** Checks that the sites and services in a fault target exist. Returns null if they do. */
+export function findUnknownSiteInTarget(layout: Layout, target: string): Mismatch | null {
   const found = JSON.stringify(target)
-  const read = readTarget(target)
+  const read = parseFaultTarget(target)
   if ('region' in read)
     return isRegion(layout, read.region)
       ? null
-      : { expected: `expected "${read.form} X" with X ${oneOf(layout.regions)}`, found }
+      : { expected: `expected "${read.form} X" where X is ${oneOf(layout.regions)}`, found }
   if (read.form === 'services') return unknownService(layout, target)
-  const unknown = endsOf(read).find((site) => !isSite(layout, site))
+  const unknown = linkEndpointsOf(read).find((site) => !isSite(layout, site))
   if (unknown === undefined) return null
-  return { expected: `expected sites of ${sitesOf(layout).join(', ')}`, found: `${unknown} in ${found}` }
+  return { expected: `expected sites among ${sitesOf(layout).join(', ')}`, found: `${unknown} in ${found}` }
 }
 
-function unknownService(layout: Layout, target: string): Told | null {
+function unknownService(layout: Layout, target: string): Mismatch | null {
   try {
     servicesOf(layout, target)
     return null
   } catch (error) {
-    const [expected = '', found = ''] = (error as Error).message.split(', saw ')
-    const lacksStores = !hasObjectStores(layout) && servicesNamed(target).some(({ service }) => service === 'objects')
+    const [expected = '', found = ''] = (error as Error).message.split(', found ')
+    const lacksStores =
+      !hasObjectStores(layout) && servicesInTarget(target).some(({ service }) => service === 'objects')
     return {
-      expected: lacksStores ? 'expected a world with object stores: set topology.backups to true' : expected,
+      expected: lacksStores ? 'expected a world with object stores (set topology.backups to true)' : expected,
       found,
     }
   }
@@ -83,47 +84,48 @@ function textsIn(value: unknown, path: Path): readonly Text[] {
   return Object.entries(value).flatMap(([key, each]) => textsIn(each, [...path, key]))
 }
 
-function unknownAt(layout: Layout, { path, text }: Text): Told | null {
+function unknownAt(layout: Layout, { path, text }: Text): Mismatch | null {
   const [block, key] = path
   const place = path.slice(-2).join('.')
   if (block === 'topology' && (key === 'home' || (key === 'failover-region' && path.length > 2)))
     return unknownRegion(layout, text)
   if (block === 'load' && key === 'from') return unknownArea(layout, text)
   if (place === 'action.to') return unknownRegion(layout, text)
-  return place === 'fault.target' ? unknownInTarget(layout, text) : null
+  return place === 'fault.target' ? findUnknownSiteInTarget(layout, text) : null
 }
 
-/** Several data sets share the hosts of each region, and what cuts one off, or is told of one alone, would do harm to the others. */
+/** Checks the home regions of additional data sets, and rejects settings that work with only one data set. */
 function dataSetProblems(
-  topology: Pick<Topology, 'regions' | 'areas' | 'witness' | 'commit' | 'disk' | 'app' | 'more-data-sets'>,
+  topology: Pick<Topology, 'pattern' | 'regions' | 'areas' | 'witness' | 'commit' | 'disk' | 'app' | 'more-data-sets'>,
 ): readonly Problem[] {
-  const further = entriesOf(topology['more-data-sets'])
+  const further = siteEntries(topology['more-data-sets'])
   if (further.length === 0) return []
   const path = ['more-data-sets']
   const unknown = further.flatMap(([name, home]): Problem[] => {
     const problem = unknownRegion(topology, home)
     return problem === null ? [] : [{ path: [...path, name], ...problem }]
   })
-  const refused = (what: string, why: string, found: string): Problem => ({
-    path,
-    expected: `expected ${what} where there are several data sets: ${why}`,
-    found,
+  const cause = patterns[topology.pattern].usersHaveHomes === true ? `pattern ${topology.pattern}` : 'more-data-sets'
+  const refused = (key: string, remedy: string, why: string, value: string): Problem => ({
+    path: [key],
+    message: `${value} does not work with ${cause} because ${why}. Use ${remedy}.`,
   })
   return [
     ...unknown,
-    ...(topology.disk !== null && topology.disk < leastDiskBytes * (further.length + 1)
+    ...(topology.disk !== null && topology.disk < minDiskBytes * (further.length + 1)
       ? [
           refused(
-            `a disk of ${(leastDiskBytes / 2 ** 20) * (further.length + 1)}MiB at least`,
-            'they share it',
+            'disk',
+            `at least ${(minDiskBytes / 2 ** 20) * (further.length + 1)}MiB`,
+            'the data sets share the disk',
             `${topology.disk / 2 ** 20}MiB`,
           ),
         ]
       : []),
     ...(topology.commit === 'async'
-      ? [refused('commit: quorum', 'the fence of commit: async cuts a whole region off', 'commit: async')]
+      ? [refused('commit', 'quorum', 'async fences a whole region, including its other data sets', 'async')]
       : []),
-    ...(topology.app === null ? [] : [refused('no app of your own', 'it has one database', `app: ${topology.app}`)]),
+    ...(topology.app === null ? [] : [refused('app', 'the built-in app', 'it has only one database', topology.app)]),
   ]
 }
 
@@ -145,16 +147,16 @@ const checkedKeys = {
   stores: true,
 } as const
 
-/** What is wrong with how the values of a topology fit together; paths are from the topology on. */
+/** Checks a topology's settings against each other. Problem paths are relative to the topology. */
 function topologyProblems(
   topology: Pick<Topology, keyof typeof checkedKeys>,
-  statesAreas: boolean,
+  hasExplicitAreas: boolean,
 ): readonly Problem[] {
   const { regions, areas, witness, commit } = topology
-  const ofAreas = entriesOf(areas).flatMap(([area, nearest]): Problem[] => {
+  const areaProblems = siteEntries(areas).flatMap(([area, nearest]): Problem[] => {
     const path = ['areas', area]
     if (isRegion(topology, area))
-      return [{ path, expected: 'expected a name that no region has', found: JSON.stringify(area), atKey: true }]
+      return [{ path, message: `"${area}" is already the name of a region. Rename the area.`, atKey: true }]
     const unknown = unknownRegion(topology, nearest)
     return unknown === null ? [] : [{ path, ...unknown }]
   })
@@ -162,44 +164,55 @@ function topologyProblems(
     return [
       {
         path: ['attachments'],
-        expected: 'expected false beside an app of your own: only the order service has them',
-        found: 'true',
+        message:
+          'a custom topology.app does not support attachments. Set attachments to false, or use the built-in order service.',
       },
     ]
-  const ofPattern = patternProblems(topology)
-  const ofDataSets = ofPattern.length > 0 ? ofPattern : dataSetProblems(topology)
-  if (ofDataSets.length > 0) return ofDataSets
+  const patternErrors = patternProblems(topology)
+  const dataSetErrors = patternErrors.length > 0 ? patternErrors : dataSetProblems(topology)
+  if (dataSetErrors.length > 0) return dataSetErrors
   const isTaken = witness !== null && (isRegion(topology, witness) || isArea(topology, witness))
   if (isTaken)
-    return [{ path: ['witness'], expected: 'expected a name that no other site has', found: JSON.stringify(witness) }]
+    return [{ path: ['witness'], message: `"${witness}" is already the name of another site. Rename the witness.` }]
   if (witness !== null && regions.length % 2 === 1) {
-    const expected = 'expected an even number of regions beside a witness: it is there to make the votes odd'
-    return [{ path: ['witness'], expected, found: `${JSON.stringify(witness)} beside ${regions.length}` }]
+    return [
+      {
+        path: ['witness'],
+        message: `an odd number of regions (${regions.join(', ')}) has no ties for a witness to break. Remove the witness "${String(witness)}".`,
+      },
+    ]
   }
-  if (!statesAreas && ofAreas.length > 0) {
-    const expected = `expected "areas" beside them, each with a region that it is near: without it they are ${areasText(areas)}`
-    return [{ path: ['regions'], expected, found: regions.join(', ') }]
-  }
-  if (commit === 'async' || regions.length > 2 || (regions.length === 2 && witness !== null)) return ofAreas
-  const expected =
-    'expected three regions, or two and a witness, or commit: async: with fewer, losing one stops all writes'
-  return [...ofAreas, { path: ['regions'], expected, found: `${regions.length} with commit: quorum` }]
+  const problems = hasExplicitAreas ? [...areaProblems] : []
+  if (commit === 'quorum' && regions.length <= 2 && witness === null)
+    problems.push({
+      path: ['regions'],
+      message:
+        regions.length === 2
+          ? 'two regions with commit: quorum need a witness to keep a majority when one fails. Set topology.witness to a name such as w, add a third region, or use commit: async.'
+          : 'commit: quorum needs three regions, or two and a witness. For a single region, use commit: async.',
+    })
+  if (!hasExplicitAreas && areaProblems.length > 0)
+    problems.push({
+      path: ['regions'],
+      message: `the default client areas (${areasText(areas)}) refer to a region that is not in this list. Set topology.areas, for example to { na: ${regionAt(regions, 0)} }.`,
+    })
+  return problems
 }
 
 const areasText = (areas: Topology['areas']): string =>
-  entriesOf(areas)
+  siteEntries(areas)
     .map((pair) => pair.join(': '))
     .join(', ')
 
-/** One that is no name is told with the names that there are. */
+/** Tolerates an invalid `home`, so that its error message can list the valid regions. */
 const anyHome = topologyShape.shape.home.catch(regionAt(standardLayout.regions, 0))
-const stated = z.object({
+const partialRunbook = z.object({
   topology: topologyShape.pick(checkedKeys).extend({ home: anyHome }).strip().prefault({}),
 })
 
-/** What a runbook leaves out is of the world that it states: home is its first region, the load comes from all its areas, and a pattern brings its values. */
-export function withSites(root: unknown): unknown {
-  const parsed = stated.safeParse(root)
+/** Fills in the defaults that depend on the topology: `home`, `load.from` and the settings implied by the pattern. */
+export function applyTopologyDefaults(root: unknown): unknown {
+  const parsed = partialRunbook.safeParse(root)
   if (!parsed.success) return root
   const { regions, areas } = parsed.data.topology
   const { topology, load } = root as { readonly topology?: object; readonly load?: unknown }
@@ -207,37 +220,37 @@ export function withSites(root: unknown): unknown {
   const isBlock = typeof load === 'object' && load !== null && !Array.isArray(load)
   return {
     ...(root as object),
-    topology: { home: regions[0], ...impliedBy({ ...parsed.data.topology, home }), ...topology },
-    ...(isBlock ? { load: { from: namesOf(areas), ...load } } : {}),
+    topology: { home: regions[0], ...settingsImpliedByPattern({ ...parsed.data.topology, home }), ...topology },
+    ...(isBlock ? { load: { from: siteKeys(areas), ...load } } : {}),
   }
 }
 
 /**
- * With what is said of names by the world that the runbook itself states.
+ * Adds topology problems and unknown site names to a runbook's schema problems.
  * @param root the file as plain data
- * @param found what is wrong with its shape
+ * @param found the schema problems
  */
-export function withSiteProblems(root: unknown, found: readonly Problem[]): readonly Problem[] {
-  const parsed = stated.safeParse(root)
+export function withSiteProblems(root: unknown, found: readonly SchemaProblem[]): readonly Problem[] {
+  const parsed = partialRunbook.safeParse(root)
   if (!parsed.success) return found
   const { topology } = parsed.data
   const { topology: block } = root as { readonly topology?: object }
-  const ofSites = topologyProblems(topology, 'areas' in (block ?? {}))
-  const ofTopology = (ofSites.length > 0 ? ofSites : [...linkProblems(topology), ...placementProblems(topology)]).map(
-    (each) => ({
-      ...each,
-      path: ['topology', ...each.path],
-    }),
-  )
-  if (ofTopology.length > 0) return [...found, ...ofTopology]
-  // A misspelt key may be the one that brings what the steps name.
+  const siteProblems = topologyProblems(topology, 'areas' in (block ?? {}))
+  const topologyErrors = (
+    siteProblems.length > 0 ? siteProblems : [...linkProblems(topology), ...placementProblems(topology)]
+  ).map((each) => ({
+    ...each,
+    path: ['topology', ...each.path],
+  }))
+  if (topologyErrors.length > 0) return [...found, ...topologyErrors]
+  // A misspelled key may be the one that defines the sites, so errors about unknown sites would be misleading.
   const isMisspelt = ({ atKey, path }: Problem): boolean =>
     atKey === true && (path.length === 1 || path[0] === 'topology')
   if (found.some(isMisspelt)) return found
-  const told = new Set(found.map(({ path }) => pathText(path)))
+  const reported = new Set(found.map(({ path }) => formatPath(path)))
   const unknown = textsIn(root, []).flatMap((text): Problem[] => {
-    const problem = told.has(pathText(text.path)) ? null : unknownAt(topology, text)
+    const problem = reported.has(formatPath(text.path)) ? null : unknownAt(topology, text)
     return problem === null ? [] : [{ path: text.path, ...problem }]
   })
-  return [...found.map((each) => ({ ...each, expected: withNames(topology, each.expected) })), ...unknown]
+  return [...found.map((each) => ({ ...each, expected: insertSiteNames(topology, each.expected) })), ...unknown]
 }

@@ -1,47 +1,47 @@
-// How long steps take before any of them is taken: at least and at most; and what surely lies between two of them. Pure.
+// Computes lower and upper bounds on the duration of runbook steps without running them.
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
-import { branchesOf, type Leaf } from './method.ts'
+import { branchesOf, type LeafStep } from './method.ts'
 
-/** A drill waits for a fault to heal, for an order to be answered, and for the world afterwards, at most so long. */
-const longestHealMs = 60_000
-const longestOrderMs = 60_000
-const longestSteadyMs = 30_000
-const longestInjectMs = 15_000
-const longestAfterwardsMs = 90_000 + 30_000
+/** The drill's timeouts for healing, operator commands, the initial steady state, injection and final checks. */
+const maxHealMs = 60_000
+const maxCommandMs = 60_000
+const maxSteadyMs = 30_000
+const maxInjectMs = 15_000
+const maxFinalChecksMs = 90_000 + 30_000
 
-/** Whether service is steady is seen in operations of so long; those that are younger than `underWayMs` may not have ended. */
-export const steadyLook = { longMs: 3000, underWayMs: 1000 } as const
-/** From a fault or an order on. */
-export const steadyTakesMs = steadyLook.longMs + steadyLook.underWayMs
+/** The steady state is evaluated over `lengthMs`, excluding the last `inFlightMs`, whose operations may be unfinished. */
+export const steadyWindow = { lengthMs: 3000, inFlightMs: 1000 } as const
+/** The minimum time from a fault or action until the steady state can be confirmed. */
+export const minTimeToSteadyMs = steadyWindow.lengthMs + steadyWindow.inFlightMs
 
-/** Milliseconds that something takes. A question takes as long as people do, which counts as nothing here. */
+/** Duration bounds, excluding time spent waiting for approval. */
 export interface Span {
-  readonly leastMs: number
-  readonly mostMs: number
-  /** What of it the load can be watched for: holds, and waits to their end. */
+  readonly minMs: number
+  readonly maxMs: number
+  /** The total of all hold durations and wait-for timeouts. */
   readonly watchedMs: number
-  /** The question that is asked in it, if there is one: then there is no most. */
-  readonly asks: Leaf | null
+  /** The first approval step, if any. It makes the real duration unbounded. */
+  readonly approval: LeafStep | null
 }
 
-/** One thing that is done, in its place: the steps of the method, then those of the rollback, each of them one or more branches. */
-export interface Placed {
-  readonly leaf: Leaf
-  /** Which step of the whole it is, or is a part of. */
+/** A step with its position in the execution order. */
+export interface PlacedStep {
+  readonly leaf: LeafStep
+  /** Index of the enclosing top-level step, counting the method first and then the rollback. */
   readonly row: number
   readonly branch: number
   readonly index: number
 }
 
-/** A step as what is done side by side in it: a step that is no parallel one is one branch of one thing. */
-export type Row = readonly (readonly Placed[])[]
+/** The branches of a top-level step. A step other than `parallel` has a single branch with one entry. */
+export type StepRow = readonly (readonly PlacedStep[])[]
 
-/** All of a runbook, the rollback last. */
-export function rowsOf(runbook: Runbook): readonly Row[] {
-  const place = (branches: readonly (readonly Leaf[])[], row: number): Row =>
+/** One row per top-level step of the method, followed by those of the rollback. */
+export function rowsOf(runbook: Runbook): readonly StepRow[] {
+  const place = (branches: readonly (readonly LeafStep[])[], row: number): StepRow =>
     branches.map((leaves, branch) => leaves.map((leaf, index) => ({ leaf, row, branch, index })))
   const { method, rollback } = runbook
-  const single = (kind: string, step: SingleStep, index: number): Leaf => ({
+  const single = (kind: string, step: SingleStep, index: number): LeafStep => ({
     path: [kind, index],
     at: `${kind}[${index}]`,
     step,
@@ -57,85 +57,85 @@ export function rowsOf(runbook: Runbook): readonly Row[] {
 }
 
 function longestActMs({ fault, heal, action }: SingleStep): number {
-  if (fault !== undefined) return longestInjectMs
-  if (heal !== undefined) return longestHealMs
-  return action?.wait === true ? longestOrderMs : 0
+  if (fault !== undefined) return maxInjectMs
+  if (heal !== undefined) return maxHealMs
+  return action?.wait === true ? maxCommandMs : 0
 }
 
-export function spanOf(leaf: Leaf): Span {
+export function spanOf(leaf: LeafStep): Span {
   const { step } = leaf
-  if (step.hold !== undefined) return { leastMs: step.hold, mostMs: step.hold, watchedMs: step.hold, asks: null }
-  if (step.approve !== undefined) return { leastMs: 0, mostMs: 0, watchedMs: 0, asks: leaf }
+  if (step.hold !== undefined) return { minMs: step.hold, maxMs: step.hold, watchedMs: step.hold, approval: null }
+  if (step.approve !== undefined) return { minMs: 0, maxMs: 0, watchedMs: 0, approval: leaf }
   const { within } = step['wait-for'] ?? {}
-  if (within !== undefined) return { leastMs: 0, mostMs: within, watchedMs: within, asks: null }
-  return { leastMs: 0, mostMs: longestActMs(step), watchedMs: 0, asks: null }
+  if (within !== undefined) return { minMs: 0, maxMs: within, watchedMs: within, approval: null }
+  return { minMs: 0, maxMs: longestActMs(step), watchedMs: 0, approval: null }
 }
 
-/** One after another. */
+/** Combines sequential spans. */
 function sumOf(spans: readonly Span[]): Span {
   return {
-    leastMs: spans.reduce((sum, each) => sum + each.leastMs, 0),
-    mostMs: spans.reduce((sum, each) => sum + each.mostMs, 0),
+    minMs: spans.reduce((sum, each) => sum + each.minMs, 0),
+    maxMs: spans.reduce((sum, each) => sum + each.maxMs, 0),
     watchedMs: spans.reduce((sum, each) => sum + each.watchedMs, 0),
-    asks: spans.find((each) => each.asks !== null)?.asks ?? null,
+    approval: spans.find((each) => each.approval !== null)?.approval ?? null,
   }
 }
 
-/** Side by side. */
+/** Combines parallel spans. */
 function longestOf(spans: readonly Span[]): Span {
   return {
-    leastMs: Math.max(0, ...spans.map((each) => each.leastMs)),
-    mostMs: Math.max(0, ...spans.map((each) => each.mostMs)),
+    minMs: Math.max(0, ...spans.map((each) => each.minMs)),
+    maxMs: Math.max(0, ...spans.map((each) => each.maxMs)),
     watchedMs: Math.max(0, ...spans.map((each) => each.watchedMs)),
-    asks: spans.find((each) => each.asks !== null)?.asks ?? null,
+    approval: spans.find((each) => each.approval !== null)?.approval ?? null,
   }
 }
 
-function spanOfAll(placed: readonly Placed[]): Span {
+function spanOfAll(placed: readonly PlacedStep[]): Span {
   return sumOf(placed.map(({ leaf }) => spanOf(leaf)))
 }
 
-function spanOfRow(row: Row): Span {
+function spanOfRow(row: StepRow): Span {
   return longestOf(row.map(spanOfAll))
 }
 
-/** The steps alone, rollback included: it is what the load runs for. */
+/** The duration of the method and the rollback, which is how long the load runs. */
 export function spanOfSteps(runbook: Runbook): Span {
   return sumOf(rowsOf(runbook).map(spanOfRow))
 }
 
 /** How long the whole drill takes, from the first operation to the verdict. */
 export function durationOf(runbook: Runbook): Span {
-  const afterwards = { leastMs: 0, mostMs: longestSteadyMs + longestAfterwardsMs, watchedMs: 0, asks: null }
+  const afterwards = { minMs: 0, maxMs: maxSteadyMs + maxFinalChecksMs, watchedMs: 0, approval: null }
   return sumOf([spanOfSteps(runbook), afterwards])
 }
 
-/** Whether one thing is done before another, however long each takes: side by side there is no order. */
-export function isBefore(one: Placed, other: Placed): boolean {
+/** Whether one step always precedes another. Steps in parallel branches are unordered. */
+export function isBefore(one: PlacedStep, other: PlacedStep): boolean {
   return one.row === other.row ? one.branch === other.branch && one.index < other.index : one.row < other.row
 }
 
-/** From the end of one thing to the end of its row: its own branch goes on, and so may another that takes longer. */
-function restOfRow(row: Row, after: Placed): Span {
+/** The time from the end of a step until all branches of its row have finished. */
+function restOfRow(row: StepRow, after: PlacedStep): Span {
   const own = row[after.branch] ?? []
   const ownRest = spanOfAll(own.slice(after.index + 1))
   const until = spanOfAll(own.slice(0, after.index + 1))
   const others = row
     .filter((_, branch) => branch !== after.branch)
     .map(spanOfAll)
-    .map((all) => ({ ...all, leastMs: until.asks === null ? all.leastMs - until.mostMs : 0 }))
+    .map((all) => ({ ...all, minMs: until.approval === null ? all.minMs - until.maxMs : 0 }))
   return longestOf([ownRest, ...others])
 }
 
-/** What lies between the end of one thing and the beginning of another that comes after it. */
-export function between(rows: readonly Row[], one: Placed, other: Placed): Span {
+/** The time from the end of one step to the start of a later one. */
+export function spanBetween(rows: readonly StepRow[], one: PlacedStep, other: PlacedStep): Span {
   const branch = rows[other.row]?.[other.branch] ?? []
   if (one.row === other.row) return spanOfAll(branch.slice(one.index + 1, other.index))
-  const whole = rows.slice(one.row + 1, other.row).map(spanOfRow)
-  return sumOf([restOfRow(rows[one.row] ?? [], one), ...whole, spanOfAll(branch.slice(0, other.index))])
+  const rowsBetween = rows.slice(one.row + 1, other.row).map(spanOfRow)
+  return sumOf([restOfRow(rows[one.row] ?? [], one), ...rowsBetween, spanOfAll(branch.slice(0, other.index))])
 }
 
-/** What lies between the end of one thing and the end of the load. */
-export function afterwards(rows: readonly Row[], one: Placed): Span {
+/** The time from the end of a step to the end of the load. */
+export function spanAfter(rows: readonly StepRow[], one: PlacedStep): Span {
   return sumOf([restOfRow(rows[one.row] ?? [], one), ...rows.slice(one.row + 1).map(spanOfRow)])
 }

@@ -1,35 +1,43 @@
-// Times with their doubt: which of two is worse, and what doubt is added to them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { write } from '#test/fixtures/histories.ts'
 import type { ClientOperation } from '#measure/history.ts'
-import { Service } from '#measure/service.ts'
-import { judgeTiming, measured, moreOrLess, orLess, stillOut, unknownTiming, worstOf } from './timing.ts'
+import { ServiceHistory } from '#measure/service.ts'
+import {
+  evaluateTiming,
+  measuredTiming,
+  widenBounds,
+  widenLowerBound,
+  unrecoveredTiming,
+  unknownTiming,
+  worstOf,
+} from './timing.ts'
 
-void test('of two equal times the one in more doubt is worse, in whatever order, also where they differ by rounding', () => {
-  const [sure, unsure] = [measured(0.3, 0.2, 0.4), measured(0.1 + 0.2, 0, 0.6)]
+void test('of two timings that are equal up to rounding, the less certain one is worse', () => {
+  const [sure, unsure] = [measuredTiming(0.3, 0.2, 0.4), measuredTiming(0.1 + 0.2, 0, 0.6)]
   assert.equal(worstOf([sure, unsure]), unsure)
   assert.equal(worstOf([unsure, sure]), unsure)
-  assert.equal(worstOf([unsure, measured(0.31)])?.ms, 0.31)
-  assert.equal(worstOf([measured(9), stillOut(1), unknownTiming('x')])?.unknown, 'x')
+  assert.equal(worstOf([unsure, measuredTiming(0.31)])?.ms, 0.31)
+  assert.equal(worstOf([measuredTiming(9), unrecoveredTiming(1), unknownTiming('x')])?.unknown, 'x')
 })
 
-void test('what the measuring may have added is taken from the lower end, never below zero; the upper end stays or is later', () => {
-  assert.deepEqual(orLess(measured(100, 80, 120), 30), measured(100, 50, 120))
-  assert.deepEqual(moreOrLess(measured(100, 80, 120), 90), measured(100, 0, 210))
-  assert.deepEqual(orLess(unknownTiming('x'), 30), unknownTiming('x'))
-  for (const each of [orLess, moreOrLess]) assert.deepEqual(each(stillOut(100), 30), stillOut(70))
+void test('measurement error widens the bounds, but never below zero', () => {
+  assert.deepEqual(widenLowerBound(measuredTiming(100, 80, 120), 30), measuredTiming(100, 50, 120))
+  assert.deepEqual(widenBounds(measuredTiming(100, 80, 120), 90), measuredTiming(100, 0, 210))
+  assert.deepEqual(widenLowerBound(unknownTiming('x'), 30), unknownTiming('x'))
+  for (const each of [widenLowerBound, widenBounds])
+    assert.deepEqual(each(unrecoveredTiming(100), 30), unrecoveredTiming(70))
 })
 
-void test('a demand within the doubt is neither met nor missed', () => {
-  const timing = moreOrLess(measured(100), 10)
+void test('a target between the bounds is neither met nor missed', () => {
+  const timing = widenBounds(measuredTiming(100), 10)
   assert.deepEqual(
-    [89, 90, 109, 110].map((demanded) => judgeTiming(timing, demanded)),
+    [89, 90, 109, 110].map((target) => evaluateTiming(timing, target)),
     ['missed', 'unknown', 'unknown', 'met'],
   )
 })
 
-void test('service is back by when the next operation was started, not by when it was intended', () => {
+void test('the upper bound of recovery uses the actual start of the next operation, not its scheduled time', () => {
   const thresholds = { successRate: 0.9, p99Ms: 500 }
   const at = (ms: number): ClientOperation => write(ms, ms + 10, 1, { writeId: `${ms}` })
   const operations = [100, 200, 300, 400, 500, 600]
@@ -37,6 +45,6 @@ void test('service is back by when the next operation was started, not by when i
     .map((each): ClientOperation =>
       each.intendedMs === 100 ? { ...each, outcome: 'failed' } : { ...each, startedMs: each.intendedMs + 60 },
     )
-  const [stretch] = new Service(operations, thresholds).see(0, 10_000).stretches
+  const [stretch] = new ServiceHistory(operations, thresholds).analyze(0, 10_000).stretches
   assert.deepEqual([stretch?.fromMs, stretch?.byMs], [100, 260])
 })

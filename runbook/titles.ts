@@ -1,4 +1,4 @@
-// What a step is called: on the screen, in the journal, in the plan, in the dashboard.
+// Step titles for the terminal, the journal, the plan and the dashboard.
 import { stepKinds, type SingleStep, type Step } from '#protocol/runbook.ts'
 import { formatMs } from './objectives.ts'
 
@@ -14,6 +14,6 @@ export function titleOf(step: SingleStep): string {
   if (step.heal !== undefined) return `Heal ${step.heal}`
   const { kind, to } = step.action ?? { kind: 'failback', to: undefined }
   const dataSet = step.action?.['data-set']
-  const order = `Order a ${kind}${dataSet === undefined ? '' : ` of ${dataSet}`}${to === undefined ? '' : ` to ${to}`}`
-  return step.action?.wait === false ? `${order}, not waiting` : order
+  const title = `Request a ${kind}${dataSet === undefined ? '' : ` of ${dataSet}`}${to === undefined ? '' : ` to ${to}`}`
+  return step.action?.wait === false ? `${title}, not waiting` : title
 }

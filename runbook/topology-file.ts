@@ -1,23 +1,23 @@
-// A topology in a file of its own, as `--topology` takes it: what a runbook has under `topology`.
+// Topology files for `--topology`. They have the same keys as a runbook's `topology` block.
 import { z } from 'zod'
 import { electorateOf } from '#protocol/layout.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
-import { type OptionFile, parseChecked, readNamed, shippedNames } from './option-file.ts'
+import { type OptionFile, parseAndValidate, readOptionFile, shippedNames } from './option-file.ts'
 import { type Problem, problemsOf } from './problems.ts'
-import { withSiteProblems, withSites } from './site-names.ts'
+import { withSiteProblems, applyTopologyDefaults } from './site-names.ts'
 
 const kind: OptionFile = {
-  what: 'a topology',
+  label: 'a topology',
   option: '--topology',
   folder: 'topologies',
-  mostAliases: 100,
-  hasOwnTags: false,
+  maxAliases: 100,
+  allowsCustomTags: false,
 }
 
-/** What a topology states; what it leaves out is as usual. */
-export type StatedTopology = Readonly<Record<string, unknown>>
+/** A topology as written in YAML, before defaults are applied. */
+export type TopologySettings = Readonly<Record<string, unknown>>
 
-/** Names of the topologies that come with the tool. */
+/** Names of the built-in topologies. */
 export async function shippedTopologies(): Promise<readonly string[]> {
   return shippedNames(kind)
 }
@@ -26,40 +26,40 @@ export async function shippedTopologies(): Promise<readonly string[]> {
  * @param nameOrPath a shipped name (`five-regions`) or a path to a YAML file
  * @throws RunbookInvalid with a line for each problem
  */
-export async function loadTopology(nameOrPath: string): Promise<StatedTopology> {
-  const { file, text } = await readNamed(nameOrPath, kind)
+export async function loadTopology(nameOrPath: string): Promise<TopologySettings> {
+  const { file, text } = await readOptionFile(nameOrPath, kind)
   return parseTopology(file, text)
 }
 
 /**
- * @param file as it is named in errors
+ * @param file the file name to show in errors
  * @throws RunbookInvalid with a line for each problem
  */
-export function parseTopology(file: string, text: string): StatedTopology {
-  return parseChecked(file, text, kind, (stated) => checkTopology(stated).problems) as StatedTopology
+export function parseTopology(file: string, text: string): TopologySettings {
+  return parseAndValidate(file, text, kind, (stated) => checkTopology(stated).problems) as TopologySettings
 }
 
-/** What is allowed, and not what one may expect of it. */
+/** Warnings about a valid topology that tolerates fewer failures than one might expect. */
 export function topologyNotes(topology: Topology): readonly string[] {
   const votes = electorateOf(topology).length
   if (votes % 2 === 1) return []
   if (votes > 2)
     return [
-      `note: ${votes} regions survive the loss of only ${votes / 2 - 1}, the same as ${votes - 1}. A witness makes the votes odd: witness: w`,
+      `note: ${votes} regions survive the loss of only ${votes / 2 - 1}, the same as ${votes - 1}. Add "witness: w" to break ties.`,
     ]
   return [
-    'note: where one of two regions is lost, the other does not take over: it is no majority. A witness helps: witness: w',
+    'note: if one of two regions fails, the other has no majority and cannot take over. Add "witness: w" to allow failover.',
   ]
 }
 
 const shape = z.object({ topology: topologyShape })
 
-/** The topology that is stated, null if something is wrong with that; paths are from the topology on. */
+/** Validates a topology. `topology` is null if there are problems, whose paths are relative to the topology. */
 export function checkTopology(stated: unknown): {
   readonly topology: Topology | null
   readonly problems: readonly Problem[]
 } {
-  const root = withSites({ topology: stated })
+  const root = applyTopologyDefaults({ topology: stated })
   const parsed = shape.safeParse(root)
   const found = withSiteProblems(root, parsed.success ? [] : problemsOf(shape, root, parsed.error))
   const problems = found.map((each) => ({ ...each, path: each.path.slice(1) }))

@@ -1,5 +1,5 @@
-// What `validate` says is valid, runs: generated runbooks, with values at and around their bounds, against the very parsers that
-// receive each value: the containers' environment, the load client, the WAN, the DNS servers, Docker.
+// Generates runbooks with boundary values, and checks that every value that passes validation is also accepted by its
+// consumer: the container environment, the load client, the WAN, the DNS servers or Docker.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { stringify } from 'yaml'
@@ -12,18 +12,18 @@ import { sitesOf } from '#protocol/layout.ts'
 import { loadPlan } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { fenceBreak, ledgerEntry, linkRequest } from '#protocol/wan.ts'
-import { Chance } from '#runtime/chance.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
 import { loadSiteConfig } from '#test/fixtures/layouts.ts'
 import { composeText } from '#world/docker/compose-text.ts'
 import type { RunningWorld, GatewayCall } from '#world/running-world.ts'
 import { topologyOf, worldVariables } from '#world/topology-environment.ts'
 import { drillName } from '#measure/record/drill-folder.ts'
-import { planFor } from './load-plan.ts'
+import { createLoadPlan } from './load-plan.ts'
 import { methodLeaves } from './method.ts'
 import { parseRunbook, RunbookInvalid } from './validate.ts'
 
-/** At, below and above every bound that any of the parsers has, or had. */
+/** Values at, below and above every parser's bounds. */
 const durations = [
   '0s',
   '0.4ms',
@@ -115,61 +115,65 @@ const targets: Readonly<Record<string, readonly string[]>> = {
   'provisioner-down': ['provisioner'],
   'no-capacity': ['provisioner'],
 }
-type Words = Record<string, unknown>
+type Fields = Record<string, unknown>
 
-/** Seldom there, so that most runbooks have one odd value, and what is wrong with one does not hide another. */
-function maybe(chance: Chance, key: string, from: readonly unknown[]): Words {
-  return chance.is(0.2) ? { [key]: chance.pick(from) } : {}
+/** Includes the key only occasionally, so that one invalid value rarely masks another. */
+function maybe(random: SeededRandom, key: string, from: readonly unknown[]): Fields {
+  return random.withProbability(0.2) ? { [key]: random.pick(from) } : {}
 }
 
-const details: Readonly<Record<string, (chance: Chance) => Words>> = {
-  partition: (chance) =>
+const details: Readonly<Record<string, (random: SeededRandom) => Fields>> = {
+  partition: (random) =>
     maybe(
-      chance,
+      random,
       'flap',
-      durations.map((down) => ({ down, up: chance.pick(['1s', ...durations]) })),
+      durations.map((down) => ({ down, up: random.pick(['1s', ...durations]) })),
     ),
-  'link-degrade': (chance) => ({
+  'link-degrade': (random) => ({
     loss: 0.5,
-    ...maybe(chance, 'delay', durations),
-    ...maybe(chance, 'jitter', shares),
-    ...maybe(chance, 'reorder', shares),
-    ...maybe(chance, 'bandwidth', bandwidths),
+    ...maybe(random, 'delay', durations),
+    ...maybe(random, 'jitter', shares),
+    ...maybe(random, 'reorder', shares),
+    ...maybe(random, 'bandwidth', bandwidths),
   }),
-  'replication-lag': (chance) => maybe(chance, 'bandwidth', bandwidths),
-  'memory-limit': (chance) => maybe(chance, 'limit', sizes),
-  'cpu-starvation': (chance) => maybe(chance, 'share', shares),
-  'clock-skew': (chance) => ({ by: chance.pick(skews) }),
+  'replication-lag': (random) => maybe(random, 'bandwidth', bandwidths),
+  'memory-limit': (random) => maybe(random, 'limit', sizes),
+  'cpu-starvation': (random) => maybe(random, 'share', shares),
+  'clock-skew': (random) => ({ by: random.pick(skews) }),
 }
 
-function faultWords(chance: Chance): Words {
-  const kind = chance.pick(Object.keys(targets))
-  const id = chance.is(0.9) ? 'outage' : chance.pick(ids)
-  const lasts = chance.is(0.1) ? { for: chance.pick(durations) } : {}
-  return { id, kind, target: chance.pick(targets[kind] ?? []), ...lasts, ...details[kind]?.(chance) }
+function generateFault(random: SeededRandom): Fields {
+  const kind = random.pick(Object.keys(targets))
+  const id = random.withProbability(0.9) ? 'outage' : random.pick(ids)
+  const lasts = random.withProbability(0.1) ? { for: random.pick(durations) } : {}
+  return { id, kind, target: random.pick(targets[kind] ?? []), ...lasts, ...details[kind]?.(random) }
 }
 
-function draw(chance: Chance): string {
-  const fault = faultWords(chance)
+function generateRunbook(random: SeededRandom): string {
+  const fault = generateFault(random)
   const topology = {
-    commit: chance.pick(['quorum', 'async']),
-    home: chance.pick(['a', 'b', 'c']),
-    steering: chance.pick(['glb', 'dns']),
-    ...maybe(chance, 'max-loss', durations),
-    ...maybe(chance, 'dns-ttl', durations),
-    ...maybe(chance, 'disk', sizes),
-    'accept-data-loss': chance.is(0.5),
-    'fence-path': chance.pick(['in-band', 'out-of-band']),
+    commit: random.pick(['quorum', 'async']),
+    home: random.pick(['a', 'b', 'c']),
+    steering: random.pick(['glb', 'dns']),
+    ...maybe(random, 'max-loss', durations),
+    ...maybe(random, 'dns-ttl', durations),
+    ...maybe(random, 'disk', sizes),
+    'accept-data-loss': random.withProbability(0.5),
+    'fence-path': random.pick(['in-band', 'out-of-band']),
   }
   const load = {
-    rate: chance.is(0.8) ? '100/s' : chance.pick(rates),
-    reads: chance.is(0.9) ? 0.5 : chance.pick(shares),
-    from: chance.pick([['na'], ['na', 'eu'], ['na', 'eu', 'ap']]),
-    ...maybe(chance, 'timeout', durations),
+    rate: random.withProbability(0.8) ? '100/s' : random.pick(rates),
+    reads: random.withProbability(0.9) ? 0.5 : random.pick(shares),
+    from: random.pick([['na'], ['na', 'eu'], ['na', 'eu', 'ap']]),
+    ...maybe(random, 'timeout', durations),
   }
-  const method = [{ hold: chance.is(0.9) ? '1s' : chance.pick(durations) }, { fault }, { heal: fault['id'] }]
+  const method = [
+    { hold: random.withProbability(0.9) ? '1s' : random.pick(durations) },
+    { fault },
+    { heal: fault['id'] },
+  ]
   const hypothesis = { 'success-rate': '>= 99%', p99: '<= 500ms' }
-  return stringify({ title: 'Drawn', topology, load, 'steady-state-hypothesis': hypothesis, method })
+  return stringify({ title: 'Generated', topology, load, 'steady-state-hypothesis': hypothesis, method })
 }
 
 function topologyRuns({ topology }: Runbook): void {
@@ -177,7 +181,7 @@ function topologyRuns({ topology }: Runbook): void {
   const prefixes = sites.map((_, index) => `198.18.${index}`)
   const variables = worldVariables({
     made: 'x',
-    world: 'test-drawn',
+    world: 'test-generated',
     topology,
     prefixes,
     tag: 'x',
@@ -185,34 +189,34 @@ function topologyRuns({ topology }: Runbook): void {
     publishOn: '127.0.0.1',
   })
   // Compose takes the default where a variable is empty.
-  const given = Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== ''))
-  for (const site of sites) loadSiteConfig({ ...given, FIREDRILL_SITE: site })
-  loadWorldConfig(given)
-  assert.deepEqual(topologyOf(Object.entries(given).map(([name, value]) => `${name}=${value}`)), topology)
+  const nonEmptyVariables = Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== ''))
+  for (const site of sites) loadSiteConfig({ ...nonEmptyVariables, FIREDRILL_SITE: site })
+  loadWorldConfig(nonEmptyVariables)
+  assert.deepEqual(topologyOf(Object.entries(nonEmptyVariables).map(([name, value]) => `${name}=${value}`)), topology)
   if (topology.disk !== null) assert.match(composeText(topology), /o: 'size=\d+,mode=0755'/)
 }
 
-function loadRuns(runbook: Runbook, chance: Chance): void {
-  const drill = drillName(chance.pick(['drawn', 'gezogen – für Köln', '火'.repeat(80)]), new Date(0))
-  const plan = loadPlan.parse(planFor(runbook, drill, chance.between(0, 2 ** 31 - 1), 1n))
+function loadRuns(runbook: Runbook, random: SeededRandom): void {
+  const drill = drillName(random.pick(['generated', 'gezogen – für Köln', '火'.repeat(80)]), new Date(0))
+  const plan = loadPlan.parse(createLoadPlan(runbook, drill, random.between(0, 2 ** 31 - 1), 1n))
   assert.ok((plan.rate * plan.timeoutMs) / 1000 <= 20_000, 'more connections than an address has ports')
 }
 
-/** The fake world, with the bodies of calls read by the shapes that their receivers read them by. */
+/** Wraps the fake world so that request bodies are validated with the real schemas. */
 function strictWorld(world: FakeWorld): RunningWorld {
   const read = (call: Pick<GatewayCall<z.ZodType>, 'method' | 'path' | 'body'>): void => {
     const request = `${call.method} /${call.path.split('/')[1]}`
     if (request === 'POST /links') linkRequest.parse(call.body)
     if (request === 'PUT /ledger') {
       const { id } = ledgerEntry.parse(call.body)
-      assert.ok(encodeURIComponent(id).length <= 100, `${id} is longer than a part of a path may be`)
+      assert.ok(encodeURIComponent(id).length <= 100, `${id} is too long for a path segment`)
     }
     if (call.path === '/fence/break') fenceBreak.parse(call.body)
     if (request === 'PUT /failure') dnsFailure.parse(call.body)
   }
   for (const region of ['a', 'b', 'c'])
-    world.answers.set(`dns.${region}`, [{ writeRegion: 'a', readable: ['a'], failing: 'servfail' }])
-  for (const name of ['postgres.a', 'postgres.b', 'postgres.c']) world.answers.delete(name)
+    world.responses.set(`dns.${region}`, [{ writeRegion: 'a', readable: ['a'], failing: 'servfail' }])
+  for (const name of ['postgres.a', 'postgres.b', 'postgres.c']) world.responses.delete(name)
   const paused = new Set<string>()
   return {
     ...world,
@@ -229,13 +233,13 @@ function strictWorld(world: FakeWorld): RunningWorld {
       }
       return world.pause(pausing)
     },
-    limit: (target, { memoryBytes, processors }) => {
+    limit: (target, { memoryBytes, cpus }) => {
       if (memoryBytes != null)
         assert.ok(memoryBytes >= 6 * 2 ** 20 && Number.isSafeInteger(memoryBytes), 'Docker refuses it')
-      if (processors != null) assert.ok(processors >= 0.01 && processors <= 1, 'Docker refuses it')
+      if (cpus != null) assert.ok(cpus >= 0.01 && cpus <= 1, 'Docker refuses it')
       return world.limit(target, {
         ...(memoryBytes === undefined ? {} : { memoryBytes }),
-        ...(processors === undefined ? {} : { processors }),
+        ...(cpus === undefined ? {} : { cpus }),
       })
     },
   }
@@ -253,30 +257,30 @@ async function faultsRun(runbook: Runbook): Promise<void> {
 
 function parsed(text: string): Runbook | RunbookInvalid {
   try {
-    return parseRunbook('drawn.yaml', text, { set: [], canApprove: false })
+    return parseRunbook('generated.yaml', text, { set: [], canApprove: false })
   } catch (error) {
     if (error instanceof RunbookInvalid) return error
     throw error
   }
 }
 
-void test('every value of a runbook that is valid is taken by whoever receives it; what is not is refused at its line', async () => {
-  const seen = { valid: 0, refused: 0 }
+void test('consumers accept every value of a valid runbook, and an invalid runbook is rejected with a location', async () => {
+  const counts = { valid: 0, refused: 0 }
   const broken = new Map<string, string>()
   for (let run = 0; run < 3000; run += 1) {
-    const chance = new Chance(run, 14)
-    const text = draw(chance)
+    const random = new SeededRandom(run, 14)
+    const text = generateRunbook(random)
     const runbook = parsed(text)
     if (runbook instanceof RunbookInvalid) {
-      seen.refused += 1
+      counts.refused += 1
       for (const problem of runbook.problems)
-        assert.match(problem, /^drawn\.yaml:\d+:\d+: [a-z0-9.[\]-]+: expected .*, found /)
+        assert.match(problem, /^generated\.yaml:\d+:\d+: [a-z0-9.[\]-]+: (expected .*, found |.+\. [A-Z].+\.$)/)
       continue
     }
-    seen.valid += 1
+    counts.valid += 1
     const runs = async (): Promise<void> => {
       topologyRuns(runbook)
-      loadRuns(runbook, chance)
+      loadRuns(runbook, random)
       await faultsRun(runbook)
     }
     await runs().catch((error: unknown) => {
@@ -288,5 +292,5 @@ void test('every value of a runbook that is valid is taken by whoever receives i
     [...broken].map(([message, text]) => `${message}\n${text}`),
     [],
   )
-  assert.ok(seen.valid > 500 && seen.refused > 500, JSON.stringify(seen))
+  assert.ok(counts.valid > 500 && counts.refused > 500, JSON.stringify(counts))
 })

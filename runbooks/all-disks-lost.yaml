@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Every Postgres loses its disk: nobody is promoted until an operator accepts the loss by name. See all-disks-lost.md.
+# No node is promoted until an operator accepts the data loss. See all-disks-lost.md.
 title: Lose the disks of all databases
 topology: { steering: glb, commit: quorum }
 objectives: { lost-writes: '>= 1' }

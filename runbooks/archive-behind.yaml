@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The object stores stop copying each other, and then the region is lost. See archive-behind.md.
+# Object replication stops, and then the primary region fails. See archive-behind.md.
 title: Lose the primary region while the archive is behind
 topology: { steering: glb, pattern: cold-standby, max-loss: 30s }
 objectives: { rto: 60s, rpo: 30s, lost-writes: '>= 100' }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Ransomware deletes the backups first, and then the data. See backups-deleted.md.
-title: Lose the backups and the orders, and bring both back
+# Ransomware deletes the backups and then the data. See backups-deleted.md.
+title: Recover from deleted backups and orders
 topology: { steering: glb, backups: true }
 objectives: { rto: 60s, rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }

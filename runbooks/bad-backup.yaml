@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The newest backup is damaged, and nobody knows until it is needed. See bad-backup.md.
+# The corruption goes unnoticed until the backup is needed. See bad-backup.md.
 title: Lose the primary region while the newest backup is damaged
 topology: { steering: glb, pattern: cold-standby }
 objectives: { rto: 60s, rpo: 5s }

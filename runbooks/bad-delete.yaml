@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# A DELETE without WHERE. Every region copies it. See bad-delete.md.
-title: Delete every order, and bring them back
+# A DELETE without WHERE replicates to every region. See bad-delete.md.
+title: Delete all orders and restore them
 topology: { steering: glb, backups: true }
 objectives: { rto: 30s, rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }

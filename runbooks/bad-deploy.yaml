@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # A migration drops a column that the app needs. See bad-deploy.md.
-title: Drop a column, and bring it back
+title: Drop a column and restore it
 topology: { steering: glb, backups: true }
 objectives: { rto: 30s, rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }

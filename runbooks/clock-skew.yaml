@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Every region's wall clocks are wrong, each by another time. Then the primary region is cut off. See clock-skew.md.
-title: Set clocks wrong in every region, then cut off the primary region
+# Each region has a different wall-clock offset. See clock-skew.md.
+title: Partition the primary region while all clocks are skewed
 topology: { regions: [a, b, c], steering: glb, commit: quorum }
 objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

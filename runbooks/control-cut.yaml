@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The primary region's control plane is cut off and its controller dies; app and Postgres live on. See control-cut.md.
-title: Cut the primary region's control plane off
+# The controller is cut off and killed while the app and Postgres keep running. See control-cut.md.
+title: Partition the primary region's control plane
 topology: { steering: glb, commit: quorum }
 objectives: { rto: 10s, rto-first-write: 5s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

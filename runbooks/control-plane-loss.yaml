@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Every controller and etcd member dies under load, then the primary's Postgres too. See control-plane-loss.md.
+# All controllers and etcd members are killed under load. See control-plane-loss.md.
 title: Lose the whole control plane, then the primary's Postgres
 topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s, failback-failed: 0 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The controller that holds the epoch stands still, then goes on as if nothing had happened. See controller-freeze.md.
-title: Freeze the controller in charge
+# The leader is paused and later resumes with outdated state. See controller-freeze.md.
+title: Freeze the leading controller
 topology: { steering: glb, commit: quorum }
 objectives: { rto: 10s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

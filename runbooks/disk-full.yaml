@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The disk of the primary's Postgres fills up. See disk-full.md.
+# The primary's Postgres runs out of disk space. See disk-full.md.
 title: Fill the primary's disk
 topology: { steering: glb, commit: quorum, disk: 512MiB }
 objectives: { rto: 20s, rpo: 0s, failback-failed: 0 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# A standby's machine comes back with empty disks; then the primary's Postgres loses its own. See disk-loss.md.
-title: Lose the disks of a standby, then that of the primary
+# Each node restarts with an empty disk and is rebuilt. See disk-loss.md.
+title: Lose a standby's disks, then the primary's disk
 topology: { steering: glb, commit: quorum }
 objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
@@ -12,7 +12,7 @@ method:
     expect: { failed: 0 }
   - heal: standby
   - wait-for: { event: resynced, within: 120s }
-  # On one machine the base backup is written to the disk that every promise is synced to.
+  # Let disk I/O settle: on one machine, the base backup slows down the fsync of promises.
   - hold: 10s
   - fault: { id: primary, kind: disk-loss, target: postgres.a }
   - wait-for: { event: failover-complete, within: 30s }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Authoritative DNS fails in every way while clients are steered by it. See dns-outage.md.
+# One authoritative DNS server fails, and then all of them. See dns-outage.md.
 title: Lose DNS
 topology: { steering: dns, commit: quorum, dns-ttl: 5s }
 objectives: { rpo: 0s }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# One etcd member dies, and then the primary's Postgres: two of three are a quorum. See etcd-loss.md.
+# Two of three etcd members are enough for a failover. See etcd-loss.md.
 title: Fail over with one etcd member lost
 topology: { steering: glb, commit: quorum }
 objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }

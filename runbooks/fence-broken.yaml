@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The primary region is cut off, commits are asynchronous, and the fence device does not answer. See fence-broken.md.
-title: Cut the primary off while the fence device is broken
+# With asynchronous commits, failover must wait for the lease to expire. See fence-broken.md.
+title: Partition the primary while the fence device is broken
 topology: { steering: glb, commit: async, max-loss: 5s }
 objectives: { rto: 20s, rpo: 5s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

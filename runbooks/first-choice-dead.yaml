@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The region that should take over is dead when the primary's is lost. See first-choice-dead.md.
-title: Lose the primary region while the first choice is dead
+# The next region in failover-region takes over. See first-choice-dead.md.
+title: Lose the primary region while the preferred standby is down
 topology:
   regions: [a, b, c, d, e]
   areas: { na: a, eu: b, ap: c }

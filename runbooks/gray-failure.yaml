@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The primary's Postgres is not dead, it only hardly gets a processor. See gray-failure.md.
-title: Let the primary hardly work
+# Postgres keeps running, but is too slow to serve requests. See gray-failure.md.
+title: Starve the primary of CPU
 topology: { steering: glb, commit: quorum }
 objectives: { rto: 30s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

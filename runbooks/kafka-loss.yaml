@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The primary region's Kafka dies and comes back with an empty disk. See kafka-loss.md.
+# The broker restarts empty and is refilled from the other regions. See kafka-loss.md.
 title: Lose the primary region's Kafka with its disk
 topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Every link gets slow, jittery and lossy, then one region hangs on a narrow one. Nobody may fail over. See links-degraded.md.
-title: Live through bad links
+# Jitter, packet loss and low bandwidth must not cause a failover. See links-degraded.md.
+title: Degrade the WAN links
 topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The links of the primary region go down and up in turns. See links-flapping.md.
-title: Live through links that flap
+# The links repeatedly go down for 1 s and up for 4 s. See links-flapping.md.
+title: Flap the primary region's links
 topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The object stores stop copying each other, and then the region is lost. See objects-behind.md.
+# Unreplicated attachments are unavailable until the region recovers. See objects-behind.md.
 title: Lose the primary region while object replication is behind
 topology: { steering: glb, commit: quorum, attachments: true }
 objectives: { rto: 10s, rpo: 0s }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The object stores stop copying each other, and then the region is lost with its store. See objects-lost.md.
+# The orders survive, but unreplicated attachments are lost. See objects-lost.md.
 title: Lose the primary region and its object store while replication is behind
 topology: { steering: glb, commit: quorum, attachments: true }
 objectives: { rto: 10s, rpo: 15s }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Regions a and c lose each other; both still reach b. Nothing may move. See partition-bridge.md.
-title: Let only the middle region reach both others
+# A partial partition must not cause a failover. See partition-bridge.md.
+title: Partition two regions that both still reach the third
 topology: { regions: [a, b, c], steering: glb, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }

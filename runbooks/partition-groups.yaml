@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The world falls into two halves, each with clients: region a with na, and everything else. See partition-groups.md.
+# Region a and client area na are partitioned from all other sites. See partition-groups.md.
 title: Split the world in two
 topology: { regions: [a, b, c], steering: glb, commit: quorum }
 objectives: { rpo: 0s, failback-failed: 0 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# What region a sends to the other regions vanishes; what they send arrives. See partition-one-way.md.
-title: Cut the primary region off, one way only
+# Region a can receive from the other regions but cannot send to them. See partition-one-way.md.
+title: Partition the primary region in one direction
 topology: { regions: [a, b, c], steering: glb, commit: quorum }
 objectives: { rto: 10s, rto-first-write: 5s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

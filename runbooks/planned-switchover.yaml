@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The write region moves to b and back by order, under load. See planned-switchover.md.
-title: Move the write region by order
+# An operator moves the primary to b and back under load. See planned-switchover.md.
+title: Switch over to another region and back
 topology: { steering: glb }
 objectives: { rpo: 0s, longest-gap: 1s, failback-gap: 1s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

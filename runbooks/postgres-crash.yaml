@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The primary's postmaster dies by kill -9; its agent lives. See postgres-crash.md.
+# The postmaster is killed with SIGKILL while its agent keeps running. See postgres-crash.md.
 title: Crash the primary's Postgres
 topology: { steering: glb }
 objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# One process after another dies where nobody expects it: a standby's WAL receiver, a region's app, a client area's load balancer. See process-crash.md.
+# A WAL receiver, an app and a load balancer are killed in turn. See process-crash.md.
 title: Crash single processes
 topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }

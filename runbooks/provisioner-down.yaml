@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The primary region is lost while the cloud's control plane is down. See provisioner-down.md.
-title: Lose the primary region while nothing can be started
+# No region can be started or scaled up during the failover. See provisioner-down.md.
+title: Lose the primary region while the provisioner is down
 topology: { steering: glb }
 objectives: { rto: 8s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

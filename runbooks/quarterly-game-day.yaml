@@ -1,15 +1,15 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The quarter's rehearsal: a planned move, a small death, the loss of a region, and home again. See quarterly-game-day.md.
+# A switchover, two process crashes, a region loss and a failback. See quarterly-game-day.md.
 title: Quarterly game day
 parameters:
   target:
     default: a
     one-of: [a, b, c]
-    description: The region that is lost; also home, so that the loss is one that counts
+    description: Home region, which is also the region that fails
   refuge:
     default: b
     one-of: [a, b, c]
-    description: Where the planned move goes; not the target
+    description: Destination of the switchover; must differ from target
 topology: { steering: glb, commit: quorum, home: '${target}' }
 objectives: { rto: 15s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
@@ -18,15 +18,15 @@ abort-when: { no-acks-for: 90s }
 method:
   - hold: 10s
   - approve: Is everybody here, and does everybody know that this is a drill?
-  # First what is planned: nobody may notice.
+  # The planned switchover must not affect clients.
   - action: { kind: switchover, to: '${refuge}' }
   - hold: 10s
-  # On a slow machine a region may still be starting, or copying what it needs to follow.
+  # On a slow machine, a standby may still be starting or catching up.
   - wait-for: { event: resynced, within: 60s }
   - action: failback
   - hold: 10s
   - wait-for: { event: resynced, within: 60s }
-  # Then a standby's WAL receiver, and the controller of the region that will take over: still nobody may notice.
+  # Crashes of a standby's WAL receiver and controller must not affect clients either.
   - parallel:
       - fault:
           {
@@ -43,14 +43,14 @@ method:
       - heal: receiver
       - heal: controller
   - wait-for: { event: resynced, within: 60s }
-  - approve: Region ${target} is about to lose its network and its power. Go on?
+  - approve: Region ${target} is about to lose its network and its power. Continue?
   - fault: { id: outage, kind: power-loss, target: 'region ${target}' }
   - wait-for: { event: failover-complete, within: 45s }
   - hold: 20s
   - approve: Region ${target} has power again. Bring it back?
   - heal: outage
   - wait-for: { event: resynced, within: 120s }
-  - approve: All replicas stream. Move the write region home?
+  - approve: All replicas stream again. Fail back to the home region?
   - action: failback
   - hold: 10s
 rollback:

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The primary region's Redis loses all that it holds. See redis-empty.md.
+# The cache goes cold under full load. See redis-empty.md.
 title: Empty the primary region's Redis
 topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The primary region's Redis takes connections and answers nobody. See redis-hang.md.
+# Redis accepts connections but never responds. See redis-hang.md.
 title: Hang the primary region's Redis
 topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Every container of region a is paused: sockets stay open and nothing answers. See region-freeze.md.
+# All containers of region a are paused with their sockets open. See region-freeze.md.
 title: Freeze the primary region
 topology: { steering: glb }
 objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }

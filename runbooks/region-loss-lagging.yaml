@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Region a is lost while its replication lags, with asynchronous commits: acked writes are lost, and the drill must find them.
+# Asynchronous commits lose acknowledged writes, and the drill must detect them. See region-loss-lagging.md.
 title: Lose the primary region while replication lags
 topology: { regions: [a, b, c], steering: glb, commit: async, max-loss: 5s }
 objectives: { rto: 15s, rto-first-write: 10s, rpo: 5s, lost-writes: '>= 1', failback-failed: 0 }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Region a loses its network and its power at one instant. See region-loss.md.
+# Region a loses network and power at the same time. See region-loss.md.
 title: Lose the primary region
 topology: { steering: glb }
 objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }

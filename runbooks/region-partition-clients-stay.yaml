@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Region a is cut off from the other regions only; clients still reach it. See region-partition-clients-stay.md.
-title: Cut the primary region off from the other regions, not from its clients
+# Clients can still reach the old primary. See region-partition-clients-stay.md.
+title: Partition the primary region from the other regions only
 topology: { steering: glb }
 objectives: { rto: 8s, rto-first-write: 5s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# Region a is cut off from everybody while everything in it keeps running. See region-partition.md.
-title: Cut the primary region off
+# Region a keeps running but is unreachable from all other sites. See region-partition.md.
+title: Partition the primary region
 topology: { steering: glb }
 objectives: { rto: 8s, rto-first-write: 3s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }

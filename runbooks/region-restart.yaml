@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The only region loses its power and gets it back after 10 s. See region-restart.md.
+# The only region loses power for 10 s. See region-restart.md.
 title: Restart the only region
 topology: { regions: [a], areas: { na: a }, commit: async }
 objectives: { rto: 60s, rpo: 0s }

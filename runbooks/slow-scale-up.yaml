@@ -1,16 +1,16 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# A warm standby takes over at its small size, and gets its full size 10 s later. See slow-scale-up.md.
-title: Lose the primary region, and wait for the warm standby to grow
+# The standby reaches full capacity 10 s after it takes over. See slow-scale-up.md.
+title: Lose the primary region and wait for a warm standby to scale up
 parameters:
   delay:
     default: 10s
     description: How long the cloud needs to scale a region up
   rto:
     default: 40s
-    description: The objective; more than the delay
+    description: RTO objective; must exceed the delay
   patience:
     default: 60s
-    description: How long the drill waits for service; more than the objective
+    description: Timeout for service to recover; must exceed the objective
 topology: { steering: glb, pattern: warm-standby }
 objectives: { rto: '${rto}', rpo: 0s }
 load: { rate: 60/s, reads: 0.2 }

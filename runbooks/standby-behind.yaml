@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# A standby falls behind, then the primary's Postgres dies: the other standby must be promoted. See standby-behind.md.
+# The up-to-date standby must be promoted. See standby-behind.md.
 title: Crash the primary while one standby is behind
 topology: { regions: [a, b, c], steering: glb, commit: quorum }
 objectives: { rto: 10s, rto-first-write: 5s, rpo: 0s, failback-failed: 0 }

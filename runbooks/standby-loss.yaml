@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# A standby region loses network and power, then comes back. See standby-loss.md.
+# A standby region loses network and power, and then recovers. See standby-loss.md.
 title: Lose a standby region
 topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s }

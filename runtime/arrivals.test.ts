@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
 import { areasOf, standardLayout } from '#protocol/layout.ts'
-import { arrivals, plannedBefore, Schedule } from './arrivals.ts'
+import { arrivals, countArrivalsBefore, ArrivalSchedule } from './arrivals.ts'
 import { createRandom, xoshiro128 } from '#runtime/random.ts'
 import { eu, na } from '#test/fixtures/layouts.ts'
 
@@ -48,38 +48,38 @@ void describe('random numbers', () => {
 })
 
 void describe('arrivals', () => {
-  void it('are the same for the same seed and area, and other ones for another area', () => {
+  void it('are equal for the same seed and area, and differ between areas', () => {
     fc.assert(
       fc.property(anySeed, fc.constantFrom(...areas), (seed, area) => {
-        const drawn = [...arrivals(standardLayout, { ...plan, seed, durationMs: 500 }, area)]
-        assert.deepEqual([...arrivals(standardLayout, { ...plan, seed, durationMs: 500 }, area)], drawn)
+        const generated = [...arrivals(standardLayout, { ...plan, seed, durationMs: 500 }, area)]
+        assert.deepEqual([...arrivals(standardLayout, { ...plan, seed, durationMs: 500 }, area)], generated)
         const elsewhere = areas.find((each) => each !== area)!
-        assert.notDeepEqual([...arrivals(standardLayout, { ...plan, seed, durationMs: 500 }, elsewhere)], drawn)
+        assert.notDeepEqual([...arrivals(standardLayout, { ...plan, seed, durationMs: 500 }, elsewhere)], generated)
       }),
     )
   })
   void it('are numbered from 0, in order of time, within the duration', () => {
     fc.assert(
       fc.property(anySeed, (seed) => {
-        const drawn = [...arrivals(standardLayout, { ...plan, seed, durationMs: 1000 }, eu)]
-        for (const [index, arrival] of drawn.entries()) {
+        const generated = [...arrivals(standardLayout, { ...plan, seed, durationMs: 1000 }, eu)]
+        for (const [index, arrival] of generated.entries()) {
           assert.equal(arrival.seq, index)
-          assert.ok(arrival.offsetNs >= (drawn[index - 1]?.offsetNs ?? 0n) && arrival.offsetNs <= 1_000_000_000n)
+          assert.ok(arrival.offsetNs >= (generated[index - 1]?.offsetNs ?? 0n) && arrival.offsetNs <= 1_000_000_000n)
         }
       }),
     )
   })
-  void it('come at the rate, with exponential gaps, and with the share of reads', () => {
+  void it('match the rate and the read ratio, with exponential gaps', () => {
     for (const seed of [1, 2, 3, 4, 5]) {
-      const drawn = [...arrivals(standardLayout, { ...plan, seed, reads: 0.3 }, na)]
+      const generated = [...arrivals(standardLayout, { ...plan, seed, reads: 0.3 }, na)]
       // 10,000 expected; six standard deviations of a Poisson count are 600.
-      assert.ok(Math.abs(drawn.length - 10_000) < 600, `${drawn.length} arrivals`)
-      const gaps = drawn.map((each, index) => Number(each.offsetNs - (drawn[index - 1]?.offsetNs ?? 0n)) / 1e6)
+      assert.ok(Math.abs(generated.length - 10_000) < 600, `${generated.length} arrivals`)
+      const gaps = generated.map((each, index) => Number(each.offsetNs - (generated[index - 1]?.offsetNs ?? 0n)) / 1e6)
       const mean = gaps.reduce((sum, gap) => sum + gap, 0) / gaps.length
       const deviation = Math.sqrt(gaps.reduce((sum, gap) => sum + (gap - mean) ** 2, 0) / gaps.length)
       assert.ok(Math.abs(deviation / mean - 1) < 0.1, `coefficient of variation ${deviation / mean}`)
-      const reads = drawn.filter((each) => each.kind === 'read').length / drawn.length
-      assert.ok(Math.abs(reads - 0.3) < 0.03, `share of reads ${reads}`)
+      const reads = generated.filter((each) => each.kind === 'read').length / generated.length
+      assert.ok(Math.abs(reads - 0.3) < 0.03, `fraction of reads ${reads}`)
     }
   })
   void it('can be all writes or all reads', () => {
@@ -89,29 +89,29 @@ void describe('arrivals', () => {
 })
 
 void describe('the number of planned arrivals', () => {
-  void it('is that of the arrivals which a client turns to before the instant, at every instant', () => {
+  void it('equals the number of arrivals scheduled before the given time', () => {
     const startNs = 5_000_000_000n
     fc.assert(
       fc.property(anySeed, fc.constantFrom(...areas), fc.integer({ min: 0, max: 12_000 }), (seed, area, ms) => {
         const timed = { ...plan, seed, durationMs: 10_000, startNs: `${startNs}` }
         const untilNs = startNs + BigInt(ms) * 1_000_000n
         const before = [...arrivals(standardLayout, timed, area)].filter(({ offsetNs }) => startNs + offsetNs < untilNs)
-        assert.equal(plannedBefore(standardLayout, timed, area, untilNs), before.length)
+        assert.equal(countArrivalsBefore(standardLayout, timed, area, untilNs), before.length)
       }),
       { numRuns: 30 },
     )
   })
-  void it('leaves out the arrival of that very instant, and is 0 before the start', () => {
+  void it('excludes an arrival at exactly that time, and is 0 before the start', () => {
     const [first] = arrivals(standardLayout, plan, na)
     assert.ok(first !== undefined)
-    const at = (ns: bigint): number => plannedBefore(standardLayout, { ...plan, startNs: '100' }, na, 100n + ns)
+    const at = (ns: bigint): number => countArrivalsBefore(standardLayout, { ...plan, startNs: '100' }, na, 100n + ns)
     assert.deepEqual([at(first.offsetNs), at(first.offsetNs + 1n), at(-50n)], [0, 1, 0])
   })
 })
 
 void describe('a schedule', () => {
-  void it('knows how many arrivals come before any time, in whatever order it is asked', () => {
-    const whole = {
+  void it('counts the arrivals before a time, regardless of query order', () => {
+    const fullPlan = {
       ...plan,
       drill: 'd',
       workload: 'set' as const,
@@ -122,10 +122,10 @@ void describe('a schedule', () => {
     }
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 20_000 }), { minLength: 1 }), (times) => {
-        const schedule = new Schedule(standardLayout, whole, eu)
+        const schedule = new ArrivalSchedule(standardLayout, fullPlan, eu)
         for (const ms of times) {
           const ns = BigInt(ms) * 1_000_000n
-          assert.equal(schedule.before(ns), plannedBefore(standardLayout, whole, eu, ns))
+          assert.equal(schedule.before(ns), countArrivalsBefore(standardLayout, fullPlan, eu, ns))
         }
       }),
       { numRuns: 30 },

@@ -1,4 +1,4 @@
-// The open-loop arrival process: when each operation should be sent, and of what kind. Drawn from the seed alone.
+// The open-loop arrival process: generates the time and kind of each operation deterministically from the seed.
 import { type Layout, siteIndex } from '#protocol/layout.ts'
 import type { LoadPlan } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
@@ -9,15 +9,14 @@ export interface Arrival {
   /** Nanoseconds after the plan's start. */
   readonly offsetNs: bigint
   readonly kind: 'write' | 'read'
-  /** In [0, 1): which of the orders that can be read, or what to order. */
+  /** A random number in [0, 1) that selects the order to read or the item to order. */
   readonly pick: number
 }
 
 /**
- * How many of a plan's arrivals are intended before `untilNs`: their numbers are those below. In the client's own arithmetic, to the
- * nanosecond.
+ * Counts the arrivals scheduled before `untilNs`. Uses the same arithmetic as the client, so the count is exact.
  */
-export function plannedBefore(
+export function countArrivalsBefore(
   layout: Layout,
   plan: Pick<LoadPlan, 'seed' | 'rate' | 'reads' | 'durationMs' | 'startNs'>,
   area: Area,
@@ -32,11 +31,11 @@ export function plannedBefore(
   return count
 }
 
-/** When the operations of a plan are intended in one area, drawn as far as was asked for. */
-export class Schedule {
+/** The arrival times of one area, generated on demand and cached. */
+export class ArrivalSchedule {
   readonly #startNs: bigint
   readonly #arrivals: Iterator<Arrival>
-  /** Nanoseconds after the start, by number. */
+  /** Nanoseconds after the start, indexed by sequence number. */
   readonly #offsets: number[] = []
 
   constructor(layout: Layout, plan: LoadPlan, area: Area) {
@@ -44,7 +43,7 @@ export class Schedule {
     this.#arrivals = arrivals(layout, plan, area)
   }
 
-  /** How many are intended before a time: their numbers are those below. Not for times far ahead: each one until then is drawn and kept. */
+  /** Counts the arrivals scheduled before `ns`. It caches all of them, so avoid times far in the future. */
   before(ns: bigint): number {
     const offset = Number(ns - this.#startNs)
     while ((this.#offsets.at(-1) ?? Number.NEGATIVE_INFINITY) < offset) {

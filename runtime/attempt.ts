@@ -1,20 +1,19 @@
-// One attempt over HTTP: sent at most once, bounded in time, and its end told apart by whether it was sent at all.
+// A single HTTP attempt with a timeout and no retries. The outcome records whether the request was sent.
 import type { IncomingHttpHeaders } from 'node:http'
 import { Agent, type Dispatcher } from 'undici'
 import { monotonicNs } from './clock.ts'
 
-/** How one attempt ended, as far as whoever made it can know. */
-export interface Ending {
+export interface AttemptOutcome {
   /** When the request began to be written to a connection; null if it never was. */
   readonly sentNs: bigint | null
   readonly status: number | null
-  /** The whole body; null if the answer broke off or never came. */
+  /** Null if the response was missing or incomplete. */
   readonly body: string | null
-  /** Why there is no whole answer: `timeout`, or an error code such as ECONNREFUSED. */
+  /** `timeout` or an error code such as ECONNREFUSED; null after a complete response. */
   readonly error: string | null
 }
 
-export interface EndingWithHeaders extends Ending {
+export interface DetailedAttemptOutcome extends AttemptOutcome {
   /** Empty until there is a status. */
   readonly headers: IncomingHttpHeaders
   /** The undecoded body. */
@@ -30,15 +29,15 @@ export interface AttemptRequest {
   readonly path: string
   readonly headers: Readonly<Record<string, string>>
   readonly body: string | Buffer | null
-  /** Null: as long as it takes. */
+  /** Null disables the timeout. */
   readonly timeoutMs: number | null
 }
 
 /**
- * Connections as a browser keeps them: no pipelining, as many as are needed at once, idle ones closed by us well before the
- * other side would (HAProxy 60 s, the order service longer), so that no request meets a connection that is just being closed.
+ * A browser-like connection pool without pipelining or a size limit. It closes idle connections well before the server
+ * would (HAProxy: 60 s), so that no request races with a close.
  */
-export function createConnections(): Agent {
+export function createConnectionPool(): Agent {
   return new Agent({
     connect: { timeout: 1000 },
     pipelining: 1,
@@ -49,12 +48,12 @@ export function createConnections(): Agent {
   })
 }
 
-/** Never rejects: an error is an ending too, and so is a response body above `maxBodyBytes`. */
-export function attempt(
+/** Never rejects. Errors, including a response body above `maxBodyBytes`, are returned in the outcome. */
+export function attemptRequest(
   dispatcher: Dispatcher,
   request: AttemptRequest,
   maxBodyBytes = 1024 * 1024,
-): Promise<EndingWithHeaders> {
+): Promise<DetailedAttemptOutcome> {
   return new Promise((resolve) => {
     let sentNs: bigint | null = null
     let status: number | null = null
@@ -84,9 +83,9 @@ export function attempt(
       },
       {
         onRequestStart(started) {
-          // Called before the first byte is written: what was given up while it waited for a connection is never sent.
+          // Do not send a request that timed out while it was waiting for a connection.
           if (ended) {
-            started.abort(new Error('given up'))
+            started.abort(new Error('request timed out before it was sent'))
             return
           }
           controller = started
@@ -99,7 +98,7 @@ export function attempt(
         },
         onResponseData(receiving, chunk) {
           bodyBytes += chunk.length
-          if (bodyBytes > maxBodyBytes) receiving.abort(new Error('answer too long'))
+          if (bodyBytes > maxBodyBytes) receiving.abort(new Error('response too large'))
           else chunks.push(chunk)
         },
         onResponseEnd() {

@@ -1,21 +1,20 @@
-// What a control call ends with when it was received and refused.
 import { messageOf } from './message-of.ts'
-import { ToldError } from './told-error.ts'
+import { UserError } from './user-error.ts'
 
-/** The other side answered, but not with success. */
-export class CallRefused extends ToldError {
+/** The server responded with an error status. */
+export class CallRefused extends UserError {
   readonly status: number
   readonly body: unknown
   constructor(target: string, status: number, body: unknown) {
-    super(`${target} answered ${status}: ${JSON.stringify(body)}`)
+    super(`${target} returned ${status}: ${JSON.stringify(body)}`)
     this.name = 'CallRefused'
     this.status = status
     this.body = body
   }
 }
 
-/** The `reason` in the body of a refusal; of any other error its message. */
-export function reasonGiven(error: unknown): string {
+/** The `reason` field of an error response if there is one, and otherwise the error's message. */
+export function refusalReason(error: unknown): string {
   const { reason } = (error instanceof CallRefused ? (error.body ?? {}) : {}) as { readonly reason?: unknown }
   return typeof reason === 'string' ? reason : messageOf(error)
 }

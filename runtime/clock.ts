@@ -1,4 +1,4 @@
-// The clock that every figure is computed from: the kernel's monotonic clock, shared by all containers of a world.
+// All measurements use the kernel's monotonic clock, which the containers of a world share.
 import { readFileSync } from 'node:fs'
 
 /** CLOCK_MONOTONIC in nanoseconds. */
@@ -11,7 +11,7 @@ export function monotonicMs(): number {
   return Number(process.hrtime.bigint()) / 1e6
 }
 
-/** Names the kernel and its boot (random(4)): processes that see one id read one monotonic clock. Null where there is none, as on macOS. */
+/** The kernel's boot ID (random(4)). Processes with the same ID share a monotonic clock. Null if unavailable (macOS). */
 export function kernelId(): string | null {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()

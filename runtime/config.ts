@@ -1,16 +1,16 @@
-// The one reader of the environment: validates it, fills defaults, freezes it.
+// Reads and validates environment variables. No other module accesses the environment.
 import { readFileSync } from 'node:fs'
 import { z } from 'zod'
 import { type DataSet, dataSetsOf } from '#protocol/data-set.ts'
 import { type FailoverPolicy, failoverPolicy } from '#protocol/failover-policy.ts'
-import { type AddressPlan, areasOf, electorateOf, layoutShape, regionAt, standardLayout } from '#protocol/layout.ts'
-import { linksInWord } from '#protocol/links.ts'
+import { type AddressPlan, areasOf, electorateOf, layoutSchema, regionAt, standardLayout } from '#protocol/layout.ts'
+import { encodedLinks } from '#protocol/links.ts'
 import { worldName } from '#protocol/names.ts'
-import { type Placement, placementInWord, replicasShape, storesShape } from '#protocol/placement.ts'
+import { type Placement, encodedPlacement, replicasSchema, storesSchema } from '#protocol/placement.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
-import { patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
+import { patternNames, defaultPattern } from '#protocol/patterns/patterns.ts'
 import { type SteeringName, steeringNames } from '#protocol/steering.ts'
-import { commitModes, fencePaths, furtherDataSets } from '#protocol/topology.ts'
+import { commitModes, fencePaths, additionalDataSets } from '#protocol/topology.ts'
 import { diskBytes, dnsTtlS, maxLossMs } from '#protocol/values.ts'
 
 const digits = z.string().regex(/^\d+$/, 'expected a whole number').transform(Number)
@@ -22,36 +22,36 @@ const paired = listed.transform((pairs): unknown => Object.fromEntries(pairs.map
 const environment = z.object({
   FIREDRILL_WORLD: worldName.default('default'),
   /** `a,b,c` */
-  FIREDRILL_REGIONS: listed.pipe(layoutShape.shape.regions).default([...standardLayout.regions]),
+  FIREDRILL_REGIONS: listed.pipe(layoutSchema.shape.regions).default([...standardLayout.regions]),
   /** `na:a,eu:b`: each client area with the region nearest to it. */
-  FIREDRILL_AREAS: paired.pipe(layoutShape.shape.areas).default(standardLayout.areas),
-  /** Empty: none. */
+  FIREDRILL_AREAS: paired.pipe(layoutSchema.shape.areas).default(standardLayout.areas),
+  /** Empty if there is no witness. */
   FIREDRILL_WITNESS: z
     .string()
     .default('')
     .transform((name): unknown => name || null)
-    .pipe(layoutShape.shape.witness),
-  /** `a-b:35,a-c:75`: one-way delays in ms. Empty: the usual ones. */
-  FIREDRILL_LINKS: linksInWord.default({}),
+    .pipe(layoutSchema.shape.witness),
+  /** `a-b:35,a-c:75`: one-way delays in ms. Empty for the default delays. */
+  FIREDRILL_LINKS: encodedLinks.default({}),
   FIREDRILL_HOME: z.string().optional(),
-  /** `stock:b`: each further data set with its home region. Empty: `orders` is the only one. */
+  /** `stock:b`: each additional data set with its home region. Empty: `orders` is the only one. */
   FIREDRILL_DATA_SETS: z
     .literal('')
     .transform((): unknown => ({}))
     .or(paired)
-    .pipe(furtherDataSets)
+    .pipe(additionalDataSets)
     .default({}),
   /** `stock:b+c+d`: the regions of each data set that is not in all of them. */
-  FIREDRILL_REPLICAS: placementInWord.pipe(replicasShape).default({}),
-  /** `redis:a+b`: the same of stores. */
-  FIREDRILL_STORES: placementInWord.pipe(storesShape).default({}),
-  /** The image of an app of the user's own; empty: the order service. */
+  FIREDRILL_REPLICAS: encodedPlacement.pipe(replicasSchema).default({}),
+  /** `redis:a+b`: the regions of each store that is not in all of them. */
+  FIREDRILL_STORES: encodedPlacement.pipe(storesSchema).default({}),
+  /** The image of a custom app; empty for the built-in order service. */
   FIREDRILL_APP: z
     .string()
     .default('')
     .transform((image) => image || null),
   FIREDRILL_COMMIT: z.enum(commitModes).default('quorum'),
-  FIREDRILL_PATTERN: z.enum(patternNames).default(usualPattern),
+  FIREDRILL_PATTERN: z.enum(patternNames).default(defaultPattern),
   FIREDRILL_BACKUPS: z.stringbool().default(false),
   FIREDRILL_ATTACHMENTS: z.stringbool().default(false),
   /** `nearest`; a list of regions is `[c,b]`. */
@@ -66,9 +66,9 @@ const environment = z.object({
   FIREDRILL_FENCE_PATH: z.enum(fencePaths).default('in-band'),
   FIREDRILL_STREAM_AHEAD: z.stringbool().default(true),
   FIREDRILL_DNS_TTL_S: digits.pipe(dnsTtlS).default(30),
-  /** Size of each Postgres's disk; 0: no limit of its own. */
+  /** Size of each Postgres disk; 0 for no limit. */
   FIREDRILL_DISK_BYTES: digits.pipe(z.literal(0).or(diskBytes)).default(0),
-  /** How long a failover waits for a standby's Postgres to see a new timeline's history; without it Postgres finds out by itself. */
+  /** How long a failover waits for a standby to read a pushed timeline history file. Postgres otherwise fetches it itself. */
   FIREDRILL_TIMELINE_LOOK_MS: digits.default(150),
   /** The world's address prefixes by site, `198.18.0,198.18.1,…`: the regions', then the areas'. */
   FIREDRILL_NETS: z.string().default('198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5'),
@@ -76,7 +76,7 @@ const environment = z.object({
   FIREDRILL_LOG_LEVEL: z.enum(['trace', 'debug', 'info', 'warn', 'error']).default('info'),
 })
 
-/** What makes a program's wall clock one that can be set (libfaketime); docker-compose.yml says how. */
+/** The libfaketime settings that allow a process's wall clock to be skewed; see docker-compose.yml. */
 const clockVariables = [
   'LD_PRELOAD',
   'FAKETIME_TIMESTAMP_FILE',
@@ -88,14 +88,14 @@ const clockVariables = [
 
 type Source = Readonly<Record<string, string | undefined>>
 
-/** What every process of a world is told; the WAN, which belongs to no site, is told no more. */
+/** The configuration shared by all processes of a world. */
 export type WorldConfig = AddressPlan &
   Readonly<{
     world: string
     home: Region
     /** The first one is at `home`. */
     dataSets: readonly DataSet[]
-    /** As the topology states them. */
+    /** The topology's `replicas` setting. */
     replicas: Placement
     app: string | null
     commit: z.infer<typeof environment>['FIREDRILL_COMMIT']
@@ -110,63 +110,51 @@ export type WorldConfig = AddressPlan &
     streamAhead: boolean
     dnsTtlS: number
     diskBytes: number | null
-    timelineLookMs: number
+    timelineWaitMs: number
     secretsFile: string
-    /** Variables of the settable wall clock, for child processes that get an environment of their own. */
+    /** The libfaketime variables, to pass to child processes that do not inherit the environment. */
     clock: Readonly<Record<string, string>>
     logLevel: string
   }>
 
-/** What a process of a site is told. */
 export type SiteConfig<Own extends Site> = WorldConfig & Readonly<{ site: Own }>
 
-/** @throws Error in one line that names the variable, what was expected and what was seen */
+/** @throws Error naming the first invalid variable */
 function parse<Shape extends z.ZodType>(shape: Shape, source: Source): z.infer<Shape> {
   const parsed = shape.safeParse(source)
   if (parsed.success) return parsed.data
   const issue = parsed.error.issues[0]
   const name = String(issue?.path[0])
-  throw new Error(`environment variable ${name}: ${issue?.message}, saw ${JSON.stringify(source[name])}`)
+  throw new Error(`environment variable ${name}: ${issue?.message}, found ${JSON.stringify(source[name])}`)
 }
 
-/** @throws Error in one line if the variable does not name one of `known` */
-function siteIn<Known extends Site>(name: string, seen: string, known: readonly Known[]): Known {
-  const found = known.find((each) => each === seen)
+/** @throws Error if the variable's value is not in `known` */
+function siteIn<Known extends Site>(name: string, value: string, known: readonly Known[]): Known {
+  const found = known.find((each) => each === value)
   if (found !== undefined) return found
-  throw new Error(`environment variable ${name}: expected one of ${known.join(', ')}, saw ${JSON.stringify(seen)}`)
+  throw new Error(`environment variable ${name}: expected one of ${known.join(', ')}, found ${JSON.stringify(value)}`)
 }
 
-/**
- * What a process of a region reads.
- * @throws Error in one line that names the variable, what was expected and what was seen
- */
+/** Loads the configuration of a process in a region. @throws Error if a variable is invalid */
 export function loadRegionConfig(source: Source = process.env): SiteConfig<Region> {
   const config = loadWorldConfig(source)
   return Object.freeze({ ...config, site: siteIn('FIREDRILL_SITE', source['FIREDRILL_SITE'] ?? '', config.regions) })
 }
 
-/**
- * What a controller reads: its site is a region, or the witness.
- * @throws Error in one line that names the variable, what was expected and what was seen
- */
+/** Loads the configuration of a controller, whose site may be the witness. @throws Error if a variable is invalid */
 export function loadElectorConfig(source: Source = process.env): SiteConfig<Region> {
   const config = loadWorldConfig(source)
   const site = siteIn('FIREDRILL_SITE', source['FIREDRILL_SITE'] ?? '', electorateOf(config))
   return Object.freeze({ ...config, site })
 }
 
-/**
- * What a process of a client area reads.
- * @throws Error in one line that names the variable, what was expected and what was seen
- */
+/** Loads the configuration of a process in a client area. @throws Error if a variable is invalid */
 export function loadAreaConfig(source: Source = process.env): SiteConfig<Area> {
   const config = loadWorldConfig(source)
   return Object.freeze({ ...config, site: siteIn('FIREDRILL_SITE', source['FIREDRILL_SITE'] ?? '', areasOf(config)) })
 }
 
-/**
- * @throws Error in one line that names the variable, what was expected and what was seen
- */
+/** @throws Error if a variable is invalid */
 export function loadWorldConfig(source: Source = process.env): WorldConfig {
   const value = parse(environment, source)
   const regions = value.FIREDRILL_REGIONS
@@ -197,7 +185,7 @@ export function loadWorldConfig(source: Source = process.env): WorldConfig {
     streamAhead: value.FIREDRILL_STREAM_AHEAD,
     dnsTtlS: value.FIREDRILL_DNS_TTL_S,
     diskBytes: value.FIREDRILL_DISK_BYTES === 0 ? null : value.FIREDRILL_DISK_BYTES,
-    timelineLookMs: value.FIREDRILL_TIMELINE_LOOK_MS,
+    timelineWaitMs: value.FIREDRILL_TIMELINE_LOOK_MS,
     nets: Object.freeze(value.FIREDRILL_NETS.split(',')),
     secretsFile: value.FIREDRILL_SECRETS,
     clock: Object.freeze(
@@ -219,7 +207,7 @@ const secretsShape = z.object({
 })
 export type Secrets = z.infer<typeof secretsShape>
 
-/** The secrets that the WAN made at the world's first start; waits for the file, since containers start in any order. */
+/** Reads the secrets that the WAN generates at its first start. Waits for the file, since containers start in any order. */
 export async function loadSecrets(config: WorldConfig): Promise<Secrets> {
   for (;;) {
     try {
@@ -238,32 +226,32 @@ const hostEnvironment = z.object({
   DOCKER_CONTEXT: oneLine.optional(),
   DOCKER_CONFIG: oneLine.optional(),
   DOCKER_CERT_PATH: oneLine.optional(),
-  /** Anything: TLS, by the certificates beside Docker's settings if no others are named. */
+  /** Any value enables TLS. Certificates default to those in Docker's configuration folder. */
   DOCKER_TLS_VERIFY: z.string().optional(),
-  /** Image that everything is built on, instead of the one that is pulled or made. */
+  /** Overrides the base image of all containers. */
   FIREDRILL_BASE: oneLine.optional(),
-  /** Where worlds take their networks from. */
+  /** The address range from which world networks are allocated. */
   FIREDRILL_NETWORK_BASE: z
     .cidrv4('expected a network such as 198.18.0.0/15')
-    .refine((network) => Number(network.split('/')[1]) <= 21, 'expected a /21 or larger: each world takes one')
+    .refine((network) => Number(network.split('/')[1]) <= 21, 'expected a /21 or larger (each world uses a /21)')
     .default('198.18.0.0/15'),
-  /** Where ports that containers publish are reached, if Docker's own address does not say it. */
+  /** The host on which published container ports are reachable, if it differs from the Docker host. */
   FIREDRILL_HOST: z
     .string()
-    .regex(/^[\w.:-]+$/, 'expected a name or address of a machine')
+    .regex(/^[\w.:-]+$/, 'expected a host name or address')
     .optional(),
-  /** Port of the gateway there; without it Docker chooses one. */
+  /** The published port of the gateway. By default Docker chooses one. */
   FIREDRILL_PORT: z.coerce
     .number('expected a port')
     .refine((port) => Number.isInteger(port) && port >= 1 && port <= 65_535, 'expected a port from 1 to 65535')
     .optional(),
   /** Root of the Maven repository that Kafka's jars come from. */
   FIREDRILL_MAVEN: z.url('expected an address such as https://repo.example/maven2').optional(),
-  /** Where traces of drills go, OTLP over HTTP; without it none are sent. */
+  /** The OTLP/HTTP endpoint for drill traces. If unset, no traces are sent. */
   OTEL_EXPORTER_OTLP_ENDPOINT: z.url('expected an address such as http://localhost:4318').optional(),
 })
 
-/** What the tool on the host reads of its environment; `environment` is all of it, for child processes. */
+/** The CLI's configuration. `environment` contains all variables, for child processes. */
 export type HostConfig = Readonly<{
   dockerHost: string | null
   dockerContext: string | null
@@ -279,9 +267,7 @@ export type HostConfig = Readonly<{
   environment: Readonly<Record<string, string | undefined>>
 }>
 
-/**
- * @throws Error in one line that names the variable, what was expected and what was seen
- */
+/** @throws Error if a variable is invalid */
 export function loadHostConfig(source: Readonly<Record<string, string | undefined>> = process.env): HostConfig {
   const present = Object.fromEntries(Object.entries(source).filter(([, value]) => value !== ''))
   const value = parse(hostEnvironment, present)

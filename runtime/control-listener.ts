@@ -1,4 +1,4 @@
-// Listeners for control calls: JSON, and a bearer token.
+// The HTTP server for control APIs, which use JSON and bearer token authentication.
 import { timingSafeEqual } from 'node:crypto'
 import fastify, { type FastifyInstance } from 'fastify'
 import { z } from 'zod'
@@ -7,33 +7,33 @@ import { hybridHeader } from '#protocol/hybrid-stamp.ts'
 import { kernelId, monotonicNs } from './clock.ts'
 import { CpuWaitRecorder } from './cpu-wait.ts'
 import { hybridClock } from './hybrid-clock.ts'
-import { expectShape, Malformed } from './malformed.ts'
+import { expectShape, MalformedRequest } from './malformed.ts'
 
 /** Shared by all listeners of the process. */
 const cpuWait = new CpuWaitRecorder()
 const cpuWaitQuery = z.object({ afterNs: signedNanoseconds })
 
 export interface ControlListenerOptions {
-  /** Where the expected token is to be found, for the caller that is refused. */
-  readonly whichToken?: string
-  /** Is given every error that is not the caller's. */
-  readonly failed?: (error: Error) => void
+  /** Describes the required token in 401 responses. */
+  readonly tokenDescription?: string
+  /** Called for every server error (5xx). */
+  readonly onError?: (error: Error) => void
 }
 
 /**
- * A listener that answers 401 to any request without `authorization: Bearer <token>`, and every failure as `{ error, reason }`: 400 where
- * a route throws `Malformed`. Routes are the caller's, but for GET /clock, the process's own clocks (`clockReply`): what a skewed wall
- * clock is proven by. GET /cpu-wait returns the run-queue delay of the process (`cpuWaitIntervals`).
+ * Creates a server that requires `authorization: Bearer <token>` and returns errors as `{ error, reason }`. A route that
+ * throws `Malformed` returns 400. Two routes are built in: GET /clock (`clockReply`), which is used to verify clock skew,
+ * and GET /cpu-wait (`cpuWaitIntervals`).
  */
 export function createControlListener(token: string, options: ControlListenerOptions = {}): FastifyInstance {
-  const { whichToken = 'the bearer token of this world', failed } = options
+  const { tokenDescription: whichToken = 'the bearer token of this world', onError: failed } = options
   const server = fastify({ logger: false, forceCloseConnections: true })
   const expected = Buffer.from(`Bearer ${token}`)
   const kernel = kernelId()
   server.addHook('onRequest', async (incoming, reply) => {
-    const seen = Buffer.from(incoming.headers.authorization ?? '')
-    if (seen.length !== expected.length || !timingSafeEqual(seen, expected)) {
-      await reply.code(401).send({ error: 'unauthorized', reason: `expected ${whichToken}, saw none or another` })
+    const provided = Buffer.from(incoming.headers.authorization ?? '')
+    if (provided.length !== expected.length || !timingSafeEqual(provided, expected)) {
+      await reply.code(401).send({ error: 'unauthorized', reason: `missing or invalid token; send ${whichToken}` })
       return
     }
     hybridClock.receive(incoming.headers[hybridHeader])
@@ -42,7 +42,7 @@ export function createControlListener(token: string, options: ControlListenerOpt
     reply.header(hybridHeader, hybridClock.next())
   })
   server.setErrorHandler(async (error: Error & { statusCode?: number }, _request, reply) => {
-    const status = error instanceof Malformed ? 400 : (error.statusCode ?? 500)
+    const status = error instanceof MalformedRequest ? 400 : (error.statusCode ?? 500)
     if (status >= 500) failed?.(error)
     const kind = status >= 500 ? 'failed' : status === 409 ? 'refused' : 'malformed'
     await reply.code(status).send({ error: kind, reason: error.message })

@@ -4,7 +4,7 @@ import type { CpuWaitInterval } from '#protocol/cpu-wait.ts'
 import { monotonicNs } from './clock.ts'
 
 const intervalMs = 1000
-const keptIntervals = 60
+const maxIntervals = 60
 
 /** Records one interval per second, from a call of `since` until a minute after the last call, so an idle world pays nothing. */
 export class CpuWaitRecorder {
@@ -20,7 +20,7 @@ export class CpuWaitRecorder {
 
   /** Returns the intervals from `afterNs` (monotonic) until now; none on a kernel without schedstat. */
   since(afterNs: bigint): readonly CpuWaitInterval[] {
-    this.#ticksLeft = keptIntervals
+    this.#ticksLeft = maxIntervals
     this.#timer ??= setInterval(() => this.#tick(), intervalMs).unref()
     this.#record()
     return this.#intervals.filter(({ fromNs }) => BigInt(fromNs) >= afterNs)
@@ -41,7 +41,7 @@ export class CpuWaitRecorder {
     const atNs = monotonicNs().toString()
     if (this.#last !== null) {
       const waitMs = Math.round((totalNs - this.#last.totalNs) / 1e6)
-      this.#intervals = [...this.#intervals.slice(1 - keptIntervals), { fromNs: this.#last.atNs, toNs: atNs, waitMs }]
+      this.#intervals = [...this.#intervals.slice(1 - maxIntervals), { fromNs: this.#last.atNs, toNs: atNs, waitMs }]
     }
     this.#last = { atNs, totalNs }
   }

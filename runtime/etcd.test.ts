@@ -1,4 +1,4 @@
-// Which member is asked: a write must not go to one that answers, but has lost its leader.
+// Member selection: writes must avoid a member that is reachable but has lost its leader.
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -11,7 +11,7 @@ interface Member extends AsyncDisposable {
   cutOff: boolean
 }
 
-/** Cut off, it answers what it knows by itself, and lets everything else wait. */
+/** A fake member. While `cutOff` is set, it serves status requests and lets all others hang. */
 async function startMember(): Promise<Member> {
   const asked: string[] = []
   const member = { asked, cutOff: false }
@@ -31,7 +31,7 @@ async function startMember(): Promise<Member> {
   })
 }
 
-void test('a write goes to the nearest member, but not to one that has answered no read since it lost its leader', async () => {
+void test('writes use the nearest member, but avoid it after a failed read until a read succeeds', async () => {
   await using near = await startMember()
   await using far = await startMember()
   let nowMs = 0
@@ -41,7 +41,7 @@ void test('a write goes to the nearest member, but not to one that has answered 
     await etcd.swap('key', '1', [], 1000)
     assert.deepEqual([writes(near), writes(far)], [1, 0])
     near.cutOff = true
-    // The near one is seen to fail, and the far one answers.
+    // The read fails on the near member and succeeds on the far one.
     await etcd.readPrefix('key', 200)
     nowMs += 60_000
     await etcd.leader(1000)

@@ -1,9 +1,9 @@
-// Port to etcd by its JSON gateway (/v3): transactions, reads, leases, leadership. Keys and values are text.
+// A client for etcd's JSON gateway (/v3): transactions, reads, leases and leadership. Keys and values are strings.
 import { Agent } from 'undici'
 import { z } from 'zod'
-import { attempt } from './attempt.ts'
+import { attemptRequest } from './attempt.ts'
 
-/** etcd answered with an error or not at all; whether a write was done is unknown unless the text says otherwise. */
+/** etcd returned an error or did not respond. A write may still have been applied. */
 export class EtcdError extends Error {
   readonly endpoint: string
   constructor(endpoint: string, reason: string) {
@@ -21,7 +21,7 @@ export interface KeyValue {
   readonly value: string
   /** Revision of the key's last change; text, since it is 64 bits wide. */
   readonly modRevision: string
-  /** Id of the lease it hangs on; `0` for none. */
+  /** ID of the attached lease; `0` if there is none. */
   readonly leaseId: string
 }
 
@@ -55,9 +55,9 @@ const keepAliveReply = z.object({ result: z.object({ ID: z.string(), TTL: z.stri
 const statusReply = z.object({ header, leader: z.string().default('0') })
 const membersReply = z.object({ members: z.array(z.object({ ID: z.string(), name: z.string().default('') })) })
 
-/** How long a member that failed is asked after the others. */
+/** How long a member is tried last after a failure. */
 const avoidMs = 3000
-/** What a member can't answer without its leader. */
+/** Requests that a member can serve only if it reaches the leader. */
 const throughLeader: ReadonlySet<string> = new Set([
   '/v3/kv/range',
   '/v3/kv/txn',
@@ -69,7 +69,7 @@ const hedgeMs = 250
 export class Etcd {
   readonly #endpoints: readonly string[]
   readonly #failedAtMs = new Map<string, number>()
-  /** Whose last call that needs the leader failed. They may answer others, but writes are asked of them last. */
+  /** Members whose latest leader-dependent request failed. Writes try them last. */
   readonly #cutOff = new Set<string>()
   readonly #dispatcher = new Agent({
     connect: { timeout: 1000 },
@@ -93,7 +93,7 @@ export class Etcd {
     await this.#dispatcher.destroy()
   }
 
-  /** Linearizable read of all keys that begin with `prefix`. Another member is asked too if the first is slow or fails. */
+  /** Linearizable read of all keys with this prefix. Also queries another member if the first is slow or fails. */
   async readPrefix(prefix: string, timeoutMs: number): Promise<readonly KeyValue[]> {
     const body = { key: encode(prefix), range_end: encode(after(prefix)) }
     const reply = await this.#hedged((endpoint) => this.#post(endpoint, '/v3/kv/range', body, rangeReply, timeoutMs))
@@ -101,10 +101,10 @@ export class Etcd {
   }
 
   /**
-   * Puts all of `puts` if `key` was last changed at `revision` (`0`: it does not exist). One attempt: it goes to another member
-   * only if the first refused the connection.
-   * @returns whether it was done, and the revision at which
-   * @throws EtcdError or another Error if nobody knows whether it was done
+   * Compare-and-swap: applies `puts` if `key` was last changed at `revision` (`0` if it must not exist). Retries on
+   * another member only if the request could not be sent.
+   * @returns whether the swap succeeded, and the resulting revision
+   * @throws Error if the outcome is unknown
    */
   async swap(
     key: string,
@@ -135,7 +135,7 @@ export class Etcd {
     return reply.ID
   }
 
-  /** @returns false if the lease has run out */
+  /** @returns false if the lease has expired */
   async keepLeaseAlive(leaseId: string, timeoutMs: number): Promise<boolean> {
     const reply = await this.#once((endpoint) =>
       this.#post(endpoint, '/v3/lease/keepalive', { ID: leaseId }, keepAliveReply, timeoutMs),
@@ -164,19 +164,19 @@ export class Etcd {
     return reply.leader === '0' ? null : reply.leader
   }
 
-  /** Linearizable read through this very member: it reaches the leader, the leader reaches it, and a majority reaches the leader. @throws Error */
+  /** Verifies with a linearizable read that this member is connected to a leader that has a quorum. @throws Error if not */
   async checkMember(endpoint: string, timeoutMs: number): Promise<void> {
     const body = { key: encode('none'), count_only: true }
     await this.#post(endpoint, '/v3/kv/range', body, z.unknown(), timeoutMs)
   }
 
-  /** Must be asked of the leader itself. While it hands over, and for up to an election's time if it can't, writes are dropped. */
+  /** Must be sent to the current leader. etcd drops writes during the transfer, for up to one election timeout. */
   async transferLeadership(leaderEndpoint: string, memberId: string, timeoutMs: number): Promise<void> {
     const path = '/v3/maintenance/transfer-leadership'
     await this.#post(leaderEndpoint, path, { targetID: memberId }, z.unknown(), timeoutMs)
   }
 
-  /** Members in the order in which to ask them: as given, those that failed lately last. */
+  /** The members in configured order, with recently failed ones last. */
   #order(): readonly string[] {
     return this.#last(
       (endpoint) => this.#now() - (this.#failedAtMs.get(endpoint) ?? Number.NEGATIVE_INFINITY) < avoidMs,
@@ -187,13 +187,13 @@ export class Etcd {
     return [...this.#endpoints.filter((each) => !unfit(each)), ...this.#endpoints.filter(unfit)]
   }
 
-  /** One member; the next one only if the connection was refused, so that nothing was sent. */
-  async #once<Reply>(ask: (endpoint: string) => Promise<Reply>): Promise<Reply> {
-    let last: unknown = new EtcdError('none', 'expected at least one endpoint, saw none')
-    // A write goes to one member only. Reads, which others answer as well, find out whether a member is well again.
+  /** Sends a request at most once. Tries the next member only if no connection could be opened. */
+  async #once<Reply>(send: (endpoint: string) => Promise<Reply>): Promise<Reply> {
+    let last: unknown = new EtcdError('none', 'no endpoints are configured')
+    // Avoid members that were cut off. Hedged reads detect when they have recovered.
     for (const endpoint of this.#last((each) => this.#cutOff.has(each))) {
       try {
-        return await ask(endpoint)
+        return await send(endpoint)
       } catch (error) {
         last = error
         if (!(error instanceof NotSent)) throw error
@@ -202,11 +202,11 @@ export class Etcd {
     throw last
   }
 
-  /** Reads and idempotent calls: the next member is asked too after `hedgeMs` or a failure; the first answer wins. */
-  async #hedged<Reply>(ask: (endpoint: string) => Promise<Reply>): Promise<Reply> {
+  /** For idempotent requests: also tries the next member after `hedgeMs` or a failure, and returns the first success. */
+  async #hedged<Reply>(send: (endpoint: string) => Promise<Reply>): Promise<Reply> {
     const attempts: Promise<Reply>[] = []
     for (const endpoint of this.#order()) {
-      const latest = ask(endpoint)
+      const latest = send(endpoint)
       attempts.push(latest)
       const isAnswered = Promise.withResolvers<boolean>()
       const timer = setTimeout(isAnswered.resolve, hedgeMs, false)
@@ -239,7 +239,7 @@ export class Etcd {
         status,
         body: text,
         error,
-      } = await attempt(
+      } = await attemptRequest(
         this.#dispatcher,
         {
           origin: `http://${endpoint}`,
@@ -253,7 +253,7 @@ export class Etcd {
       )
       if (sentNs === null && error !== 'timeout') throw new NotSent(endpoint, `cannot connect: ${error}`)
       if (text === null) throw new EtcdError(endpoint, `${path} failed: ${error}`)
-      if (status !== 200) throw new EtcdError(endpoint, `${path} answered ${status}: ${text.trim()}`)
+      if (status !== 200) throw new EtcdError(endpoint, `${path} returned ${status}: ${text.trim()}`)
       const reply = shape.parse(JSON.parse(text))
       if (throughLeader.has(path)) {
         this.#failedAtMs.delete(endpoint)

@@ -1,4 +1,4 @@
-// What a process saw and decided, for people and for reports: logged, and the latest kept in memory for GET /events?from=N.
+// Logs a process's observations and decisions, and keeps the latest in memory for GET /events?from=N.
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import type { Region } from '#protocol/sites.ts'
@@ -7,10 +7,10 @@ import { monotonicNs } from './clock.ts'
 import { hybridClock } from './hybrid-clock.ts'
 import type { Log } from './log.ts'
 import { expectShape } from './malformed.ts'
-import { Waiting } from './waiting.ts'
+import { ConditionVariable } from './condition-variable.ts'
 
-/** Older ones are dropped; indices stay. */
-const mostKept = 20_000
+/** Dropping older events does not change the indices of the remaining ones. */
+const maxEvents = 20_000
 
 const eventsQuery = z.object({
   from: z.coerce.number().int().nonnegative().default(0),
@@ -23,7 +23,7 @@ export class EventLog {
   readonly #dataSet: string
   readonly #log: Log
   readonly #events: TimelineEvent[] = []
-  readonly #waiting = new Waiting()
+  readonly #waiting = new ConditionVariable()
   #dropped = 0
 
   constructor(source: TimelineEvent['source'], site: Region, dataSet: string, log: Log) {
@@ -33,7 +33,7 @@ export class EventLog {
     this.#log = log
   }
 
-  /** @param reason one sentence: what was seen, and what was therefore decided */
+  /** @param reason one sentence that gives the observation and the resulting decision */
   add(kind: string, epoch: number | undefined, reason: string, detail?: Readonly<Record<string, unknown>>): void {
     this.#events.push({
       atNs: monotonicNs().toString(),
@@ -46,7 +46,7 @@ export class EventLog {
       ...(epoch === undefined ? {} : { epoch }),
       ...(detail === undefined ? {} : { detail }),
     })
-    if (this.#events.length > mostKept) {
+    if (this.#events.length > maxEvents) {
       this.#events.shift()
       this.#dropped += 1
     }
@@ -59,7 +59,7 @@ export class EventLog {
     return this.#waiting.until(() => this.#dropped + this.#events.length !== index, withinMs)
   }
 
-  /** Events from `index` on, of which the oldest may be gone; and the index of the next one. */
+  /** The retained events from `index` onwards, and the index of the next event. */
   from(index: number): { readonly next: number; readonly events: readonly TimelineEvent[] } {
     return {
       next: this.#dropped + this.#events.length,

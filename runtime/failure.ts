@@ -1,14 +1,14 @@
-// What failed, and whether it says anything of the service.
+// Converts failures to a check result, distinguishing service failures from problems of the environment.
 import type { Check } from '#protocol/journal.ts'
 
 export interface Failure {
   readonly reason: string
-  /** The service may have had no part in it: the world could not be reached, a store was full, or CPU starvation explains it. */
+  /** True if an external cause can explain the failure: an unreachable world, a full store or CPU starvation. */
   readonly isExcused: boolean
 }
 
-/** Unknown if all failures are excused, or the drill ended early; else one fails it. */
-export function checkOf(
+/** Any failure fails the check, except that it is `unknown` if all are excused or the drill was interrupted. */
+export function checkFromFailures(
   name: string,
   failures: readonly Failure[],
   { passed, isInterrupted = false }: { readonly passed: string; readonly isInterrupted?: boolean },

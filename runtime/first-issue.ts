@@ -1,7 +1,6 @@
-// What is wrong with a value that has not the shape it should have, in one line.
 import type { z } from 'zod'
 
-/** `load.areas.na.planned: expected ...`; without a place where it is the whole. */
+/** Formats the first issue of a schema error, such as `load.areas.na.planned: expected ...`. */
 export function firstIssue({ issues: [issue] }: z.ZodError): string {
   const place = issue === undefined || issue.path.length === 0 ? '' : `${issue.path.join('.')}: `
   return `${place}${issue?.message}`

@@ -4,17 +4,24 @@ import { once } from 'node:events'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { decode, encode, type Header, HeartbeatSender, maxDatagramBytes, type Report } from './heartbeat.ts'
+import {
+  decodeHeartbeats,
+  encodeHeartbeats,
+  type HeartbeatHeader,
+  HeartbeatSender,
+  maxDatagramBytes,
+  type HeartbeatReport,
+} from './heartbeat.ts'
 
 const key = 'a control token of the world'
-const header: Header = {
+const header: HeartbeatHeader = {
   from: 'controller',
   region: a,
   incarnation: '00000000-0000-0000-0000-000000000000',
   seq: Number.MAX_SAFE_INTEGER,
   hybrid: '018bcfe568000000',
 }
-const controllerReport: Report = {
+const controllerReport: HeartbeatReport = {
   dataSet: 'stock',
   sentMs: 1000,
   lateMs: 1.5,
@@ -26,7 +33,7 @@ const controllerReport: Report = {
   local: { app: true, postgres: true, redis: true, kafka: false, objects: false },
 }
 const lsn = 'FFFFFFFF/FFFFFFFF'
-const largestAgentReport: Report = {
+const largestAgentReport: HeartbeatReport = {
   dataSet: 'twelveletter',
   lateMs: 100_000,
   status: {
@@ -49,22 +56,22 @@ const largestAgentReport: Report = {
   },
 }
 
-const [datagram = Buffer.alloc(0)] = encode(header, [controllerReport], key)
+const [datagram = Buffer.alloc(0)] = encodeHeartbeats(header, [controllerReport], key)
 
-void test('what was encoded is decoded', () => {
-  assert.deepEqual(decode(datagram, key), [{ ...header, ...controllerReport }])
+void test('a heartbeat survives encoding and decoding', () => {
+  assert.deepEqual(decodeHeartbeats(datagram, key), [{ ...header, ...controllerReport }])
 })
 
 void test('the largest heartbeats of an agent are split into datagrams that fit', () => {
   const names = ['one', 'two', 'three', 'twelveletter']
-  const datagrams = encode(
+  const datagrams = encodeHeartbeats(
     { ...header, from: 'agent' },
     names.map((dataSet) => ({ ...largestAgentReport, dataSet })),
     key,
   )
   assert.ok(datagrams.every(({ length }) => length <= maxDatagramBytes))
   assert.deepEqual(
-    datagrams.flatMap((each) => decode(each, key)).map(({ dataSet }) => dataSet),
+    datagrams.flatMap((each) => decodeHeartbeats(each, key)).map(({ dataSet }) => dataSet),
     names,
   )
 })
@@ -77,30 +84,30 @@ void test('the data sets of a process share a datagram', async () => {
     for (const dataSet of names) sender.send({ ...controllerReport, dataSet })
     const [received] = (await once(socket, 'message')) as [Buffer]
     assert.deepEqual(
-      decode(received, key).map(({ dataSet }) => dataSet),
+      decodeHeartbeats(received, key).map(({ dataSet }) => dataSet),
       names,
     )
   }
 })
 
 void test('another key, or any changed byte, is refused', () => {
-  assert.deepEqual(decode(datagram, 'another key'), [])
+  assert.deepEqual(decodeHeartbeats(datagram, 'another key'), [])
   fc.assert(
     fc.property(fc.nat(datagram.length - 1), fc.integer({ min: 1, max: 255 }), (at, change) => {
       const changed = Buffer.from(datagram)
       changed[at] = (changed[at] ?? 0) ^ change
-      assert.deepEqual(decode(changed, key), [])
+      assert.deepEqual(decodeHeartbeats(changed, key), [])
     }),
   )
 })
 
-void test('noise is refused', () => {
-  fc.assert(fc.property(fc.uint8Array(), (noise) => decode(Buffer.from(noise), key).length === 0))
+void test('random bytes are rejected', () => {
+  fc.assert(fc.property(fc.uint8Array(), (noise) => decodeHeartbeats(Buffer.from(noise), key).length === 0))
 })
 
 void test('a heartbeat that would not fit is an error', () => {
   assert.throws(
-    () => encode({ ...header, incarnation: 'x'.repeat(1400) }, [controllerReport], key),
-    /expected a heartbeat of at most 1400 bytes, saw \d+/,
+    () => encodeHeartbeats({ ...header, incarnation: 'x'.repeat(1400) }, [controllerReport], key),
+    /a heartbeat of \d+ bytes exceeds the limit of 1400 bytes/,
   )
 })

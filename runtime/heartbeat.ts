@@ -6,13 +6,15 @@ import { heartbeat, type AgentHeartbeat, type Heartbeat, type ControllerHeartbea
 import { hybridClock } from './hybrid-clock.ts'
 
 /** The fields that all heartbeats in a datagram share. */
-export type Header = Pick<Heartbeat, 'from' | 'region' | 'incarnation' | 'seq' | 'hybrid'>
+export type HeartbeatHeader = Pick<Heartbeat, 'from' | 'region' | 'incarnation' | 'seq' | 'hybrid'>
 /** The fields of one data set. */
-export type Report =
-  | Omit<ControllerHeartbeat, keyof Header>
-  | (Omit<AgentHeartbeat, keyof Header | 'status'> & { status: Omit<AgentHeartbeat['status'], keyof Header> })
+export type HeartbeatReport =
+  | Omit<ControllerHeartbeat, keyof HeartbeatHeader>
+  | (Omit<AgentHeartbeat, keyof HeartbeatHeader | 'status'> & {
+      status: Omit<AgentHeartbeat['status'], keyof HeartbeatHeader>
+    })
 
-/** One that stays whole on every path: no fragments, whose loss would look like a lost heartbeat. */
+/** Small enough to avoid IP fragmentation, which would make heartbeat loss more likely. */
 export const maxDatagramBytes = 1400
 const macBytes = 32
 
@@ -24,22 +26,22 @@ function sign(body: Buffer, key: string): Buffer {
  * @returns one datagram, or several if the reports together exceed `maxDatagramBytes`
  * @throws RangeError if a single report does not fit
  */
-export function encode(header: Header, reports: readonly Report[], key: string): Buffer[] {
+export function encodeHeartbeats(header: HeartbeatHeader, reports: readonly HeartbeatReport[], key: string): Buffer[] {
   const body = Buffer.from(JSON.stringify([header, ...reports]))
   const bytes = macBytes + body.length
   if (bytes <= maxDatagramBytes) return [Buffer.concat([sign(body, key), body])]
   if (reports.length <= 1)
-    throw new RangeError(`expected a heartbeat of at most ${maxDatagramBytes} bytes, saw ${bytes}`)
+    throw new RangeError(`a heartbeat of ${bytes} bytes exceeds the limit of ${maxDatagramBytes} bytes`)
   const half = Math.ceil(reports.length / 2)
-  return [reports.slice(0, half), reports.slice(half)].flatMap((part) => encode(header, part, key))
+  return [reports.slice(0, half), reports.slice(half)].flatMap((part) => encodeHeartbeats(header, part, key))
 }
 
 /** Returns the heartbeats in a datagram, or none if it is malformed or not signed with `key`. The receiver checks their order. */
-export function decode(datagram: Buffer, key: string): Heartbeat[] {
+export function decodeHeartbeats(datagram: Buffer, key: string): Heartbeat[] {
   const body = datagram.subarray(macBytes)
   if (body.length === 0 || !timingSafeEqual(sign(body, key), datagram.subarray(0, macBytes))) return []
   try {
-    const [header, ...reports] = JSON.parse(body.toString()) as [Header, ...Report[]]
+    const [header, ...reports] = JSON.parse(body.toString()) as [HeartbeatHeader, ...HeartbeatReport[]]
     return reports.map((report) => {
       if ('status' in report) Object.assign(report.status, { region: header.region, incarnation: header.incarnation })
       return heartbeat.parse(Object.assign(report, header))
@@ -50,7 +52,7 @@ export function decode(datagram: Buffer, key: string): Heartbeat[] {
 }
 
 export interface SenderOptions {
-  readonly sender: Pick<Header, 'from' | 'region' | 'incarnation'>
+  readonly sender: Pick<HeartbeatHeader, 'from' | 'region' | 'incarnation'>
   /** IPv4 addresses, not names: a slow resolver must not delay a heartbeat. */
   readonly addresses: readonly string[]
   readonly port: number
@@ -61,7 +63,7 @@ export interface SenderOptions {
 export class HeartbeatSender {
   readonly #socket: Socket = createSocket({ type: 'udp4', lookup: (address, _, found) => found(null, address, 4) })
   readonly #options: SenderOptions
-  readonly #pending = new Map<string, Report>()
+  readonly #pending = new Map<string, HeartbeatReport>()
   #seq = 0
 
   constructor(options: SenderOptions) {
@@ -70,7 +72,7 @@ export class HeartbeatSender {
     this.#socket.on('error', () => undefined).unref()
   }
 
-  send(report: Report): void {
+  send(report: HeartbeatReport): void {
     if (this.#pending.size === 0) queueMicrotask(() => this.#flush())
     this.#pending.set(report.dataSet, report)
   }
@@ -80,7 +82,7 @@ export class HeartbeatSender {
     const reports = [...this.#pending.values()]
     this.#pending.clear()
     this.#seq += 1
-    for (const datagram of encode({ ...sender, seq: this.#seq, hybrid: hybridClock.next() }, reports, key))
+    for (const datagram of encodeHeartbeats({ ...sender, seq: this.#seq, hybrid: hybridClock.next() }, reports, key))
       for (const address of addresses) this.#socket.send(datagram, port, address)
   }
 }

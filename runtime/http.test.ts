@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { createControlListener } from './control-listener.ts'
 import { call } from './http.ts'
 
-test('a call without a body is taken, a DELETE too', async () => {
+test('a DELETE call without a body succeeds', async () => {
   const token = 't'.repeat(32)
   const listener = createControlListener(token)
   listener.delete('/drain', async () => ({ drained: false }))

@@ -1,21 +1,21 @@
-// Calls to control listeners. Every call has a time limit; errors name the other side.
+// The HTTP client for control APIs. Every call has a timeout.
 import type { Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import { Agent, type buildConnector, type Dispatcher } from 'undici'
 import type { z } from 'zod'
 import { hybridHeader } from '#protocol/hybrid-stamp.ts'
-import { attempt } from './attempt.ts'
+import { attemptRequest } from './attempt.ts'
 import { CallRefused } from './call-refused.ts'
 import { firstIssue } from './first-issue.ts'
 import { hybridClock } from './hybrid-clock.ts'
 
 /**
- * Connections are kept: over the WAN a new one costs a round trip. One request at a time on each, so that a hung call holds up no
- * other (pipelining 0 would close each connection after its first call). An idle one is probed after two seconds: whoever is there
- * has forgotten those of a process that was killed behind a cut, and the next call would be lost on them.
- * @param perTarget at most so many; null: as many as there are calls at once
+ * Creates a keep-alive pool, because a new connection costs a WAN round trip. Each connection carries one request at a
+ * time, so a hung call blocks no other (`pipelining: 0` would disable keep-alive). TCP keepalive probes start after 2 s
+ * to detect peers that were killed during a partition.
+ * @param perTarget maximum connections per origin; null for no limit
  */
-export function keptConnections(perTarget: number | null = null): Agent {
+export function createKeepAlivePool(perTarget: number | null = null): Agent {
   return new Agent({
     connect: { timeout: 1000, keepAlive: true, keepAliveInitialDelay: 2000 },
     keepAliveTimeout: 30_000,
@@ -24,16 +24,19 @@ export function keptConnections(perTarget: number | null = null): Agent {
   })
 }
 
-/** HTTP over connections that `open` makes: tunnels, say. They are kept. @param perTarget at most so many */
-export function connectionsBy(open: (host: string, port: number) => Promise<Socket>, perTarget: number): Agent {
+/** Creates a keep-alive pool of up to `perTarget` connections per origin, using sockets from `open`, such as tunnels. */
+export function createPoolWithConnector(
+  open: (host: string, port: number) => Promise<Socket>,
+  perTarget: number,
+): Agent {
   return new Agent({
     pipelining: 1,
     connections: perTarget,
-    connect: ({ hostname, port }, callback) => void hand(open(hostname, Number(port)), callback),
+    connect: ({ hostname, port }, callback) => void passSocket(open(hostname, Number(port)), callback),
   })
 }
 
-async function hand(opening: Promise<Socket>, callback: buildConnector.Callback): Promise<void> {
+async function passSocket(opening: Promise<Socket>, callback: buildConnector.Callback): Promise<void> {
   let socket: Socket
   try {
     socket = await opening
@@ -43,15 +46,15 @@ async function hand(opening: Promise<Socket>, callback: buildConnector.Callback)
   callback(null, socket)
 }
 
-const dispatcher = keptConnections()
+const dispatcher = createKeepAlivePool()
 
 /**
- * Connections that are kept warm for calls which may not wait for a new one. There are two sets, warmed in turns: a call takes the
- * set that is at rest, since on the other the warming itself is under way for a round trip.
+ * Keeps connections open for latency-critical calls. Two pools are warmed alternately, so a call always finds one that
+ * is not busy with a warm-up request.
  */
 export class WarmConnections {
-  #resting = keptConnections()
-  #warming = keptConnections()
+  #resting = createKeepAlivePool()
+  #warming = createKeepAlivePool()
   /** Number of sets that may lack a connection. */
   #cold = 2
 
@@ -65,18 +68,18 @@ export class WarmConnections {
     return this.#cold > 0 ? 2000 : 10_000
   }
 
-  /** For a call that matters. */
+  /** The idle pool, to use for latency-critical calls. */
   get ready(): Dispatcher {
     return this.#resting
   }
 
-  /** @param ask makes short calls by the connections it is given, and never rejects; to be done well before the next turn */
-  async warm(ask: (connections: Dispatcher) => Promise<unknown>): Promise<void> {
+  /** @param ping makes short calls on the given pool. It must not reject, and must finish well before the next warm-up. */
+  async warm(ping: (connections: Dispatcher) => Promise<unknown>): Promise<void> {
     this.#cold = Math.max(0, this.#cold - 1)
     const turn = this.#resting
     this.#resting = this.#warming
     this.#warming = turn
-    await ask(turn)
+    await ping(turn)
   }
 }
 
@@ -91,18 +94,18 @@ export interface HttpRequest {
   readonly body?: unknown
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, string | string[] | undefined>>
   readonly body: string
 }
 
-/** @throws Error if no whole answer came within `timeoutMs`: what was asked may have been done all the same */
-export async function exchange(
+/** @throws Error if no complete response arrives within `timeoutMs`; the request may still have taken effect */
+export async function sendHttpRequest(
   connections: Dispatcher,
   { method, authority, path, token, headers, body }: HttpRequest,
   timeoutMs: number,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   const request = {
     origin: `http://${authority}`,
     path,
@@ -116,26 +119,26 @@ export async function exchange(
     body: body === undefined ? null : JSON.stringify(body),
     timeoutMs,
   }
-  const ending = await attempt(connections, request, Number.POSITIVE_INFINITY)
-  if (ending.status === null || ending.body === null)
-    throw ending.cause ?? new Error(`no answer within ${timeoutMs} ms`)
-  return { status: ending.status, headers: ending.headers, body: ending.body }
+  const outcome = await attemptRequest(connections, request, Number.POSITIVE_INFINITY)
+  if (outcome.status === null || outcome.body === null)
+    throw outcome.cause ?? new Error(`no response within ${timeoutMs} ms`)
+  return { status: outcome.status, headers: outcome.headers, body: outcome.body }
 }
 
 /**
- * @param target what was asked, as errors name it
- * @throws CallRefused for a status of 400 or more; Error for an answer of another shape
+ * @param target describes the request in error messages
+ * @throws CallRefused for a status of 400 or more; Error if the body does not match the schema
  */
-export function replyOf<Shape extends z.ZodType>(
+export function parseReply<Shape extends z.ZodType>(
   target: string,
-  { status, body }: HttpAnswer,
+  { status, body }: HttpResponse,
   shape: Shape,
 ): z.infer<Shape> {
   const parsed = parseJson(body)
   if (status >= 400) throw new CallRefused(target, status, parsed)
   const reply = shape.safeParse(parsed)
   if (reply.success) return reply.data
-  throw new Error(`unexpected answer ${body.slice(0, 100)} (${firstIssue(reply.error)})`)
+  throw new Error(`unexpected response ${body.slice(0, 100)} (${firstIssue(reply.error)})`)
 }
 
 function parseJson(text: string): unknown {
@@ -150,20 +153,20 @@ function parseJson(text: string): unknown {
 export interface Call<Shape extends z.ZodType> extends HttpRequest {
   readonly reply: Shape
   readonly timeoutMs: number
-  /** Those of a `WarmConnections`, where a new one would be too slow. */
+  /** Overrides the shared pool, for example with `WarmConnections.ready`. */
   readonly connections?: Dispatcher
 }
 
 /**
- * One JSON call. `timeoutMs` bounds the whole of it.
+ * Makes one JSON call. `timeoutMs` covers connecting, sending and receiving.
  * @throws CallRefused for a status of 400 or more; any other Error means that the outcome is unknown
  */
 export async function call<Shape extends z.ZodType>(options: Call<Shape>): Promise<z.infer<Shape>> {
   const { connections = dispatcher, method, authority, path, reply, timeoutMs } = options
   const headers = { ...options.headers, [hybridHeader]: hybridClock.next() }
-  const answer = await exchange(connections, { ...options, headers }, timeoutMs)
-  hybridClock.receive(answer.headers[hybridHeader])
-  // The connection is free for the next call only after this turn of the loop; a call before that would open another.
+  const response = await sendHttpRequest(connections, { ...options, headers }, timeoutMs)
+  hybridClock.receive(response.headers[hybridHeader])
+  // undici releases the connection in the next event loop iteration. An earlier call would open a new one.
   await setImmediate()
-  return replyOf(`${method} http://${authority}${path}`, answer, reply)
+  return parseReply(`${method} http://${authority}${path}`, response, reply)
 }

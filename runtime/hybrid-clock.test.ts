@@ -3,14 +3,14 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { HybridClock } from './hybrid-clock.ts'
 
-void test('where the wall clock is right a stamp is near the time, and no two are equal', () => {
+void test('timestamps are unique and follow a correct wall clock', () => {
   let wallMs = 1_700_000_000_000
   const clock = new HybridClock(() => wallMs)
   const stamps = [clock.next(), clock.next(), ((wallMs += 5), clock.next())]
   assert.deepEqual(stamps, ['018bcfe568000000', '018bcfe568000001', '018bcfe568050000'])
 })
 
-void test('what follows from a message has a higher stamp, whatever the wall clocks of the machines do', () => {
+void test('a timestamp after a receipt exceeds that of the message, despite clock skew', () => {
   const skews = fc.array(fc.integer({ min: -3_600_000, max: 3_600_000 }), { minLength: 3, maxLength: 3 })
   const node = fc.nat({ max: 2 })
   const steps = fc.array(fc.record({ from: node, to: node, jumpMs: fc.integer({ min: -5000, max: 5000 }) }))
@@ -29,7 +29,7 @@ void test('what follows from a message has a higher stamp, whatever the wall clo
   )
 })
 
-void test('a counter that is used up goes on in the next millisecond, and no word of another shape moves the clock', () => {
+void test('counter overflow advances the millisecond, and malformed timestamps are ignored', () => {
   const clock = new HybridClock(() => 1)
   clock.receive('000000000001fffe')
   assert.deepEqual([clock.next(), clock.next()], ['0000000000020000', '0000000000020001'])

@@ -1,6 +1,6 @@
-// The port to one Kafka broker, and what goes through it. The adapter is runtime/kafkajs-session.ts.
-// A session is one use only: after any error it is closed and a new one opened, so that whoever reads by offsets
-// checks again which topic the offsets belong to (a cluster that was recreated has other topic ids).
+// The interface to one Kafka broker, implemented by runtime/kafkajs-session.ts.
+// After any error, callers must open a new session and check the topic ID again: if the cluster was recreated, their
+// stored offsets are invalid.
 
 export interface KafkaRecord {
   readonly key: string | null
@@ -14,15 +14,15 @@ export interface FetchedRecord extends KafkaRecord {
 
 export interface FetchedPartition {
   readonly partition: number
-  /** From the asked offset on, ascending; empty if nothing is there yet. */
+  /** Records from the requested offset onwards, in order; empty if there are none yet. */
   readonly records: readonly FetchedRecord[]
-  /** Where to go on. */
+  /** The offset for the next fetch. */
   readonly nextOffset: number
   /** End of the log when the broker answered. */
   readonly endOffset: number
 }
 
-export interface TopicFacts {
+export interface TopicMetadata {
   /** Kafka's own id of the topic (32 hex digits): it changes when the topic, or its cluster, is recreated. */
   readonly id: string
   readonly partitions: number
@@ -30,15 +30,15 @@ export interface TopicFacts {
 
 /** Every method rejects with KafkaError. */
 export interface KafkaSession {
-  /** Makes the topic if it isn't there, and waits until each of its partitions can be written. */
+  /** Creates the topic if necessary, and waits until all its partitions are writable. */
   ensureTopic(topic: string, shape: { readonly partitions: number; readonly compacted: boolean }): Promise<void>
   /** Null if there is no such topic. */
-  topic(topic: string): Promise<TopicFacts | null>
+  topic(topic: string): Promise<TopicMetadata | null>
   /** Offsets of the oldest record and of the next one to come. */
   offsets(topic: string, partition: number): Promise<{ readonly first: number; readonly end: number }>
   /**
-   * Appends each partition's records in order, however many, and resolves with the offset of each one's last once the broker has
-   * them all. If it rejects, the broker may have some.
+   * Appends records in order and returns the offset of the last one in each partition. Not atomic: after an error, the
+   * broker may have stored some of them.
    */
   produce(topic: string, records: ReadonlyMap<number, readonly KafkaRecord[]>): Promise<ReadonlyMap<number, number>>
   /** Waits up to `waitMs` for a record at or after the given offset of any partition. */
@@ -66,8 +66,8 @@ export class KafkaError extends Error {
 /** @param onLost called if the connection ends before the session is closed */
 export type OpenKafka = (authority: string, onLost?: () => void) => Promise<KafkaSession>
 
-/** Sessions that know only topics whose names begin with `prefix`, and call them without it. */
-export function openKafkaWith(prefix: string, open: OpenKafka): OpenKafka {
+/** Wraps `open` so that its sessions prepend `prefix` to every topic name. */
+export function withTopicPrefix(prefix: string, open: OpenKafka): OpenKafka {
   return async (authority, onLost) => {
     const session = await open(authority, onLost)
     return {

@@ -1,4 +1,4 @@
-// The parts of kafkajs 2.2.4 below its public API that runtime/kafka.ts stands on. They ship without types.
+// Type declarations for the kafkajs 2.2.4 internals that runtime/kafkajs-session.ts uses.
 declare module 'kafkajs/src/network/connection.js' {
   import type { Socket } from 'node:net'
   interface Logger {

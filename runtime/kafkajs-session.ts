@@ -1,5 +1,5 @@
-// Adapter of runtime/kafka.ts on kafkajs 2.2.4: its connection and its codecs, without its clients. Its producer, its group
-// consumer and its retries bring rebalances, hidden reconnects and a 1 ms timer per connection, and know no topic ids.
+// Implements runtime/kafka.ts with the connection and codecs of kafkajs 2.2.4. Its high-level clients are unsuitable:
+// they rebalance, reconnect silently, run a 1 ms timer per connection, and do not support topic IDs.
 import { connect } from 'node:net'
 import Connection from 'kafkajs/src/network/connection.js'
 import type { ProtocolRequest, ProtocolResponse } from 'kafkajs/src/network/connection.js'
@@ -12,15 +12,15 @@ import listOffsetsRequest from 'kafkajs/src/protocol/requests/listOffsets/v3/req
 import listOffsetsResponse from 'kafkajs/src/protocol/requests/listOffsets/v3/response.js'
 import produceRequest from 'kafkajs/src/protocol/requests/produce/v7/request.js'
 import produceResponse from 'kafkajs/src/protocol/requests/produce/v7/response.js'
-import { KafkaError, type FetchedPartition, type KafkaRecord, type KafkaSession, type TopicFacts } from './kafka.ts'
+import { KafkaError, type FetchedPartition, type KafkaRecord, type KafkaSession, type TopicMetadata } from './kafka.ts'
 
 const connectTimeoutMs = 2000
-/** On top of the time for which the broker was asked to wait. */
-const answerTimeoutMs = 2500
-/** Longer: a slow broker has most often written what it did not yet answer for, and whoever gives up sends all of it again. */
-const writtenWithinMs = 10_000
+/** Added to the wait time of a long-polling fetch. */
+const responseTimeoutMs = 2500
+/** Generous, because a slow broker has usually stored the records already, so a retry would duplicate them. */
+const produceTimeoutMs = 10_000
 const fetchBytes = 1 << 20
-/** A broker refuses a batch above 1 MiB (`message.max.bytes`) in all. */
+/** Half of the broker's 1 MiB limit (`message.max.bytes`), to allow for overhead. */
 const batchBytes = 1 << 19
 
 const noOperation = (): void => {}
@@ -45,7 +45,7 @@ export async function openKafka(authority: string, onLost = noOperation): Promis
 
 class KafkajsSession implements KafkaSession {
   readonly #authority: string
-  // A broker answers one connection's requests one by one: a waiting fetch would hold up everything else.
+  // A broker serves each connection sequentially, so long-polling fetches need their own connection.
   readonly #waiting: Connection
   readonly #prompt: Connection
   #closed = false
@@ -65,29 +65,30 @@ class KafkajsSession implements KafkaSession {
 
   async ensureTopic(topic: string, shape: { partitions: number; compacted: boolean }): Promise<void> {
     const configEntries = shape.compacted ? [{ name: 'cleanup.policy', value: 'compact' }] : []
-    const decoded = await this.#send<{ topicErrors: { errorCode: number }[] }>(this.#prompt, answerTimeoutMs, {
+    const decoded = await this.#send<{ topicErrors: { errorCode: number }[] }>(this.#prompt, responseTimeoutMs, {
       request: createTopicsRequest({
         topics: [{ topic, numPartitions: shape.partitions, replicationFactor: 1, configEntries }],
-        timeout: answerTimeoutMs,
+        timeout: responseTimeoutMs,
       }),
       response: createTopicsResponse,
     })
     for (const { errorCode } of decoded.topicErrors) if (errorCode !== topicAlreadyExists) check(errorCode, topic)
-    const deadline = performance.now() + answerTimeoutMs
+    const deadline = performance.now() + responseTimeoutMs
     for (let partition = 0; partition < shape.partitions;) {
       try {
         await this.offsets(topic, partition)
         partition += 1
       } catch (error) {
-        const passing = error instanceof KafkaError && (error.code === 'not-ready' || error.code === 'unknown-topic')
-        if (!passing || performance.now() > deadline) throw error
+        const isTransient =
+          error instanceof KafkaError && (error.code === 'not-ready' || error.code === 'unknown-topic')
+        if (!isTransient || performance.now() > deadline) throw error
         await new Promise((resolve) => setTimeout(resolve, 20))
       }
     }
   }
 
-  async topic(topic: string): Promise<TopicFacts | null> {
-    const decoded = await this.#send<{ facts: TopicFacts | null }>(this.#prompt, answerTimeoutMs, {
+  async topic(topic: string): Promise<TopicMetadata | null> {
+    const decoded = await this.#send<{ facts: TopicMetadata | null }>(this.#prompt, responseTimeoutMs, {
       request: metadataRequest(topic),
       response: {
         decode: async (payload) => ({ facts: decodeMetadata(payload) }),
@@ -99,7 +100,7 @@ class KafkajsSession implements KafkaSession {
 
   async offsets(topic: string, partition: number): Promise<{ first: number; end: number }> {
     const at = async (timestamp: number): Promise<number> => {
-      const decoded = await this.#send<OffsetsAnswer>(this.#prompt, answerTimeoutMs, {
+      const decoded = await this.#send<OffsetsResponse>(this.#prompt, responseTimeoutMs, {
         request: listOffsetsRequest({
           replicaId: -1,
           isolationLevel: 0,
@@ -125,8 +126,8 @@ class KafkajsSession implements KafkaSession {
         messages === undefined ? [] : [{ partition, messages }],
       )
       if (partitions.length === 0) return lastOffsets
-      const decoded = await this.#send<ProduceAnswer>(this.#prompt, writtenWithinMs, {
-        request: produceRequest({ acks: -1, timeout: writtenWithinMs, topicData: [{ topic, partitions }] }),
+      const decoded = await this.#send<ProduceResponse>(this.#prompt, produceTimeoutMs, {
+        request: produceRequest({ acks: -1, timeout: produceTimeoutMs, topicData: [{ topic, partitions }] }),
         response: produceResponse,
       })
       const answers = new Map(decoded.topics.flatMap((each) => each.partitions.map((one) => [one.partition, one])))
@@ -141,7 +142,7 @@ class KafkajsSession implements KafkaSession {
   async fetch(topic: string, from: ReadonlyMap<number, number>, waitMs: number): Promise<readonly FetchedPartition[]> {
     const partitions = [...from].map(([partition, fetchOffset]) => ({ partition, fetchOffset, maxBytes: fetchBytes }))
     await this.#connect(this.#waiting)
-    const decoded = await this.#send<FetchAnswer>(this.#waiting, waitMs + answerTimeoutMs, {
+    const decoded = await this.#send<FetchResponse>(this.#waiting, waitMs + responseTimeoutMs, {
       request: fetchRequest({
         replicaId: -1,
         maxWaitTime: waitMs,
@@ -169,13 +170,14 @@ class KafkajsSession implements KafkaSession {
   async #connect(connection: Connection): Promise<void> {
     if (this.#closed) throw new KafkaError('connection', `the session with kafka at ${this.#authority} was closed`)
     if (connection.isConnected()) return
-    // What was connected and isn't any more must not come back unseen: offsets belong to the session.
-    if (connection.socket !== undefined) throw new KafkaError('connection', `kafka at ${this.#authority} hung up`)
+    // Never reconnect silently: the broker may have been recreated, which invalidates the caller's offsets.
+    if (connection.socket !== undefined)
+      throw new KafkaError('connection', `kafka at ${this.#authority} closed the connection`)
     try {
       await connection.connect()
     } catch (error) {
       this.close()
-      throw new KafkaError('connection', `expected kafka at ${this.#authority}, saw: ${(error as Error).message}`)
+      throw new KafkaError('connection', `cannot connect to kafka at ${this.#authority}: ${(error as Error).message}`)
     }
   }
 
@@ -184,7 +186,7 @@ class KafkajsSession implements KafkaSession {
     timeoutMs: number,
     call: { request: ProtocolRequest; response: ProtocolResponse },
   ): Promise<Answer> {
-    // Error codes are checked by each method; kafkajs's own parse would hide which partition they are of.
+    // Each method checks error codes itself, because the kafkajs parser discards the partition number.
     const response: ProtocolResponse = {
       decode: async (payload) => await call.response.decode(payload),
       parse: async (decoded) => decoded,
@@ -192,8 +194,8 @@ class KafkajsSession implements KafkaSession {
     let timer: NodeJS.Timeout | undefined
     const timeUp = new Promise<never>((_, reject) => {
       timer = setTimeout(() => {
-        const what = `kafka at ${this.#authority} did not answer ${call.request.apiName} within ${timeoutMs} ms`
-        reject(new KafkaError('time-out', what))
+        const message = `kafka at ${this.#authority} did not respond to ${call.request.apiName} within ${timeoutMs} ms`
+        reject(new KafkaError('time-out', message))
         this.close()
       }, timeoutMs)
     })
@@ -208,10 +210,10 @@ class KafkajsSession implements KafkaSession {
   }
 }
 
-interface OffsetsAnswer {
+interface OffsetsResponse {
   responses: { partitions: { errorCode: number; offset: string }[] }[]
 }
-interface ProduceAnswer {
+interface ProduceResponse {
   topics: { partitions: { partition: number; errorCode: number; baseOffset: string }[] }[]
 }
 interface FetchedMessage {
@@ -221,15 +223,15 @@ interface FetchedMessage {
   headers: Record<string, Buffer | Buffer[] | null>
   isControlRecord: boolean
 }
-interface FetchPartitionAnswer {
+interface FetchPartitionResponse {
   partition: number
   errorCode: number
   highWatermark: string
   messages: FetchedMessage[]
 }
-interface FetchAnswer {
+interface FetchResponse {
   errorCode: number
-  responses: { partitions: FetchPartitionAnswer[] }[]
+  responses: { partitions: FetchPartitionResponse[] }[]
 }
 
 function createConnection(authority: string): Connection {
@@ -240,12 +242,12 @@ function createConnection(authority: string): Connection {
     logger: silentLogger,
     clientId: 'firedrill',
     connectionTimeout: connectTimeoutMs,
-    requestTimeout: answerTimeoutMs,
+    requestTimeout: responseTimeoutMs,
     enforceRequestTimeout: false,
     socketFactory: (options) =>
       connect({ host: options.host, port: options.port, noDelay: true, keepAlive: true }, options.onConnect),
   })
-  // kafkajs looks for throttled requests every millisecond, even when there are none.
+  // kafkajs polls for throttled requests every millisecond, even when there are none.
   const queue = connection.requestQueue
   const schedule = queue.scheduleCheckPendingRequests.bind(queue)
   queue.scheduleCheckPendingRequests = () => {
@@ -254,9 +256,9 @@ function createConnection(authority: string): Connection {
   return connection
 }
 
-function fetchedPartition(answer: FetchPartitionAnswer, from: number, topic: string): FetchedPartition {
+function fetchedPartition(answer: FetchPartitionResponse, from: number, topic: string): FetchedPartition {
   check(answer.errorCode, `${topic} partition ${answer.partition} at offset ${from}`)
-  // Whole batches come back: the first one may begin below the asked offset.
+  // The broker returns whole batches, so the first may start before the requested offset.
   const messages = answer.messages.filter((message) => Number(message.offset) >= from)
   const last = messages.at(-1)
   return {
@@ -279,7 +281,7 @@ function fetchedPartition(answer: FetchPartitionAnswer, from: number, topic: str
   }
 }
 
-/** In order, in batches of up to `batchBytes`; a record that is longer is alone. */
+/** Splits records, in order, into batches of up to `batchBytes`. A larger record gets its own batch. */
 function inBatches(records: readonly KafkaRecord[]): KafkaRecord[][] {
   const batches: KafkaRecord[][] = []
   let left = 0
@@ -299,16 +301,16 @@ function inBatches(records: readonly KafkaRecord[]): KafkaRecord[][] {
 const topicAlreadyExists = 36
 
 /** Error codes: https://kafka.apache.org/protocol.html#protocol_error_codes */
-function check(errorCode: number, what: string): void {
+function check(errorCode: number, operation: string): void {
   if (errorCode === 0) return
-  if (errorCode === 1) throw new KafkaError('offset-out-of-range', `kafka has no such offset: ${what}`)
-  if (errorCode === 3) throw new KafkaError('unknown-topic', `kafka has no topic ${what}`)
-  if (errorCode === 5 || errorCode === 6) throw new KafkaError('not-ready', `kafka does not lead ${what} yet`)
-  throw new KafkaError('refused', `kafka answered error code ${errorCode} for ${what}`)
+  if (errorCode === 1) throw new KafkaError('offset-out-of-range', `kafka has no such offset: ${operation}`)
+  if (errorCode === 3) throw new KafkaError('unknown-topic', `kafka has no topic ${operation}`)
+  if (errorCode === 5 || errorCode === 6) throw new KafkaError('not-ready', `kafka has no leader for ${operation} yet`)
+  throw new KafkaError('refused', `kafka returned error code ${errorCode} for ${operation}`)
 }
 
-// Metadata v12 (KIP-516) is the first to ask by name and answer with topic ids in a stable form; kafkajs ends at v6. A flexible
-// version: the header ends with tagged fields, which kafkajs's headers lack, so they begin the body here.
+// Topic IDs require Metadata v12 (KIP-516), but kafkajs supports only v6. The v12 request header ends with tagged
+// fields, which kafkajs does not write, so they are written here at the start of the body.
 function metadataRequest(topic: string): ProtocolRequest {
   return {
     apiKey: 3,
@@ -327,7 +329,7 @@ function metadataRequest(topic: string): ProtocolRequest {
   }
 }
 
-function decodeMetadata(payload: Buffer): TopicFacts | null {
+function decodeMetadata(payload: Buffer): TopicMetadata | null {
   const reader = new CompactReader(payload)
   reader.tags()
   reader.int32() // throttle time

@@ -1,13 +1,13 @@
-// Lines of a stream, as they come. Only \n ends one: the text of JSON may hold every other end of a line.
+// Splits a stream on \n only, because JSON strings may contain other Unicode line separators.
 import type { Readable } from 'node:stream'
 
-/** @param receive is called with each whole line, without its end */
+/** Calls `receive` with each complete line, without its newline. */
 export function onLines(stream: Readable, receive: (line: string) => void): void {
   const decoder = new TextDecoder()
-  let begun = ''
+  let partial = ''
   stream.on('data', (chunk: Buffer) => {
-    const lines = (begun + decoder.decode(chunk, { stream: true })).split('\n')
-    begun = lines.pop() ?? ''
+    const lines = (partial + decoder.decode(chunk, { stream: true })).split('\n')
+    partial = lines.pop() ?? ''
     for (const line of lines) receive(line)
   })
 }

@@ -1,12 +1,11 @@
-// Folders that people name.
 import { mkdirSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 
 /**
- * Makes a folder, and those above it, unless it is there. Node's own recursive mkdir never returns below /proc, where the system says
- * of a folder that can't be made that its parent is missing.
- * @param mode of what is made
- * @throws the system's error
+ * Creates a folder and its parents if necessary. Node's recursive mkdir loops forever under /proc, where mkdir fails
+ * with ENOENT even though the parent exists.
+ * @param mode permissions of the created folders
+ * @throws the file system error
  */
 export function makeFolder(path: string, mode = 0o777): void {
   if (isFolder(path)) return
@@ -15,7 +14,7 @@ export function makeFolder(path: string, mode = 0o777): void {
   try {
     mkdirSync(path, { mode })
   } catch (error) {
-    // Another process may have been quicker.
+    // Another process may have created it concurrently.
     if (!isFolder(path)) throw error
   }
 }
@@ -24,7 +23,7 @@ function isFolder(path: string): boolean {
   try {
     return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
   } catch {
-    // What is above it is no folder: making it says so.
+    // For example, a parent is a file. The subsequent mkdir reports the error.
     return false
   }
 }

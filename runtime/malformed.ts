@@ -1,9 +1,9 @@
-// Refusals of malformed requests: one line that names the field, what was expected and what was seen.
+// Request validation for control listeners.
 import type { z } from 'zod'
 import type { Site } from '#protocol/sites.ts'
 
-/** A control listener answers it as 400. */
-export class Malformed extends Error {}
+/** An invalid request. Control listeners respond with 400. */
+export class MalformedRequest extends Error {}
 
 function valueAt(body: unknown, path: readonly PropertyKey[]): unknown {
   return path.reduce<unknown>(
@@ -13,24 +13,25 @@ function valueAt(body: unknown, path: readonly PropertyKey[]): unknown {
   )
 }
 
-/** @throws Malformed unless the body has the shape */
+/** @throws Malformed unless the body matches the schema */
 export function expectShape<Shape extends z.ZodType>(shape: Shape, body: unknown): z.infer<Shape> {
   const parsed = shape.safeParse(body)
   if (parsed.success) return parsed.data
   const [issue] = parsed.error.issues
   const path = issue?.path ?? []
   const field = path.length === 0 ? 'body' : `field ${path.join('.')}`
-  const seen = JSON.stringify(valueAt(body, path) ?? null)
-  throw new Malformed(`${field}: ${issue?.message ?? 'invalid'}, saw ${seen.slice(0, 200)}`)
+  const found = JSON.stringify(valueAt(body, path) ?? null)
+  throw new MalformedRequest(`${field}: ${issue?.message ?? 'invalid'}, found ${found.slice(0, 200)}`)
 }
 
-/** Of a process that serves one data set. @throws Malformed if what it was told is for another one */
-export function expectDataSet(own: string, told: string): void {
-  if (told !== own) throw new Malformed(`field dataSet: expected ${JSON.stringify(own)}, saw ${JSON.stringify(told)}`)
+/** @throws Malformed if a request is for a different data set than the one this listener serves */
+export function expectDataSet(own: string, requested: string): void {
+  if (requested !== own)
+    throw new MalformedRequest(`field dataSet: expected ${JSON.stringify(own)}, found ${JSON.stringify(requested)}`)
 }
 
-/** A shape takes any well-formed name. @throws Malformed unless it is one of those that the world has */
+/** Schemas check only the syntax of site names. @throws Malformed if the site does not exist */
 export function expectSite<Name extends Site>(known: readonly Name[], field: string, name: Name): void {
   if (!known.includes(name))
-    throw new Malformed(`field ${field}: expected one of ${known.join(', ')}, saw ${JSON.stringify(name)}`)
+    throw new MalformedRequest(`field ${field}: expected one of ${known.join(', ')}, found ${JSON.stringify(name)}`)
 }

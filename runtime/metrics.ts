@@ -1,48 +1,48 @@
-// Metrics of one process in Prometheus' text format: families whose values are read at a scrape, and the route that tells them.
+// Prometheus metrics whose values are computed at scrape time.
 import type { FastifyInstance } from 'fastify'
 import { Counter, Gauge, type Registry } from 'prom-client'
 
-export interface Family<Label extends string> {
+export interface MetricFamily<Label extends string> {
   readonly name: string
   readonly help: string
   readonly labels: readonly Label[]
-  /** Asked at each scrape and never in between: counting costs a process no more than its own numbers. */
+  /** Called only during a scrape, so metrics add no work to the request path. */
   readonly values: () => readonly (readonly [labels: Readonly<Record<Label, string>>, value: number])[]
 }
 
-/** Values that go up and down. One that is no longer told is gone. */
-export function gauges<Label extends string>(registry: Registry, family: Family<Label>): void {
-  const made: Gauge<Label> = new Gauge({
+/** Registers a gauge family. A series disappears when `values` no longer returns it. */
+export function registerGauges<Label extends string>(registry: Registry, family: MetricFamily<Label>): void {
+  const metric: Gauge<Label> = new Gauge({
     name: family.name,
     help: family.help,
     labelNames: [...family.labels],
     registers: [registry],
     collect: () => {
-      made.reset()
-      // A reset makes a gauge without labels zero, and what is not known is no zero.
-      if (family.labels.length === 0) made.remove()
-      for (const [labels, value] of family.values()) made.set(labels, value)
+      metric.reset()
+      // `reset` sets an unlabeled gauge to zero, but an unknown value must be absent.
+      if (family.labels.length === 0) metric.remove()
+      for (const [labels, value] of family.values()) metric.set(labels, value)
     },
   })
 }
 
-/** Values that only grow while the process lives, counted elsewhere. */
-export function counters<Label extends string>(registry: Registry, family: Family<Label>): void {
-  const made: Counter<Label> = new Counter({
+/** Registers a counter family whose totals the caller maintains. */
+export function registerCounters<Label extends string>(registry: Registry, family: MetricFamily<Label>): void {
+  const metric: Counter<Label> = new Counter({
     name: family.name,
     help: family.help,
     labelNames: [...family.labels],
     registers: [registry],
     collect: () => {
-      made.reset()
-      for (const [labels, value] of family.values()) made.inc(labels, value)
+      metric.reset()
+      for (const [labels, value] of family.values()) metric.inc(labels, value)
     },
   })
 }
 
-/** One gauge without labels; null: not known now. */
-export function gauge(registry: Registry, name: string, help: string, value: () => number | null): void {
-  gauges(registry, {
+/** Registers an unlabeled gauge, which is omitted while `value` returns null. */
+export function registerGauge(registry: Registry, name: string, help: string, value: () => number | null): void {
+  registerGauges(registry, {
     name,
     help,
     labels: [],
@@ -53,7 +53,6 @@ export function gauge(registry: Registry, name: string, help: string, value: () 
   })
 }
 
-/** `GET /metrics` for whoever has the listener's token. */
 export function addMetricsRoute(server: FastifyInstance, registry: Registry): void {
   server.get('/metrics', async (_request, reply) => reply.type(registry.contentType).send(await registry.metrics()))
 }

@@ -1,9 +1,8 @@
-// Names that people give become names that programs take, and stay apart; text of others does not steer a terminal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { drillName, longestFaultId, printable, slugOf, worldName, worldNameOf } from '#protocol/names.ts'
+import { drillName, maxFaultIdLength, toPrintable, slugOf, worldName, worldNameOf } from '#protocol/names.ts'
 
-/** As file systems allow them: up to 255 bytes, anything but / and NUL. */
+/** File names may have up to 255 bytes and any character except / and NUL. */
 const fileNames = [
   'region-loss',
   'lose region a (v2)',
@@ -33,16 +32,16 @@ const fileNames = [
   'a.b.c',
 ]
 
-void test('whatever a file is called, its drill has a name that the client, the ledger and the file system take', () => {
+void test('every file name yields a valid drill name and ledger ID', () => {
   for (const name of fileNames) {
     const drill = `2026-11-23T14-03-59Z-${slugOf(name)}-99`
     assert.ok(drillName.safeParse(drill).success, `${name}: ${drill}`)
-    // Fastify takes no longer part of a path.
-    assert.ok(encodeURIComponent(`${drill}.${'f'.repeat(longestFaultId)}`).length <= 100, name)
+    // Fastify limits path parameters to 100 characters.
+    assert.ok(encodeURIComponent(`${drill}.${'f'.repeat(maxFaultIdLength)}`).length <= 100, name)
   }
 })
 
-void test('other names are other slugs, and a name that is fit stays as it is', () => {
+void test('different names have different slugs, and a valid name is unchanged', () => {
   assert.equal(new Set(fileNames.map(slugOf)).size, fileNames.length)
   assert.equal(slugOf('region-loss'), 'region-loss')
   assert.match(slugOf('lose region a (v2)'), /^lose-region-a-v2-[0-9a-z]{7}$/)
@@ -50,7 +49,7 @@ void test('other names are other slugs, and a name that is fit stays as it is', 
   assert.notEqual(slugOf(`${'a'.repeat(80)}1`), slugOf(`${'a'.repeat(80)}2`))
 })
 
-void test('a world may be called anything that has a letter, and is the same world each time', () => {
+void test('any name with a letter maps deterministically to a valid world name', () => {
   for (const typed of ['default', 'Büro 2', '東京', 'A', 'a.b', 'x'.repeat(255), '-a-', 'test_1'])
     assert.ok(worldName.safeParse(worldNameOf(typed)).success, `${typed}: ${worldNameOf(typed)}`)
   assert.equal(worldNameOf('test_1'), 'test_1')
@@ -72,16 +71,16 @@ for (const typed of [
   '-',
   'x'.repeat(300),
 ])
-  void test(`a world can't be called ${JSON.stringify(typed).slice(0, 20)}, and that is told in one line`, () => {
+  void test(`rejects the world name ${JSON.stringify(typed).slice(0, 20)} with a printable one-line message`, () => {
     assert.throws(
       () => worldNameOf(typed),
       (error) =>
-        error instanceof RangeError && !error.message.includes('\n') && printable(error.message) === error.message,
+        error instanceof RangeError && !error.message.includes('\n') && toPrintable(error.message) === error.message,
     )
   })
 
-void test('what would steer a terminal is shown instead', () => {
-  assert.equal(printable('a\u001b[31mb\u009b0m\u202ec\u0007'), 'a\\u001b[31mb\\u009b0m\\u202ec\\u0007')
-  assert.equal(printable('Übung\t火\n🔥'), 'Übung\t火\n🔥')
-  assert.equal(printable('half \ud83d pair'), 'half \ufffd pair')
+void test('escapes terminal control characters', () => {
+  assert.equal(toPrintable('a\u001b[31mb\u009b0m\u202ec\u0007'), 'a\\u001b[31mb\\u009b0m\\u202ec\\u0007')
+  assert.equal(toPrintable('Übung\t火\n🔥'), 'Übung\t火\n🔥')
+  assert.equal(toPrintable('half \ud83d pair'), 'half \ufffd pair')
 })

@@ -7,7 +7,7 @@ import type { Secrets } from './config.ts'
 
 export const storeRegion = 'us-east-1'
 
-/** The key of every object store of a world. */
+/** Derives the S3 credentials that all object stores of a world share. */
 export function storeCredentials({ control }: Pick<Secrets, 'control'>): {
   readonly accessKeyId: string
   readonly secretAccessKey: string
@@ -24,7 +24,7 @@ export interface Repository {
   readonly epoch: number
 }
 
-/** Options by pgBackRest's names. */
+/** Keyed by pgBackRest option name. */
 export type PgbackrestOptions = Readonly<Record<string, string>>
 
 export function repositoryOptions({ host, certificateFile, secrets, dataSet, epoch }: Repository): PgbackrestOptions {
@@ -50,30 +50,34 @@ export function repositoryOptions({ host, certificateFile, secrets, dataSet, epo
   }
 }
 
-/** It ended with an error. */
 export class PgbackrestFailed extends Error {
   override readonly name = 'PgbackrestFailed'
-  /** Null: it was killed. */
+  /** Null if the process was killed by a signal. */
   readonly exitCode: number | null
 
-  constructor(words: string, exitCode: number | null) {
-    super(words)
+  constructor(message: string, exitCode: number | null) {
+    super(message)
     this.exitCode = exitCode
   }
 }
 
 /**
- * Runs one command. Options go by the environment, where no other user sees the key.
- * @param how `isUrgent`: somebody waits for it; else it yields the processors to the service
- * @returns what it has printed
- * @throws PgbackrestFailed with its own words; the reason of `signal`
+ * Runs a pgBackRest command. Options are passed in the environment to keep the secret key out of the process list.
+ * @param execOptions `isUrgent` raises the CPU priority, which is otherwise low to protect the service
+ * @returns the standard output
+ * @throws PgbackrestFailed, or the abort reason of `signal`
  */
 export function pgbackrest(
   argv: readonly string[],
   options: PgbackrestOptions,
-  how: { readonly uid?: number; readonly gid?: number; readonly signal?: AbortSignal; readonly isUrgent?: true } = {},
+  execOptions: {
+    readonly uid?: number
+    readonly gid?: number
+    readonly signal?: AbortSignal
+    readonly isUrgent?: true
+  } = {},
 ): Promise<string> {
-  const { isUrgent, ...spawning } = how
+  const { isUrgent, ...spawning } = execOptions
   const variables = Object.entries(options).map(([name, value]) => [
     `PGBACKREST_${name.toUpperCase().replaceAll('-', '_')}`,
     value,
@@ -83,9 +87,11 @@ export function pgbackrest(
   return new Promise((resolve, reject) => {
     execFile('nice', command, { ...spawning, env, cwd: '/', maxBuffer: 2 ** 26 }, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout)
-      if (how.signal?.aborted === true) return reject(how.signal.reason as Error)
-      const said = /ERROR: +(?:\[\d+\]: )?(.*)/.exec(`${stderr}\n${stdout}`)?.[1] ?? error.message
-      reject(new PgbackrestFailed(`pgbackrest ${argv[0]}: ${said}`, typeof error.code === 'number' ? error.code : null))
+      if (execOptions.signal?.aborted === true) return reject(execOptions.signal.reason as Error)
+      const message = /ERROR: +(?:\[\d+\]: )?(.*)/.exec(`${stderr}\n${stdout}`)?.[1] ?? error.message
+      reject(
+        new PgbackrestFailed(`pgbackrest ${argv[0]}: ${message}`, typeof error.code === 'number' ? error.code : null),
+      )
     })
   })
 }

@@ -1,11 +1,10 @@
-// The pace of polls, on a clock that the test moves.
 import assert from 'node:assert/strict'
 import timers from 'node:timers/promises'
 import { test, type TestContext } from 'node:test'
 import { pollEvery } from './poll.ts'
 
-/** When polls began within 4 s, in ms, if each takes `takesMs`. */
-async function begun(context: TestContext, takesMs: number): Promise<number[]> {
+/** The start times of the polls in 4 s of mock time, if each takes `takesMs`. */
+async function startTimes(context: TestContext, takesMs: number): Promise<number[]> {
   context.mock.timers.enable({ apis: ['setTimeout'] })
   const stopping = new AbortController()
   const at: number[] = []
@@ -24,10 +23,10 @@ async function begun(context: TestContext, takesMs: number): Promise<number[]> {
   return at
 }
 
-void test('a poll that waits for a dead region delays no other: they begin a second apart', async (context) => {
-  assert.deepEqual(await begun(context, 900), [0, 1000, 2000, 3000])
+void test('slow, failing polls still start at the fixed interval', async (context) => {
+  assert.deepEqual(await startTimes(context, 900), [0, 1000, 2000, 3000])
 })
 
-void test('polls that take longer than their time follow each other, one at a time', async (context) => {
-  assert.deepEqual(await begun(context, 1500), [0, 1500, 3000])
+void test('polls that exceed the interval run back to back without overlapping', async (context) => {
+  assert.deepEqual(await startTimes(context, 1500), [0, 1500, 3000])
 })

@@ -1,7 +1,7 @@
-// A thin port to Postgres: one session, or a bounded pool of them; and the warning that turns a commit's success into a maybe.
+// A thin Postgres client with query timeouts, which also detects commits that replication did not confirm.
 import { Client, type ClientConfig, type QueryResult } from 'pg'
 
-export type Target = {
+export type ConnectionTarget = {
   /** A host name, or the folder of a Unix socket. */
   host: string
   port: number
@@ -12,7 +12,7 @@ export type Target = {
   connectTimeoutMs: number
 }
 
-function settings(target: Target): ClientConfig {
+function settings(target: ConnectionTarget): ClientConfig {
   return {
     host: target.host,
     port: target.port,
@@ -25,17 +25,17 @@ function settings(target: Target): ClientConfig {
   }
 }
 
-/** A query was not answered in time; the session is closed, what became of the statement is unknown. */
+/** The query timed out and its session was closed. The statement may or may not have taken effect. */
 export class QueryTimeout extends Error {
   constructor(timeoutMs: number) {
-    super(`expected an answer of Postgres within ${timeoutMs} ms, saw none`)
+    super(`Postgres did not respond within ${timeoutMs} ms`)
     this.name = 'QueryTimeout'
   }
 }
 
 /**
- * The warning of a commit that stopped waiting for synchronous replication (a cancel, or a change of settings): the answer says
- * success, but nobody has confirmed the commit.
+ * Detects the warning that a commit stopped waiting for synchronous replication, for example after a cancellation.
+ * Postgres then reports success although no standby has confirmed the commit.
  */
 export function isUnconfirmed(notice: { code?: string | undefined; routine?: string | undefined }): boolean {
   return notice.code === '01000' && notice.routine === 'SyncRepWaitForLSN'
@@ -51,12 +51,12 @@ function statementName(text: string): string {
 }
 
 /** Marks a single, frequent statement without parameters to be prepared too. Returns `text`, for `Session.query`. */
-export function prepared(text: string): string {
+export function preparedStatement(text: string): string {
   statementName(text)
   return text
 }
 
-export type Answer = { rows: Readonly<Record<string, unknown>>[]; unconfirmed: boolean }
+export type QueryResponse = { rows: Readonly<Record<string, unknown>>[]; unconfirmed: boolean }
 
 /** One connection. Statements run one after another. */
 export class Session {
@@ -70,12 +70,12 @@ export class Session {
       if (isUnconfirmed(notice)) this.#unconfirmed = true
     })
     client.on('end', () => (this.#isOpen = false))
-    // A lost connection rejects the statement under way; without one there is nothing to tell.
+    // A running query rejects with the error, so it need not be reported here.
     client.on('error', () => (this.#isOpen = false))
   }
 
-  /** @throws Error if no connection is had within the target's time */
-  static async open(target: Target): Promise<Session> {
+  /** @throws Error if the connection fails or times out */
+  static async open(target: ConnectionTarget): Promise<Session> {
     const client = new Client(settings(target))
     const session = new Session(client)
     try {
@@ -92,10 +92,10 @@ export class Session {
   }
 
   /**
-   * @param timeoutMs absent: waits as long as the server does
+   * @param timeoutMs by default there is no timeout
    * @throws QueryTimeout after `timeoutMs`; pg.DatabaseError; any other Error if the connection broke
    */
-  async query(text: string, values: readonly unknown[] = [], timeoutMs?: number): Promise<Answer> {
+  async query(text: string, values: readonly unknown[] = [], timeoutMs?: number): Promise<QueryResponse> {
     this.#unconfirmed = false
     const running =
       values.length === 0 && !statementNames.has(text)
@@ -115,16 +115,16 @@ export class Session {
     }
   }
 
-  #answer(result: QueryResult<Record<string, unknown>> | QueryResult<Record<string, unknown>>[]): Answer {
+  #answer(result: QueryResult<Record<string, unknown>> | QueryResult<Record<string, unknown>>[]): QueryResponse {
     const last = Array.isArray(result) ? result.at(-1) : result
     return { rows: last?.rows ?? [], unconfirmed: this.#unconfirmed }
   }
 
-  /** At once, whatever is under way. */
+  /** Closes immediately, even during a query. */
   close(): void {
     this.#isOpen = false
     this.#client.end().catch(() => undefined)
-    // `end` is polite and waits for a server that may hang.
+    // `end` waits for the server, which may be hung.
     this.#client.connection.stream.destroy()
   }
 }

@@ -1,4 +1,4 @@
-// Random numbers that a seed determines, so that a drill's load can be drawn again.
+// Seeded random numbers, which make a drill's load reproducible.
 
 /** Uniform numbers in [0, 1) with 53 random bits. */
 export type Random = () => number
@@ -33,8 +33,8 @@ export function xoshiro128(initial: readonly [number, number, number, number]): 
 }
 
 /**
- * @param seed any integer; the lower 53 bits count
- * @param stream tells apart several sources that have the same seed
+ * @param seed an integer, of which the lower 53 bits are used
+ * @param stream selects an independent sequence for the same seed
  */
 export function createRandom(seed: number, stream: number): Random {
   const high = Math.floor(seed / 2 ** 32)

@@ -1,12 +1,12 @@
-// The port to a region's Redis. Commands fail fast: nothing waits in a queue for a Redis that isn't there.
+// A Redis client whose commands fail immediately while disconnected instead of being queued.
 import { Redis } from 'ioredis'
 
 export type RedisPort = Pick<Redis, 'get' | 'hgetall' | 'hset' | 'scard' | 'eval' | 'info' | 'ping' | 'disconnect'>
 
 /**
  * @param authority `redis.a:6379`
- * @param database its number: each data set has one
- * @param commandTimeoutMs a command that takes longer is rejected; it may still be done
+ * @param database the database number; each data set has its own
+ * @param commandTimeoutMs a command that times out may still take effect
  */
 export function connectRedis(authority: string, database: number, commandTimeoutMs: number): RedisPort {
   const [host = '', port = ''] = authority.split(':')
@@ -20,7 +20,7 @@ export function connectRedis(authority: string, database: number, commandTimeout
     maxRetriesPerRequest: 0,
     retryStrategy: (times) => Math.min(100 * times, 1000),
   })
-  // Each command's own rejection says it; without a listener the process would end.
+  // Commands reject with their own errors. This listener only prevents an unhandled error event.
   redis.on('error', () => undefined)
   return redis
 }

@@ -1,7 +1,7 @@
 /**
- * Calls `work` at once, and again `pauseMs` after each time that it has ended.
- * @param work never rejects
- * @returns ends it; what is under way goes on to its end
+ * Calls `work` immediately, and again `pauseMs` after each call finishes.
+ * @param work must not reject
+ * @returns a function that cancels future calls
  */
 export function repeat(work: () => Promise<void>, pauseMs: number): () => void {
   let timer: NodeJS.Timeout | undefined

@@ -1,5 +1,5 @@
-// A world is data: no code names a site of the usual world. The type `Region` finds a bare 'a'; this finds the names inside of texts and
-// scripts, which no type sees.
+// Product code must not hard-code the default topology's site names. The `Region` type catches a bare 'a', and this
+// test catches names inside strings and shell scripts.
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,8 +10,8 @@ import { areaHosts, regionHosts } from '#protocol/sites.ts'
 const checkout = join(import.meta.dirname, '..')
 const folders =
   'chaos,cli,drill,lab,measure,observe,orchestrator,protocol,report,runbook,runtime,services,simulation,world'
-/** The usual topology itself, and what is written for it as a runbook is. */
-const forUsualWorld = ['protocol/layout.ts', 'chaos/fault-examples.ts', 'cli/starter-files.ts']
+/** The default topology, and examples written for it. */
+const exemptFiles = ['protocol/layout.ts', 'chaos/fault-examples.ts', 'cli/starter-files.ts', 'cli/examples.ts']
 
 const anyOf = (words: readonly string[]): string => `(?:${words.join('|')})`
 const site = anyOf(sitesOf(standardLayout))
@@ -27,7 +27,7 @@ const literals = [
   inRow(areasOf(standardLayout)),
 ].map((each) => new RegExp(each))
 
-/** Lines that name a site. Comments may, and so may an example in a message: `such as app.a`, a command, or in double quotes inside of a text. */
+/** Finds lines that name a site, except in comments and examples (after `such as`, in commands or in double quotes). */
 function literalsIn(file: string, text: string): readonly string[] {
   return text.split('\n').flatMap((line, index) => {
     if (/^\s*(\/\/|\/?\*|#)/.test(line) || /such as|\.\/firedrill /.test(line)) return []
@@ -36,10 +36,10 @@ function literalsIn(file: string, text: string): readonly string[] {
   })
 }
 
-void test('no code outside of the usual topology names one of its sites', () => {
-  const exclude = ['**/*.test.ts', '**/node_modules/**', '**/planted-by-a-test/**', ...forUsualWorld]
+void test('product code does not hard-code site names', () => {
+  const exclude = ['**/*.test.ts', '**/node_modules/**', '**/planted-by-a-test/**', ...exemptFiles]
   const files = globSync(`{${folders}}/**/*.{ts,sh}`, { cwd: checkout, exclude })
-  assert.ok(files.length > 300, `expected the whole product, saw ${files.length} files`)
+  assert.ok(files.length > 300, `only ${files.length} source files were found`)
   assert.deepEqual(
     files.flatMap((file) => literalsIn(file, readFileSync(join(checkout, file), 'utf8'))),
     [],
@@ -60,7 +60,7 @@ const planted = [
   ['one.sh', 'net=$FIREDRILL_NET_A'],
 ] as const
 
-void test('each planted name is found', () => {
+void test('detects each form of hard-coded site name', () => {
   assert.deepEqual(
     planted.filter(([file, line]) => literalsIn(file, line).length === 0),
     [],

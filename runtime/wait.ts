@@ -1,18 +1,18 @@
-// Waiting that Ctrl-C ends at once, and polling with a deadline.
+// Interruptible sleeping, and polling with a deadline.
 import { messageOf } from './message-of.ts'
 
-/** Ctrl-C, or whatever else ended the drill from outside. */
+/** The operation was aborted, for example by Ctrl-C. */
 export class Interrupted extends Error {
   override readonly name = 'Interrupted'
 }
 
-/** Says why, where the signal's reason is an error. */
-export function interruptedBy(signal: AbortSignal): Interrupted {
+/** Converts a signal's abort reason to an `Interrupted` error. */
+export function toInterruptedError(signal: AbortSignal): Interrupted {
   return new Interrupted(signal.reason instanceof Error ? signal.reason.message : 'interrupted')
 }
 
 export function throwIfInterrupted(signal: AbortSignal): void {
-  if (signal.aborted) throw interruptedBy(signal)
+  if (signal.aborted) throw toInterruptedError(signal)
 }
 
 /** @throws Interrupted */
@@ -20,7 +20,7 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const stop = (): void => {
       clearTimeout(timer)
-      reject(interruptedBy(signal))
+      reject(toInterruptedError(signal))
     }
     const timer = setTimeout(() => {
       signal.removeEventListener('abort', stop)
@@ -32,13 +32,13 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Looks until nothing is missing any more.
- * @param look what is missing, one sentence each; empty: done
- * @returns what was missing at the last look: empty if done in time
+ * Polls until all conditions are met or `withinMs` has passed.
+ * @param check returns a message for each unmet condition
+ * @returns the result of the last check, which is empty on success
  * @throws Interrupted
  */
-export async function until(
-  look: () => Promise<readonly string[]>,
+export async function waitUntil(
+  check: () => Promise<readonly string[]>,
   withinMs: number,
   signal: AbortSignal,
   note: (text: string) => void = () => {},
@@ -46,7 +46,7 @@ export async function until(
 ): Promise<readonly string[]> {
   const deadline = performance.now() + withinMs
   for (;;) {
-    const missing = await look()
+    const missing = await check()
     if (missing.length === 0 || performance.now() > deadline) return missing
     note(missing[0] ?? '')
     await pause(Math.min(intervalMs, Math.max(1, deadline - performance.now())), signal)
@@ -54,19 +54,19 @@ export async function until(
 }
 
 /**
- * Asks until there is an answer.
+ * Retries `request` every 250 ms until it succeeds.
  * @throws the last error once `withinMs` has passed; Interrupted
  */
-export async function untilAnswered<Answer>(
-  ask: () => Promise<Answer>,
+export async function retryUntilSuccess<Result>(
+  request: () => Promise<Result>,
   withinMs: number,
   signal: AbortSignal,
   note: (text: string) => void = () => {},
-): Promise<Answer> {
+): Promise<Result> {
   const deadline = performance.now() + withinMs
   for (;;) {
     try {
-      return await ask()
+      return await request()
     } catch (error) {
       if (error instanceof Interrupted || performance.now() > deadline) throw error
       note(messageOf(error))

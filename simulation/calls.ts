@@ -1,5 +1,5 @@
-// A request and its answer over TCP. Either may come late or never; whoever asked receives an answer or a failure, once, and only in the
-// run of the process that asked.
+// Simulates a request and response over TCP. Either may be delayed or lost. The caller receives exactly one response or
+// failure, unless its process has restarted.
 import type { LinkClass, Network } from './network.ts'
 import type { Process } from './process.ts'
 
@@ -9,9 +9,9 @@ export interface Call<Reply> {
   readonly to: Process
   readonly kind: LinkClass
   readonly timeoutMs: number
-  /** Runs in the process that is asked, perhaps long after the time-out. */
+  /** Runs in the receiving process, possibly long after the timeout. */
   readonly serve: (answer: (reply: Reply) => void) => void
-  /** Null: no answer came, and nobody knows whether the request was served. */
+  /** `reply` is null if no response arrived. The request may still have been served. */
   readonly done: (reply: Reply | null, reason: string) => void
 }
 

@@ -1,5 +1,5 @@
-// Each region's clocks: a monotonic one with an origin of its own, which may run fast or slow, and a wall clock that may jump. Only the
-// first may count, and only on the machine that it is read on.
+// Each region has a monotonic clock with its own origin and drift, and a wall clock that may jump. Correct code relies only
+// on the monotonic clock and never compares it across machines.
 
 export class Clocks {
   readonly #origins: number[]
@@ -12,7 +12,7 @@ export class Clocks {
     this.#jumps = Array.from({ length: count }, () => 0)
   }
 
-  /** What it showed when the world began. */
+  /** Sets the monotonic clock's reading at simulated time 0. */
   setOrigin(site: number, originMs: number): void {
     this.#origins[site] = originMs
   }
@@ -29,17 +29,17 @@ export class Clocks {
     return this.#rates[site] ?? 1
   }
 
-  /** What a process of the site reads as monotonic time, ms. */
+  /** The site's monotonic clock at simulated time `nowMs`. */
   monotonicMs(site: number, nowMs: number): number {
     return (this.#origins[site] ?? 0) + nowMs * this.rate(site)
   }
 
-  /** When it was, in simulated time, that a process of the site read `monotonicMs`. */
+  /** Inverse of `monotonicMs`. */
   simulatedMs(site: number, monotonicMs: number): number {
     return (monotonicMs - (this.#origins[site] ?? 0)) / this.rate(site)
   }
 
-  /** What it would read from the wall, ms. */
+  /** The site's wall clock at simulated time `nowMs`. */
   wallMs(site: number, nowMs: number): number {
     return this.monotonicMs(site, nowMs) + (this.#jumps[site] ?? 0)
   }

@@ -1,4 +1,4 @@
-// What was reached, and how often: so that "nothing was found" means something. What can be reached and never was is named.
+// Counts the states and decisions that a search reaches and lists those it missed, to show how much a clean result proves.
 import type { Effect } from '#orchestrator/controller/core/effects.ts'
 import type { FollowDecision, PromiseDecision, PromoteDecision } from '#orchestrator/agent/core/decisions.ts'
 import type { RestoreDecision } from '#orchestrator/agent/core/restoring.ts'
@@ -7,9 +7,10 @@ import { patternNames } from '#protocol/patterns/patterns.ts'
 import { allFaultKinds } from './faults/kinds.ts'
 import { phases } from './phases.ts'
 
-const yes = <Name extends string>(names: Readonly<Record<Name, true>>): readonly Name[] => Object.keys(names) as Name[]
+const exhaustiveKeys = <Name extends string>(names: Readonly<Record<Name, true>>): readonly Name[] =>
+  Object.keys(names) as Name[]
 
-const effects = yes<Effect['kind']>({
+const effects = exhaustiveKeys<Effect['kind']>({
   claim: true,
   'read-record': true,
   prepare: true,
@@ -37,10 +38,16 @@ const effects = yes<Effect['kind']>({
   announce: true,
   answer: true,
 })
-const moves = yes<Move['phase']>({ claiming: true, preparing: true, draining: true, fencing: true, promoting: true })
+const moves = exhaustiveKeys<Move['phase']>({
+  claiming: true,
+  preparing: true,
+  draining: true,
+  fencing: true,
+  promoting: true,
+})
 const goals = ['first-start', 'failover', 'switchover'] as const
 const unreachable = ['preparing (first-start)', 'preparing (failover)', 'draining (first-start)', 'draining (failover)']
-const rules = yes<Suspicion['rule']>({
+const rules = exhaustiveKeys<Suspicion['rule']>({
   'region-silent': true,
   'postgres-down': true,
   'agent-silent': true,
@@ -48,10 +55,10 @@ const rules = yes<Suspicion['rule']>({
   unwell: true,
   orphan: true,
 })
-const promise = yes<PromiseDecision['kind']>({ refuse: true, repeat: true, raise: true })
-/** `already` answers an order that came twice; a controller orders each promotion once, and calls are not repeated. */
-const promote = yes<Exclude<PromoteDecision['kind'], 'already'>>({ refuse: true, promote: true })
-const follow = yes<FollowDecision['kind']>({
+const promise = exhaustiveKeys<PromiseDecision['kind']>({ refuse: true, repeat: true, raise: true })
+/** `already` is unreachable: it requires a duplicate promote command, and controllers never resend one. */
+const promote = exhaustiveKeys<Exclude<PromoteDecision['kind'], 'already'>>({ refuse: true, promote: true })
+const follow = exhaustiveKeys<FollowDecision['kind']>({
   refuse: true,
   adopt: true,
   locate: true,
@@ -61,8 +68,8 @@ const follow = yes<FollowDecision['kind']>({
   basebackup: true,
 })
 
-/** What can be reached, by group. */
-export const universe: Readonly<Record<string, readonly string[]>> = {
+/** All reachable coverage points, by group. */
+export const coveragePoints: Readonly<Record<string, readonly string[]>> = {
   'controller phase': [
     'idle',
     'suspecting',
@@ -77,7 +84,12 @@ export const universe: Readonly<Record<string, readonly string[]>> = {
   'promise decision': promise,
   'promote decision': promote,
   'follow decision': follow,
-  'restore decision': yes<RestoreDecision['kind']>({ refuse: true, adopt: true, whole: true, restore: true }),
+  'restore decision': exhaustiveKeys<RestoreDecision['kind']>({
+    refuse: true,
+    adopt: true,
+    whole: true,
+    restore: true,
+  }),
   'settle decision': ['none', 'settle', 'refuse'],
   'confirm decision': ['confirm', 'refuse'],
   'fence way': [
@@ -100,12 +112,12 @@ export const universe: Readonly<Record<string, readonly string[]>> = {
   'fault in phase': allFaultKinds.flatMap((kind) => phases.map((phase) => `${kind} while ${phase}`)),
 }
 
-export type Counts = Record<string, Record<string, number>>
+export type CoverageCounts = Record<string, Record<string, number>>
 
 export class Coverage {
   readonly #groups = new Map<string, Map<string, number>>()
 
-  get counts(): Counts {
+  get counts(): CoverageCounts {
     return Object.fromEntries([...this.#groups].map(([group, names]) => [group, Object.fromEntries(names)]))
   }
 
@@ -115,13 +127,13 @@ export class Coverage {
     else names.set(name, (names.get(name) ?? 0) + times)
   }
 
-  add(counts: Counts): void {
+  add(counts: CoverageCounts): void {
     for (const [group, names] of Object.entries(counts))
       for (const [name, times] of Object.entries(names)) this.count(group, name, times)
   }
 
   neverReached(): readonly string[] {
-    return Object.entries(universe).flatMap(([group, names]) =>
+    return Object.entries(coveragePoints).flatMap(([group, names]) =>
       names.filter((name) => this.#groups.get(group)?.has(name) !== true).map((name) => `${group}: ${name}`),
     )
   }

@@ -1,6 +1,6 @@
 // The safety invariants of docs/explanation/safety.md, each checked at the very step that could break it.
 import type { Effect } from '#orchestrator/controller/core/effects.ts'
-import type { Goal } from '#orchestrator/controller/core/state.ts'
+import type { MoveGoal } from '#orchestrator/controller/core/state.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
@@ -15,26 +15,26 @@ export interface Ack {
 }
 
 interface Node {
-  /** It has a consistent copy, on a disk that it had before. */
+  /** The node is neither rebuilding nor on a replacement disk. */
   readonly isConsistent: boolean
   readonly postgres: { readonly wal: readonly WalRecord[] }
 }
 
-interface Begun {
+interface StartedEpoch {
   readonly region: Region
   isCommitted: boolean
-  /** What the epoch's primary held when the epoch had its first commit. */
+  /** Keys on the primary at the epoch's first commit. */
   keys: ReadonlySet<string>
 }
 
-/** The silence after which a region is suspected, and the pace at which positions are remembered: by so much a loss window may be off. */
-const gateSlackMs = 1500
+/** Tolerance for the loss window, covering the failure detection time and the sampling interval of WAL positions. */
+const lossToleranceMs = 1500
 
-export class Checker {
+export class InvariantChecker {
   readonly acks: Ack[] = []
-  /** commit: async: acked writes that a later epoch began without. */
+  /** commit: async: acked writes that are missing from a later epoch. */
   readonly lost = new Set<string>()
-  /** The first one, also if somebody takes what is thrown for a failure of their own. */
+  /** The first violation. Stored because the code under test may catch the exception. */
   violation: Violation | null = null
   /** Epochs under which the events of an order were sent. */
   readonly #sent = new Map<string, Set<number>>()
@@ -43,23 +43,23 @@ export class Checker {
   readonly #now: () => number
   readonly #firstAckMs = new Map<number, number>()
   readonly #owners = new Map<number, string>()
-  readonly #epochs = new Map<number, Begun>()
+  readonly #epochs = new Map<number, StartedEpoch>()
   readonly #promised = new Map<Region, number>()
   readonly #streamEpochs = new Map<string, number>()
-  /** Epochs whose loss an operator has accepted, since disks were lost; with what the disks that were left held. */
+  /** For each epoch in which an operator accepted disk loss, the keys on the surviving disks. */
   readonly #accepted = new Map<number, ReadonlySet<string>>()
-  /** Below this time nothing may be lost by the promotion of an epoch. */
+  /** For each epoch, the time before which acked writes must survive its promotion. */
   readonly #lossFloorMs = new Map<number, number>()
 
-  /** @param latestMs how old a heartbeat may be when it is received: what a controller knows of the primary's WAL is as old */
-  constructor(commit: CommitMode, maxLossMs: number, latestMs: number, now: () => number) {
+  /** @param maxHeartbeatDelayMs bounds how stale a controller's view of the primary's WAL can be */
+  constructor(commit: CommitMode, maxLossMs: number, maxHeartbeatDelayMs: number, now: () => number) {
     this.#commit = commit
-    this.#gateMs = maxLossMs + gateSlackMs + latestMs
+    this.#gateMs = maxLossMs + lossToleranceMs + maxHeartbeatDelayMs
     this.#now = now
   }
 
-  #violated(invariant: Invariant, what: string): never {
-    const violation = new Violation(invariant, this.#now(), what)
+  #violated(invariant: Invariant, description: string): never {
+    const violation = new Violation(invariant, this.#now(), description)
     this.violation ??= violation
     throw violation
   }
@@ -87,8 +87,8 @@ export class Checker {
       this.#violated('effect-order', `${effect.kind} of epoch ${epoch} before its first commit had its quorum`)
   }
 
-  /** The promotion of `epoch` was ordered for this goal. */
-  promoteOrdered(epoch: number, goal: Goal, suspectedMs: number, acceptsLoss: boolean): void {
+  /** Call when a controller sends the promote command for `epoch`. */
+  promoteSent(epoch: number, goal: MoveGoal, suspectedMs: number, acceptsLoss: boolean): void {
     if (goal.kind === 'failover' && !acceptsLoss) this.#lossFloorMs.set(epoch, suspectedMs - this.#gateMs)
     if (goal.kind === 'switchover') this.#lossFloorMs.set(epoch, Number.POSITIVE_INFINITY)
   }
@@ -99,8 +99,8 @@ export class Checker {
   }
 
   /**
-   * The order of `key`, written in `epoch`, went missing when an operator went on without it: it is missing from then on, in `later` as
-   * well. He has accepted the loss of disks, not of what a consistent node still holds.
+   * Whether an operator accepted the loss of `key` between `epoch`, when it was written, and `later`. Accepting disk loss
+   * does not cover a write that a consistent node still has.
    */
   #isAccepted(key: string, epoch: number, later: number): boolean {
     return [...this.#accepted].some(([each, left]) => epoch < each && each <= later && !left.has(key))
@@ -112,7 +112,7 @@ export class Checker {
     this.#promised.set(region, Math.max(epoch, this.#promised.get(region) ?? 0))
   }
 
-  /** `region` took WAL on a stream of that name. */
+  /** Call when `region` receives WAL. The stream name ends with the epoch. */
   appended(region: Region, streamName: string): void {
     let epoch = this.#streamEpochs.get(streamName)
     if (epoch === undefined) {
@@ -121,7 +121,10 @@ export class Checker {
     }
     const promised = this.#promised.get(region) ?? 0
     if (epoch < promised)
-      this.#violated('below-promise', `${region} took WAL in epoch ${epoch} after it had promised epoch ${promised}`)
+      this.#violated(
+        'below-promise',
+        `${region} accepted WAL in epoch ${epoch} after it had promised epoch ${promised}`,
+      )
   }
 
   begun(region: Region, epoch: number): void {
@@ -133,51 +136,51 @@ export class Checker {
       )
     const before = this.#epochs.get(epoch)
     if (before !== undefined)
-      this.#violated('one-primary', `epoch ${epoch} was begun on ${before.region}, and is now begun on ${region}`)
+      this.#violated('one-primary', `epoch ${epoch} was started on both ${before.region} and ${region}`)
     this.#epochs.set(epoch, { region, isCommitted: false, keys: new Set() })
   }
 
-  /** The first commit of `epoch` has its quorum: what it stands on is what survives. */
+  /** Call when a quorum confirms the first commit of `epoch`. Only the writes in `wal` survive. */
   committed(region: Region, epoch: number, wal: readonly WalRecord[]): void {
-    const begun = this.#epochs.get(epoch)
-    if (begun === undefined || begun.region !== region)
+    const startedEpoch = this.#epochs.get(epoch)
+    if (startedEpoch === undefined || startedEpoch.region !== region)
       this.#violated(
         'one-primary',
-        `${region} has the first commit of epoch ${epoch}, which was begun on ${begun?.region ?? 'none'}`,
+        `${region} has the first commit of epoch ${epoch}, which was begun on ${startedEpoch?.region ?? 'none'}`,
       )
     const keys = new Set<string>()
     for (const record of wal) if (record.kind === 'write') for (const key of record.keys) keys.add(key)
-    begun.isCommitted = true
-    begun.keys = keys
+    startedEpoch.isCommitted = true
+    startedEpoch.keys = keys
     for (const ack of this.acks) if (ack.epoch < epoch && !keys.has(ack.key)) this.#lose(ack, epoch)
     for (const [key, epochs] of this.#sent) if (!keys.has(key) && Math.min(...epochs) < epoch) this.#phantom(key, epoch)
   }
 
-  /** @param exported what was kept of the node's WAL in files */
+  /** Call when a rebuild replaces a node's WAL. @param exported the records that were exported first */
   replaced(
     region: Region,
     before: readonly WalRecord[],
     after: readonly WalRecord[],
     exported: ReadonlySet<WalRecord>,
   ): void {
-    const kept = new Set(after)
+    const retained = new Set(after)
     for (const record of before)
-      if (record.kind === 'write' && !kept.has(record) && !exported.has(record))
+      if (record.kind === 'write' && !retained.has(record) && !exported.has(record))
         this.#violated(
           'exported',
-          `${region} threw away order ${record.keys[0]} of epoch ${record.epoch} without a copy`,
+          `${region} discarded order ${record.keys[0]} of epoch ${record.epoch} without exporting it`,
         )
   }
 
   // ---- the bus
 
-  /** The event of this order went into the Kafka of the primary of `epoch`. */
+  /** Call when the primary of `epoch` publishes an order's event to Kafka. */
   eventSent(key: string, epoch: number): void {
     const epochs = this.#sent.get(key) ?? new Set<number>()
     if (epochs.has(epoch)) return
     this.#sent.set(key, epochs.add(epoch))
-    for (const [later, begun] of this.#epochs)
-      if (later > epoch && begun.isCommitted && !begun.keys.has(key)) this.#phantom(key, later)
+    for (const [later, startedEpoch] of this.#epochs)
+      if (later > epoch && startedEpoch.isCommitted && !startedEpoch.keys.has(key)) this.#phantom(key, later)
   }
 
   #phantom(key: string, epoch: number): void {
@@ -185,7 +188,7 @@ export class Checker {
     if (this.#commit === 'quorum' && !this.#isAccepted(key, earliest, epoch))
       this.#violated(
         'no-phantom',
-        `the event of order ${key} was sent, and epoch ${epoch} stands on what has no such order`,
+        `the event of order ${key} was published, but the order is missing from epoch ${epoch}`,
       )
   }
 
@@ -200,16 +203,17 @@ export class Checker {
           'epoch-order',
           `order ${ack.key}, sent at ${ack.sentMs}, was acked under epoch ${ack.epoch}, though epoch ${epoch} acked at ${firstMs}`,
         )
-    for (const [epoch, begun] of this.#epochs)
-      if (epoch > ack.epoch && begun.isCommitted && !begun.keys.has(ack.key)) this.#lose(ack, epoch)
+    for (const [epoch, startedEpoch] of this.#epochs)
+      if (epoch > ack.epoch && startedEpoch.isCommitted && !startedEpoch.keys.has(ack.key)) this.#lose(ack, epoch)
   }
 
   #lose(ack: Ack, epoch: number): void {
-    const what = `order ${ack.key}, acked at ${ack.ackedMs} under epoch ${ack.epoch}, is not in what epoch ${epoch} stands on`
-    if (this.#commit === 'quorum' && !this.#isAccepted(ack.key, ack.epoch, epoch)) this.#violated('no-loss', what)
+    const description = `order ${ack.key}, acked at ${ack.ackedMs} under epoch ${ack.epoch}, is missing from epoch ${epoch}`
+    if (this.#commit === 'quorum' && !this.#isAccepted(ack.key, ack.epoch, epoch))
+      this.#violated('no-loss', description)
     const floorMs = this.#lossFloorMs.get(epoch) ?? Number.NEGATIVE_INFINITY
     if (ack.ackedMs < floorMs && !this.lost.has(ack.key))
-      this.#violated('loss-gate', `${what}, and nobody accepted that`)
+      this.#violated('loss-gate', `${description}, and data loss was not accepted`)
     this.lost.add(ack.key)
   }
 }

@@ -1,41 +1,40 @@
-// One data set of a simulated world: the real cores in every region, the models around them, its clients, and the checker that watches.
+// One data set of a simulated world: the production cores, the models around them, its clients and its invariant checker.
 import { dataSetSettings } from '#orchestrator/controller/core/settings.ts'
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { DataSet } from '#protocol/data-set.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { successorsOf } from '#protocol/failover-policy.ts'
-import { areasOf, regionAt, standardLayout, tableOf } from '#protocol/layout.ts'
+import { areasOf, regionAt, standardLayout, mapSites } from '#protocol/layout.ts'
 import { isCold } from '#protocol/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { isPair } from '#protocol/topology.ts'
 import { areasUsing } from '#protocol/users.ts'
-import type { Chance } from '#runtime/chance.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Clocks } from './clocks.ts'
 import type { Coverage } from './coverage.ts'
-import type { Schedule } from './draw.ts'
-import { Checker } from './invariants.ts'
+import type { Schedule } from './schedule.ts'
+import { InvariantChecker } from './invariants.ts'
 import { Agent } from './models/agent.ts'
 import { Archive } from './models/archive.ts'
 import { Area } from './models/area.ts'
 import { Bridge } from './models/bridge.ts'
 import { Controller } from './models/controller.ts'
-import type { Etcd, Keys } from './models/etcd.ts'
+import type { Etcd, DataSetKeys } from './models/etcd.ts'
 import type { FenceDevice } from './models/fence-device.ts'
 import { Gate } from './models/gate.ts'
 import type { Provisioner } from './models/provisioner.ts'
 import { Relay } from './models/relay.ts'
 import type { Network } from './network.ts'
 import type { WorldPhase } from './phases.ts'
-import { inSite } from './process.ts'
+import { findBySite } from './process.ts'
 import type { Timeline } from './timeline.ts'
 
 export const areaNames = areasOf(standardLayout)
 
-/** What all data sets of a world share. */
-export interface Ground {
+export interface SharedInfrastructure {
   readonly regions: readonly Region[]
   readonly timeline: Timeline
-  readonly chance: Chance
+  readonly random: SeededRandom
   readonly network: Network
   readonly clocks: Clocks
   readonly coverage: Coverage
@@ -46,7 +45,7 @@ export interface Ground {
   trace(site: number, text: string): void
 }
 
-function latestHeartbeatMs({ faults }: Schedule): number {
+function maxHeartbeatDelayMs({ faults }: Schedule): number {
   const late = faults.map(({ kind, trouble, amountMs }) =>
     kind === 'link-degrade' ? trouble.delayMs + trouble.jitterMs : kind.startsWith('cpu-starvation') ? amountMs : 0,
   )
@@ -58,11 +57,11 @@ export class Lane {
   readonly home: Region
   readonly replicas: readonly Region[]
   readonly isPair: boolean
-  readonly checker: Checker
-  /** Null: its standbys stream, and nothing is restored. */
+  readonly checker: InvariantChecker
+  /** Null unless the pattern is cold standby. */
   readonly archive: Archive | null
   readonly controllers: readonly Controller[]
-  /** From here to the bridges: one for each replica, in their order. */
+  /** Agents, gates, relays and bridges each have one entry per replica, in the order of `replicas`. */
   readonly agents: readonly Agent[]
   readonly gates: readonly Gate[]
   readonly relays: readonly Relay[]
@@ -70,34 +69,39 @@ export class Lane {
   readonly areas: readonly Area[]
   readonly answers: { readonly request: string; readonly done: boolean; readonly reason: string }[] = []
   #waiting: { readonly phase: WorldPhase; readonly run: () => void }[] = []
-  readonly #ground: Ground
-  readonly #keys: Keys
+  readonly #infrastructure: SharedInfrastructure
+  readonly #keys: DataSetKeys
   #seq = 0
 
-  constructor(ground: Ground, schedule: Schedule, dataSet: DataSet, all: readonly DataSet[]) {
-    const { regions, timeline, chance, network, clocks, coverage, etcd, fence, provisioner } = ground
+  constructor(infrastructure: SharedInfrastructure, schedule: Schedule, dataSet: DataSet, all: readonly DataSet[]) {
+    const { regions, timeline, random, network, clocks, coverage, etcd, fence, provisioner } = infrastructure
     const { replicas } = dataSet
     const { pattern, failoverRegion } = schedule
-    this.#ground = ground
+    this.#infrastructure = infrastructure
     this.replicas = replicas
     this.isPair = isPair(replicas, schedule.commit)
     this.name = dataSet.name
     this.home = dataSet.home
-    this.checker = new Checker(schedule.commit, schedule.maxLossMs, latestHeartbeatMs(schedule), () => timeline.now)
+    this.checker = new InvariantChecker(
+      schedule.commit,
+      schedule.maxLossMs,
+      maxHeartbeatDelayMs(schedule),
+      () => timeline.now,
+    )
     this.#keys = etcd.addKeys(this.checker)
     const prefix = all.length === 1 ? '' : `[${dataSet.name}] `
     const shared = {
       regions: replicas,
       network,
       timeline,
-      chance,
+      random,
       clocks,
       coverage,
       checker: this.checker,
       dataSet: dataSet.name,
       commit: schedule.commit,
       walKept: schedule.walKept,
-      trace: (site: number, text: string) => ground.trace(site, prefix + text),
+      trace: (site: number, text: string) => infrastructure.trace(site, prefix + text),
       controllers: () => this.controllers,
       agents: () => this.agents,
       gates: () => this.gates,
@@ -124,21 +128,21 @@ export class Lane {
           ...shared,
           region,
           site,
-          agent: inSite(this.agents, site) as Agent,
-          ready: () => this.#tellAreas(region),
+          agent: findBySite(this.agents, site) as Agent,
+          ready: () => this.#notifyAreas(region),
         }),
     )
     this.relays = each((site, region) => {
-      const gate = inSite(this.gates, site) as Gate
+      const gate = findBySite(this.gates, site) as Gate
       return new Relay({
         ...shared,
         region,
         process: gate.process,
-        agent: inSite(this.agents, site) as Agent,
+        agent: findBySite(this.agents, site) as Agent,
         permittedEpoch: () => gate.permittedEpoch,
       })
     })
-    const areas = tableOf(areaNames, (name) => regionAt(regions, areaNames.indexOf(name) % regions.length))
+    const areas = mapSites(areaNames, (name) => regionAt(regions, areaNames.indexOf(name) % regions.length))
     const layout = { regions, areas, witness: null, pattern }
     const policy =
       typeof failoverRegion === 'string' ? failoverRegion : failoverRegion.flatMap((at) => regions[at] ?? [])
@@ -161,7 +165,7 @@ export class Lane {
           keys: this.#keys,
           fence,
           provisioner,
-          gatesBeside: (gate) => this.#gatesBeside(gate),
+          colocatedGates: (gate) => this.#colocatedGates(gate),
           phaseChanged: () => this.#phaseChanged(),
           answered: (request, done, reason) => this.answers.push({ request, done, reason }),
         }),
@@ -184,11 +188,11 @@ export class Lane {
 
   boot(): void {
     for (const site of this.controllers.keys()) {
-      inSite(this.agents, site)?.boot()
+      findBySite(this.agents, site)?.boot()
       this.controllers[site]?.boot()
-      inSite(this.bridges, site)?.boot()
-      inSite(this.gates, site)?.boot()
-      inSite(this.relays, site)?.boot()
+      findBySite(this.bridges, site)?.boot()
+      findBySite(this.gates, site)?.boot()
+      findBySite(this.relays, site)?.boot()
     }
     for (const area of this.areas) area.boot()
     this.archive?.boot()
@@ -198,26 +202,28 @@ export class Lane {
     return this.#keys.record
   }
 
-  // ---- between the parts
+  // ---- messages between components
 
   #sendAgentHeartbeat(site: number, status: AgentStatus, lateMs: number): void {
     const input = { kind: 'agent-heartbeat', region: status.region, status, lateMs } as const
     this.#seq += 1
     const seq = this.#seq
     for (const controller of this.controllers)
-      this.#ground.network.datagram(site, controller.process.site, 'postgres', () =>
+      this.#infrastructure.network.datagram(site, controller.process.site, 'postgres', () =>
         controller.process.deliver(() => controller.receive(seq, input)),
       )
   }
 
-  #gatesBeside({ process }: Gate): readonly Gate[] {
-    return this.#ground.lanes.flatMap((lane) => (lane === this ? [] : (inSite(lane.gates, process.site) ?? [])))
+  #colocatedGates({ process }: Gate): readonly Gate[] {
+    return this.#infrastructure.lanes.flatMap((lane) =>
+      lane === this ? [] : (findBySite(lane.gates, process.site) ?? []),
+    )
   }
 
-  #tellAreas(region: Region): void {
-    const site = this.#ground.regions.indexOf(region)
+  #notifyAreas(region: Region): void {
+    const site = this.#infrastructure.regions.indexOf(region)
     for (const area of this.areas)
-      this.#ground.network.message(
+      this.#infrastructure.network.message(
         site,
         area.process.site,
         'app',
@@ -241,7 +247,7 @@ export class Lane {
 
   /** Runs once the control plane enters the phase. */
   when(phase: WorldPhase, run: () => void): void {
-    if (this.phase() === phase) this.#ground.timeline.at(0, run)
+    if (this.phase() === phase) this.#infrastructure.timeline.at(0, run)
     else this.#waiting.push({ phase, run })
   }
 
@@ -250,13 +256,13 @@ export class Lane {
     const phase = this.phase()
     const due = this.#waiting.filter((each) => each.phase === phase)
     this.#waiting = this.#waiting.filter((each) => each.phase !== phase)
-    for (const each of due) this.#ground.timeline.at(0, each.run)
+    for (const each of due) this.#infrastructure.timeline.at(0, each.run)
   }
 
-  /** What still waits for a phase waits no longer. */
+  /** Runs all callbacks that are still waiting for a phase. */
   runWaiting(): void {
     const due = this.#waiting
     this.#waiting = []
-    for (const each of due) this.#ground.timeline.at(0, each.run)
+    for (const each of due) this.#infrastructure.timeline.at(0, each.run)
   }
 }

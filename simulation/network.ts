@@ -1,11 +1,11 @@
-// Links between sites, by class of host: delay, jitter, loss, duplicates, cuts. Datagrams vanish; what goes over TCP is sent again.
-import type { Chance } from '#runtime/chance.ts'
+// Model of the links between sites, per traffic class: delay, jitter, loss, duplicates and cuts. Only TCP retransmits.
+import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Timeline } from './timeline.ts'
 
 export const linkClasses = ['control', 'postgres', 'app', 'kafka'] as const
 export type LinkClass = (typeof linkClasses)[number]
 
-export interface LinkTrouble {
+export interface LinkImpairment {
   readonly loss: number
   readonly delayMs: number
   readonly jitterMs: number
@@ -16,23 +16,23 @@ const regionWanMs = 40
 const nearMs = 10
 const farMs = 50
 const firstResendMs = 200
-const longestResends = 7
+const maxResends = 7
 
 export class Network {
   readonly siteCount: number
   readonly #regionCount: number
   readonly #timeline: Timeline
-  readonly #chance: Chance
+  readonly #random: SeededRandom
   readonly #cuts: Int16Array
-  readonly #trouble = new Map<number, LinkTrouble>()
+  readonly #impairments = new Map<number, LinkImpairment>()
   #isTroubled = false
   #cutCount = 0
 
-  constructor(regionCount: number, areaCount: number, timeline: Timeline, chance: Chance) {
+  constructor(regionCount: number, areaCount: number, timeline: Timeline, random: SeededRandom) {
     this.#regionCount = regionCount
     this.siteCount = regionCount + areaCount
     this.#timeline = timeline
-    this.#chance = chance
+    this.#random = random
     this.#cuts = new Int16Array(this.siteCount * this.siteCount * linkClasses.length)
   }
 
@@ -51,14 +51,14 @@ export class Network {
       }
   }
 
-  trouble(from: number, to: number, trouble: LinkTrouble | null): void {
+  impair(from: number, to: number, impairment: LinkImpairment | null): void {
     const at = from * this.siteCount + to
-    if (trouble === null) this.#trouble.delete(at)
-    else this.#trouble.set(at, trouble)
-    this.#isTroubled = this.#trouble.size > 0
+    if (impairment === null) this.#impairments.delete(at)
+    else this.#impairments.set(at, impairment)
+    this.#isTroubled = this.#impairments.size > 0
   }
 
-  /** How many cuts hold the link down. */
+  /** The number of active cuts on the link. */
   cuts(from: number, to: number, kind: LinkClass): number {
     return this.#cuts[this.#at(from, to, linkClasses.indexOf(kind))] ?? 0
   }
@@ -75,43 +75,43 @@ export class Network {
     return area % this.#regionCount === region ? nearMs : farMs
   }
 
-  /** One way, with jitter. */
+  /** One-way delay, including jitter. */
   delayMs(from: number, to: number): number {
-    const trouble = this.#isTroubled ? this.#trouble.get(from * this.siteCount + to) : undefined
-    const jitter = this.#chance.between(0, trouble === undefined ? 1 : 1 + trouble.jitterMs)
-    return this.#baseMs(from, to) + jitter + (trouble?.delayMs ?? 0)
+    const impairment = this.#isTroubled ? this.#impairments.get(from * this.siteCount + to) : undefined
+    const jitter = this.#random.between(0, impairment === undefined ? 1 : 1 + impairment.jitterMs)
+    return this.#baseMs(from, to) + jitter + (impairment?.delayMs ?? 0)
   }
 
   #isLost(from: number, to: number): boolean {
     if (!this.#isTroubled) return false
-    return this.#chance.is(this.#trouble.get(from * this.siteCount + to)?.loss ?? 0)
+    return this.#random.withProbability(this.#impairments.get(from * this.siteCount + to)?.loss ?? 0)
   }
 
   datagram(from: number, to: number, kind: LinkClass, deliver: () => void): void {
     if (!this.isUp(from, to, kind) || this.#isLost(from, to)) return
     this.#timeline.at(this.delayMs(from, to), deliver)
-    const duplicates = this.#isTroubled ? this.#trouble.get(from * this.siteCount + to)?.duplicates : undefined
-    if (duplicates !== undefined && this.#chance.is(duplicates))
-      this.#timeline.at(this.delayMs(from, to) + this.#chance.between(0, 200), deliver)
+    const duplicates = this.#isTroubled ? this.#impairments.get(from * this.siteCount + to)?.duplicates : undefined
+    if (duplicates !== undefined && this.#random.withProbability(duplicates))
+      this.#timeline.at(this.delayMs(from, to) + this.#random.between(0, 200), deliver)
   }
 
-  /** A message that the kernel sends again until it is through; after some tries, or when its sender has given up, maybe never. */
-  message(from: number, to: number, kind: LinkClass, deliver: () => void, givenUpMs = Number.POSITIVE_INFINITY): void {
+  /** Sends over TCP, retransmitting with backoff. The message may be lost after several tries or after `giveUpMs`. */
+  message(from: number, to: number, kind: LinkClass, deliver: () => void, giveUpMs = Number.POSITIVE_INFINITY): void {
     if (this.isUp(from, to, kind) && !this.#isLost(from, to)) {
       this.#timeline.at(this.delayMs(from, to), deliver)
-    } else this.#resend(from, to, kind, deliver, givenUpMs)
+    } else this.#resend(from, to, kind, deliver, giveUpMs)
   }
 
-  #resend(from: number, to: number, kind: LinkClass, deliver: () => void, givenUpMs: number): void {
-    const lasts = this.#chance.is(0.5)
+  #resend(from: number, to: number, kind: LinkClass, deliver: () => void, giveUpMs: number): void {
+    const lasts = this.#random.withProbability(0.5)
     const startMs = this.#timeline.now
     const send = (tries: number): void => {
       if (this.isUp(from, to, kind) && !this.#isLost(from, to)) {
         this.#timeline.at(this.delayMs(from, to), deliver)
         return
       }
-      if (tries >= longestResends) return
-      if (!lasts && this.#timeline.now - startMs > givenUpMs) return
+      if (tries >= maxResends) return
+      if (!lasts && this.#timeline.now - startMs > giveUpMs) return
       this.#timeline.at(firstResendMs * 2 ** tries, () => send(tries + 1))
     }
     this.#timeline.at(firstResendMs, () => send(1))

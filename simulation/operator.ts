@@ -1,37 +1,38 @@
-// An operator's orders to the provisioner, as world/view/scaling.ts gives them. With one size only there is nothing to order.
-import { inSite } from './process.ts'
+// Simulates an operator's scaling requests (world/view/scaling.ts). No-ops in patterns without a standby size.
+import { findBySite } from './process.ts'
 import type { World } from './world.ts'
 
-const lookEveryMs = 100
+const pollIntervalMs = 100
 
 /** Runs `then` as soon as the condition holds, and not at all if that takes too long. */
 function once(world: World, condition: () => boolean, withinMs: number, then: () => void): void {
   if (condition()) then()
-  else if (withinMs > 0) world.timeline.at(lookEveryMs, () => once(world, condition, withinMs - lookEveryMs, then))
+  else if (withinMs > 0)
+    world.timeline.at(pollIntervalMs, () => once(world, condition, withinMs - pollIntervalMs, then))
 }
 
-/** Brings a region to full size, and goes on once it serves. */
+/** Scales a region to full size and calls `then` once its node is streaming. */
 export function scaleUp(world: World, site: number, then: () => void = () => undefined): void {
   const { provisioner, lane } = world
   if (!provisioner.isAtStandby(site)) return then()
-  if (provisioner.order(site, 'full', lane.record?.epoch ?? 0).stage === 'refused') return
-  const agent = inSite(lane.agents, site)
+  if (provisioner.request(site, 'full', lane.record?.epoch ?? 0).stage === 'refused') return
+  const agent = findBySite(lane.agents, site)
   const serves = (): boolean => provisioner.isIdle && agent?.isConsistent === true && agent.isStreaming
   once(world, serves, 15_000, then)
 }
 
 /**
- * Orders the standby size for all regions but the primary; in cold standby only once a backup of the epoch has reached every region.
- * @param lateMs between that look and the order, in which the role may move
+ * Scales all regions except the primary to standby size. In cold standby, first waits until every region has a backup.
+ * @param lateMs delay between that check and the request, during which the primary may change
  */
 export function scaleDown(world: World, lateMs: number): void {
   const { provisioner, lane } = world
   const { record, archive } = lane
-  if (!world.hasSizes || record?.state !== 'active') return
-  const order = (): void => {
+  if (!world.hasReducedStandbys || record?.state !== 'active') return
+  const request = (): void => {
     for (const { region, process } of lane.agents)
-      if (region !== record.primary) provisioner.order(process.site, 'standby', record.epoch)
+      if (region !== record.primary) provisioner.request(process.site, 'standby', record.epoch)
   }
   const isArchived = (): boolean => archive?.isEverywhere(record.epoch) ?? true
-  once(world, isArchived, 5000, () => world.timeline.at(lateMs, order))
+  once(world, isArchived, 5000, () => world.timeline.at(lateMs, request))
 }

@@ -1,6 +1,6 @@
-// Where the control plane as a whole is: faults are counted by it, and may wait for it.
+// Phases of the control plane as a whole. Faults can wait for a phase, and coverage is counted per phase.
 
-/** The first that holds. */
+/** In order of precedence, if several apply. */
 export const phases = [
   'claiming',
   'preparing',

@@ -1,7 +1,7 @@
-// A process of the simulated world: killed, frozen, late. What comes to a frozen one lies in its sockets until the thaw.
+// A simulated process that can be killed, frozen or slowed down. Messages to a frozen process are queued.
 import { heartbeatIntervalMs } from '#protocol/heartbeat.ts'
 import type { Beat } from '#runtime/beat.ts'
-import type { Chance } from '#runtime/chance.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Timeline } from './timeline.ts'
 
 type Task = () => void
@@ -11,31 +11,31 @@ export class Process {
   readonly name: string
   isUp = true
   isFrozen = false
-  /** Everything this process does is late by up to so much. */
+  /** Maximum random delay added to each task. */
   lagMs = 0
   #generation = 0
   #messages: Task[] = []
   #timers: Task[] = []
   #busyUntilMs = 0
   readonly #timeline: Timeline
-  readonly #chance: Chance
+  readonly #random: SeededRandom
 
-  constructor(site: number, name: string, timeline: Timeline, chance: Chance) {
+  constructor(site: number, name: string, timeline: Timeline, random: SeededRandom) {
     this.site = site
     this.name = name
     this.#timeline = timeline
-    this.#chance = chance
+    this.#random = random
   }
 
   get now(): number {
     return this.#timeline.now
   }
 
-  get isAtWork(): boolean {
+  get isRunning(): boolean {
     return this.isUp && !this.isFrozen
   }
 
-  /** Which run of the process this is: with it end its connections. */
+  /** Changes on each kill and start, which invalidates timers and connections. */
   get generation(): number {
     return this.#generation
   }
@@ -57,14 +57,14 @@ export class Process {
     if (this.isUp) this.isFrozen = true
   }
 
-  /** Timers are due and sockets are full: which of the two comes first is chance. */
+  /** Resumes the process. Whether overdue timers or queued messages run first is random. */
   thaw(): void {
     if (!this.isFrozen) return
     this.isFrozen = false
     const [messages, timers] = [this.#messages, this.#timers]
     this.#messages = []
     this.#timers = []
-    const inOrder = this.#chance.is(0.5) ? [...timers, ...messages] : [...messages, ...timers]
+    const inOrder = this.#random.withProbability(0.5) ? [...timers, ...messages] : [...messages, ...timers]
     for (const task of inOrder) this.#soon(task)
   }
 
@@ -73,7 +73,7 @@ export class Process {
     this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#timeline.now + forMs)
   }
 
-  /** A message has come. */
+  /** Delivers a message, or drops it if the process is down. */
   deliver(task: Task): void {
     if (!this.isUp) return
     if (this.isFrozen) this.#messages.push(task)
@@ -81,19 +81,19 @@ export class Process {
     else task()
   }
 
-  /** Late, or still busy with what came while it was: nothing overtakes that. */
+  /** Whether new tasks must be queued, so that they do not overtake delayed ones. */
   #isBehind(): boolean {
     return this.lagMs > 0 || this.#busyUntilMs > this.#timeline.now
   }
 
-  /** A timer of this run of the process. */
+  /** Sets a timer, which is cancelled if the process is killed. */
   after(delayMs: number, task: Task): void {
     this.#timeline.at(delayMs, this.#timer(task))
   }
 
   /** Repeats `task` like setInterval: missed periods are skipped. The task receives how late it runs. */
   every(periodMs: number, task: (lateMs: number) => void): void {
-    let dueMs = this.now + this.#chance.between(0, periodMs)
+    let dueMs = this.now + this.#random.between(0, periodMs)
     const due = this.#timer(() => {
       task(this.now - dueMs)
       dueMs = this.now + periodMs
@@ -124,7 +124,7 @@ export class Process {
 
   #soon(task: Task): void {
     const generation = this.#generation
-    this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#timeline.now + this.#chance.between(0, this.lagMs))
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#timeline.now + this.#random.between(0, this.lagMs))
     this.#timeline.at(this.#busyUntilMs - this.#timeline.now, () => {
       if (generation !== this.#generation) return
       if (this.isFrozen) this.#messages.push(task)
@@ -133,8 +133,7 @@ export class Process {
   }
 }
 
-/** The one of these that runs in a site. */
-export function inSite<Part extends { readonly process: Process }>(
+export function findBySite<Part extends { readonly process: Process }>(
   parts: readonly Part[],
   site: number,
 ): Part | undefined {

@@ -1,52 +1,51 @@
-// Runs one schedule: start, load and faults, a survivable rest, everything healed, home again, as fresh.
-import { nodesToWrite } from '#protocol/topology.ts'
+// Runs one schedule: start, inject faults under load, lose a minority, heal, fail back, and verify the final state.
+import { writeQuorumSize } from '#protocol/topology.ts'
 import { majorityOf } from '#orchestrator/controller/core/settings.ts'
-import { Coverage, type Counts } from './coverage.ts'
-import type { Schedule } from './draw.ts'
-import { aimed } from './faults/aim.ts'
-import { cut, inject, loseRegion, order, type Heal } from './faults/inject.ts'
+import { Coverage, type CoverageCounts } from './coverage.ts'
+import type { Schedule } from './schedule.ts'
+import { retargetFault } from './faults/target.ts'
+import { cutLinks, inject, loseRegion, sendOperatorCommand, type Heal } from './faults/inject.ts'
 import type { Fault } from './faults/kinds.ts'
-import { sidesOf } from './faults/sides.ts'
+import { partitionLinks } from './faults/sides.ts'
 import type { Lane } from './lane.ts'
 import type { Agent } from './models/agent.ts'
-import { holdAll } from './models/kafka.ts'
+import { containAllEvents } from './models/kafka.ts'
 import { scaleDown, scaleUp } from './operator.ts'
 import { type Invariant, Violation } from './violation.ts'
 import { World } from './world.ts'
 
-export interface Outcome {
+export interface ScheduleOutcome {
   readonly violation: { readonly invariant: Invariant; readonly atMs: number; readonly what: string } | null
   readonly simulatedMs: number
   readonly faults: number
   readonly acks: number
-  readonly counts: Counts
+  readonly counts: CoverageCounts
 }
 
-/** The stated bounds, ms of simulated time. */
-export const bounds = Object.freeze({
+/** Documented liveness bounds, in ms of simulated time. */
+export const livenessBounds = Object.freeze({
   firstEpoch: 20_000,
-  /** From the last change on, while a majority of regions is healthy and connected. */
+  /** From the last fault until a write is acked, while a majority of regions is healthy and connected. */
   comesBack: 30_000,
-  /** From the last heal on: every replica consistent again and streaming. */
+  /** From the last heal until every replica is consistent and streaming. */
   healthy: 60_000,
   failback: 40_000,
   settle: 15_000,
 })
-const shortestMs = 60_000
-/** How often it is looked whether what is waited for has come. */
-const lookEveryMs = 20
-/** Into the chaos: a fault that still waits for its phase then comes without it. */
-const latestShare = 0.85
-/** Two nodes that were well for so long hold the same. */
-const keptUpMs = 2000
-/** Long enough for a failover from what is lost, and for the fence device to have done what it was asked. */
+const minRunMs = 60_000
+const pollIntervalMs = 20
+/** After this fraction of the fault period, faults that are still waiting for a phase start anyway. */
+const phaseWaitRatio = 0.85
+/** Both nodes of a pair are in sync after being healthy for this long. */
+const inSyncAfterMs = 2000
+/** Long enough for fencing and a failover to complete. */
 const crashAfterMs = 8000
 
-export function runSchedule(schedule: Schedule, transcript: ((line: string) => void) | null = null): Outcome {
+export function runSchedule(schedule: Schedule, transcript: ((line: string) => void) | null = null): ScheduleOutcome {
   const coverage = new Coverage()
   const world = new World(schedule, { coverage, transcript })
   const run = new Run(world, schedule)
-  let violation: Outcome['violation'] = null
+  let violation: ScheduleOutcome['violation'] = null
   try {
     run.all()
     for (const { checker } of world.lanes) if (checker.violation !== null) throw checker.violation
@@ -70,7 +69,7 @@ class Run {
   readonly #schedule: Schedule
   #heals: Heal[] = []
   #isChaos = true
-  #struck: number | null = null
+  #lastTarget: number | null = null
   injected = 0
 
   constructor(world: World, schedule: Schedule) {
@@ -85,19 +84,19 @@ class Run {
       world.coverage.count('data sets', 'in some regions only')
     world.coverage.count('pattern', this.#schedule.pattern)
     world.boot()
-    this.#until('comes-back', bounds.firstEpoch, 'a first epoch', ({ record }) => record?.state === 'active')
+    this.#until('comes-back', livenessBounds.firstEpoch, 'a first epoch', ({ record }) => record?.state === 'active')
     this.#resize('standby')
     const startMs = world.now
     const { faults, chaosMs } = this.#schedule
     for (const fault of faults) world.timeline.at(fault.begin.atMs, () => this.#await(fault))
-    world.timeline.at(chaosMs * latestShare, () => world.lane.runWaiting())
+    world.timeline.at(chaosMs * phaseWaitRatio, () => world.lane.runWaiting())
     world.timeline.run(startMs + chaosMs)
     this.#isChaos = false
     this.#healAll()
-    this.#rest()
-    for (const lane of world.lanes) this.#comeHome(lane)
+    this.#loseMinority()
+    for (const lane of world.lanes) this.#failBack(lane)
     this.#resize('full')
-    if (world.now < shortestMs) world.timeline.run(shortestMs)
+    if (world.now < minRunMs) world.timeline.run(minRunMs)
     this.#finish()
   }
 
@@ -108,11 +107,11 @@ class Run {
     else this.#world.lane.when(phase, begin)
   }
 
-  #inject(drawn: Fault): void {
+  #inject(scheduled: Fault): void {
     if (!this.#isChaos) return
     const world = this.#world
-    const fault = aimed(world, drawn, this.#struck)
-    if (fault.aim === 'primary') this.#struck = fault.site
+    const fault = retargetFault(world, scheduled, this.#lastTarget)
+    if (fault.aim === 'primary') this.#lastTarget = fault.site
     this.injected += 1
     world.coverage.count('fault', fault.kind)
     world.coverage.count('fault in phase', `${fault.kind} while ${world.lane.phase()}`)
@@ -135,8 +134,8 @@ class Run {
     this.#world.trace(-1, 'ALL HEALED')
     for (const heal of heals) heal()
     this.#world.fence.broken = null
-    this.#world.etcd.losesAnswers = 0
-    // A process may have been killed by one fault and its restart have belonged to another.
+    this.#world.etcd.responsesToDrop = 0
+    // Overlapping faults can leave a process down after all of them are healed.
     for (const site of this.#world.regions.keys()) this.#revive(site)
   }
 
@@ -148,13 +147,13 @@ class Run {
       if (world.processesIn(container, site).some((each) => !each.isUp)) world.start(container, site)
   }
 
-  /** Until it holds for all data sets at once. */
-  #until(invariant: Invariant, withinMs: number, what: string, condition: (lane: Lane) => boolean): void {
+  /** Runs until the condition is true for all data sets at once. @throws Violation on timeout */
+  #until(invariant: Invariant, withinMs: number, description: string, condition: (lane: Lane) => boolean): void {
     const { timeline, lanes } = this.#world
-    let lookMs = timeline.now
+    let nextPollMs = timeline.now
     timeline.run(timeline.now + withinMs, () => {
-      if (timeline.now < lookMs) return false
-      lookMs = timeline.now + lookEveryMs
+      if (timeline.now < nextPollMs) return false
+      nextPollMs = timeline.now + pollIntervalMs
       return lanes.every(condition)
     })
     const failing = lanes.find((lane) => !condition(lane))
@@ -162,11 +161,11 @@ class Run {
       throw new Violation(
         invariant,
         timeline.now,
-        `expected ${what} within ${withinMs} ms, saw ${this.#state(failing)}`,
+        `timed out after ${withinMs} ms waiting for ${description}: ${this.#describeState(failing)}`,
       )
   }
 
-  #state({ name, record, controllers, agents, gates }: Lane): string {
+  #describeState({ name, record, controllers, agents, gates }: Lane): string {
     const held = controllers.map((each) => `${each.region} ${each.phase}`).join(', ')
     const nodes = agents.map((each) => {
       const { state, promised, streaming, following, consistent } = each.status()
@@ -180,77 +179,78 @@ class Run {
     return `${name} in epoch ${record?.epoch} ${record?.state} primary ${record?.primary}${alone}; controllers: ${held}; nodes: ${nodes.join(', ')}${rest}`
   }
 
-  /** A minority stays lost: writes come back without it. */
-  #rest(): void {
+  /** Takes a minority of regions down and checks that writes recover without them. */
+  #loseMinority(): void {
     const world = this.#world
     const { rest, restCrash } = this.#schedule
-    // Those that were just mended must be consistent before others may go: else what is left is no majority of consistent nodes.
+    // Wait for the healed nodes to become consistent, or the remaining ones might not form a majority.
     for (const lane of world.lanes) this.#acceptLossAgain(lane)
-    if (rest.length > 0 || restCrash) this.#becomesHealthy()
+    if (rest.length > 0 || restCrash) this.#awaitHealthy()
     this.#resize('standby')
     if (world.lanes.some((lane) => lane.isPair)) {
-      // Of two nodes one is no minority while it is behind, which is noticed a little later.
-      this.#becomesHealthy()
-      world.timeline.run(world.now + keptUpMs)
-      this.#becomesHealthy()
+      // A pair cannot lose a node while its standby is behind, and that lag takes a moment to detect.
+      this.#awaitHealthy()
+      world.timeline.run(world.now + inSyncAfterMs)
+      this.#awaitHealthy()
     }
     const isPairCut = world.lane.isPair && rest.length === 0
     const [one = 0, other = 0] = world.lane.agents.map(({ process }) => process.site)
-    // Both ways, or one.
-    const sides = ([sidesOf.pair(one, other), [[one, other]], [[other, one]]] as const)[this.#schedule.seed % 3] ?? []
-    const heals = isPairCut ? [cut(world, sides, null)] : rest.map((site) => loseRegion(world, site))
+    // Cut the link in both directions or in one.
+    const sides =
+      ([partitionLinks.pair(one, other), [[one, other]], [[other, one]]] as const)[this.#schedule.seed % 3] ?? []
+    const heals = isPairCut ? [cutLinks(world, sides, null)] : rest.map((site) => loseRegion(world, site))
     if (rest.length > 0) world.trace(-1, `REST: ${rest.map((site) => world.regions[site]).join(', ')} lost`)
     if (restCrash) this.#crashPrimary()
     const sinceMs = world.now
-    // A minority of the world may be most of a data set that some regions only hold.
+    // A minority of regions can be a majority of a partially replicated data set.
     const lacksNodes = ({ agents, replicas }: Lane): boolean =>
       agents.filter(({ process }) => !rest.includes(process.site)).length <
-      nodesToWrite({ regions: replicas, commit: world.commit })
+      writeQuorumSize({ regions: replicas, commit: world.commit })
     const isBack = ({ checker }: Lane): boolean => checker.acks.slice(-20).some((ack) => ack.sentMs > sinceMs)
     if (world.regions.length - rest.length >= majorityOf(world.regions.length))
-      this.#until('comes-back', bounds.comesBack, 'an acked write', (lane) => lacksNodes(lane) || isBack(lane))
+      this.#until('comes-back', livenessBounds.comesBack, 'an acked write', (lane) => lacksNodes(lane) || isBack(lane))
     for (const heal of heals) heal()
   }
 
-  /** A crash of Postgres costs no node: the minority that is lost stays one, if the others are consistent by then. */
+  /** Crashes the primary's Postgres once enough nodes are consistent. It keeps its data, so a majority remains. */
   #crashPrimary(): void {
     const { lane, timeline } = this.#world
     const { agents } = lane
     const able = (): readonly Agent[] =>
       agents.filter(
-        (each) => each.process.isAtWork && each.isConsistent && (each.isStreaming || each.status().epochCommitted),
+        (each) => each.process.isRunning && each.isConsistent && (each.isStreaming || each.status().epochCommitted),
       )
     const needed = lane.isPair || lane.archive !== null ? 1 : majorityOf(agents.length)
     const isSurvivable = (): boolean => able().length >= needed && able().some((each) => each.isPrimary)
     timeline.run(this.#world.now + crashAfterMs)
-    timeline.run(this.#world.now + bounds.comesBack, isSurvivable)
+    timeline.run(this.#world.now + livenessBounds.comesBack, isSurvivable)
     if (isSurvivable())
       able()
         .find((each) => each.isPrimary)
         ?.crashPostgres()
   }
 
-  /** What an operator does before a gate that refuses. */
+  /** Simulates an operator who accepts data loss whenever a failover is refused. */
   #acceptLossAgain(lane: Lane): void {
     const world = this.#world
-    const ask = (): void => {
-      const fencing = lane.controllers.find((each) => each.process.isAtWork && each.state.move?.phase === 'fencing')
+    const poll = (): void => {
+      const fencing = lane.controllers.find((each) => each.process.isRunning && each.state.move?.phase === 'fencing')
       const isRefused = fencing?.state.move?.phase === 'fencing' && fencing.state.move.refused
       if (fencing !== undefined && isRefused)
-        order(world, fencing.process.site, { kind: 'failover', to: null, acceptDataLoss: true }, lane)
-      world.timeline.at(1000, ask)
+        sendOperatorCommand(world, fencing.process.site, { kind: 'failover', to: null, acceptDataLoss: true }, lane)
+      world.timeline.at(1000, poll)
     }
-    world.timeline.at(1000, ask)
+    world.timeline.at(1000, poll)
   }
 
   #isHealthy({ record, agents, controllers, gates, isPair, archive }: Lane): boolean {
     const { etcd, fence, regions, provisioner } = this.#world
-    if (record?.state !== 'active' || record.primary === null || !etcd.isWhole) return false
+    if (record?.state !== 'active' || record.primary === null || !etcd.hasAllMembers) return false
     if (controllers.some((each) => each.state.move !== null)) return false
     if (!provisioner.isIdle || archive?.isEverywhere(record.epoch) === false) return false
     if (isPair && (record.alone !== null || etcd.leader !== regions.at(-1))) return false
     const held = controllers.filter(
-      (each) => each.phase === 'steered' && each.state.hold?.promotion.fence.claim.epoch === record.epoch,
+      (each) => each.phase === 'steered' && each.state.leadership?.promotion.fence.claim.epoch === record.epoch,
     )
     if (held.length !== 1 || fence.fenced.length > 0 || gates.some((each) => each.process.isUp && each.isDraining))
       return false
@@ -264,55 +264,62 @@ class Run {
     })
   }
 
-  #becomesHealthy(): void {
-    this.#until('as-fresh', bounds.healthy, 'a healthy world', (lane) => this.#isHealthy(lane))
+  #awaitHealthy(): void {
+    this.#until('as-fresh', livenessBounds.healthy, 'a healthy world', (lane) => this.#isHealthy(lane))
   }
 
-  /** Of all regions but the primary, in a healthy world. What a dormant region lacks is judged once it runs. */
+  /** Scales all regions except the primary. A dormant region's data is checked once it runs again. */
   #resize(size: 'full' | 'standby'): void {
     const world = this.#world
-    if (!world.hasSizes) return
-    this.#becomesHealthy()
+    if (!world.hasReducedStandbys) return
+    this.#awaitHealthy()
     if (size === 'standby') scaleDown(world, 0)
     else for (const site of world.regions.keys()) scaleUp(world, site)
-    world.timeline.run(world.now + lookEveryMs)
-    this.#becomesHealthy()
+    world.timeline.run(world.now + pollIntervalMs)
+    this.#awaitHealthy()
   }
 
-  #comeHome(lane: Lane): void {
+  #failBack(lane: Lane): void {
     const world = this.#world
     const { home } = lane
     const to = world.regions.indexOf(home)
     const startMs = world.now
     for (;;) {
-      this.#becomesHealthy()
+      this.#awaitHealthy()
       if (lane.record?.primary === home) return
-      if (world.now - startMs > bounds.healthy + bounds.failback)
-        throw new Violation('as-fresh', world.now, `expected the role to be back in ${home}, saw ${this.#state(lane)}`)
-      scaleUp(world, to, () => order(world, to, { kind: 'switchover', to }, lane))
+      if (world.now - startMs > livenessBounds.healthy + livenessBounds.failback)
+        throw new Violation(
+          'as-fresh',
+          world.now,
+          `the failback to ${home} did not complete: ${this.#describeState(lane)}`,
+        )
+      scaleUp(world, to, () => sendOperatorCommand(world, to, { kind: 'switchover', to }, lane))
       const before = lane.record?.epoch
       world.timeline.run(world.now + 8000, () => lane.record?.epoch !== before && this.#isHealthy(lane))
     }
   }
 
-  /** Clients rest, and everything must be alike everywhere. */
+  /** Stops the clients and checks that all regions converge. */
   #finish(): void {
     const { lanes } = this.#world
     for (const { areas } of lanes) for (const area of areas) area.isWriting = false
-    this.#until('as-fresh', bounds.settle, 'no write under way and the same WAL everywhere', (lane) =>
+    this.#until('as-fresh', livenessBounds.settle, 'writes to finish and all nodes to have the same WAL', (lane) =>
       this.#isSettled(lane),
     )
-    const kept = new Map(lanes.map((lane) => [lane, this.#keptOrders(lane)]))
-    this.#until('events', bounds.settle, 'every event in every Kafka', (lane) =>
-      holdAll(
+    const survivingOrders = new Map(lanes.map((lane) => [lane, this.#survivingOrders(lane)]))
+    this.#until('events', livenessBounds.settle, 'every event in every Kafka', (lane) =>
+      containAllEvents(
         lane.bridges.map(({ kafka }) => kafka),
-        kept.get(lane) ?? [],
+        survivingOrders.get(lane) ?? [],
       ),
     )
   }
 
-  /** The latest first: their events are the ones that are still on their way. @throws Violation if an acked one is gone */
-  #keptOrders({ agents, checker }: Lane): readonly string[] {
+  /**
+   * Newest first, because their events are the most likely to be in flight.
+   * @throws Violation if an acked order is missing
+   */
+  #survivingOrders({ agents, checker }: Lane): readonly string[] {
     const rows = agents.find((each) => each.isPrimary)?.postgres.rows
     for (const ack of checker.acks)
       if (rows?.has(ack.key) !== true && !checker.lost.has(ack.key))

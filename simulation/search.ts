@@ -1,83 +1,83 @@
-// Many schedules, on all processors: a worker for each, which takes every n-th seed.
+// Runs many schedules in parallel, with one worker per CPU. Each of n workers takes every n-th seed.
 import { availableParallelism } from 'node:os'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
-import { Coverage, type Counts } from './coverage.ts'
-import { type DrawOptions, drawSchedule, type Schedule } from './draw.ts'
-import { type Outcome, runSchedule } from './run.ts'
+import { Coverage, type CoverageCounts } from './coverage.ts'
+import { type ScheduleOptions, generateSchedule, type Schedule } from './schedule.ts'
+import { type ScheduleOutcome, runSchedule } from './run.ts'
 
-export interface SearchOptions extends DrawOptions {
+export interface SearchOptions extends ScheduleOptions {
   readonly firstSeed: number
   readonly schedules: number
-  /** Stop at so many violations. */
-  readonly mostFound: number
+  /** Each worker stops after this many violations. */
+  readonly maxViolations: number
 }
 
-export interface Found {
+export interface FailingSeed {
   readonly seed: number
-  readonly violation: NonNullable<Outcome['violation']>
+  readonly violation: NonNullable<ScheduleOutcome['violation']>
 }
 
-/** Sums over the schedules of one number of regions; `shortestMs` and `fewestFaults` are the least of any that broke nothing. */
-export interface Size {
+/** Totals for one region count. `shortestMs` and `minFaults` are minimums over the schedules without a violation. */
+export interface SearchTotals {
   schedules: number
-  /** Of one processor, while the schedules ran. */
+  /** Elapsed time, summed over all workers. */
   wallMs: number
   simulatedMs: number
   shortestMs: number
   faults: number
-  fewestFaults: number
+  minFaults: number
   acks: number
 }
 
-const noSize: Readonly<Size> = {
+const emptyTotals: Readonly<SearchTotals> = {
   schedules: 0,
   wallMs: 0,
   simulatedMs: 0,
   shortestMs: Number.POSITIVE_INFINITY,
   faults: 0,
-  fewestFaults: Number.POSITIVE_INFINITY,
+  minFaults: Number.POSITIVE_INFINITY,
   acks: 0,
 }
 
-function sum(left: Size, right: Size): Size {
+function sum(left: SearchTotals, right: SearchTotals): SearchTotals {
   return {
     schedules: left.schedules + right.schedules,
     wallMs: left.wallMs + right.wallMs,
     simulatedMs: left.simulatedMs + right.simulatedMs,
     shortestMs: Math.min(left.shortestMs, right.shortestMs),
     faults: left.faults + right.faults,
-    fewestFaults: Math.min(left.fewestFaults, right.fewestFaults),
+    minFaults: Math.min(left.minFaults, right.minFaults),
     acks: left.acks + right.acks,
   }
 }
 
-export interface Searched {
-  readonly found: readonly Found[]
+export interface SearchResult {
+  readonly found: readonly FailingSeed[]
   /** By number of regions. */
-  readonly sizes: Readonly<Record<number, Size>>
-  readonly counts: Counts
+  readonly sizes: Readonly<Record<number, SearchTotals>>
+  readonly counts: CoverageCounts
 }
 
 /** Shared with the workers: how many schedules have been run. */
 type Progress = Int32Array<SharedArrayBuffer>
 
-export interface Share {
+export interface WorkerAssignment {
   readonly options: SearchOptions
   readonly offset: number
   readonly stride: number
   readonly progress?: Progress
-  /** Shared, by `offset`: at which schedule each worker has found a violation. Nobody goes beyond the first. */
+  /** Index of each worker's first failing schedule, in shared memory. Workers stop once they pass the lowest. */
   readonly firstFound?: Int32Array<SharedArrayBuffer>
 }
 
-/** A schedule has thousands of errors that a process expects: their stacks would take a tenth of its time. */
-function runQuickly(schedule: Schedule): Outcome {
+/** Disables stack traces: a schedule throws thousands of expected errors, and capturing stacks takes 10% of its time. */
+function runQuickly(schedule: Schedule): ScheduleOutcome {
   const limit = Error.stackTraceLimit
   Error.stackTraceLimit = 0
   try {
     return runSchedule(schedule)
   } catch {
-    // Nobody expected this one. The same schedule gives it again, with its stack.
+    // Unexpected error. Rerun the deterministic schedule to get a stack trace.
     Error.stackTraceLimit = limit
     return runSchedule(schedule)
   } finally {
@@ -85,26 +85,28 @@ function runQuickly(schedule: Schedule): Outcome {
   }
 }
 
-/** @param told is given each violation at once */
-function searchHere({ options, offset, stride, progress, firstFound }: Share, told: (found: Found) => void): Searched {
-  const found: Found[] = []
-  const sizes: Record<number, Size> = {}
+function searchHere(
+  { options, offset, stride, progress, firstFound }: WorkerAssignment,
+  onViolation: (found: FailingSeed) => void,
+): SearchResult {
+  const found: FailingSeed[] = []
+  const sizes: Record<number, SearchTotals> = {}
   const coverage = new Coverage()
-  for (let at = offset; at < options.schedules && found.length < options.mostFound; at += stride) {
+  for (let at = offset; at < options.schedules && found.length < options.maxViolations; at += stride) {
     if (firstFound?.some((_, worker) => Atomics.load(firstFound, worker) < at) === true) break
     const seed = options.firstSeed + at
-    const schedule = drawSchedule(seed, options)
+    const schedule = generateSchedule(seed, options)
     const beganMs = performance.now()
     const outcome = runQuickly(schedule)
     const { simulatedMs, faults, acks } = outcome
-    const isWhole = outcome.violation === null
-    sizes[schedule.regionCount] = sum(sizes[schedule.regionCount] ?? noSize, {
+    const hasPassed = outcome.violation === null
+    sizes[schedule.regionCount] = sum(sizes[schedule.regionCount] ?? emptyTotals, {
       schedules: 1,
       wallMs: performance.now() - beganMs,
       simulatedMs,
-      shortestMs: isWhole ? simulatedMs : Number.POSITIVE_INFINITY,
+      shortestMs: hasPassed ? simulatedMs : Number.POSITIVE_INFINITY,
       faults,
-      fewestFaults: isWhole ? faults : Number.POSITIVE_INFINITY,
+      minFaults: hasPassed ? faults : Number.POSITIVE_INFINITY,
       acks,
     })
     coverage.add(outcome.counts)
@@ -113,63 +115,72 @@ function searchHere({ options, offset, stride, progress, firstFound }: Share, to
     const each = { seed, violation: outcome.violation }
     found.push(each)
     if (firstFound !== undefined) Atomics.store(firstFound, offset, at)
-    told(each)
+    onViolation(each)
   }
   return { found, sizes, counts: coverage.counts }
 }
 
-/**
- * On all processors.
- * @param watch is told of each violation at once, and each second how many schedules have been run
- */
+/** @param watch `found` is called on each violation, and `ran` every second with the number of completed schedules */
 export async function search(
   options: SearchOptions,
-  watch: { readonly found: (found: Found) => void; readonly ran: (schedules: number) => void },
-): Promise<Searched> {
+  watch: { readonly found: (found: FailingSeed) => void; readonly ran: (schedules: number) => void },
+): Promise<SearchResult> {
   const workers = availableParallelism()
   const progress: Progress = new Int32Array(new SharedArrayBuffer(4))
-  const shares = Array.from({ length: workers }, (_, offset): Share => ({ options, offset, stride: workers, progress }))
+  const assignments = Array.from({ length: workers }, (_, offset): WorkerAssignment => ({
+    options,
+    offset,
+    stride: workers,
+    progress,
+  }))
   const timer = setInterval(() => watch.ran(Atomics.load(progress, 0)), 1000)
   try {
-    return await gathered(shares, watch.found)
+    return await runWorkers(assignments, watch.found)
   } finally {
     clearInterval(timer)
   }
 }
 
 /**
- * Runs a share in a worker of its own.
+ * Runs part of a search in a worker thread.
  * @param script this file, or its copy in another tree
  * @throws the reason of `signal` once it is aborted; Error if the worker fails
  */
-export async function inWorker(
+export async function searchInWorker(
   script: URL,
-  share: Share,
-  told: (found: Found) => void = () => undefined,
+  assignment: WorkerAssignment,
+  onViolation: (found: FailingSeed) => void = () => undefined,
   signal?: AbortSignal,
-): Promise<Searched> {
+): Promise<SearchResult> {
   return await new Promise((resolve, reject) => {
-    const worker = new Worker(script, { workerData: share })
+    const worker = new Worker(script, { workerData: assignment })
     const stop = (): void => {
       reject(signal?.reason as Error)
       void worker.terminate()
     }
     signal?.addEventListener('abort', stop, { once: true })
-    worker.on('message', (message: Found | Searched) => ('seed' in message ? told(message) : resolve(message)))
+    worker.on('message', (message: FailingSeed | SearchResult) =>
+      'seed' in message ? onViolation(message) : resolve(message),
+    )
     worker.once('error', reject)
     worker.once('exit', () => signal?.removeEventListener('abort', stop))
   })
 }
 
-async function gathered(shares: readonly Share[], told: (found: Found) => void): Promise<Searched> {
+async function runWorkers(
+  assignments: readonly WorkerAssignment[],
+  onViolation: (found: FailingSeed) => void,
+): Promise<SearchResult> {
   const script = new URL(import.meta.url)
-  const parts = await Promise.all(shares.map(async (share) => await inWorker(script, share, told)))
+  const parts = await Promise.all(
+    assignments.map(async (assignment) => await searchInWorker(script, assignment, onViolation)),
+  )
   const coverage = new Coverage()
-  const sizes: Record<number, Size> = {}
+  const sizes: Record<number, SearchTotals> = {}
   for (const part of parts) {
     coverage.add(part.counts)
     for (const [regions, size] of Object.entries(part.sizes))
-      sizes[Number(regions)] = sum(sizes[Number(regions)] ?? noSize, size)
+      sizes[Number(regions)] = sum(sizes[Number(regions)] ?? emptyTotals, size)
   }
   const found = parts.flatMap((part) => part.found).sort((left, right) => left.seed - right.seed)
   return { found, sizes, counts: coverage.counts }
@@ -177,4 +188,4 @@ async function gathered(shares: readonly Share[], told: (found: Found) => void):
 
 const port = isMainThread ? null : parentPort
 /* oxlint-disable unicorn/require-post-message-target-origin -- a worker's port has no origin */
-port?.postMessage(searchHere(workerData as Share, (found) => port.postMessage(found)))
+port?.postMessage(searchHere(workerData as WorkerAssignment, (found) => port.postMessage(found)))

@@ -1,24 +1,25 @@
-// Schedules are made smaller as far as what they break allows.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import { drawSchedule, type Schedule } from './draw.ts'
+import { generateSchedule, type Schedule } from './schedule.ts'
 import type { Fault } from './faults/kinds.ts'
 import { shrink } from './shrink.ts'
 import type { Invariant } from './violation.ts'
 
-const drawn = drawSchedule(7, { regionCount: 5, commit: 'quorum' })
+const generated = generateSchedule(7, { regionCount: 5, commit: 'quorum' })
 
 function fault(changes: Partial<Fault>): Fault {
-  return { ...(drawn.faults[0] as Fault), ...changes }
+  return { ...(generated.faults[0] as Fault), ...changes }
 }
 
 const needed = [
   fault({ kind: 'container-kill postgres', site: 4, begin: { atMs: 20_000, phase: null, delayMs: 0 }, forMs: 9000 }),
   fault({ kind: 'slow-disk', site: 1, begin: { atMs: 30_000, phase: 'fencing', delayMs: 12 }, forMs: 3000 }),
 ]
-const whole: Schedule = { ...drawn, faults: [...drawn.faults, ...needed, ...drawn.faults] }
+const original: Schedule = { ...generated, faults: [...generated.faults, ...needed, ...generated.faults] }
 
-/** Broken by a node that is killed while another kind of fault waits for the fencing; anything else breaks another invariant. */
+/**
+ * Violates `no-loss` if a Postgres kill precedes a slow disk during fencing. Other long schedules violate `comes-back`.
+ */
 function breaks({ faults }: Schedule): Invariant | null {
   const kill = faults.findIndex((each) => each.kind === 'container-kill postgres' && each.forMs >= 1000)
   const slow = faults.findIndex((each) => each.kind === 'slow-disk' && each.begin.phase === 'fencing')
@@ -27,8 +28,8 @@ function breaks({ faults }: Schedule): Invariant | null {
 }
 
 suite('shrinking', () => {
-  test('leaves the faults that it takes, in few regions, soon, and short', () => {
-    const { schedule, runs } = shrink(whole, breaks)
+  test('keeps only the necessary faults, and minimizes regions and durations', () => {
+    const { schedule, runs } = shrink(original, breaks)
     assert.equal(breaks(schedule), 'no-loss')
     assert.deepEqual(
       schedule.faults.map((each) => each.kind),
@@ -43,14 +44,14 @@ suite('shrinking', () => {
     assert.ok(runs < 500)
   })
 
-  test('ends with the smallest found when its runs are used up, and is the same each time', () => {
-    const few = shrink(whole, breaks, 5)
+  test('stops at the run limit and is deterministic', () => {
+    const few = shrink(original, breaks, 5)
     assert.equal(few.runs, 5)
     assert.equal(breaks(few.schedule), 'no-loss')
-    assert.deepEqual(shrink(whole, breaks), shrink(whole, breaks))
+    assert.deepEqual(shrink(original, breaks), shrink(original, breaks))
   })
 
   test('refuses a schedule that breaks nothing', () => {
-    assert.throws(() => shrink({ ...whole, faults: [] }, breaks), /expected a schedule that breaks an invariant/)
+    assert.throws(() => shrink({ ...original, faults: [] }, breaks), /its schedule violates no invariant/)
   })
 })

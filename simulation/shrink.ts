@@ -1,32 +1,35 @@
-// From a schedule that breaks an invariant to a smaller one that breaks the same: fewer faults, fewer regions, simpler options, a
-// shorter chaos. Greedy, and bounded in runs; the same schedule always shrinks to the same one.
-import { usualPattern } from '#protocol/patterns/patterns.ts'
-import type { Schedule } from './draw.ts'
+// Reduces a failing schedule to a smaller one that violates the same invariant. The search is greedy and deterministic.
+import { defaultPattern } from '#protocol/patterns/patterns.ts'
+import type { Schedule } from './schedule.ts'
 import type { Fault } from './faults/kinds.ts'
 import type { Invariant } from './violation.ts'
 
-export interface Shrunk {
+export interface ShrinkResult {
   readonly schedule: Schedule
   /** How many schedules were run to find it. */
   readonly runs: number
 }
 
-const fewestRegions = 3
-const shortestMs = 40
+const minRegions = 3
+const minDurationMs = 40
 const healMarginMs = 2000
 
 /**
- * @param breaks which invariant the schedule breaks; null: none
- * @param mostRuns the search ends there, with the smallest that was found
+ * @param breaks returns the invariant that a schedule violates, or null
+ * @param maxRuns after this many runs, returns the smallest schedule so far
  */
-export function shrink(schedule: Schedule, breaks: (candidate: Schedule) => Invariant | null, mostRuns = 500): Shrunk {
+export function shrink(
+  schedule: Schedule,
+  breaks: (candidate: Schedule) => Invariant | null,
+  maxRuns = 500,
+): ShrinkResult {
   const wanted = breaks(schedule)
-  if (wanted === null) throw new RangeError(`expected a schedule that breaks an invariant, saw seed ${schedule.seed}`)
+  if (wanted === null) throw new RangeError(`cannot shrink seed ${schedule.seed}: its schedule violates no invariant`)
   let smallest = schedule
   let runs = 1
-  /** Takes the candidate if it still breaks the same. */
+  /** Keeps the candidate if it violates the same invariant. */
   const attempt = (candidate: Schedule): boolean => {
-    if (runs >= mostRuns) return false
+    if (runs >= maxRuns) return false
     runs += 1
     if (breaks(candidate) !== wanted) return false
     smallest = candidate
@@ -43,30 +46,30 @@ export function shrink(schedule: Schedule, breaks: (candidate: Schedule) => Inva
   return { schedule: smallest, runs }
 }
 
-type Now = () => Schedule
+type CurrentSchedule = () => Schedule
 type Attempt = (candidate: Schedule) => boolean
 
-/** Runs of faults are left out, long ones first, as in delta debugging (Zeller and Hildebrandt, 2002). */
-function dropFaults(now: Now, attempt: Attempt): void {
+/** Removes ranges of faults, longest first, as in delta debugging (Zeller and Hildebrandt, 2002). */
+function dropFaults(current: CurrentSchedule, attempt: Attempt): void {
   for (
-    let length = Math.ceil(now().faults.length / 2);
+    let length = Math.ceil(current().faults.length / 2);
     length >= 1;
     length = length === 1 ? 0 : Math.ceil(length / 2)
   ) {
     let at = 0
-    while (at < now().faults.length) {
-      const { faults } = now()
-      const isDropped = attempt({ ...now(), faults: [...faults.slice(0, at), ...faults.slice(at + length)] })
+    while (at < current().faults.length) {
+      const { faults } = current()
+      const isDropped = attempt({ ...current(), faults: [...faults.slice(0, at), ...faults.slice(at + length)] })
       if (!isDropped) at += length
     }
   }
-  if (now().rest.length > 0) attempt({ ...now(), rest: [] })
+  if (current().rest.length > 0) attempt({ ...current(), rest: [] })
 }
 
-/** Each region in turn; what was aimed at it is aimed at its successor. */
-function dropRegion(now: Now, attempt: Attempt): void {
-  for (let site = now().regionCount - 1; site >= 0; site -= 1)
-    if (now().regionCount > fewestRegions) attempt(without(now(), site))
+/** Tries removing each region. Its faults move to the next region. */
+function dropRegion(current: CurrentSchedule, attempt: Attempt): void {
+  for (let site = current().regionCount - 1; site >= 0; site -= 1)
+    if (current().regionCount > minRegions) attempt(without(current(), site))
 }
 
 function without(schedule: Schedule, site: number): Schedule {
@@ -82,15 +85,20 @@ function without(schedule: Schedule, site: number): Schedule {
     clockPpm: schedule.clockPpm.filter((_, each) => each !== site),
     rest: all(schedule.rest).slice(0, regionCount - majority),
     faults: schedule.faults.map((fault) => {
-      const hit = moved(fault.site)
+      const target = moved(fault.site)
       const other = moved(fault.other)
-      return { ...fault, site: hit, other: other === hit ? (hit + 1) % regionCount : other, group: all(fault.group) }
+      return {
+        ...fault,
+        site: target,
+        other: other === target ? (target + 1) % regionCount : other,
+        group: all(fault.group),
+      }
     }),
   }
 }
 
-const plain: readonly ((schedule: Schedule) => Schedule)[] = [
-  (schedule) => ({ ...schedule, pattern: usualPattern }),
+const scheduleSimplifications: readonly ((schedule: Schedule) => Schedule)[] = [
+  (schedule) => ({ ...schedule, pattern: defaultPattern }),
   (schedule) => ({ ...schedule, failoverRegion: 'most-wal' }),
   (schedule) => ({ ...schedule, replicaCount: null }),
   (schedule) => ({ ...schedule, hasWitness: false, replicaCount: null }),
@@ -101,44 +109,43 @@ const plain: readonly ((schedule: Schedule) => Schedule)[] = [
   (schedule) => ({ ...schedule, writeEveryMs: 1000 }),
 ]
 
-const milder: readonly ((fault: Fault) => Fault)[] = [
+const faultSimplifications: readonly ((fault: Fault) => Fault)[] = [
   (fault) => ({ ...fault, begin: { ...fault.begin, phase: null, delayMs: 0 } }),
   (fault) => ({ ...fault, begin: { ...fault.begin, delayMs: 0 } }),
-  (fault) => ({ ...fault, forMs: Math.max(shortestMs, Math.round(fault.forMs / 2)) }),
+  (fault) => ({ ...fault, forMs: Math.max(minDurationMs, Math.round(fault.forMs / 2)) }),
   (fault) => ({ ...fault, linkClass: null }),
   (fault) => ({ ...fault, variant: false }),
 ]
 
-function simplify(now: Now, attempt: Attempt): void {
-  for (const change of plain) tryIfChanged(now, attempt, change(now()))
-  for (const at of now().faults.keys())
-    for (const change of milder)
-      tryIfChanged(now, attempt, {
-        ...now(),
-        faults: now().faults.map((fault, each) => (each === at ? change(fault) : fault)),
+function simplify(current: CurrentSchedule, attempt: Attempt): void {
+  for (const change of scheduleSimplifications) tryIfChanged(current, attempt, change(current()))
+  for (const at of current().faults.keys())
+    for (const change of faultSimplifications)
+      tryIfChanged(current, attempt, {
+        ...current(),
+        faults: current().faults.map((fault, each) => (each === at ? change(fault) : fault)),
       })
 }
 
-/** What is the same already need not be run. */
-function tryIfChanged(now: Now, attempt: Attempt, candidate: Schedule): void {
-  if (JSON.stringify(candidate) !== JSON.stringify(now())) attempt(candidate)
+function tryIfChanged(current: CurrentSchedule, attempt: Attempt, candidate: Schedule): void {
+  if (JSON.stringify(candidate) !== JSON.stringify(current())) attempt(candidate)
 }
 
-/** The pause before the first fault goes, then pauses between faults are halved, then what comes after the last one. */
-function shorten(now: Now, attempt: Attempt): void {
-  const begins = (): number[] => now().faults.map((fault) => fault.begin.atMs)
+/** Removes or halves the gap before each fault, then trims the time after the last one. */
+function shorten(current: CurrentSchedule, attempt: Attempt): void {
+  const begins = (): number[] => current().faults.map((fault) => fault.begin.atMs)
   for (const at of begins().keys()) {
     const previousMs = at === 0 ? 0 : (begins()[at - 1] ?? 0)
     const pauseMs = (begins()[at] ?? 0) - previousMs
-    for (const kept of [0, 0.5]) {
-      const byMs = Math.round(pauseMs * (1 - kept))
-      if (byMs < shortestMs) continue
-      const faults = now().faults.map((fault, each) =>
+    for (const fraction of [0, 0.5]) {
+      const byMs = Math.round(pauseMs * (1 - fraction))
+      if (byMs < minDurationMs) continue
+      const faults = current().faults.map((fault, each) =>
         each < at ? fault : { ...fault, begin: { ...fault.begin, atMs: fault.begin.atMs - byMs } },
       )
-      if (attempt({ ...now(), faults })) break
+      if (attempt({ ...current(), faults })) break
     }
   }
-  const endMs = Math.max(0, ...now().faults.map((fault) => fault.begin.atMs + fault.forMs)) + healMarginMs
-  if (endMs < now().chaosMs) attempt({ ...now(), chaosMs: endMs })
+  const endMs = Math.max(0, ...current().faults.map((fault) => fault.begin.atMs + fault.forMs)) + healMarginMs
+  if (endMs < current().chaosMs) attempt({ ...current(), chaosMs: endMs })
 }

@@ -1,16 +1,16 @@
-// The simulator itself: one seed tells one story, and its checkers find what is planted.
+// Tests the simulator itself: it is deterministic, and its checkers detect known violations.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { call } from './calls.ts'
-import { patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
-import { Chance } from '#runtime/chance.ts'
+import { patternNames, defaultPattern } from '#protocol/patterns/patterns.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { Network } from './network.ts'
 import { Process } from './process.ts'
 import { runSteps, type Steps } from './steps.ts'
 import { Timeline } from './timeline.ts'
-import { drawSchedule } from './draw.ts'
-import { Checker } from './invariants.ts'
+import { generateSchedule } from './schedule.ts'
+import { InvariantChecker } from './invariants.ts'
 import { runSchedule } from './run.ts'
 import { search } from './search.ts'
 import type { WalRecord } from './models/wal.ts'
@@ -18,7 +18,7 @@ import { Violation } from './violation.ts'
 
 function transcriptOf(seed: number): string {
   const lines: string[] = []
-  runSchedule(drawSchedule(seed, { regionCount: null, commit: null }), (line) => lines.push(line))
+  runSchedule(generateSchedule(seed, { regionCount: null, commit: null }), (line) => lines.push(line))
   return lines.join('\n')
 }
 
@@ -43,25 +43,25 @@ suite('the simulator', () => {
     [null, 40],
   ] as const)
     test(`${schedules} schedules of ${regionCount ?? '1 to 7'} regions break no invariant`, async () => {
-      const options = { firstSeed: 1, schedules, mostFound: schedules, regionCount, commit: null } as const
+      const options = { firstSeed: 1, schedules, maxViolations: schedules, regionCount, commit: null } as const
       const { found, sizes } = await search(options, { found: () => undefined, ran: () => undefined })
       assert.deepEqual(found, [])
       assert.equal(
         Object.values(sizes).reduce((sum, size) => sum + size.schedules, 0),
         schedules,
       )
-      for (const { shortestMs, fewestFaults, acks, schedules: run } of Object.values(sizes)) {
+      for (const { shortestMs, minFaults, acks, schedules: run } of Object.values(sizes)) {
         assert.ok(shortestMs >= 60_000)
-        assert.ok(fewestFaults >= 3)
+        assert.ok(minFaults >= 3)
         assert.ok(acks > run * 50)
       }
     })
 
-  for (const pattern of patternNames.filter((each) => each !== usualPattern))
-    test(`schedules of ${pattern} break no invariant, and reach what the pattern adds`, () => {
-      const drawn = [1, 2, 3].map((seed) => drawSchedule(seed, { regionCount: 3, commit: null, pattern }))
+  for (const pattern of patternNames.filter((each) => each !== defaultPattern))
+    test(`schedules of ${pattern} break no invariant, and cover its specific behavior`, () => {
+      const generated = [1, 2, 3].map((seed) => generateSchedule(seed, { regionCount: 3, commit: null, pattern }))
       // In the first one, home is lost and nothing else happens.
-      const outcomes = drawn.map((each, at) => runSchedule(at === 0 ? { ...each, faults: [], rest: [0] } : each))
+      const outcomes = generated.map((each, at) => runSchedule(at === 0 ? { ...each, faults: [], rest: [0] } : each))
       for (const { violation } of outcomes) assert.equal(violation, null)
       const reached = (group: string, name: string): boolean =>
         outcomes.some(({ counts }) => name in (counts[group] ?? {}))
@@ -71,7 +71,7 @@ suite('the simulator', () => {
     })
 
   test('a lost write, an ack under a lower epoch and a second primary are found', () => {
-    const checker = new Checker('quorum', 0, 0, () => 100)
+    const checker = new InvariantChecker('quorum', 0, 0, () => 100)
     checker.begun(a, 1)
     checker.committed(a, 1, [])
     checker.acked({ key: 'one', epoch: 1, sentMs: 10, ackedMs: 20 })
@@ -86,9 +86,9 @@ suite('the simulator', () => {
     assert.throws(() => checker.replaced(a, [record('three')], [], new Set()), violates('exported'))
   })
 
-  test("a violation in the midst of steps is nobody else's failure", () => {
-    const process = new Process(0, 'x', new Timeline(), new Chance(1, 1))
-    const broken = new Checker('quorum', 0, 0, () => 100)
+  test('a violation inside steps propagates instead of being handled as their failure', () => {
+    const process = new Process(0, 'x', new Timeline(), new SeededRandom(1, 1))
+    const broken = new InvariantChecker('quorum', 0, 0, () => 100)
     function* steps(): Steps<void> {
       broken.committed(a, 1, [])
       yield 1
@@ -104,13 +104,13 @@ suite('the simulator', () => {
     assert.equal(broken.violation?.invariant, 'one-primary')
   })
 
-  test('a process that restarts receives no answer to what its earlier run asked', () => {
+  test('a restarted process receives no response to a request sent before the restart', () => {
     const timeline = new Timeline()
-    const chance = new Chance(1, 1)
-    const network = new Network(3, 3, timeline, chance)
-    const [from, to] = [0, 1].map((site) => new Process(site, 'x', timeline, chance)) as [Process, Process]
+    const random = new SeededRandom(1, 1)
+    const network = new Network(3, 3, timeline, random)
+    const [from, to] = [0, 1].map((site) => new Process(site, 'x', timeline, random)) as [Process, Process]
     const received: (string | null)[] = []
-    const ask = (): void =>
+    const sendRequest = (): void =>
       call<string>({
         network,
         from,
@@ -120,22 +120,22 @@ suite('the simulator', () => {
         serve: (answer) => answer('yes'),
         done: (reply) => received.push(reply),
       })
-    ask()
+    sendRequest()
     timeline.run(60)
     from.kill()
     from.start()
     timeline.run(1000)
     assert.deepEqual(received, [])
-    ask()
+    sendRequest()
     timeline.run(2000)
     assert.deepEqual(received, ['yes'])
   })
 
-  test('time goes in milliseconds, in order, also beyond the wheel', () => {
+  test('tasks run in time order, including those beyond the timing wheel', () => {
     const timeline = new Timeline()
-    const seen: number[] = []
-    for (const delayMs of [20_000, 5, 9000, 0, 5]) timeline.at(delayMs, () => seen.push(timeline.now))
+    const times: number[] = []
+    for (const delayMs of [20_000, 5, 9000, 0, 5]) timeline.at(delayMs, () => times.push(timeline.now))
     timeline.run(30_000)
-    assert.deepEqual(seen, [0, 5, 5, 9000, 20_000])
+    assert.deepEqual(times, [0, 5, 5, 9000, 20_000])
   })
 })

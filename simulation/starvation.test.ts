@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { site, StoryWorld } from '#test/fixtures/story-world.ts'
-import { cut, loseRegion, starve } from './faults/inject.ts'
-import { sidesOf } from './faults/sides.ts'
+import { cutLinks, loseRegion, starveSites } from './faults/inject.ts'
+import { partitionLinks } from './faults/sides.ts'
 
 /** Time from the loss of the primary's region to the claim of the next epoch. */
 function detectionMs(story: StoryWorld): number {
@@ -18,7 +18,7 @@ for (const regions of [[a], [a, b, c]])
   test(`stalls of up to 500 ms in ${regions.join(', ')} cause no failover`, () => {
     for (const seed of [1, 2, 3]) {
       const story = StoryWorld.steady({ seed, writeEveryMs: 1000 })
-      starve(story.world, regions.map(site), 500)
+      starveSites(story.world, regions.map(site), 500)
       story.run(30_000)
       assert.equal(story.record?.epoch, 1, story.transcript())
     }
@@ -30,7 +30,7 @@ test('the loss of a starved region is detected within 750 ms, and within 350 ms 
     [12_000, 350],
   ] as const) {
     const story = StoryWorld.steady()
-    const heal = starve(story.world, [site(a)], 500)
+    const heal = starveSites(story.world, [site(a)], 500)
     story.run(6000)
     heal()
     story.run(recoveryMs)
@@ -41,8 +41,8 @@ test('the loss of a starved region is detected within 750 ms, and within 350 ms 
 test('a refuted suspicion widens the limits', () => {
   const story = StoryWorld.steady()
   const { world } = story
-  for (const links of [sidesOf.pair(site(a), site(b)), sidesOf.isolate(world, site(a))]) {
-    const heal = cut(world, links, null)
+  for (const links of [partitionLinks.pair(site(a), site(b)), partitionLinks.isolate(world, site(a))]) {
+    const heal = cutLinks(world, links, null)
     story.run(450)
     heal()
     story.run(1000)

@@ -1,11 +1,11 @@
-// Work that takes simulated time: a generator that gives the milliseconds to wait until it goes on, as `await` does in the real code.
+// Work that takes simulated time is a generator that yields milliseconds to wait, where real code would `await`.
 import type { Process } from './process.ts'
 import { Violation } from './violation.ts'
 
 export type Steps<Result> = Generator<number, Result, void>
 
-/** An AbortController and its signal in one: waits look at it where the real ones do. */
-export class Stop {
+/** A minimal AbortController that is also its own signal. */
+export class SimulatedAbort {
   reason: Error | null = null
 
   get signal(): this {
@@ -25,7 +25,7 @@ export class Stop {
   }
 }
 
-/** Runs the steps in a process; if that dies, they end where they are and nobody learns of it. */
+/** Runs the steps in a process. If the process is killed, they stop and neither callback is called. */
 export function runSteps<Result>(
   process: Process,
   steps: Steps<Result>,
@@ -37,7 +37,7 @@ export function runSteps<Result>(
     try {
       next = steps.next()
     } catch (error) {
-      // No failure of theirs: it ends the schedule.
+      // A violation ends the whole schedule, so it must not be handled as a failure of these steps.
       if (error instanceof Violation) throw error
       return failed(error as Error)
     }

@@ -1,8 +1,8 @@
-// Simulated time: whole milliseconds, and what is to happen at each. A timing wheel, since a schedule has a hundred thousand events.
+// The event scheduler, with 1 ms resolution. It is a timing wheel, because a schedule has about 100,000 events.
 
 type Task = () => void
 
-/** What is to happen in one millisecond, as a linked list. */
+/** Linked list of the tasks due in one millisecond. */
 interface Entry {
   readonly run: Task
   next: Entry | null
@@ -16,10 +16,10 @@ export class Timeline {
   now = 0
   readonly #heads = emptySlots.slice()
   readonly #tails = emptySlots.slice()
-  /** Too far ahead for the wheel, by the time at which each is pulled into it. */
+  /** Tasks beyond the wheel's range, keyed by the time at which they move into it. */
   readonly #far = new Map<number, { readonly atMs: number; readonly run: Task }[]>()
 
-  /** Tasks of one millisecond run in the order in which they were given. */
+  /** Tasks due in the same millisecond run in the order in which they were scheduled. */
   at(delayMs: number, run: Task): void {
     const delay = delayMs > 0 ? Math.round(delayMs) : 0
     if (delay < slotCount) this.#add(this.now + delay, run)
@@ -42,7 +42,7 @@ export class Timeline {
     this.#tails[slot] = entry
   }
 
-  /** Runs until `endMs`, that millisecond included, or until `done` holds after one in which something happened. */
+  /** Runs through `endMs`, or until `done` is true. `done` is checked after each millisecond that ran a task. */
   run(endMs: number, done: () => boolean = () => false): void {
     for (;;) {
       const slot = this.now & (slotCount - 1)

@@ -1,19 +1,19 @@
-// What a schedule can show to be broken: the invariants by name. `docs/explanation/safety.md` says which step keeps each.
+// The invariants that the simulator checks. docs/explanation/safety.md explains how the protocol maintains each.
 
 export const invariants = {
   'epoch-order': 'No write sent after the first ack of an epoch is acked under a lower epoch',
   'no-loss': 'With commit: quorum no acked write is ever lost',
-  'loss-gate': 'With commit: async nothing older than max-loss is lost unless that was accepted by name',
-  'epochs-grow': 'Epochs grow, and a record is changed by its owner only',
-  'below-promise': 'A node takes no WAL of an epoch below the one that it has promised, nor is it promoted in one',
-  'one-owner': 'An epoch is acted under by one run of one controller',
-  'one-primary': 'An epoch is begun on one node, once',
-  'effect-order': 'Nothing is steered to an epoch before its first commit has its quorum',
-  exported: 'Nothing is thrown away by a rewind or base backup that was not exported before',
-  'no-phantom': 'With commit: quorum no event is sent of an order that is missing from what a later epoch stands on',
+  'loss-gate': 'With commit: async no write older than max-loss is lost unless data loss was explicitly accepted',
+  'epochs-grow': 'Epochs increase, and only the leader of an epoch changes its record',
+  'below-promise': 'A node neither accepts WAL nor is promoted in an epoch below its promise',
+  'one-owner': 'Only one controller process acts in each epoch',
+  'one-primary': 'Each epoch is started once, on one node',
+  'effect-order': 'No traffic is steered to an epoch before a quorum confirms its first commit',
+  exported: 'A rewind or base backup discards only writes that have been exported',
+  'no-phantom': 'With commit: quorum no event is published for an order that a later epoch lacks',
   events: 'The event of every order reaches every Kafka',
-  'comes-back': 'While faults are survivable, writes come back within the stated bound',
-  'as-fresh': 'Once all is healed and failed back, the world equals a fresh one',
+  'comes-back': 'After survivable faults, writes resume within the documented bound',
+  'as-fresh': 'After healing and failback, the world is equivalent to a new one',
 } as const
 export type Invariant = keyof typeof invariants
 
@@ -21,8 +21,8 @@ export class Violation extends Error {
   readonly invariant: Invariant
   readonly atMs: number
 
-  constructor(invariant: Invariant, atMs: number, what: string) {
-    super(what)
+  constructor(invariant: Invariant, atMs: number, message: string) {
+    super(message)
     this.invariant = invariant
     this.atMs = atMs
   }

@@ -1,45 +1,50 @@
-// What runtime/waiting.ts is to a real process: waits for a condition that others change.
-import type { Ending } from './carry-out.ts'
+// Condition waits in simulated time: the counterpart of runtime/condition-variable.ts.
+import type { CommandCallback } from './run-procedure.ts'
 import type { Process } from './process.ts'
-import type { Stop } from './steps.ts'
+import type { SimulatedAbort } from './steps.ts'
 
-export class Waits {
+export class WaitQueue {
   readonly #process: Process
-  #looks = new Set<() => void>()
+  #checks = new Set<() => void>()
   #isWoken = false
 
   constructor(process: Process) {
     this.#process = process
   }
 
-  /** Ends as soon as `condition` holds, or after `withinMs`; fails with the reason of `stop` once that is aborted. */
-  until(end: Ending<void>, condition: () => boolean, withinMs: number, stop: Stop | null = null): void {
-    const look = (): void => {
+  /** Completes when `condition` is true or after `withinMs`. Fails with the abort reason if `stop` is aborted. */
+  until(
+    end: CommandCallback<void>,
+    condition: () => boolean,
+    withinMs: number,
+    stop: SimulatedAbort | null = null,
+  ): void {
+    const check = (): void => {
       if (stop !== null && stop.reason !== null) finish(() => end.failed(stop.reason as Error))
       else if (condition()) finish(end)
     }
     const finish = (then: () => void): void => {
-      if (this.#looks.delete(look)) then()
+      if (this.#checks.delete(check)) then()
     }
-    this.#looks.add(look)
+    this.#checks.add(check)
     if (withinMs <= 0) finish(end)
-    else look()
-    if (this.#looks.has(look) && Number.isFinite(withinMs)) this.#process.after(withinMs, () => finish(end))
+    else check()
+    if (this.#checks.has(check) && Number.isFinite(withinMs)) this.#process.after(withinMs, () => finish(end))
   }
 
-  /** Whoever waits goes on a moment later, as after an `await`. */
+  /** Re-evaluates the conditions asynchronously, as after an `await`. */
   wake(): void {
-    if (this.#isWoken || this.#looks.size === 0) return
+    if (this.#isWoken || this.#checks.size === 0) return
     this.#isWoken = true
     this.#process.after(0, () => {
       this.#isWoken = false
-      for (const look of this.#looks) look()
+      for (const check of this.#checks) check()
     })
   }
 
-  /** The process has died. */
+  /** Drops all waiters. Call when the process is killed. */
   forget(): void {
-    this.#looks = new Set()
+    this.#checks = new Set()
     this.#isWoken = false
   }
 }

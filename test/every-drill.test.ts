@@ -1,11 +1,10 @@
-// Every drill that the tests of this run left, once more by the checker: the same figures from the same files.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
 import { checkEveryDrill } from '#test/checker/every-drill.ts'
 
-void test('the checker has the figures of every drill that the tests left', async (context) => {
+void test('the independent checker reproduces the metrics of every drill in this test run', async (context) => {
   const since = process.env['FIREDRILL_TESTS_SINCE'] ?? ''
   const checked = await checkEveryDrill(
     join(checkout, 'drills'),

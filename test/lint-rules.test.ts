@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
-import { run } from '#world/host/child-process.ts'
+import { runProcess } from '#world/host/child-process.ts'
 
-/** Each folder, a line that must not be in it, and the rule that says so. */
+/** [folder, forbidden line, rule that must report it] */
 const forbidden: readonly (readonly [string, string, string?])[] = [
   ['protocol', "import '#runtime/clock.ts'"],
   ['runtime', "import '#services/wan/tun.ts'"],
@@ -44,7 +44,7 @@ const forbidden: readonly (readonly [string, string, string?])[] = [
   ),
 ]
 
-test('an import against the direction of the folders, a wait by wall time, or a region that is no data, is caught by the linter', async (context) => {
+test('the linter rejects layering violations, wall-clock deadlines and hard-coded regions', async (context) => {
   const planted = forbidden.map(([folder, line, rule = 'no-restricted-imports'], index) => {
     return { folder: join(folder, 'planted-by-a-test'), line, rule, index }
   })
@@ -59,7 +59,7 @@ test('an import against the direction of the folders, a wait by wall time, or a 
   }
   const linter = join(checkout, 'node_modules', '.bin', 'oxlint')
   const folders = new Set(planted.map(({ folder }) => folder))
-  const { exitCode, stdout } = await run([linter, '--type-aware', '--type-check', '--format=unix', ...folders], {
+  const { exitCode, stdout } = await runProcess([linter, '--type-aware', '--type-check', '--format=unix', ...folders], {
     cwd: root,
   })
   assert.notEqual(exitCode, 0)

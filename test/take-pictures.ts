@@ -1,15 +1,16 @@
-// Takes the pictures of docs/pictures: the dashboard in the midst of region-loss, and the report of that same drill, at 1280 and 390 px,
-// light and dark; then those of data sets, of each pattern, and the plot of their comparison. `npm run pictures` takes all, and
-// `npm run pictures cold-standby` one set. It makes and removes worlds of its own.
+// Regenerates docs/pictures from real drills in a temporary world. `npm run pictures` takes all sets, and
+// `npm run pictures NAME` takes one. The `recording` set needs the program termtosvg.
+import { execFile } from 'node:child_process'
 import assert from 'node:assert/strict'
-import { globSync, mkdirSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { readLiveDrill } from '#drill/live-drill.ts'
 import { comparisonsFolder } from '#lab/patterns/comparison.ts'
-import { isCold, type PatternName, patternNames, patterns, usualPattern } from '#protocol/patterns/patterns.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { isCold, type PatternName, patternNames, patterns, defaultPattern } from '#protocol/patterns/patterns.ts'
+import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { openChromium } from './rigs/chromium.ts'
 import { dashboardUrl } from './rigs/dashboard-url.ts'
 import { firedrill } from './rigs/firedrill.ts'
@@ -17,21 +18,21 @@ import { firedrill } from './rigs/firedrill.ts'
 const world = 'pictures'
 const folder = join(checkout, 'docs', 'pictures')
 const slowMs = 300_000
-const looks = [
+const variants = [
   { name: '1280-light', width: 1280, colorScheme: 'light' },
   { name: '1280-dark', width: 1280, colorScheme: 'dark' },
   { name: '390-light', width: 390, colorScheme: 'light' },
-  { name: '390-dark', width: 390, colorScheme: 'dark' },
 ] as const
-type Look = (typeof looks)[number]
-const light = looks.filter(({ colorScheme }) => colorScheme === 'light')
+type Variant = (typeof variants)[number]
+const light = variants.filter(({ colorScheme }) => colorScheme === 'light')
+const wide = variants.filter(({ width }) => width === 1280)
 
-/** One page in all looks: several would take the world's processors from it. */
-async function takeAll(page: Page, what: string, height: number, wanted: readonly Look[] = looks): Promise<void> {
+/** Reuses one page for all variants, because several pages would take CPU time from the world. */
+async function takeAll(page: Page, baseName: string, height: number, wanted: readonly Variant[] = wide): Promise<void> {
   for (const { name, width, colorScheme } of wanted) {
     await page.setViewportSize({ width, height })
     await page.emulateMedia({ colorScheme })
-    await page.screenshot({ path: join(folder, `${what}-${name}.png`) })
+    await page.screenshot({ path: join(folder, `${baseName}-${name}.png`) })
   }
 }
 
@@ -45,11 +46,12 @@ async function openDashboard(browser: Browser, ...options: readonly string[]): P
   return page
 }
 
-/** Until region a is lost and another one has taken over. */
+/** Waits until region a is down, another region is primary, and no client area still writes to a. */
 async function untilMoved(page: Page): Promise<void> {
   await page.locator('[data-fault].active').waitFor({ timeout: slowMs })
   await page.locator('[data-region][data-role="primary"]:not([data-region="a"])').waitFor({ timeout: slowMs })
-  await page.locator('[data-region="a"][data-role="dark"]').waitFor({ timeout: slowMs })
+  await page.locator('[data-region="a"][data-role="down"]').waitFor({ timeout: slowMs })
+  await page.locator('body', { hasNotText: /(writes|reads) → [A?]/ }).waitFor({ timeout: slowMs })
 }
 
 /** Shows the report of the drill once it has passed. */
@@ -60,7 +62,7 @@ async function openReport(page: Page): Promise<void> {
   await page.goto(pathToFileURL(join(drill.folder, 'report.html')).href)
 }
 
-async function takeBoth(browser: Browser): Promise<void> {
+async function takeDashboardAndReport(browser: Browser): Promise<void> {
   const page = await openDashboard(browser)
   await page.keyboard.press('d')
   await page.locator('dialog[open] button[type=submit]').click()
@@ -70,7 +72,7 @@ async function takeBoth(browser: Browser): Promise<void> {
   await takeAll(page, 'report', 1700)
 }
 
-/** What differs where there are several data sets. Each has the whole load, which two processors don't carry beside a browser. */
+/** Uses a low rate, because each data set gets the full load. */
 async function takeDataSets(browser: Browser): Promise<void> {
   const page = await openDashboard(browser, '--topology', 'two-data-sets')
   const little = ['--set', 'load.rate=10/s', '--set', 'objectives={ rpo: 0s }']
@@ -91,10 +93,10 @@ async function takeDataSets(browser: Browser): Promise<void> {
 /** The dashboard at rest, and the report of a short region loss. */
 async function takePattern(browser: Browser, pattern: PatternName): Promise<void> {
   const page = await openDashboard(browser, '--pattern', pattern)
-  // Until every look has had an answer.
+  // Wait until every dashboard poll has returned.
   if (patterns[pattern].usersHaveHomes === true) await page.locator('[data-set]').first().waitFor({ timeout: slowMs })
-  const seen = { hasText: /bit\/s/, hasNotText: /→ \?|does not answer/ }
-  await page.locator('body:has(.headline.calm) .column').filter(seen).waitFor({ timeout: slowMs })
+  const loaded = { hasText: /bit\/s/, hasNotText: /→ \?|does not answer/ }
+  await page.locator('body:has(.headline.calm) .column').filter(loaded).waitFor({ timeout: slowMs })
   await takeAll(page, `${pattern}-dashboard`, 1000, light)
   await page.goto('about:blank')
   const short = [
@@ -117,14 +119,12 @@ async function takePattern(browser: Browser, pattern: PatternName): Promise<void
     .screenshot({ path: join(folder, `${pattern}-capacity.png`) })
 }
 
-/** Of the latest `compare patterns`. */
+/** Captures the plot of the latest `compare patterns`. */
 async function takePlot(browser: Browser): Promise<void> {
   const all = comparisonsFolder(join(checkout, 'drills'))
   const latest = globSync('*/patterns.html', { cwd: all }).toSorted().at(-1)
   if (latest === undefined) {
-    process.stderr.write(
-      'patterns-plot is not taken: expected a comparison, saw none; run ./firedrill compare patterns\n',
-    )
+    process.stderr.write('patterns-plot was skipped because there is no comparison; run ./firedrill compare patterns\n')
     return
   }
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } })
@@ -132,12 +132,43 @@ async function takePlot(browser: Browser): Promise<void> {
   await page.locator('svg.scatter:visible').screenshot({ path: join(folder, 'patterns-plot.png') })
 }
 
-const takers: Record<string, (browser: Browser) => Promise<void>> = { usual: takeBoth, 'data-sets': takeDataSets }
-for (const pattern of patternNames) if (pattern !== usualPattern) takers[pattern] = (each) => takePattern(each, pattern)
+/** Records the README's runbook as an animated SVG. */
+async function recordDrill(): Promise<void> {
+  const up = await firedrill('up', '--world', world)
+  assert.equal(up.exitCode, 0, up.stderr)
+  const command = `./firedrill run examples/lose-the-primary.yaml --world ${world} --no-dashboard`
+  const cast = join(stateFolder, 'recording.cast')
+  // termtosvg stops at the end of its standard input, which execFile keeps open.
+  const termtosvg = (...argv: string[]): Promise<unknown> =>
+    promisify(execFile)('termtosvg', argv, {
+      cwd: checkout,
+      env: { ...process.env, PS4: '$ ', TERM: 'xterm-256color' },
+      maxBuffer: Number.POSITIVE_INFINITY,
+    })
+  await termtosvg('record', cast, '-g', '110x28', '-c', `sh -xc '${command}'`)
+  // Each asciicast event starts with its time in seconds. Play at triple speed, and show paths relative to the clone.
+  const events = readFileSync(cast, 'utf8')
+    .replaceAll(/^\[([\d.]+),/gm, (_, seconds: string) => `[${Number(seconds) / 3},`)
+    .replaceAll(`${checkout}/`, '')
+  assert.match(events, /PASS/)
+  writeFileSync(cast, events)
+  await termtosvg('render', cast, join(folder, 'recording.svg'), '-t', 'window_frame', '-m', '250', '-D', '8000')
+}
+
+const takers: Record<string, (browser: Browser) => Promise<void>> = {
+  recording: recordDrill,
+  default: takeDashboardAndReport,
+  'data-sets': takeDataSets,
+}
+for (const pattern of patternNames)
+  if (pattern !== defaultPattern) takers[pattern] = (each) => takePattern(each, pattern)
 takers['patterns-plot'] = takePlot
 
 const [only] = process.argv.slice(2)
-assert.ok(only === undefined || only in takers, `expected one of ${Object.keys(takers).join(', ')}, saw ${only}`)
+assert.ok(
+  only === undefined || only in takers,
+  `unknown picture set ${only}; use one of ${Object.keys(takers).join(', ')}`,
+)
 const browser = await openChromium()
 if ('missing' in browser) throw new Error(browser.missing)
 mkdirSync(folder, { recursive: true })

@@ -1,4 +1,5 @@
-# Five regions, so that two may be lost at a time: a write is acknowledged once three Postgres have it.
-# The runbooks' usual load saturates two processors here: add --set load.rate=20/s.
+# Five regions, of which two may fail
+# A write is acknowledged once three Postgres nodes have it.
+# The default load saturates a machine with two CPUs; use --rate 20 there.
 regions: [a, b, c, d, e]
 areas: { na: a, eu: b, ap: c }

@@ -1,4 +1,5 @@
-# One region alone: nobody can take over. `./firedrill run region-restart` shows in it what a restart costs.
+# One region, without failover
+# `./firedrill run region-restart` measures the downtime of a restart.
 regions: [a]
 areas: { na: a }
 commit: async

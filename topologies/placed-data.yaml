@@ -1,4 +1,5 @@
-# Not everything is everywhere. Region a does not hold stock: its clients read and write that in other regions. Region d has no Redis.
+# Four regions with partial data placement
+# Region a has no replica of stock, so its clients use other regions for it. Region d has no Redis.
 regions: [a, b, c, d]
 witness: w
 areas: { na: a, eu: b, ap: c }

@@ -1,3 +1,3 @@
-# The usual world: what `./firedrill up` makes when nothing else is said.
+# Three regions and three client areas (the default)
 regions: [a, b, c]
 areas: { na: a, eu: b, ap: c }

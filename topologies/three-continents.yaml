@@ -1,6 +1,7 @@
-# Regions at unequal distances: a in North America, b in Europe, c in East Asia. The delays are examples. For your own, halve the round
-# trips that you measure. While a is lost, each commit has to cross the longest link, and writes from ap miss the usual p99 of
-# 500 ms: region-loss fails here, unless you allow more with --set 'steady-state-hypothesis.p99=<= 800ms'.
+# Three regions with intercontinental latencies
+# a is in North America, b in Europe and c in East Asia. The delays are one-way examples: use half of your measured RTT.
+# While a is down, every commit crosses the longest link, and writes from ap exceed the default p99 limit of 500 ms.
+# For region-loss to pass, add --set 'steady-state-hypothesis.p99=<= 800ms'.
 regions: [a, b, c]
 areas: { na: a, eu: b, ap: c }
 links:

@@ -1,4 +1,5 @@
-# Two data sets on the same hosts, each at home in a region of its own: losing region a moves orders, and stock stays where it is.
+# Two data sets with different home regions
+# They run on the same hosts. If region a fails, orders fails over and stock does not.
 regions: [a, b, c]
 areas: { na: a, eu: b, ap: c }
 home: a

@@ -1,4 +1,5 @@
-# Two regions hold the data, and a third site only votes. Losing either region loses no acked write.
+# Two regions and a voting witness
+# The witness stores no data. Either region can fail without losing an acknowledged write.
 regions: [a, b]
 witness: w
 areas: { na: a, eu: b }

@@ -1,4 +1,4 @@
-// Taking a world down, played against a Docker in memory: what miscounts the endpoints of a network, and what is only slow.
+// Tests world removal against an in-memory Docker.
 import assert from 'node:assert/strict'
 import { afterEach, beforeEach, mock, test } from 'node:test'
 import type Dockerode from 'dockerode'
@@ -11,20 +11,20 @@ const endpointsError = 'error while removing network: network n has active endpo
 
 interface FakeNetwork {
   readonly name: string
-  /** What Docker's inspection says is on it. */
+  /** Number of containers that `inspect` reports. */
   readonly containers: number
-  /** How often its removal is refused; Infinity: always. */
+  /** Number of removal attempts that fail. */
   refusals: number
   readonly refusal?: string
-  /** It is gone by the time that it is looked at. */
+  /** The network disappears just before it is inspected. */
   readonly isFleeting?: true
 }
 
-/** The part of Docker that `down` and `up` use, with Docker's own words for what it refuses. */
+/** The Docker API subset that `down` and `up` use, with Docker's real error messages. */
 class FakeDocker {
-  /** Their names, and the site of each. */
+  /** Maps container names to sites. */
   readonly containers = new Map<string, string | null>()
-  /** Sites of which a container is being removed. */
+  /** Sites with a removal in progress. */
   readonly ending: string[] = []
   readonly endedTogether: string[] = []
   readonly volumes = new Set<string>()
@@ -85,7 +85,7 @@ beforeEach(() => {
   docker = new FakeDocker()
   let nowMs = 0
   mock.method(performance, 'now', () => nowMs)
-  // Each wait is over at once, and the clock has moved by it.
+  // Timers fire immediately and advance the mocked clock.
   mock.method(globalThis, 'setTimeout', (work: () => void, ms = 0) => {
     nowMs += ms
     queueMicrotask(work)
@@ -95,7 +95,7 @@ afterEach(() => mock.reset())
 
 const has = (network: FakeNetwork): unknown => docker.networks.set(network.name, network)
 
-test('everything that carries the label goes', async () => {
+test('removes all resources with the world label', async () => {
   docker.containers.set('app', 'a').set('wan', null)
   docker.volumes.add('secrets')
   has({ name: 'firedrill-x_site-a', containers: 0, refusals: 0 })
@@ -107,13 +107,13 @@ test('everything that carries the label goes', async () => {
   })
 })
 
-test('what somebody made of a container (docker commit copies its labels) is his, and stays', async () => {
+test('keeps a container started from a docker commit copy', async () => {
   docker.containers.set('app', 'a').set('evidence', 'a')
   assert.equal((await removeWorld(docker.port, 'test-x')).containers, 1)
   assert.deepEqual([...docker.containers.keys()], ['evidence'])
 })
 
-test('no two containers of one network end at once: Docker miscounts who is on it', async () => {
+test('never removes two containers of one network at the same time', async () => {
   for (const site of ['a', 'b', 'na'])
     for (const service of ['x', 'y', 'z']) docker.containers.set(`${service}.${site}`, site)
   docker.containers.set('wan', null)
@@ -121,13 +121,13 @@ test('no two containers of one network end at once: Docker miscounts who is on i
   assert.deepEqual(docker.endedTogether, [])
 })
 
-test('a network that Docker only needs some time for goes', async () => {
+test('retries a network that is temporarily busy', async () => {
   has({ name: 'firedrill-x_site-a', containers: 0, refusals: 3 })
   assert.deepEqual((await removeWorld(docker.port, 'test-x')).stuckNetworks, [])
   assert.equal(docker.tries, 4)
 })
 
-test('a network whose endpoints Docker miscounts stops nothing: the rest goes, and it is named', async () => {
+test('reports a network with miscounted endpoints and removes everything else', async () => {
   docker.containers.set('app', 'a')
   docker.volumes.add('secrets')
   has({ name: 'firedrill-x_site-a', containers: 0, refusals: Infinity })
@@ -136,27 +136,27 @@ test('a network whose endpoints Docker miscounts stops nothing: the rest goes, a
   assert.deepEqual(removed, { containers: 1, networks: 1, volumes: 1, stuckNetworks: ['firedrill-x_site-a'] })
 })
 
-test('a network that a container is on is not called stuck: down fails, says what is left and what to do', async () => {
+test('fails with a hint if a container is still attached to a network', async () => {
   has({ name: 'firedrill-x_site-a', containers: 1, refusals: Infinity })
   await assert.rejects(
     removeWorld(docker.port, 'test-x'),
     (error) =>
       error instanceof EnvironmentError &&
-      /left: firedrill-x_site-a \(.*active endpoints\); run the same command again/.test(error.message),
+      /Remaining: firedrill-x_site-a \(.*active endpoints\); run the same command again/.test(error.message),
   )
 })
 
-test('a network that is refused for another reason is not called stuck', async () => {
+test('fails if a network cannot be removed for another reason', async () => {
   has({ name: 'firedrill-x_site-a', containers: 0, refusals: Infinity, refusal: 'the disk is on fire' })
-  await assert.rejects(removeWorld(docker.port, 'test-x'), /left: firedrill-x_site-a \(the disk is on fire\)/)
+  await assert.rejects(removeWorld(docker.port, 'test-x'), /Remaining: firedrill-x_site-a \(the disk is on fire\)/)
 })
 
-test('a network that goes while it is looked at is gone', async () => {
+test('a network that disappears during inspection is not stuck', async () => {
   has({ name: 'firedrill-x_site-a', containers: 0, refusals: Infinity, isFleeting: true })
   assert.deepEqual((await removeWorld(docker.port, 'test-x')).stuckNetworks, [])
 })
 
-test('up takes the name of no network that Docker keeps', async () => {
+test('chooses a project name that has no leftover network', async () => {
   assert.equal(await freeProjectName(docker.port, 'x'), 'firedrill-x')
   has({ name: 'firedrill-x_site-a', containers: 0, refusals: Infinity })
   assert.equal(await freeProjectName(docker.port, 'x'), 'firedrill-x-2')
@@ -164,7 +164,7 @@ test('up takes the name of no network that Docker keeps', async () => {
   assert.equal(await freeProjectName(docker.port, 'x'), 'firedrill-x-3')
 })
 
-test('networks of a world whose name begins alike do not take the name', async () => {
+test('networks of a world with a similar name do not block the project name', async () => {
   has({ name: 'firedrill-x-y_site-a', containers: 0, refusals: 0 })
   assert.equal(await freeProjectName(docker.port, 'x'), 'firedrill-x')
 })

@@ -1,4 +1,4 @@
-// Takes a world down: everything that carries its label, whoever started it and however much of it is left.
+// Removes all Docker resources that carry a world's label.
 import type Dockerode from 'dockerode'
 import { removeChild } from '#runtime/remove-child.ts'
 import { worldsFolder } from './host/checkout.ts'
@@ -6,59 +6,59 @@ import { EnvironmentError } from './host/environment-error.ts'
 import { containersOf, siteLabel, worldLabel } from './docker/world-containers.ts'
 
 const removalTimeoutMs = 60_000
-/** How long Docker gets to see for itself that nobody is on a network any more, from when the last thing went. */
+/** How long after the last removal to wait for Docker to notice that a network is unused. */
 const stuckAfterMs = 5000
 
-export interface Removed {
+export interface RemovalResult {
   readonly containers: number
   readonly networks: number
   readonly volumes: number
   /**
-   * Networks that Docker refuses to remove though no container is on them: Docker 20.10 can miscount a network's endpoints when
-   * many containers of it end at once. They go when Docker is restarted, and are in nobody's way until then.
+   * Unused networks that Docker refuses to remove. Docker 20.10 can miscount endpoints when many containers exit at
+   * once. These networks are harmless and disappear when Docker restarts.
    */
   readonly stuckNetworks: readonly string[]
 }
 
-/** What is said of networks that stay; null: there are none. */
-export function stuckWords({ stuckNetworks }: Removed): string | null {
+/** Returns null if no network is stuck. */
+export function describeStuckNetworks({ stuckNetworks }: RemovalResult): string | null {
   return stuckNetworks.length === 0
     ? null
-    : `Docker keeps ${stuckNetworks.join(', ')}, though no container is on it; it goes when Docker is restarted, and the world can come up again without that`
+    : `Docker could not remove unused networks (${stuckNetworks.join(', ')}). They disappear when Docker restarts and do not prevent the world from starting`
 }
 
-interface Left {
+interface RemovalFailure {
   readonly name: string
   readonly why: string
   readonly isMiscounted: boolean
 }
 
 /**
- * `settleMs`: only when nothing of the world was there for so long is it gone. Docker finishes what a client that has ended had
- * asked for, so that after an interrupted start something may still appear.
- * @throws EnvironmentError if Docker still has something of it after a minute
+ * @param settleMs how long the world must stay absent. Docker completes the requests of a client that has exited, so
+ *   resources can still appear after an interrupted start.
+ * @throws EnvironmentError if resources remain after a minute
  */
-export async function removeWorld(docker: Dockerode, world: string, settleMs = 0): Promise<Removed> {
+export async function removeWorld(docker: Dockerode, world: string, settleMs = 0): Promise<RemovalResult> {
   const startedMs = performance.now()
   const removed = { containers: 0, networks: 0, volumes: 0 }
-  let seenMs = startedMs
-  let wentMs = startedMs
+  let lastSeenMs = startedMs
+  let lastRemovalMs = startedMs
   let stuckNetworks: readonly string[] = []
   for (;;) {
     const before = removed.containers + removed.networks + removed.volumes
     const left = await removeOnce(docker, world, removed)
-    if (removed.containers + removed.networks + removed.volumes > before) wentMs = performance.now()
-    if (left.length > 0 || wentMs > seenMs) seenMs = performance.now()
-    if (left.length === 0 && performance.now() - seenMs >= settleMs) break
+    if (removed.containers + removed.networks + removed.volumes > before) lastRemovalMs = performance.now()
+    if (left.length > 0 || lastRemovalMs > lastSeenMs) lastSeenMs = performance.now()
+    if (left.length === 0 && performance.now() - lastSeenMs >= settleMs) break
     const spentMs = performance.now() - startedMs
     const isStuck = left.length > 0 && left.every((each) => each.isMiscounted)
-    if (isStuck && performance.now() - wentMs > stuckAfterMs) {
+    if (isStuck && performance.now() - lastRemovalMs > stuckAfterMs) {
       stuckNetworks = left.map((each) => each.name)
       break
     }
     if (spentMs > removalTimeoutMs)
       throw new EnvironmentError(
-        `world ${world} could not be removed whole, left: ${left.map((each) => `${each.name} (${each.why})`).join('; ')}; run the same command again`,
+        `world ${world} could not be removed completely. Remaining: ${left.map((each) => `${each.name} (${each.why})`).join('; ')}; run the same command again`,
       )
     await new Promise((resolve) => setTimeout(resolve, 200))
   }
@@ -66,7 +66,7 @@ export async function removeWorld(docker: Dockerode, world: string, settleMs = 0
   return { ...removed, stuckNetworks }
 }
 
-/** False also for a network that has gone in the meantime: the next round sees that. */
+/** Also false if the network no longer exists, which the next pass detects. */
 async function isUnused(network: Dockerode.Network): Promise<boolean> {
   try {
     const facts = (await network.inspect()) as { readonly Containers?: Readonly<Record<string, unknown>> }
@@ -76,14 +76,14 @@ async function isUnused(network: Dockerode.Network): Promise<boolean> {
   }
 }
 
-/** Containers first, since networks and volumes can't go while they are used. Returns what is left and why. */
+/** Removes containers first, because networks and volumes in use cannot be removed. Returns the failures. */
 async function removeOnce(
   docker: Dockerode,
   world: string,
   removed: { containers: number; networks: number; volumes: number },
-): Promise<Left[]> {
+): Promise<RemovalFailure[]> {
   const label = [`${worldLabel}=${world}`]
-  const left: Left[] = []
+  const left: RemovalFailure[] = []
   const attempt = async (
     kind: 'containers' | 'networks' | 'volumes',
     name: string,
@@ -105,8 +105,8 @@ async function removeOnce(
     for (const { Id, Names } of group)
       await attempt('containers', Names[0] ?? Id, docker.getContainer(Id).remove({ force: true, v: true }))
   }
-  // Docker miscounts a network's endpoints when several of its containers end at once (moby/moby issue 42119): so those of one site go
-  // one after another, and first what is on the networks of all sites.
+  // Docker miscounts a network's endpoints when several of its containers exit at once (moby/moby issue 42119). Remove
+  // the WAN first, since it is on every network, and then each site's containers sequentially.
   const bySite = Map.groupBy(containers, ({ Labels }) => Labels[siteLabel] ?? null)
   await removeInTurn(bySite.get(null) ?? [])
   bySite.delete(null)

@@ -1,7 +1,6 @@
-// What becomes of a world that is there already.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { courseFor, type ExistingWorld, notReady } from './existing.ts'
+import { planStartup, type ExistingWorld, describeNotReady } from './existing.ts'
 
 const healthy: ExistingWorld = {
   name: 'x',
@@ -16,22 +15,22 @@ const healthy: ExistingWorld = {
   orders: 2003,
 }
 
-test('where there is nothing, a world is made; networks alone are nobody’s loss', () => {
+test('creates the world if it has no containers or volumes', () => {
   const none = { ...healthy, containers: 0, volumes: 0, absent: ['wan'], orders: null, faults: null }
-  assert.deepEqual(courseFor(none, false), { does: 'make', instead: null })
-  assert.deepEqual(courseFor(none, true), { does: 'make', instead: null })
+  assert.deepEqual(planStartup(none, false), { does: 'create', instead: null })
+  assert.deepEqual(planStartup(none, true), { does: 'create', instead: null })
 })
 
-test('a world as it is wanted is used, and what is dead or paused in it is brought back', () => {
-  assert.deepEqual(courseFor(healthy, false), { does: 'use' })
-  assert.deepEqual(courseFor({ ...healthy, ended: ['app.a'], paused: ['redis.c'] }, false), {
-    does: 'mend',
+test('reuses a matching world and resumes its stopped and paused containers', () => {
+  assert.deepEqual(planStartup(healthy, false), { does: 'use' })
+  assert.deepEqual(planStartup({ ...healthy, ended: ['app.a'], paused: ['redis.c'] }, false), {
+    does: 'repair',
     start: ['app.a'],
     thaw: ['redis.c'],
   })
 })
 
-test('a world with data is removed only if that was said', () => {
+test('removes a world with data only with consent', () => {
   for (const each of [
     { ...healthy, difference: 'commit quorum -> async' },
     { ...healthy, absent: ['postgres.b'] },
@@ -40,53 +39,51 @@ test('a world with data is removed only if that was said', () => {
     { ...healthy, difference: 'home a -> b', orders: 0, faults: null },
     { ...healthy, containers: 0, absent: ['wan'], orders: null, faults: null },
   ]) {
-    const course = courseFor(each, false)
-    assert.equal(course.does, 'refuse')
-    assert.match(
-      course.does === 'refuse' ? course.why : '',
-      /deletes .*orders.*: \.\/firedrill up --recreate --world x$/,
-    )
-    assert.equal(courseFor(each, true).does, 'make')
+    const plan = planStartup(each, false)
+    assert.equal(plan.does, 'refuse')
+    assert.match(plan.does === 'refuse' ? plan.why : '', /deletes .*orders.*: \.\/firedrill up --recreate --world x$/)
+    assert.equal(planStartup(each, true).does, 'create')
   }
 })
 
-test('a world that lacks containers can be brought back, also one that was built otherwise: both is told', () => {
-  const words = (change: Partial<ExistingWorld>): string => {
-    const course = courseFor({ ...healthy, ...change }, false)
-    return course.does === 'refuse' ? course.why : ''
+test('suggests heal for missing containers, and also reports different settings', () => {
+  const message = (change: Partial<ExistingWorld>): string => {
+    const plan = planStartup({ ...healthy, ...change }, false)
+    return plan.does === 'refuse' ? plan.why : ''
   }
   assert.match(
-    words({ absent: ['postgres.b'] }),
-    /Docker has no postgres\.b of it; bring it back: \.\/firedrill heal --world x; or/,
+    message({ absent: ['postgres.b'] }),
+    /it is missing postgres\.b; repair it: \.\/firedrill heal --world x; or/,
   )
-  const otherwise = words({ absent: ['postgres.b'], difference: 'home a -> b' })
+  const otherwise = message({ absent: ['postgres.b'], difference: 'home a -> b' })
   assert.match(
     otherwise,
-    /^it was built otherwise \(home a -> b\), and Docker has no postgres\.b of it; bring it back: \.\/firedrill heal /,
+    /^it was created with different settings \(home a -> b\), and it is missing postgres\.b; repair it: \.\/firedrill heal /,
   )
 })
 
-test('nobody misses a world of another topology that nobody has written to', () => {
-  assert.deepEqual(courseFor({ ...healthy, difference: 'home a -> b', orders: 0 }, false), {
-    does: 'make',
-    instead: 'it was built otherwise (home a -> b), and nobody has written to it',
+test('replaces an empty world that has a different topology', () => {
+  assert.deepEqual(planStartup({ ...healthy, difference: 'home a -> b', orders: 0 }, false), {
+    does: 'create',
+    instead: 'it was created with different settings (home a -> b), and it contains no data',
   })
 })
 
-test('a world with a fault in force is neither used nor removed: both commands that help are named', () => {
+test('refuses a world with an active fault, and suggests both heal and recreate', () => {
   const frozen = { ...healthy, paused: ['app.c'], faults: ['region-freeze of region c (id manual.f1)'] }
-  const course = courseFor(frozen, false)
-  assert.equal(course.does, 'refuse')
+  const plan = planStartup(frozen, false)
+  assert.equal(plan.does, 'refuse')
   assert.match(
-    course.does === 'refuse' ? course.why : '',
+    plan.does === 'refuse' ? plan.why : '',
     /^it has region-freeze of region c \(id manual\.f1\); heal it: \.\/firedrill heal --world x; or recreate it, which deletes 2003 orders and ends region-freeze/,
   )
 })
 
-test('what goes is told with its number', () => {
-  const words = (orders: number | null): string => notReady({ ...healthy, orders }, 'not ready after 180 s: app.a')
-  assert.match(words(1), /^not ready after 180 s: app\.a; try /)
-  assert.match(words(1), /which deletes 1 order:/)
-  assert.match(words(0), /which deletes 0 orders:/)
-  assert.match(words(null), /which deletes an unknown number of orders:/)
+test('states how many orders would be deleted', () => {
+  const message = (orders: number | null): string =>
+    describeNotReady({ ...healthy, orders }, 'not ready after 180 s: app.a')
+  assert.match(message(1), /^not ready after 180 s: app\.a; try /)
+  assert.match(message(1), /which deletes 1 order:/)
+  assert.match(message(0), /which deletes 0 orders:/)
+  assert.match(message(null), /which deletes an unknown number of orders:/)
 })

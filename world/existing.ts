@@ -1,72 +1,71 @@
-// What becomes of a world that is there already when `up` or `run` wants one of its name: pure. Data and faults in force are never
-// removed unless somebody has said so; what is only dead or paused is brought back.
+// Decides what `up` and `run` do with an existing world. Pure. Data and active faults are discarded only with the
+// user's consent. Stopped and paused containers are resumed.
 
-/** What there is of a world. */
 export interface ExistingWorld {
   readonly name: string
   readonly containers: number
   readonly volumes: number
-  /** Containers of a standard world that Docker does not have. */
+  /** Expected containers that do not exist. */
   readonly absent: readonly string[]
   /** Containers that have ended or were never started. */
   readonly ended: readonly string[]
   readonly paused: readonly string[]
-  /** How its topology or its images differ from what is wanted; null: they don't. */
+  /** How the topology or images differ from those requested, or null if they match. */
   readonly difference: string | null
   /** The command that recreates it with the wanted topology. */
   readonly recreate: string
-  /** Faults that its ledger has, as people are told them; null: the ledger can't be read. */
+  /** Descriptions of the faults in the ledger, or null if it is unreadable. */
   readonly faults: readonly string[] | null
-  /** Orders that its Postgres has, beyond those by which `up` tries it; null: no Postgres can be asked. */
+  /** Number of stored orders, excluding the test writes of `up`. Null if no Postgres is reachable. */
   readonly orders: number | null
 }
 
-export type Course =
-  /** There is nothing that anybody would miss. */
-  | { readonly does: 'make'; readonly instead: string | null }
+export type StartupPlan =
+  /** `instead` explains what is replaced, or is null if no world exists. */
+  | { readonly does: 'create'; readonly instead: string | null }
   | { readonly does: 'use' }
-  | { readonly does: 'mend'; readonly start: readonly string[]; readonly thaw: readonly string[] }
+  | { readonly does: 'repair'; readonly start: readonly string[]; readonly thaw: readonly string[] }
   | { readonly does: 'refuse'; readonly why: string }
 
-/** @param mayGo somebody has said that whatever is there may go */
-export function courseFor(world: ExistingWorld, mayGo: boolean): Course {
-  if (world.containers === 0 && world.volumes === 0) return { does: 'make', instead: null }
-  if (mayGo) return { does: 'make', instead: `this ${deletes(world)}` }
-  const beyond = beyondMending(world)
+/** @param mayDelete the user has agreed to delete the existing world */
+export function planStartup(world: ExistingWorld, mayDelete: boolean): StartupPlan {
+  if (world.containers === 0 && world.volumes === 0) return { does: 'create', instead: null }
+  if (mayDelete) return { does: 'create', instead: `this ${describeDeletion(world)}` }
+  const beyond = reasonToRecreate(world)
   if (beyond !== null) {
     if (world.orders === 0 && world.faults?.length === 0)
-      return { does: 'make', instead: `${beyond}, and nobody has written to it` }
-    const heal = world.absent.length > 0 ? `bring it back: ./firedrill heal --world ${world.name}; or ` : ''
-    return { does: 'refuse', why: `${beyond}; ${heal}${recreated(world)}` }
+      return { does: 'create', instead: `${beyond}, and it contains no data` }
+    const heal = world.absent.length > 0 ? `repair it: ./firedrill heal --world ${world.name}; or ` : ''
+    return { does: 'refuse', why: `${beyond}; ${heal}${recreateHint(world)}` }
   }
   if (world.faults !== null && world.faults.length > 0)
     return {
       does: 'refuse',
-      why: `it has ${world.faults.join(', ')}; heal it: ./firedrill heal --world ${world.name}; or ${recreated(world)}`,
+      why: `it has ${world.faults.join(', ')}; heal it: ./firedrill heal --world ${world.name}; or ${recreateHint(world)}`,
     }
-  if (world.ended.length + world.paused.length > 0) return { does: 'mend', start: world.ended, thaw: world.paused }
+  if (world.ended.length + world.paused.length > 0) return { does: 'repair', start: world.ended, thaw: world.paused }
   return { does: 'use' }
 }
 
-/** Of a world that was used or mended and does not become ready. */
-export function notReady(world: ExistingWorld, reason: string): string {
-  return `${reason}; try ./firedrill heal --world ${world.name}; or ${recreated(world)}`
+/** Error message for an existing world that did not become ready. */
+export function describeNotReady(world: ExistingWorld, reason: string): string {
+  return `${reason}; try ./firedrill heal --world ${world.name}; or ${recreateHint(world)}`
 }
 
-/** What is lost with it, in words. */
-export function deletes({ orders, faults }: Pick<ExistingWorld, 'orders' | 'faults'>): string {
+/** Describes what removing the world would discard, e.g. "deletes 3 orders". */
+export function describeDeletion({ orders, faults }: Pick<ExistingWorld, 'orders' | 'faults'>): string {
   const many = orders === null ? 'an unknown number of orders' : `${orders} order${orders === 1 ? '' : 's'}`
   return `deletes ${many}${faults === null || faults.length === 0 ? '' : ` and ends ${faults.join(', ')}`}`
 }
 
-function beyondMending({ absent, difference }: ExistingWorld): string | null {
+function reasonToRecreate({ absent, difference }: ExistingWorld): string | null {
   const reasons = [
-    ...(difference === null ? [] : [`it was built otherwise (${difference})`]),
-    ...(absent.length === 0 ? [] : [`Docker has no ${absent.join(', ')} of it`]),
+    ...(difference === null ? [] : [`it was created with different settings (${difference})`]),
+    ...(absent.length === 0 ? [] : [`it is missing ${absent.join(', ')}`]),
   ]
   return reasons.length === 0 ? null : reasons.join(', and ')
 }
 
-function recreated(world: ExistingWorld): string {
-  return `recreate it, which ${deletes(world)}: ${world.recreate}`
+function recreateHint(world: ExistingWorld): string {
+  return `recreate it, which ${describeDeletion(world)}: ${world.recreate}`
 }

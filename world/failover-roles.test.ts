@@ -1,4 +1,3 @@
-// What is right, missing, unknown, contradicting and moved, part by part; and the page that says what the values mean.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,8 +10,8 @@ import { checkout } from './host/checkout.ts'
 import {
   type DataSetView,
   failoverRoles,
-  judgeHeldRole,
-  judgeRole,
+  checkActualRole,
+  checkRoleLabel,
   latestAgents,
   type Resource,
 } from './failover-roles.ts'
@@ -49,14 +48,14 @@ const view = (of: EpochRecord | null, agents: DataSetView['agents']): DataSetVie
   agents,
 })
 
-test('the page lists the values of the code, and no others', () => {
+test('the reference page lists exactly the roles in the code', () => {
   const page = readFileSync(join(checkout, 'docs/reference/failover-roles.md'), 'utf8')
   const table = page.slice(page.indexOf('| value |'), page.indexOf('## What'))
   const listed = [...table.matchAll(/^\| `([\w-]+)` \|/gm)].map((match) => match[1])
   assert.deepEqual(listed, [...failoverRoles])
 })
 
-test('each part has its designed role, and any other known one contradicts it', () => {
+test('accepts only the designed role for each resource', () => {
   const designed: readonly (readonly [Resource, string])[] = [
     [part('postgres-a', null), 'primary'],
     [part('bridge-c', null), 'standby'],
@@ -77,65 +76,65 @@ test('each part has its designed role, and any other known one contradicts it', 
   ]
   for (const [resource, right] of designed)
     for (const role of failoverRoles) {
-      const verdict = judgeRole({ ...resource, role }, design)?.verdict ?? 'right'
+      const verdict = checkRoleLabel({ ...resource, role }, design)?.verdict ?? 'right'
       assert.equal(verdict, role === right ? 'right' : 'contradicting', `${resource.name} as ${role}`)
     }
 })
 
-test('labels say what a part is, not its name', () => {
-  const found = judgeRole(part('x7', 'arbiter', { service: 'redis', site: 'b' }), design)
+test('identifies a resource by its labels rather than its name', () => {
+  const found = checkRoleLabel(part('x7', 'arbiter', { service: 'redis', site: 'b' }), design)
   assert.equal(found?.verdict, 'contradicting')
   assert.equal(found.expected, 'standby (redis of region b, home is a)')
   assert.equal(found.seen, '"arbiter"')
   assert.equal(found.remedy, 'set label failover_role: standby')
 })
 
-test('a label that is absent, empty or of no known value is found', () => {
-  assert.equal(judgeRole(part('app-a', null), design)?.verdict, 'missing')
-  assert.equal(judgeRole(part('app-a', ''), design)?.verdict, 'missing')
-  assert.equal(judgeRole(part('app-a', 'leader'), design)?.verdict, 'unknown')
+test('reports a missing, empty or unknown label', () => {
+  assert.equal(checkRoleLabel(part('app-a', null), design)?.verdict, 'missing')
+  assert.equal(checkRoleLabel(part('app-a', ''), design)?.verdict, 'missing')
+  assert.equal(checkRoleLabel(part('app-a', 'leader'), design)?.verdict, 'unknown')
 })
 
-test('a part of no standard world may have any known role, but must have one', () => {
-  for (const role of failoverRoles) assert.equal(judgeRole(part('grafana', role), design), null)
-  assert.match(judgeRole(part('grafana', null), design)?.expected ?? '', /one of primary, standby/)
+test('a non-standard resource needs a role, but any known role is accepted', () => {
+  for (const role of failoverRoles) assert.equal(checkRoleLabel(part('grafana', role), design), null)
+  assert.match(checkRoleLabel(part('grafana', null), design)?.expected ?? '', /one of primary, standby/)
 })
 
-test('an agent that says primary where no epoch has put it contradicts its label', () => {
-  const found = judgeHeldRole(postgres('b', 'standby'), view(record(1, a), { [b]: { state: 'primary' } }))
+test('an agent that reports primary against the epoch record is a contradiction', () => {
+  const found = checkActualRole(postgres('b', 'standby'), view(record(1, a), { [b]: { state: 'primary' } }))
   assert.equal(found?.verdict, 'contradicting')
   assert.equal(found.expected, 'standby (epoch 1 names region a)')
-  assert.equal(found.seen, 'its agent says primary')
+  assert.equal(found.seen, 'its agent reports primary')
 })
 
-test('a role that an epoch has moved is told with the epoch, on both sides and on no third', () => {
+test('reports a moved role for the old and the new primary only', () => {
   const moved = view(record(2, b), { [a]: { state: 'standby' }, [b]: { state: 'primary' }, [c]: { state: 'standby' } })
-  assert.deepEqual(judgeHeldRole(postgres('b', 'standby'), moved), {
+  assert.deepEqual(checkActualRole(postgres('b', 'standby'), moved), {
     verdict: 'moved',
     expected: 'standby by design (home is a)',
     seen: 'primary since epoch 2',
-    remedy: 'move it home: ./firedrill failback --world w',
+    remedy: 'move the primary back: ./firedrill failback --world w',
   })
-  assert.equal(judgeHeldRole(postgres('a', 'primary'), moved)?.seen, 'standby since epoch 2')
-  assert.equal(judgeHeldRole(postgres('c', 'standby'), moved), null)
+  assert.equal(checkActualRole(postgres('a', 'primary'), moved)?.seen, 'standby since epoch 2')
+  assert.equal(checkActualRole(postgres('c', 'standby'), moved), null)
 })
 
-test('a lost region whose role has moved is told as moved too: its agent says nothing', () => {
-  assert.equal(judgeHeldRole(postgres('a', 'primary'), view(record(2, b), {}))?.verdict, 'moved')
+test('reports a moved role even if the old primary is down', () => {
+  assert.equal(checkActualRole(postgres('a', 'primary'), view(record(2, b), {}))?.verdict, 'moved')
 })
 
-test('nothing is said of Postgres at home, while an epoch is claimed, or without a record', () => {
+test('reports nothing if home is primary, during a failover, or without an epoch record', () => {
   const states = { [a]: { state: 'primary' }, [b]: { state: 'standby' } } as const
-  assert.equal(judgeHeldRole(postgres('a', 'primary'), view(record(1, a), states)), null)
+  assert.equal(checkActualRole(postgres('a', 'primary'), view(record(1, a), states)), null)
   assert.equal(
-    judgeHeldRole(postgres('b', 'standby'), view(record(2, null, 'claimed'), { [b]: { state: 'primary' } })),
+    checkActualRole(postgres('b', 'standby'), view(record(2, null, 'claimed'), { [b]: { state: 'primary' } })),
     null,
   )
-  assert.equal(judgeHeldRole(postgres('b', 'standby'), view(null, { [b]: { state: 'primary' } })), null)
-  assert.equal(judgeHeldRole(part('redis-b', 'standby'), view(record(2, b), {})), null)
+  assert.equal(checkActualRole(postgres('b', 'standby'), view(null, { [b]: { state: 'primary' } })), null)
+  assert.equal(checkActualRole(part('redis-b', 'standby'), view(record(2, b), {})), null)
 })
 
-test('of what several controllers say of an agent the latest counts, and nothing old', () => {
+test('latestAgents uses the most recent status and ignores stale ones', () => {
   const status = (state: AgentStatus['state']): AgentStatus => ({ state }) as AgentStatus
   const statuses = [
     { agents: [{ region: a, receivedMsAgo: 900, status: status('standby') }] },

@@ -1,5 +1,5 @@
-// Label `failover_role`: the designed role of each container, network and volume of a world, and what contradicts it. Pure.
-// docs/reference/failover-roles.md says what the values mean.
+// Validates the `failover_role` label, which states the designed role of each container, network and volume. Pure.
+// See docs/reference/failover-roles.md for the values.
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { isArea, isRegion, isSite, type Layout } from '#protocol/layout.ts'
@@ -13,7 +13,7 @@ export const roleLabel = 'failover_role'
 
 export interface Resource {
   readonly kind: 'service' | 'network' | 'volume'
-  /** As docker-compose.yml names it: `postgres-a`, `site-a`, `secrets`. */
+  /** Name in docker-compose.yml, e.g. `postgres-a`, `site-a` or `secrets`. */
   readonly name: string
   /** Labels `firedrill.service` and `firedrill.site`. */
   readonly service: string | null
@@ -22,7 +22,7 @@ export interface Resource {
   readonly role: string | null
 }
 
-/** `missing`, `unknown`, `contradicting` are faults; `moved` is only told: an epoch has moved the role, the label states the design. */
+/** `moved` is informational: the label is correct, but the primary has since moved. The other verdicts are errors. */
 export interface RoleFinding {
   readonly verdict: 'missing' | 'unknown' | 'contradicting' | 'moved'
   readonly expected: string
@@ -30,10 +30,10 @@ export interface RoleFinding {
   readonly remedy: string
 }
 
-/** What of a topology designs the roles. */
-export type Design = Layout & { readonly home: Region }
+/** The parts of a topology that determine the roles. */
+export type RoleLayout = Layout & { readonly home: Region }
 
-/** What each service, and whatever else belongs to no region, is for; `of-region`: what its region is for the data set. */
+/** Role of each service and shared resource. `of-region` means the role of its region: primary or standby. */
 const rolesOfParts: Readonly<Record<ServiceName | 'secrets' | 'oob', FailoverRole | 'of-region'>> = {
   app: 'of-region',
   gate: 'of-region',
@@ -49,14 +49,13 @@ const rolesOfParts: Readonly<Record<ServiceName | 'secrets' | 'oob', FailoverRol
   glb: 'steering',
   client: 'client',
   wan: 'wan',
-  // The WAN makes the secrets, and is alone on the out-of-band network.
+  // The WAN generates the secrets and is the only member of the out-of-band network.
   secrets: 'wan',
   oob: 'wan',
 }
 const ownRoles: ReadonlyMap<string, FailoverRole | 'of-region'> = new Map(Object.entries(rolesOfParts))
 
-/** The designed role of a region. */
-export function designedRole(site: string, home: Region): 'primary' | 'standby' {
+export function configuredRole(site: string, home: Region): 'primary' | 'standby' {
   return site === home ? 'primary' : 'standby'
 }
 
@@ -73,8 +72,8 @@ function identityOf(layout: Layout, resource: Resource): { readonly service: str
   }
 }
 
-/** The role that a resource of a standard world is designed for, and why; null for what is no part of one. */
-export function expectedRole(resource: Resource, design: Design): { role: FailoverRole; why: string } | null {
+/** Returns a resource's designed role and the reason, or null if it is not part of a standard world. */
+export function expectedRole(resource: Resource, design: RoleLayout): { role: FailoverRole; why: string } | null {
   const { home } = design
   const { service, site } = identityOf(design, resource)
   const isSiteNetwork = service === 'site'
@@ -82,9 +81,9 @@ export function expectedRole(resource: Resource, design: Design): { role: Failov
   if (isSiteNetwork && site === design.witness) return { role: 'quorum-member', why: `network of witness ${site}` }
   const own = ownRoles.get(service)
   if (isRegion(design, site) && (isSiteNetwork || own === 'of-region')) {
-    const role = designedRole(site, home)
-    const what = isSiteNetwork ? 'network' : service
-    return { role, why: `${what} of region ${site}, ${site === home ? 'which is home' : `home is ${home}`}` }
+    const role = configuredRole(site, home)
+    const subject = isSiteNetwork ? 'network' : service
+    return { role, why: `${subject} of region ${site}, ${site === home ? 'which is home' : `home is ${home}`}` }
   }
   return own === undefined || own === 'of-region' ? null : { role: own, why: `part of ${service}` }
 }
@@ -93,58 +92,55 @@ function isFailoverRole(value: string): value is FailoverRole {
   return (failoverRoles as readonly string[]).includes(value)
 }
 
-/** What is wrong with one label; null if nothing is. */
-export function judgeRole(resource: Resource, design: Design): RoleFinding | null {
+/** Returns null if the label is correct. */
+export function checkRoleLabel(resource: Resource, design: RoleLayout): RoleFinding | null {
   const expected = expectedRole(resource, design)
   const wanted = expected === null ? `one of ${failoverRoles.join(', ')}` : `${expected.role} (${expected.why})`
   const remedy = `set label ${roleLabel}${expected === null ? '' : `: ${expected.role}`}`
   if (resource.role === null || resource.role === '')
     return { verdict: 'missing', expected: wanted, seen: 'none', remedy }
-  const seen = JSON.stringify(resource.role)
-  if (!isFailoverRole(resource.role)) return { verdict: 'unknown', expected: wanted, seen, remedy }
+  const actual = JSON.stringify(resource.role)
+  if (!isFailoverRole(resource.role)) return { verdict: 'unknown', expected: wanted, seen: actual, remedy }
   if (expected === null || expected.role === resource.role) return null
-  return { verdict: 'contradicting', expected: wanted, seen, remedy }
+  return { verdict: 'contradicting', expected: wanted, seen: actual, remedy }
 }
 
-/** What is known of the data set of a running world. */
+/** Observed state of one data set in a running world. */
 export interface DataSetView {
   readonly world: string
-  readonly design: Design
-  /** The highest epoch record that any controller knows; null: none could be asked. */
+  readonly design: RoleLayout
+  /** The latest epoch record known to any controller, or null if none responded. */
   readonly record: EpochRecord | null
-  /** What the agent of each region said last; absent without a recent heartbeat. */
+  /** Latest status of each region's agent. Absent without a recent heartbeat. */
   readonly agents: Readonly<Partial<Record<Region, Pick<AgentStatus, 'state'>>>>
 }
 
-/**
- * The labels of the Postgres containers against what their agents say. While an epoch is claimed the role is under way, and
- * nothing can be said.
- */
-export function judgeHeldRole(resource: Resource, view: DataSetView): RoleFinding | null {
+/** Compares a Postgres container's label with its actual role. Returns null while a failover is in progress. */
+export function checkActualRole(resource: Resource, view: DataSetView): RoleFinding | null {
   const { world, record, agents, design } = view
   const { home } = design
   const { site, role } = resource
   if (resource.service !== 'postgres' || site === null || !isRegion(design, site)) return null
   if (record === null || record.state !== 'active' || record.primary === null) return null
-  const holds = record.primary === site ? 'primary' : 'standby'
+  const actual = record.primary === site ? 'primary' : 'standby'
   const state = agents[site]?.state
-  if ((state === 'primary' || state === 'standby') && state !== holds)
+  if ((state === 'primary' || state === 'standby') && state !== actual)
     return {
       verdict: 'contradicting',
-      expected: `${holds} (epoch ${record.epoch} names region ${record.primary})`,
-      seen: `its agent says ${state}`,
-      remedy: `look again in a few seconds; if it stays, see: ./firedrill status --world ${world}`,
+      expected: `${actual} (epoch ${record.epoch} names region ${record.primary})`,
+      seen: `its agent reports ${state}`,
+      remedy: `retry in a few seconds; if the problem persists, see: ./firedrill status --world ${world}`,
     }
-  if (record.primary === home || role !== designedRole(site, home) || role === holds) return null
+  if (record.primary === home || role !== configuredRole(site, home) || role === actual) return null
   return {
     verdict: 'moved',
     expected: `${role} by design (home is ${home})`,
-    seen: `${holds} since epoch ${record.epoch}`,
-    remedy: `move it home: ./firedrill failback --world ${world}`,
+    seen: `${actual} since epoch ${record.epoch}`,
+    remedy: `move the primary back: ./firedrill failback --world ${world}`,
   }
 }
 
-/** The agents of all regions, each as the controller with its latest heartbeat tells it, none that is older than `withinMs`. */
+/** Returns each agent's most recent status across all controllers, ignoring any older than `withinMs`. */
 export function latestAgents(
   statuses: readonly {
     readonly agents: readonly {
@@ -161,6 +157,6 @@ export function latestAgents(
       receivedMsAgo !== null && receivedMsAgo <= withinMs && status !== null ? [{ region, receivedMsAgo, status }] : [],
     )
     .toSorted((left, right) => left.receivedMsAgo - right.receivedMsAgo)
-  // Of several with one name the last is kept.
+  // With duplicate keys the last entry wins, so put the most recent last.
   return Object.fromEntries(received.toReversed().map(({ region, status }) => [region, status]))
 }

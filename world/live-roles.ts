@@ -1,10 +1,17 @@
-// Label `failover_role` of everything that Docker has of a running world, against what each part really is.
+// Checks the `failover_role` labels of a running world's Docker resources against their designed and actual roles.
 import type Dockerode from 'dockerode'
-import { judgeHeldRole, judgeRole, latestAgents, roleLabel, type Resource, type RoleFinding } from './failover-roles.ts'
-import { statusOf } from './status.ts'
+import {
+  checkActualRole,
+  checkRoleLabel,
+  latestAgents,
+  roleLabel,
+  type Resource,
+  type RoleFinding,
+} from './failover-roles.ts'
+import { readWorldStatus } from './status.ts'
 import { serviceLabel, siteLabel, worldLabel } from './docker/world-containers.ts'
 
-/** An agent heartbeats at least five times a second; what is older says nothing of now. */
+/** Agents send at least five heartbeats per second, so an older status is stale. */
 const agentsWithinMs = 2000
 
 export interface LiveFinding extends RoleFinding {
@@ -16,23 +23,23 @@ export interface LiveFinding extends RoleFinding {
 export interface LiveRoles {
   readonly resources: number
   readonly findings: readonly LiveFinding[]
-  /** Why the roles that Postgres really has could not be asked; null if they were. */
+  /** Why the actual Postgres roles could not be determined, or null if they could. */
   readonly unseen: string | null
 }
 
-interface Found extends Resource {
+interface DockerResource extends Resource {
   readonly dockerName: string
 }
 
 /** @throws EnvironmentError if there is no such world, or it has no WAN container */
-export async function judgeRunningWorld(docker: Dockerode, world: string): Promise<LiveRoles> {
-  const [status, resources] = await Promise.all([statusOf(docker, world), resourcesOf(docker, world)])
+export async function checkLiveRoles(docker: Dockerode, world: string): Promise<LiveRoles> {
+  const [status, resources] = await Promise.all([readWorldStatus(docker, world), resourcesOf(docker, world)])
   const statuses = status.controllers.flatMap((each) => each.status ?? [])
   const records = statuses.flatMap((each) => each.epoch ?? []).toSorted((left, right) => right.epoch - left.epoch)
   const design = status.topology
   const view = { world, design, record: records[0] ?? null, agents: latestAgents(statuses, agentsWithinMs) }
   const findings = resources.flatMap((each) =>
-    [judgeRole(each, design), judgeHeldRole(each, view)].flatMap((finding) =>
+    [checkRoleLabel(each, design), checkActualRole(each, view)].flatMap((finding) =>
       finding === null
         ? []
         : {
@@ -46,7 +53,7 @@ export async function judgeRunningWorld(docker: Dockerode, world: string): Promi
   return { resources: resources.length, findings, unseen }
 }
 
-async function resourcesOf(docker: Dockerode, world: string): Promise<readonly Found[]> {
+async function resourcesOf(docker: Dockerode, world: string): Promise<readonly DockerResource[]> {
   const label = [`${worldLabel}=${world}`]
   const [containers, networks, volumes] = await Promise.all([
     docker.listContainers({ all: true, filters: { label } }),
@@ -55,18 +62,18 @@ async function resourcesOf(docker: Dockerode, world: string): Promise<readonly F
   ])
   const nameOf = (names: readonly string[], id: string): string => (names[0] ?? id).replace(/^\//, '')
   return [
-    ...containers.map((each) => found('service', nameOf(each.Names, each.Id), each.Labels)),
-    ...networks.map((each) => found('network', each.Name, each.Labels)),
-    ...(volumes.Volumes ?? []).map((each) => found('volume', each.Name, each.Labels)),
+    ...containers.map((each) => toResource('service', nameOf(each.Names, each.Id), each.Labels)),
+    ...networks.map((each) => toResource('network', each.Name, each.Labels)),
+    ...(volumes.Volumes ?? []).map((each) => toResource('volume', each.Name, each.Labels)),
   ].toSorted((left, right) => left.dockerName.localeCompare(right.dockerName))
 }
 
-/** Compose says on each thing it makes how the file names it. */
-function found(
+/** Compose labels each resource with its name in the compose file. */
+function toResource(
   kind: Resource['kind'],
   dockerName: string,
   labels: Readonly<Record<string, string>> | null | undefined,
-): Found {
+): DockerResource {
   return {
     kind,
     dockerName,

@@ -1,13 +1,12 @@
-// When an operator's word is needed: only where disks are lost, and nothing else helps.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
 import { topology } from '#protocol/topology.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import { isAsMade, lacksPromotable, lostDisks } from './lost-disks.ts'
+import { usesOriginalDisks, needsDataLossApproval, lostDisks } from './lost-disks.ts'
 import type { WorldStatus } from './status.ts'
 
-/** @param agents of each region whether its disk is new, and what it is */
+/** @param agents for each region, whether its disk is empty and the state of its Postgres */
 function statusWith(
   agents: readonly (readonly [boolean, string])[],
   { epoch = {}, commit = 'quorum' }: { epoch?: object | null; commit?: string } = {},
@@ -31,17 +30,25 @@ const lost = [
   [false, 'standby'],
 ] as const
 
-test('a loss has to be accepted where most disks are new and nobody is primary, and nowhere else', () => {
-  assert.equal(lacksPromotable(statusWith(lost)), true)
-  assert.equal(lacksPromotable(statusWith(lost, { epoch: null })), false, 'a world that is only just made')
-  assert.equal(lacksPromotable(statusWith(lost, { commit: 'async' })), false, 'one is enough')
-  assert.equal(lacksPromotable(statusWith([lost[0], lost[0], lost[0]], { commit: 'async' })), true)
-  assert.equal(lacksPromotable(statusWith([lost[0], lost[1], [false, 'primary']])), false, 'it fills the others')
-  assert.equal(lacksPromotable(statusWith([lost[0], lost[2], lost[2]])), false)
-  assert.equal(lacksPromotable(statusWith([lost[0], lost[1]])), false, 'the third may have its disk, and just starts')
+test('data loss needs approval only if most disks are empty and there is no primary', () => {
+  assert.equal(needsDataLossApproval(statusWith(lost)), true)
+  assert.equal(needsDataLossApproval(statusWith(lost, { epoch: null })), false, 'a newly created world')
+  assert.equal(needsDataLossApproval(statusWith(lost, { commit: 'async' })), false, 'one is enough')
+  assert.equal(needsDataLossApproval(statusWith([lost[0], lost[0], lost[0]], { commit: 'async' })), true)
+  assert.equal(
+    needsDataLossApproval(statusWith([lost[0], lost[1], [false, 'primary']])),
+    false,
+    'the primary rebuilds the others',
+  )
+  assert.equal(needsDataLossApproval(statusWith([lost[0], lost[2], lost[2]])), false)
+  assert.equal(
+    needsDataLossApproval(statusWith([lost[0], lost[1]])),
+    false,
+    'the third node may still be starting, with its disk intact',
+  )
 })
 
-test('a disk is lost only once there was an epoch, and where no controller reads etcd nobody knows', () => {
+test('disks count as lost only after the first epoch, and are unknown without etcd', () => {
   const statusesOf = (epoch: object | null, isReachable = true): Parameters<typeof lostDisks>[1] =>
     statusWith(lost, { epoch }).controllers.flatMap(({ status }) =>
       status === null ? [] : [{ ...status, etcd: { reachable: isReachable, leader: null } }],
@@ -52,15 +59,15 @@ test('a disk is lost only once there was an epoch, and where no controller reads
   assert.equal(lostDisks(standardLayout, []), null)
 })
 
-test('a world is as it was made while each disk is its first, and no later epoch may have begun over a loss', () => {
-  const kept = [lost[2], lost[2], lost[2]]
+test('a world uses its original disks only if none is lost and the epoch is 1', () => {
+  const intact = [lost[2], lost[2], lost[2]]
   const isSo = (agents: Parameters<typeof statusWith>[0], epoch: number): boolean =>
-    isAsMade(
+    usesOriginalDisks(
       standardLayout,
       statusWith(agents, { epoch: { epoch } }).controllers.flatMap(({ status }) => status ?? []),
     )
-  assert.equal(isSo(kept, 1), true)
-  assert.equal(isSo(kept, 2), false)
+  assert.equal(isSo(intact, 1), true)
+  assert.equal(isSo(intact, 2), false)
   assert.equal(isSo(lost, 1), false)
-  assert.equal(isAsMade(standardLayout, []), false)
+  assert.equal(usesOriginalDisks(standardLayout, []), false)
 })

@@ -1,15 +1,15 @@
-// Which Postgres have lost their disks, as the controllers tell it, and when an operator must decide what becomes of that.
+// Detects Postgres nodes that have lost their disks, and whether an operator must accept data loss to continue.
 import { dataSetsOf } from '#protocol/data-set.ts'
 import type { ControllerStatus } from '#protocol/controller.ts'
 import type { Layout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { nodesToWrite } from '#protocol/topology.ts'
+import { writeQuorumSize } from '#protocol/topology.ts'
 import { latestAgents } from './failover-roles.ts'
 import type { WorldStatus } from './status.ts'
 
 const receivedWithinMs = 2000
 
-/** Before the first epoch each disk is new, and none is lost. @returns null: no controller can tell */
+/** Empty disks count as lost only after the first epoch. @returns null if no controller can reach etcd */
 export function lostDisks(layout: Layout, statuses: readonly ControllerStatus[]): readonly Region[] | null {
   const readers = statuses.filter(({ etcd }) => etcd.reachable)
   if (readers.length === 0) return null
@@ -18,13 +18,13 @@ export function lostDisks(layout: Layout, statuses: readonly ControllerStatus[])
   return layout.regions.filter((region) => agents[region]?.empty === true)
 }
 
-/** Whether every Postgres has its first disk, and no epoch followed the first one, in which the loss of a disk may have been accepted. */
-export function isAsMade(layout: Layout, statuses: readonly ControllerStatus[]): boolean {
+/** True if no disk is lost and the epoch is at most 1. A later epoch might have accepted the loss of a disk. */
+export function usesOriginalDisks(layout: Layout, statuses: readonly ControllerStatus[]): boolean {
   return lostDisks(layout, statuses)?.length === 0 && statuses.every(({ epoch }) => (epoch?.epoch ?? 0) <= 1)
 }
 
-/** As `lacksVotes`, of any data set. */
-export function lacksPromotable({
+/** Whether any data set cannot get a primary until an operator accepts data loss. */
+export function needsDataLossApproval({
   controllers,
   others,
   topology,
@@ -36,23 +36,23 @@ export function lacksPromotable({
 }
 
 /**
- * Whether no Postgres is primary, and too few have kept their disks for one that surely loses nothing; with `commit: async` one alone may
- * be promoted.
+ * True if there is no primary and too few nodes have kept their disks for a lossless promotion. With `commit: async`,
+ * one node is enough.
  */
 function lacksVotes(topology: WorldStatus['topology'], controllers: WorldStatus['controllers']): boolean {
   const statuses = controllers.flatMap(({ status }) => status ?? [])
   const { regions } = topology
   const agents = Object.values(latestAgents(statuses, receivedWithinMs))
   const lost = lostDisks(topology, statuses) ?? []
-  // Of two regions one may have committed alone.
+  // With two regions, the lost node may have committed without its standby.
   const isAlone = statuses.some(({ epoch }) => epoch !== null && lost.some((region) => region === epoch.alone))
   return (
-    (regions.length - lost.length < nodesToWrite(topology) || isAlone) &&
+    (regions.length - lost.length < writeQuorumSize(topology) || isAlone) &&
     agents.length === regions.length &&
     agents.every(({ state }) => state !== 'primary' && state !== 'promoting')
   )
 }
 
-export function acceptLossWords(world: string): string {
-  return `most Postgres have lost their disks, and nobody is promoted until you accept what is lost: ./firedrill failover --accept-data-loss --world ${world}`
+export function acceptLossMessage(world: string): string {
+  return `most Postgres nodes have lost their disks. No node can be promoted until you accept the data loss: ./firedrill failover --accept-data-loss --world ${world}`
 }

@@ -1,45 +1,46 @@
-// The first call of a world's WAN from here: where it listens and is not reached, Docker's ports are elsewhere than they are looked for.
+// Verifies that a newly started WAN is reachable. If it listens but is unreachable, the Docker host address is wrong.
 import { ports } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { untilAnswered } from '#runtime/wait.ts'
+import { retryUntilSuccess } from '#runtime/wait.ts'
 import type { DockerWorld } from './docker/docker-world.ts'
 import { EnvironmentError } from './host/environment-error.ts'
 import { clockNs } from './view/wan-calls.ts'
 
 const answersWithinMs = 5000
-const lookIntervalMs = 200
+const pollIntervalMs = 200
 const listensWithinMs = 60_000
-/** It listens on its out-of-band address, which differs; the kernel's table says a port in hexadecimal, and 0A for a listener. */
+/** Matches the gateway's socket on any address in /proc/net/tcp. Ports are hexadecimal, and state 0A is LISTEN. */
 const listener = `:${ports.gateway.toString(16).toUpperCase().padStart(4, '0')} [0-9A-F]+:0000 0A`
 
 /**
- * Waits until the WAN listens, and then a moment until it answers; for one that ends meanwhile it does
- * not wait: the checks of readiness say what it said.
- * @throws EnvironmentError if it does not listen in time, or listens and is not reached; whatever `signal` was aborted with
+ * Waits until the WAN listens and responds. Returns early if it exits, which the readiness check then reports.
+ * @throws EnvironmentError if it does not listen in time or is unreachable, or the abort reason
  */
-export async function reachWan(world: DockerWorld, signal: AbortSignal, withinMs = listensWithinMs): Promise<void> {
+export async function waitForWan(world: DockerWorld, signal: AbortSignal, withinMs = listensWithinMs): Promise<void> {
   const deadline = performance.now() + withinMs
   for (;;) {
     if ((await world.containers()).find(({ service }) => service === 'wan')?.state !== 'running') return
     if (await listens(world)) break
     signal.throwIfAborted()
     if (performance.now() > deadline)
-      throw new EnvironmentError(`the WAN of world ${world.name} runs, and does not listen after ${withinMs / 1000} s`)
-    await new Promise((resolve) => setTimeout(resolve, lookIntervalMs))
+      throw new EnvironmentError(
+        `the WAN of world ${world.name} is running but not listening after ${withinMs / 1000} s`,
+      )
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
   }
   try {
-    await untilAnswered(() => clockNs(world), answersWithinMs, signal)
+    await retryUntilSuccess(() => clockNs(world), answersWithinMs, signal)
   } catch (error) {
     signal.throwIfAborted()
     const { host, port } = world.gateway.address
     throw new EnvironmentError(
-      `the WAN of world ${world.name} listens, and is not reached from here at ${host}:${port} (${messageOf(error)}): Docker's ports are elsewhere; say where with FIREDRILL_HOST=ADDRESS`,
+      `the WAN of world ${world.name} is listening but unreachable at ${host}:${port} (${messageOf(error)}). Set the Docker host's address with FIREDRILL_HOST=ADDRESS`,
       { cause: error },
     )
   }
 }
 
 async function listens(world: DockerWorld): Promise<boolean> {
-  const look = ['grep', '-Eqsh', listener, '/proc/net/tcp', '/proc/net/tcp6']
-  return (await world.exec({ site: null, service: 'wan' }, look)).exitCode === 0
+  const argv = ['grep', '-Eqsh', listener, '/proc/net/tcp', '/proc/net/tcp6']
+  return (await world.exec({ site: null, service: 'wan' }, argv)).exitCode === 0
 }

@@ -1,44 +1,44 @@
-// Waiting for a world that was there before, and may need a decision of its operator.
+// Waits for an existing world to become ready, failing early if that requires an operator's decision.
 import { pollEvery } from '#runtime/poll.ts'
 import type { DockerWorld } from './docker/docker-world.ts'
-import { acceptLossWords, lacksPromotable } from './lost-disks.ts'
-import { statusOf } from './status.ts'
-import { noteMade } from './unfinished.ts'
-import { untilReady } from './view/readiness.ts'
+import { acceptLossMessage, needsDataLossApproval } from './lost-disks.ts'
+import { readWorldStatus } from './status.ts'
+import { markCreationFinished } from './unfinished.ts'
+import { waitUntilWorldReady } from './view/readiness.ts'
 
-const lookEveryMs = 2000
+const pollIntervalMs = 2000
 
-/** What helps, and that waiting and healing do not. */
+/** The world cannot recover without an operator's decision. The message gives the command to run. */
 export class DecisionNeeded extends Error {
   override readonly name = 'DecisionNeeded'
 }
 
 /**
- * What was made or started again may have to be filled from the others first.
- * @throws DecisionNeeded as soon as most Postgres are seen to have lost their disks; Error if it is not ready in time; Interrupted
+ * Also waits for restarted or recreated stores to resynchronize.
+ * @throws DecisionNeeded if most Postgres nodes have lost their disks; Error on timeout; Interrupted
  */
-export async function untilReadyAgain(world: DockerWorld, interrupted: AbortSignal): Promise<void> {
+export async function waitUntilReadyAgain(world: DockerWorld, interrupted: AbortSignal): Promise<void> {
   const over = new AbortController()
   const signal = AbortSignal.any([interrupted, over.signal])
-  const ready = untilReady(world, { isNew: false, signal })
-  // Nobody waits for it any more once a decision is needed.
+  const ready = waitUntilWorldReady(world, { isNew: false, signal })
+  // Prevent an unhandled rejection if DecisionNeeded is thrown first.
   ready.catch(() => {})
   try {
-    if ((await Promise.race([ready, untilLossIsSeen(world, signal)])) === 'lost')
-      throw new DecisionNeeded(acceptLossWords(world.name))
+    if ((await Promise.race([ready, waitForDiskLoss(world, signal)])) === 'lost')
+      throw new DecisionNeeded(acceptLossMessage(world.name))
     await ready
-    await noteMade(world.name)
+    await markCreationFinished(world.name)
   } finally {
     over.abort()
   }
 }
 
-/** Resolves with nothing once `signal` aborts. */
-async function untilLossIsSeen(world: DockerWorld, signal: AbortSignal): Promise<'lost' | undefined> {
-  const seen = new AbortController()
-  const look = async (): Promise<void> => {
-    if (lacksPromotable(await statusOf(world.docker, world.name))) seen.abort()
+/** Resolves with undefined when `signal` aborts. */
+async function waitForDiskLoss(world: DockerWorld, signal: AbortSignal): Promise<'lost' | undefined> {
+  const detected = new AbortController()
+  const poll = async (): Promise<void> => {
+    if (needsDataLossApproval(await readWorldStatus(world.docker, world.name))) detected.abort()
   }
-  await pollEvery(lookEveryMs, look, AbortSignal.any([signal, seen.signal]))
-  return seen.signal.aborted ? 'lost' : undefined
+  await pollEvery(pollIntervalMs, poll, AbortSignal.any([signal, detected.signal]))
+  return detected.signal.aborted ? 'lost' : undefined
 }

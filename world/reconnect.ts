@@ -1,8 +1,8 @@
-// Puts containers back on their site's network that somebody has taken off it, with the address by which everybody knows them.
+// Reconnects containers that were disconnected from their site's network, with their original static addresses.
 import type Dockerode from 'dockerode'
 import { listContainers, targetName } from './docker/world-containers.ts'
 
-/** @returns the names of those that lacked it */
+/** @returns the names of the reconnected containers */
 export async function reconnect(docker: Dockerode, world: string): Promise<readonly string[]> {
   const reconnected: string[] = []
   for (const each of await listContainers(docker, world)) {

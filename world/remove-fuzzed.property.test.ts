@@ -1,4 +1,4 @@
-// `down` with any name and any label: nothing outside the folder of worlds is touched.
+// No world name or Docker label may make `down` touch anything outside the worlds folder.
 import assert from 'node:assert/strict'
 import { lstat, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -32,7 +32,7 @@ const parts = [
   '$HOME',
   '\n',
 ]
-/** Paths in disguise, names of people, and names that Docker would take. */
+/** Path traversal attempts, arbitrary strings and valid names. */
 const names = fc.oneof(
   fc.array(fc.constantFrom(...parts), { maxLength: 6 }).map((each) => each.join('')),
   fc.string({ unit: 'binary', maxLength: 40 }),
@@ -45,13 +45,13 @@ before(async () => {
 })
 after(() => rm(root, { recursive: true, force: true }))
 
-/** Everything that a removal must leave, as a list of paths. */
+/** Lists the paths that a removal must not touch. */
 async function outside(): Promise<readonly string[]> {
   const all = await readdir(root, { recursive: true })
   return all.filter((each) => !each.startsWith(join('state', 'worlds') + '/')).toSorted()
 }
 
-test('no name removes anything but a direct child of the folder of worlds', async () => {
+test('removes only direct children of the worlds folder, for any name', async () => {
   const worlds = join(root, 'state', 'worlds')
   await mkdir(join(root, 'beside'), { recursive: true })
   await mkdir(worlds, { recursive: true })
@@ -69,7 +69,7 @@ test('no name removes anything but a direct child of the folder of worlds', asyn
   assert.deepEqual(await outside(), before)
 })
 
-test('a link in the place of a world is removed, and what it leads to stays', async () => {
+test('removes a symlink without touching its target', async () => {
   const worlds = join(root, 'links')
   await mkdir(worlds, { recursive: true })
   await writeFile(join(root, 'target'), '')
@@ -79,7 +79,7 @@ test('a link in the place of a world is removed, and what it leads to stays', as
   assert.deepEqual(await readdir(worlds), [])
 })
 
-test('every option and every label of Docker becomes a world’s name or is refused', async () => {
+test('every option value and Docker label yields a valid world name or is rejected', async () => {
   const labels: string[] = []
   fc.assert(
     fc.property(names, (typed) => {

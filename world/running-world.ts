@@ -1,4 +1,4 @@
-// What the rooms above see of a world that is up: its containers, and the gateway. `world/` alone talks to Docker.
+// The interface through which higher layers use a running world. Only `world/` talks to Docker.
 import type { DataSet } from '#protocol/data-set.ts'
 import type { Socket } from 'node:net'
 import type { Dispatcher } from 'undici'
@@ -32,9 +32,9 @@ export interface ContainerFacts extends Target {
 /** The Docker that a world runs on, for reports. */
 export interface EngineFacts {
   readonly version: string
-  /** The one that made the world; null: it does not say so. */
+  /** Version of the compose that created the world, or null if unknown. */
   readonly compose: string | null
-  /** What containers have, which on a desktop is less than the machine has. */
+  /** CPUs and memory available to containers. With Docker Desktop, these are the virtual machine's. */
   readonly processors: number
   readonly memoryBytes: number
   readonly kernel: string
@@ -49,56 +49,55 @@ export interface Gateway {
   control<Shape extends z.ZodType>(host: string, call: GatewayCall<Shape>): Promise<z.infer<Shape>>
   /** A raw stream to `host:port`, through CONNECT. Rejects within `timeoutMs` (default 3000). */
   connect(host: string, port: number, timeoutMs?: number): Promise<Socket>
-  /** HTTP to any host, by such streams, which are kept. */
+  /** HTTP dispatcher that reaches any host through pooled CONNECT tunnels. */
   readonly tunnels: Dispatcher
-  /** A listener on 127.0.0.1 whose connections are carried to `host:port`. */
+  /** Opens a port on 127.0.0.1 and forwards its connections to `host:port`. */
   forward(host: string, port: number): Promise<{ readonly port: number; close(): Promise<void> }>
 }
 
 export interface GatewayCall<Shape extends z.ZodType> {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   readonly path: string
-  /** Where the control listener is, if not at the first data set's port. */
+  /** Control port (default: that of the first data set). */
   readonly port?: number
   readonly body?: unknown
   readonly reply: Shape
   readonly timeoutMs: number
 }
 
-/** What the kernel grants a container. Null: no limit but the machine's own. */
-export interface Limits {
-  readonly processors: number | null
+/** A container's resource limits. Null means unlimited. */
+export interface ContainerLimits {
+  readonly cpus: number | null
   readonly memoryBytes: number | null
 }
 
-/** The kernel's own accounting of a running container. */
+/** cgroup statistics of a running container. */
 export interface ContainerStatistics {
-  /** Periods in which it was made to wait because its share of the processors was used up. */
+  /** Number of scheduler periods in which the container exhausted its CPU quota. */
   readonly throttledPeriods: number
   /** Docker's wall clock when it read these, ms. */
   readonly wallMs: number
-  /** Time of processors that it has used since it was started; null: Docker does not say. */
-  readonly processorMs: number | null
+  /** CPU time since the container started, or null if not reported. */
+  readonly cpuMs: number | null
   readonly memoryBytes: number
-  /** Of these, what no file backs; null: Docker does not say. */
+  /** The part of `memoryBytes` that is not file-backed, or null if not reported. */
   readonly anonymousBytes: number | null
-  /** Null: none below the machine's memory. */
+  /** Null if there is no limit below the host's memory. */
   readonly memoryLimitBytes: number | null
-  /** The kernel has killed a process of it for want of memory since it was started. */
+  /** True if the OOM killer has killed one of its processes since the container started. */
   readonly ranOutOfMemory: boolean
 }
 
-/** Something that Docker did with a container. */
 export interface DockerEvent extends Target {
   readonly action: string
-  /** Of a `kill`: the signal's number, as Docker says it. */
+  /** Signal number of a `kill` event. */
   readonly signal?: string
   /** Docker's wall clock, ms. */
   readonly wallMs: number
 }
 
 export interface EventStream {
-  /** Resolves when it has ended, whoever ended it. */
+  /** Resolves when either side closes the stream. */
   readonly closed: Promise<void>
   close(): void
 }
@@ -109,15 +108,14 @@ export type StartPriority = 'spare' | 'normal'
 export interface RunningWorld extends AsyncDisposable {
   readonly name: string
   readonly topology: Topology
-  /** The one that its processes are asked about; see `byDataSet`. */
+  /** The data set that requests are addressed to; see `dataSetViews`. */
   readonly dataSet: DataSet
   readonly secrets: KnownSecrets
   readonly gateway: Gateway
   containers(): Promise<readonly ContainerFacts[]>
   engine(): Promise<EngineFacts>
-  /** The faults that this Docker can't do. */
   unsupportedFaults(): Promise<readonly UnsupportedFault[]>
-  /** All of these act on many containers side by side and resolve when `containers` reports the new state. */
+  /** `kill`, `stop`, `pause` and `unpause` act in parallel and resolve when `containers` reports the new state. */
   kill(targets: readonly Target[]): Promise<void>
   stop(targets: readonly Target[]): Promise<void>
   /**
@@ -129,21 +127,21 @@ export interface RunningWorld extends AsyncDisposable {
   unpause(targets: readonly Target[]): Promise<void>
   /** Lets the world run for this long. A fake world returns at once. */
   sleep(ms: number): Promise<void>
-  /** @param limitMs for a program that may need more than three minutes */
+  /** @param limitMs timeout (default: three minutes) */
   exec(
     target: Target,
     argv: readonly string[],
     limitMs?: number,
   ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }>
-  /** Writes a small file into a container, in whatever state it is; its folder must be there. */
+  /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
   writeFile(target: Target, path: string, text: string): Promise<void>
-  limitsOf(target: Target): Promise<Limits>
-  /** Takes effect at once, and in a container that does not run at its next start. What is left out stays as it is. */
-  limit(target: Target, limits: Partial<Limits>): Promise<void>
+  limitsOf(target: Target): Promise<ContainerLimits>
+  /** Applies immediately, or at the next start of a stopped container. Omitted limits are unchanged. */
+  limit(target: Target, limits: Partial<ContainerLimits>): Promise<void>
   statistics(target: Target): Promise<ContainerStatistics>
   /**
-   * Docker's own word of each start, signal, death, pause, thaw and change of limits, as it comes.
-   * @param sinceMs Docker's wall clock: what it did since then is told first; null: from now on
+   * Streams Docker's events: start, kill, exit, pause, unpause and limit changes.
+   * @param sinceMs replay events from this time on Docker's wall clock, or null for new events only
    */
   events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream>
   /** The container's whole output so far. */

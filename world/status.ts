@@ -1,5 +1,5 @@
-// What a world is like now: containers from Docker, roles and epochs from the controllers, faults from the ledger. Where the WAN is
-// dead or mute, Docker's part is still told.
+// Collects a world's status: containers from Docker, roles and epochs from the controllers, faults from the ledger.
+// If the WAN is unreachable, only the information from Docker is available.
 import type Dockerode from 'dockerode'
 import type { ControllerStatus } from '#protocol/controller.ts'
 import type { DataSet } from '#protocol/data-set.ts'
@@ -8,12 +8,12 @@ import type { Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { clockReply, type LedgerEntry, ledgerReply } from '#protocol/wan.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
-import { askController } from './view/ask.ts'
-import { standbysOf } from './view/sizes.ts'
-import { roomOf, type WorldRoom } from './view/room.ts'
-import { unarchivedIn } from './view/view-world.ts'
+import { queryController } from './view/query-status.ts'
+import { readStandbyRegions } from './view/sizes.ts'
+import { readWorldCapacity, type WorldCapacity } from './view/capacity.ts'
+import { unmetArchiveConditions } from './view/view-world.ts'
 import type { ContainerFacts, RunningWorld } from './running-world.ts'
-import { byDataSet } from './view/by-data-set.ts'
+import { dataSetViews } from './view/by-data-set.ts'
 import { topologyOf } from './topology-environment.ts'
 import { findContainer, listContainers } from './docker/world-containers.ts'
 
@@ -23,41 +23,41 @@ export interface WorldStatus {
   readonly world: string
   readonly topology: Topology
   readonly containers: readonly ContainerFacts[]
-  /** What each controller says, that of a witness too; null with the reason if it does not answer. */
+  /** Status of each controller, including a witness. If one does not respond, `status` is null and `reason` is set. */
   readonly controllers: readonly {
     readonly region: Region
     readonly status: ControllerStatus | null
     readonly reason: string | null
   }[]
-  /** The same of each further data set. */
+  /** Controller statuses for each additional data set. */
   readonly others: readonly {
     readonly dataSet: DataSet
     readonly controllers: WorldStatus['controllers']
   }[]
-  /** The regions that are declared to be at their standby size; none if the WAN could not be asked. */
+  /** Regions that the provisioner has set to standby size. Empty if the WAN is unreachable. */
   readonly standbys: readonly Region[]
-  /** What is wrong with its object stores, a sentence each; of the first data set, if that has a primary. */
+  /** Object store problems of the first data set. Empty if it has no primary. */
   readonly unarchived: readonly string[]
-  /** What its stores have room for; null as `faults` is. */
-  readonly room: WorldRoom | null
-  /** Null: the WAN, which keeps the ledger, could not be asked. */
+  /** Capacity of the stores. Null if the WAN is not running. */
+  readonly room: WorldCapacity | null
+  /** Null if the WAN, which keeps the ledger, is unreachable. */
   readonly faults: readonly LedgerEntry[] | null
-  /** The WAN's clock, which the ledger's times are of; null as `faults` is. */
+  /** Current time on the clock that the ledger uses. Null if the WAN is unreachable. */
   readonly nowNs: string | null
-  /** Why the WAN could not be asked and what to do; null if it was. */
+  /** Why the WAN is unreachable, with a suggested fix. Null if it responded. */
   readonly wanReason: string | null
 }
 
-/** @throws EnvironmentError if Docker has no container of it */
-export async function statusOf(docker: Dockerode, name: string): Promise<WorldStatus> {
+/** @throws EnvironmentError if the world has no containers */
+export async function readWorldStatus(docker: Dockerode, name: string): Promise<WorldStatus> {
   const containers = await listContainers(docker, name)
   const [first] = containers
-  // It says why there is none, and what helps.
+  // Called for its error, which explains why there are no containers.
   if (first === undefined) await findContainer(docker, name, { site: null, service: 'wan' })
   const wan = containers.find(({ service }) => service === 'wan')
   if (first !== undefined && wan?.state !== 'running') {
     const facts = await docker.getContainer(first.id).inspect()
-    const reason = wan === undefined ? 'Docker has no WAN of it' : `the WAN is ${wan.state}`
+    const reason = wan === undefined ? 'the WAN container is missing' : `the WAN is ${wan.state}`
     const topology = topologyOf(facts.Config.Env)
     const wanReason = `${reason}; start it: ./firedrill heal --world ${name}`
     return {
@@ -75,16 +75,16 @@ export async function statusOf(docker: Dockerode, name: string): Promise<WorldSt
     }
   }
   await using world = await openWorldOn(docker, name)
-  const views = byDataSet(world)
-  const [[controllers = [], ...rest], room, ledger, standbys] = await Promise.all([
+  const views = dataSetViews(world)
+  const [[controllers = [], ...rest], capacity, ledger, standbys] = await Promise.all([
     Promise.all(views.map(controllersOf)),
-    roomOf(world),
-    askLedger(world),
-    standbysOf(world).catch(() => []),
+    readWorldCapacity(world),
+    queryLedger(world),
+    readStandbyRegions(world).catch(() => []),
   ])
   const others = views.slice(1).map(({ dataSet }, index) => ({ dataSet, controllers: rest[index] ?? [] }))
   const primary = controllers.find(({ status }) => status?.holdsEpoch === true)?.status?.epoch?.primary ?? null
-  const unarchived = primary === null ? [] : await unarchivedIn(world, primary)
+  const unarchived = primary === null ? [] : await unmetArchiveConditions(world, primary)
   return {
     world: name,
     topology: world.topology,
@@ -93,12 +93,12 @@ export async function statusOf(docker: Dockerode, name: string): Promise<WorldSt
     others,
     standbys,
     unarchived,
-    room,
+    room: capacity,
     ...ledger,
   }
 }
 
-async function askLedger(world: DockerWorld): Promise<Pick<WorldStatus, 'faults' | 'nowNs' | 'wanReason'>> {
+async function queryLedger(world: DockerWorld): Promise<Pick<WorldStatus, 'faults' | 'nowNs' | 'wanReason'>> {
   try {
     const { entries } = await world.gateway.wan({ method: 'GET', path: '/ledger', reply: ledgerReply, timeoutMs })
     const clock = await world.gateway.wan({ method: 'GET', path: '/clock', reply: clockReply, timeoutMs })
@@ -107,7 +107,7 @@ async function askLedger(world: DockerWorld): Promise<Pick<WorldStatus, 'faults'
     return {
       faults: null,
       nowNs: null,
-      wanReason: `the WAN gave no answer (${(error as Error).message}); see: ./firedrill logs wan --world ${world.name}`,
+      wanReason: `the WAN did not respond (${(error as Error).message}); see: ./firedrill logs wan --world ${world.name}`,
     }
   }
 }
@@ -118,7 +118,7 @@ function controllersOf(view: RunningWorld): Promise<WorldStatus['controllers']> 
 
 async function controllerOf(world: RunningWorld, region: Region): Promise<WorldStatus['controllers'][number]> {
   try {
-    return { region, status: await askController(world, region, timeoutMs), reason: null }
+    return { region, status: await queryController(world, region, timeoutMs), reason: null }
   } catch (error) {
     return { region, status: null, reason: (error as Error).message }
   }

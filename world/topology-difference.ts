@@ -1,10 +1,10 @@
-// How topologies differ, value by value, and what a value is called.
-import { placementWord } from '#protocol/placement.ts'
-import { linksWord } from '#protocol/links.ts'
+// Compares topologies setting by setting.
+import { encodePlacement } from '#protocol/placement.ts'
+import { encodeLinks } from '#protocol/links.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 
-/** One word: `quorum`, `a,b,c`, `na:a,eu:b,ap:c`. Two values are the same if their words are. */
-export function valueWord(value: unknown): string {
+/** Formats a setting as one token, e.g. `quorum`, `a,b,c` or `na:a,eu:b`. Settings are compared in this form. */
+export function formatSettingValue(value: unknown): string {
   if (Array.isArray(value)) return value.join(',')
   if (typeof value !== 'object' || value === null) return String(value)
   return Object.entries(value)
@@ -12,22 +12,22 @@ export function valueWord(value: unknown): string {
     .join(',')
 }
 
-function wordOf(topology: Topology, name: keyof Topology): string {
-  if (name === 'replicas' || name === 'stores') return placementWord(topology[name]) || 'in every region'
-  return name === 'links' ? linksWord(topology.links) || 'as usual' : valueWord(topology[name])
+function formatSetting(topology: Topology, name: keyof Topology): string {
+  if (name === 'replicas' || name === 'stores') return encodePlacement(topology[name]) || 'in every region'
+  return name === 'links' ? encodeLinks(topology.links) || 'default' : formatSettingValue(topology[name])
 }
 
 export interface TopologyDifference {
   readonly name: keyof Topology
   readonly wanted: string
-  readonly seen: string
+  readonly actual: string
 }
 
-export function topologyDifferences(wanted: Topology, seen: Topology): readonly TopologyDifference[] {
+export function topologyDifferences(wanted: Topology, actual: Topology): readonly TopologyDifference[] {
   return topologyShape
     .keyof()
-    .options.map((name) => ({ name, wanted: wordOf(wanted, name), seen: wordOf(seen, name) }))
-    .filter((each) => each.wanted !== each.seen)
+    .options.map((name) => ({ name, wanted: formatSetting(wanted, name), actual: formatSetting(actual, name) }))
+    .filter((each) => each.wanted !== each.actual)
 }
 
 export function hasSameSites(left: Topology, right: Topology): boolean {

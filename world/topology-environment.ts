@@ -1,32 +1,32 @@
-// A topology as the variables of docker-compose.yml, and back from what a running container was given.
+// Converts a topology to compose variables, and a container's environment back to a topology.
 import { stringify } from 'yaml'
-import { type Placement, placementWord } from '#protocol/placement.ts'
+import { type Placement, encodePlacement } from '#protocol/placement.ts'
 import type { DataSet } from '#protocol/data-set.ts'
 import { type Layout, regionAt, sitesOf } from '#protocol/layout.ts'
-import { linksText, linksWord } from '#protocol/links.ts'
+import { linksText, encodeLinks } from '#protocol/links.ts'
 import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
-import { designedRole } from './failover-roles.ts'
-import { topologyDifferences, valueWord } from './topology-difference.ts'
+import { configuredRole } from './failover-roles.ts'
+import { topologyDifferences, formatSettingValue } from './topology-difference.ts'
 
-/** What every container is told of a topology. */
+/** The environment variables that describe the topology to every container. */
 export function settingVariables(topology: Topology): Readonly<Record<string, string>> {
   const policy = topology['failover-region']
   return {
-    FIREDRILL_REGIONS: valueWord(topology.regions),
-    FIREDRILL_AREAS: valueWord(topology.areas),
+    FIREDRILL_REGIONS: formatSettingValue(topology.regions),
+    FIREDRILL_AREAS: formatSettingValue(topology.areas),
     FIREDRILL_WITNESS: topology.witness ?? '',
-    FIREDRILL_LINKS: linksWord(topology.links),
+    FIREDRILL_LINKS: encodeLinks(topology.links),
     FIREDRILL_HOME: topology.home,
-    FIREDRILL_DATA_SETS: valueWord(topology['more-data-sets']),
-    FIREDRILL_REPLICAS: placementWord(topology.replicas),
-    FIREDRILL_STORES: placementWord(topology.stores),
+    FIREDRILL_DATA_SETS: formatSettingValue(topology['more-data-sets']),
+    FIREDRILL_REPLICAS: encodePlacement(topology.replicas),
+    FIREDRILL_STORES: encodePlacement(topology.stores),
     FIREDRILL_APP: topology.app ?? '',
     FIREDRILL_COMMIT: topology.commit,
     FIREDRILL_PATTERN: topology.pattern,
     FIREDRILL_BACKUPS: String(topology.backups),
     FIREDRILL_ATTACHMENTS: String(topology.attachments),
-    FIREDRILL_FAILOVER_REGION: typeof policy === 'string' ? policy : `[${valueWord(policy)}]`,
+    FIREDRILL_FAILOVER_REGION: typeof policy === 'string' ? policy : `[${formatSettingValue(policy)}]`,
     FIREDRILL_STEERING: topology.steering,
     FIREDRILL_MAX_LOSS_MS: String(topology['max-loss']),
     FIREDRILL_ACCEPT_DATA_LOSS: String(topology['accept-data-loss']),
@@ -37,7 +37,7 @@ export function settingVariables(topology: Topology): Readonly<Record<string, st
   }
 }
 
-/** The gateway has the /24 after those of the sites: a world's /21 has eight. Docker's own pool of networks may be used up. */
+/** The gateway uses the /24 after the last site's, because Docker's own address pool may be exhausted. */
 function afterSites(prefixes: readonly string[]): string {
   const [first, second, third] = (prefixes.at(-1) ?? '').split('.').map(Number)
   return `${first}.${second}.${(third ?? 0) + 1}`
@@ -46,13 +46,13 @@ function afterSites(prefixes: readonly string[]): string {
 /** All variables of docker-compose.yml for one world. `prefixes` in the order of `sitesOf`. */
 export function worldVariables(options: {
   readonly world: string
-  /** Drawn for this world alone: an earlier one of its name has another. */
+  /** Random ID that distinguishes this world from earlier ones with the same name. */
   readonly made: string
   readonly topology: Topology
   readonly prefixes: readonly string[]
   readonly tag: string
   readonly port: number | null
-  /** The address of Docker's machine on which the WAN's port is published. */
+  /** Address on the Docker host to which the WAN's port is bound. */
   readonly publishOn: string
 }): Readonly<Record<string, string>> {
   const { topology } = options
@@ -67,14 +67,14 @@ export function worldVariables(options: {
     ),
     FIREDRILL_NET_OOB: afterSites(options.prefixes),
     ...Object.fromEntries(
-      topology.regions.map((each) => [`FIREDRILL_ROLE_${each.toUpperCase()}`, designedRole(each, topology.home)]),
+      topology.regions.map((each) => [`FIREDRILL_ROLE_${each.toUpperCase()}`, configuredRole(each, topology.home)]),
     ),
     ...settingVariables(topology),
   }
 }
 
 /** @param variables a container's environment, `NAME=value` each */
-export function variablesOf(variables: readonly string[]): Readonly<Partial<Record<string, string>>> {
+export function parseVariables(variables: readonly string[]): Readonly<Partial<Record<string, string>>> {
   return Object.fromEntries(
     variables.map((each) => [each.slice(0, each.indexOf('=')), each.slice(each.indexOf('=') + 1)]),
   )
@@ -83,27 +83,27 @@ export function variablesOf(variables: readonly string[]): Readonly<Partial<Reco
 const furtherOf = (dataSets: readonly DataSet[]): Topology['more-data-sets'] =>
   Object.fromEntries(dataSets.slice(1).map(({ name, home }) => [name, home]))
 
-/** The links of a world as a topology states them; nothing where all are as usual. */
-export function statedLinks({ links }: Layout): { readonly links?: Readonly<Record<string, string>> } {
-  return linksWord(links) === '' ? {} : { links: linksText(links) }
+/** Returns the `links` setting in topology syntax, or `{}` if all links have their defaults. */
+export function explicitLinks({ links }: Layout): { readonly links?: Readonly<Record<string, string>> } {
+  return encodeLinks(links) === '' ? {} : { links: linksText(links) }
 }
 
-/** The same of its replicas or its stores. */
-export function statedPlacement<Key extends 'replicas' | 'stores'>(
+/** Returns the `replicas` or `stores` setting, or `{}` if it has its default. */
+export function explicitPlacement<Key extends 'replicas' | 'stores'>(
   key: Key,
   world: Partial<Record<Key, Placement | undefined>>,
 ): Readonly<Record<string, Placement | undefined>> {
-  return placementWord(world[key]) === '' ? {} : { [key]: world[key] }
+  return encodePlacement(world[key]) === '' ? {} : { [key]: world[key] }
 }
 
-/** @param variables as `variablesOf` takes them */
+/** @param variables a container's environment as `NAME=value` entries */
 export function topologyOf(variables: readonly string[]): Topology {
-  const config = loadWorldConfig(variablesOf(variables))
+  const config = loadWorldConfig(parseVariables(variables))
   return topologyShape.parse({
     regions: config.regions,
     areas: config.areas,
     witness: config.witness,
-    ...statedLinks(config),
+    ...explicitLinks(config),
     pattern: config.pattern,
     backups: config.backups,
     attachments: config.attachments,
@@ -112,8 +112,8 @@ export function topologyOf(variables: readonly string[]): Topology {
     commit: config.commit,
     home: config.home,
     'more-data-sets': furtherOf(config.dataSets),
-    ...statedPlacement('replicas', config),
-    ...statedPlacement('stores', config),
+    ...explicitPlacement('replicas', config),
+    ...explicitPlacement('stores', config),
     app: config.app,
     'max-loss': `${config.maxLossMs}ms`,
     'accept-data-loss': config.acceptDataLoss,
@@ -124,7 +124,7 @@ export function topologyOf(variables: readonly string[]): Topology {
   })
 }
 
-/** As `topologyOf`; null: the variables are not those of this version. */
+/** Like `topologyOf`, but returns null if the variables are invalid. */
 export function readTopology(variables: readonly string[]): Topology | null {
   try {
     return topologyOf(variables)
@@ -133,20 +133,20 @@ export function readTopology(variables: readonly string[]): Topology | null {
   }
 }
 
-/** The command that recreates a world. @param topology what it is to have; null: the usual one */
+/** Returns the command line that recreates a world. @param topology null for the default topology */
 export function recreateCommand(world: string, topology: Topology | null): string {
   return `./firedrill up --recreate --world ${world}${topology === null ? '' : topologyOptions(topology)}`
 }
 
-/** As options of `up`, each after a blank; none for the usual topology. */
+/** Formats non-default settings as `--set` options for `up`, each with a leading space. */
 export function topologyOptions(topology: Topology): string {
-  // As a shell takes it for one word.
+  // Quote values that a shell would split or expand.
   return settingsOf(topology)
     .map((each) => ` --set ${/[[{ "]/.test(each) ? `'${each}'` : each}`)
     .join('')
 }
 
-/** The sites of a world and its pattern as settings of a runbook, each `topology.name=value`; none for the usual ones. */
+/** Returns the non-default site, store and pattern settings as runbook overrides: `topology.name=value`. */
 export function siteSettings(topology: Topology): readonly string[] {
   return settingsOf(topology)
     .filter((each) =>
@@ -155,10 +155,10 @@ export function siteSettings(topology: Topology): readonly string[] {
     .map((each) => `topology.${each}`)
 }
 
-/** In quotes where YAML would not take it for text, such as a region called `null`. */
+/** Quotes text that YAML would not parse as a string, such as a region named `null`. */
 const inYaml = (text: string): string => stringify(text).trimEnd()
 
-/** `name=value` of all that is not as usual. */
+/** Returns `name=value` for each non-default setting. */
 function settingsOf(topology: Topology): readonly string[] {
   const textOf = (name: keyof Topology, word: string): string => {
     const value = topology[name]
@@ -173,7 +173,7 @@ function settingsOf(topology: Topology): readonly string[] {
     if (typeof topology[name] === 'string') return inYaml(word)
     return typeof topology[name] === 'number' ? `${word}ms` : word
   }
-  // Home is the first region where nobody says otherwise.
-  const usual = { ...topologyShape.parse({}), home: regionAt(topology.regions, 0) }
-  return topologyDifferences(topology, usual).map(({ name, wanted }) => `${name}=${textOf(name, wanted)}`)
+  // The home region defaults to the first region.
+  const defaults = { ...topologyShape.parse({}), home: regionAt(topology.regions, 0) }
+  return topologyDifferences(topology, defaults).map(({ name, wanted }) => `${name}=${textOf(name, wanted)}`)
 }

@@ -5,15 +5,15 @@ import { test } from 'node:test'
 import { makeFolder } from '#runtime/make-folder.ts'
 import { worldFolder } from './host/checkout.ts'
 import { liveDrillFile, liveFolder } from './host/world-files.ts'
-import { noteMaking } from './unfinished.ts'
+import { markCreationStarted } from './unfinished.ts'
 
-void test('a new world has no last drill, whatever had its name before', async (context) => {
+void test('creating a world clears the drill state of an earlier world with that name', async (context) => {
   const world = `test-unfinished-${process.pid}`
   for (const folder of [worldFolder(world), liveFolder(world)]) {
     makeFolder(folder, 0o700)
     context.after(() => rm(folder, { recursive: true }))
   }
   await writeFile(liveDrillFile(world), '{}')
-  await noteMaking(world, 'made')
+  await markCreationStarted(world, 'made')
   assert.equal(existsSync(liveDrillFile(world)), false)
 })

@@ -1,4 +1,4 @@
-// Brings a world up: images, addresses, compose, readiness. What it has started goes again if it fails or is interrupted.
+// Starts a world: builds images, reserves addresses, runs compose and waits for readiness. Cleans up on failure.
 import { randomUUID } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -7,35 +7,41 @@ import { worldName } from '#protocol/names.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { forgetDeadReservations, freeRange, sitePrefixes, takeRange, whyNoRange } from './docker/address-range.ts'
+import {
+  removeStaleReservations,
+  freeRangeHint,
+  sitePrefixes,
+  reserveRange,
+  checkAddressRange,
+} from './docker/address-range.ts'
 import { stateFolder } from './host/checkout.ts'
 import { lastLines } from './host/child-process.ts'
-import { bringCompose, type Compose, composeUp, freeProjectName, writeComposeFiles } from './docker/compose.ts'
-import { publishOn } from './docker/docker-endpoint.ts'
+import { ensureCompose, type Compose, composeUp, freeProjectName, writeComposeFiles } from './docker/compose.ts'
+import { publishAddress } from './docker/docker-endpoint.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
-import { outputOf } from './docker/docker-output.ts'
-import type { WorldLock } from './holds/busy-lock.ts'
+import { readContainerOutput } from './docker/docker-output.ts'
+import type { WorldLock } from './locks/world-lock.ts'
 import { removeWorld } from './down.ts'
 import { EnvironmentError } from './host/environment-error.ts'
-import { machineNeeds, missingImages } from './examination.ts'
-import { type Course, courseFor, type ExistingWorld, deletes, notReady } from './existing.ts'
+import { checkHostResources, missingImages } from './prerequisites.ts'
+import { type StartupPlan, planStartup, type ExistingWorld, describeDeletion, describeNotReady } from './existing.ts'
 import { imageId } from './images/base.ts'
 import { type BuiltImages, buildImages } from './images/build-images.ts'
-import { lookAtExisting } from './look-at-existing.ts'
-import { type Note, showSteps } from './host/progress.ts'
-import { reachWan } from './reach-wan.ts'
-import { DecisionNeeded, untilReadyAgain } from './ready-again.ts'
+import { inspectExistingWorld } from './inspect-existing.ts'
+import { type ProgressCallback, showSteps } from './host/progress.ts'
+import { waitForWan } from './reach-wan.ts'
+import { DecisionNeeded, waitUntilReadyAgain } from './ready-again.ts'
 import { hasStandbySize } from './view/sizes.ts'
-import { untilReady } from './view/readiness.ts'
+import { waitUntilWorldReady } from './view/readiness.ts'
 import type { Target } from './running-world.ts'
 import { worldVariables } from './topology-environment.ts'
-import { noteMade, noteMaking } from './unfinished.ts'
+import { markCreationFinished, markCreationStarted } from './unfinished.ts'
 import { startWan } from './wan-start.ts'
 import { listContainers, parseTarget, targetName } from './docker/world-containers.ts'
 
-const lookIntervalMs = 2000
-/** Docker may still be at work on what compose asked for before it was interrupted. */
+const pollIntervalMs = 2000
+/** Docker may still be processing requests that compose sent before it was interrupted. */
 const interruptedSettleMs = 2000
 
 export interface UpOptions {
@@ -45,142 +51,144 @@ export interface UpOptions {
   readonly topology: Topology
   readonly say: (line: string) => void
   readonly signal: AbortSignal
-  /** Held by the caller; it is on the world that is returned then. */
+  /** The caller's lock. It also covers the returned world, even if that was recreated. */
   readonly lock: WorldLock
-  /** Asked with what goes whether a world of this name may go; null: nobody has said that it may. */
-  readonly mayGo: ((what: string) => Promise<boolean>) | null
-  /** Starts the guard of a world that was there. Where a pattern has a standby size, the world may be waiting for it. */
-  readonly guard?: () => Promise<void>
+  /** Confirms deleting an existing world, given a description of the loss. Null if recreation was not requested. */
+  readonly confirmDelete: ((loss: string) => Promise<boolean>) | null
+  /** Starts an existing world's watchdog. The world may be waiting for it to carry out a provisioning request. */
+  readonly startWatchdog?: () => Promise<void>
 }
 
-export interface BroughtUp {
+export interface UpResult {
   readonly world: DockerWorld
-  /** It was made now: what is in it is of whoever has asked for it. */
-  readonly made: boolean
+  /** True if this call created the world, so that it contains only the caller's data. */
+  readonly created: boolean
 }
 
 /**
- * The world, ready. One that is up with this topology and these images is used, its dead and paused containers brought back; its
- * primary may be in another region than home. One that is otherwise, or has faults, is not touched unless `mayGo` is set or nobody
- * has written to it.
- * @throws EnvironmentError; nothing that was started is left running then, unless somebody else has it
+ * Returns a ready world. An existing world with the same topology and images is reused and its containers are resumed;
+ * its primary may be outside the home region. Any other is replaced only if `confirmDelete` agrees, or if it has
+ * neither data nor faults.
+ * @throws EnvironmentError after removing the partly created world, unless another command has locked it
  */
-export async function bringUp(options: UpOptions): Promise<BroughtUp> {
+export async function bringUp(options: UpOptions): Promise<UpResult> {
   const { engine, config, world, topology, say, lock, signal } = options
   const named = worldName.safeParse(world)
   if (!named.success)
-    throw new EnvironmentError(`${named.error.issues[0]?.message ?? 'no world name'}, saw ${JSON.stringify(world)}`)
-  // Known before images are built for minutes, and before a world goes for a new one that can't be.
+    throw new EnvironmentError(`${named.error.issues[0]?.message ?? 'no world name'}, found ${JSON.stringify(world)}`)
+  // Check prerequisites before spending minutes on building images.
   let compose: Compose | null = null
   if ((await listContainers(engine.docker, world)).length === 0) {
-    await refuseUnfit(engine, topology)
-    compose = await bringCompose(config, say)
+    await requirePrerequisites(engine, topology)
+    compose = await ensureCompose(config, say)
   }
   const images = await buildImages(engine, config, topology, signal)
-  const existing = await lookAtExisting(engine.docker, world, topology, images)
-  const course = courseFor(existing, options.mayGo !== null)
-  if (course.does === 'refuse') throw new EnvironmentError(`world ${world} is left as it is: ${course.why}`)
-  if (course.does !== 'make') return { world: await bringBack(options, images, existing), made: false }
-  compose ??= await bringCompose(config, say)
-  if (course.instead !== null) {
-    if ((await options.mayGo?.(deletes(existing))) === false)
-      throw new EnvironmentError(`world ${world} is left as it is: recreating it was not confirmed`)
-    const noRange = await whyNoRange(engine.docker, config.networkBase, topology, world)
-    if (noRange !== null) throw new EnvironmentError(`world ${world} is left as it is: ${noRange}; ${freeRange}`)
-    await refuseUnfit(engine, topology)
-    say(`world ${world} is recreated: ${course.instead}`)
+  const existing = await inspectExistingWorld(engine.docker, world, topology, images)
+  const plan = planStartup(existing, options.confirmDelete !== null)
+  if (plan.does === 'refuse') throw new EnvironmentError(`world ${world} was left unchanged: ${plan.why}`)
+  if (plan.does !== 'create') return { world: await resumeWorld(options, images, existing), created: false }
+  compose ??= await ensureCompose(config, say)
+  if (plan.instead !== null) {
+    if ((await options.confirmDelete?.(describeDeletion(existing))) === false)
+      throw new EnvironmentError(`world ${world} was left unchanged: recreating it was not confirmed`)
+    const noRange = await checkAddressRange(engine.docker, config.networkBase, topology, world)
+    if (noRange !== null) throw new EnvironmentError(`world ${world} was left unchanged: ${noRange}; ${freeRangeHint}`)
+    await requirePrerequisites(engine, topology)
+    say(`recreating world ${world}: ${plan.instead}`)
   }
   signal.throwIfAborted()
   await lock.claim()
   await removeWorld(engine.docker, world)
   try {
-    return { world: await start(options, images, compose), made: true }
+    return { world: await start(options, images, compose), created: true }
   } catch (error) {
     await removeFailed(options)
-    if (options.signal.aborted)
-      throw new EnvironmentError(`interrupted; nothing of world ${world} is left`, { cause: error })
+    if (options.signal.aborted) throw new EnvironmentError(`interrupted; world ${world} was removed`, { cause: error })
     throw error
   }
 }
 
-/** @throws EnvironmentError with all that a new world would lack, before anything is built or started */
-async function refuseUnfit(engine: Engine, topology: Topology): Promise<void> {
+/** @throws EnvironmentError listing the unmet prerequisites for a new world */
+async function requirePrerequisites(engine: Engine, topology: Topology): Promise<void> {
   const hasImages = (await missingImages(engine)).length === 0
-  const lacking = machineNeeds(engine, topology, hasImages).filter(({ verdict }) => verdict === 'problem')
-  if (lacking.length > 0) throw new EnvironmentError(lacking.map(({ what, mend }) => `${what}; ${mend}`).join('; '))
+  const problems = checkHostResources(engine, topology, hasImages).filter(({ verdict }) => verdict === 'problem')
+  if (problems.length > 0) throw new EnvironmentError(problems.map(({ what, fix }) => `${what}; ${fix}`).join('; '))
   await refuseMissingApp(engine.docker, topology)
 }
 
 async function refuseMissingApp(docker: Dockerode, { app }: Topology): Promise<void> {
   if (app !== null && (await imageId(docker, app)) === null)
-    throw new EnvironmentError(
-      `expected the image ${app} of your app, saw none; build it: docker build --tag ${app} FOLDER`,
-    )
+    throw new EnvironmentError(`the app image ${app} does not exist; build it: docker build --tag ${app} FOLDER`)
 }
 
-/** What `bringUp` would do, as one sentence; it says nothing of our images, which are built first. @throws EnvironmentError without the app's */
-export async function planUp(docker: Dockerode, world: string, topology: Topology, mayGo: boolean): Promise<string> {
-  const existing = await lookAtExisting(docker, world, topology, null)
-  const course = courseFor(existing, mayGo)
-  if (course.does === 'make') await refuseMissingApp(docker, topology)
-  return `world ${world} ${planWords(course, existing)}`
+/** Describes what `bringUp` would do, without comparing images. @throws EnvironmentError if the app image is missing */
+export async function planUp(
+  docker: Dockerode,
+  world: string,
+  topology: Topology,
+  mayDelete: boolean,
+): Promise<string> {
+  const existing = await inspectExistingWorld(docker, world, topology, null)
+  const plan = planStartup(existing, mayDelete)
+  if (plan.does === 'create') await refuseMissingApp(docker, topology)
+  return `world ${world} ${describePlan(plan, existing)}`
 }
 
-function planWords(course: Course, { containers, volumes }: ExistingWorld): string {
-  if (course.does === 'use') return 'is up: it would be used, its primary role moved home if it is elsewhere'
-  if (course.does === 'refuse') return `would be left as it is: ${course.why}`
-  if (course.does === 'mend') return `would be mended: ${mendWords(course).join(', ')}`
-  if (course.instead === null) return 'is not there: it would be made'
-  return `would be recreated: ${course.instead}; removed: ${containers} containers, ${volumes} volumes`
+function describePlan(plan: StartupPlan, { containers, volumes }: ExistingWorld): string {
+  if (plan.does === 'use') return 'is running and would be reused, with a failback if needed'
+  if (plan.does === 'refuse') return `would be left unchanged: ${plan.why}`
+  if (plan.does === 'repair') return `would be repaired: ${describeRepairs(plan).join(', ')}`
+  if (plan.instead === null) return 'does not exist and would be created'
+  return `would be recreated: ${plan.instead}; removed: ${containers} containers, ${volumes} volumes`
 }
 
-function mendWords({ thaw, start }: Extract<Course, { does: 'mend' }>): readonly string[] {
-  return [...thaw.map((each) => `${each} thawed`), ...start.map((each) => `${each} started`)]
+function describeRepairs({ thaw, start }: Extract<StartupPlan, { does: 'repair' }>): readonly string[] {
+  return [...thaw.map((each) => `${each} unpaused`), ...start.map((each) => `${each} started`)]
 }
 
 /**
- * Starts and thaws what does not run, the WAN first: only then can the ledger be read.
- * @throws EnvironmentError if it has faults, or is not ready in time; it is left as it is then
+ * Resumes stopped and paused containers, starting with the WAN so that the ledger can be read.
+ * @throws EnvironmentError if the world has faults or is not ready in time; it is not removed
  */
-async function bringBack(options: UpOptions, images: BuiltImages, found: ExistingWorld): Promise<DockerWorld> {
+async function resumeWorld(options: UpOptions, images: BuiltImages, found: ExistingWorld): Promise<DockerWorld> {
   const { engine, world: name, topology, say, lock, signal } = options
   const { docker } = engine
   const isUnheld = !lock.isHeld
-  // Without its WAN nobody could hold it.
+  // The WAN lock is unavailable while the WAN is down, so use the creation lock.
   if (isUnheld) await lock.claim()
   const woken = await startWan(docker, name)
   if (isUnheld) await lock.attach()
-  const existing = woken === null ? found : await lookAtExisting(docker, name, topology, images)
-  const course = courseFor(existing, false)
-  if (course.does === 'refuse') throw new EnvironmentError(`world ${name} is left as it is: ${course.why}`)
+  const existing = woken === null ? found : await inspectExistingWorld(docker, name, topology, images)
+  const plan = planStartup(existing, false)
+  if (plan.does === 'refuse') throw new EnvironmentError(`world ${name} was left unchanged: ${plan.why}`)
   const world = await openWorldOn(docker, name)
   try {
-    if (course.does === 'mend') {
+    if (plan.does === 'repair') {
       const targets = (names: readonly string[]): readonly Target[] =>
         names.flatMap((each) => parseTarget(world.topology, each) ?? [])
-      await world.unpause(targets(course.thaw))
-      await world.start(targets(course.start), 'normal')
+      await world.unpause(targets(plan.thaw))
+      await world.start(targets(plan.start), 'normal')
     }
-    const mended = [...(woken === null ? [] : [woken]), ...(course.does === 'mend' ? mendWords(course) : [])]
-    say(mended.length === 0 ? `world ${name} is up already` : `world ${name} is mended: ${mended.join(', ')}`)
-    if (hasStandbySize(world.topology)) await options.guard?.()
-    await untilReadyAgain(world, AbortSignal.any([signal, lock.lost]))
+    const repairs = [...(woken === null ? [] : [woken]), ...(plan.does === 'repair' ? describeRepairs(plan) : [])]
+    say(repairs.length === 0 ? `world ${name} is already running` : `world ${name} was repaired: ${repairs.join(', ')}`)
+    if (hasStandbySize(world.topology)) await options.startWatchdog?.()
+    await waitUntilReadyAgain(world, AbortSignal.any([signal, lock.lost]))
     return world
   } catch (error) {
     await world[Symbol.asyncDispose]()
     signal.throwIfAborted()
     const reason = messageOf(error)
-    const helps = error instanceof DecisionNeeded ? reason : notReady(existing, reason)
-    throw new EnvironmentError(`world ${name} is left as it is: ${helps}`, { cause: error })
+    const helps = error instanceof DecisionNeeded ? reason : describeNotReady(existing, reason)
+    throw new EnvironmentError(`world ${name} was left unchanged: ${helps}`, { cause: error })
   }
 }
 
-/** @throws EnvironmentError if the world is somebody else's by now: what there is of it is his */
+/** @throws EnvironmentError, without removing anything, if another command has locked the world */
 async function removeFailed({ engine, world, lock, say, signal }: UpOptions): Promise<void> {
   try {
     await lock.claim()
   } catch (error) {
-    throw new EnvironmentError(`world ${world} did not come up, and is left as it is: ${(error as Error).message}`, {
+    throw new EnvironmentError(`world ${world} failed to start and was not removed: ${(error as Error).message}`, {
       cause: error,
     })
   }
@@ -190,44 +198,44 @@ async function removeFailed({ engine, world, lock, say, signal }: UpOptions): Pr
 
 async function start(options: UpOptions, images: BuiltImages, compose: Compose): Promise<DockerWorld> {
   const { engine, config, world, topology } = options
-  await forgetDeadReservations()
-  const { range, hold } = await takeRange(engine.docker, config.networkBase, topology)
+  await removeStaleReservations()
+  const { range, hold } = await reserveRange(engine.docker, config.networkBase, topology)
   await using _hold = hold
-  const made = randomUUID()
+  const creationId = randomUUID()
   const variables = worldVariables({
     world,
-    made,
+    made: creationId,
     topology,
     prefixes: sitePrefixes(topology, range),
     tag: images.tag,
     port: config.port,
-    publishOn: publishOn(engine.endpoint),
+    publishOn: publishAddress(engine.endpoint),
   })
   const files = await writeComposeFiles(world, topology, variables)
-  await noteMaking(world, made)
+  await markCreationStarted(world, creationId)
 
   let running: DockerWorld | undefined
   await showSteps([
     {
-      title: `containers of world ${world} (${compose.command.join(' ')} ${compose.version})`,
+      title: `start the containers of world ${world} (${compose.command.join(' ')} ${compose.version})`,
       work: async (note) => {
         const project = await freeProjectName(engine.docker, world)
-        const given = { compose, engine, config, world, files, project, onLine: note }
-        // The WAN first: a port in use, and one that is not reached, are known before all others are started.
-        await composeUp({ ...given, services: ['wan'], signal: options.signal })
+        const composeOptions = { compose, engine, config, world, files, project, onLine: note }
+        // Start the WAN first, to detect a busy or unreachable port before starting the rest.
+        await composeUp({ ...composeOptions, services: ['wan'], signal: options.signal })
         running = await openWorldOn(engine.docker, world)
-        await reachWan(running, options.signal)
+        await waitForWan(running, options.signal)
         await options.lock.attach()
-        await composeUp({ ...given, signal: AbortSignal.any([options.signal, options.lock.lost]) })
+        await composeUp({ ...composeOptions, signal: AbortSignal.any([options.signal, options.lock.lost]) })
       },
     },
     {
-      title: 'everything is ready',
+      title: 'wait until the world is ready',
       work: async (note) => {
         if (running === undefined) return
         const signal = AbortSignal.any([options.signal, options.lock.lost])
         await waitUntilReady(running, signal, note)
-        await noteMade(world)
+        await markCreationFinished(world)
       },
     },
   ])
@@ -235,11 +243,11 @@ async function start(options: UpOptions, images: BuiltImages, compose: Compose):
   return running
 }
 
-/** Fails at once if a container has ended, since nothing starts it again. */
-async function waitUntilReady(world: DockerWorld, interrupted: AbortSignal, note: Note): Promise<void> {
+/** Fails immediately if a container exits, because containers are not restarted. */
+async function waitUntilReady(world: DockerWorld, interrupted: AbortSignal, note: ProgressCallback): Promise<void> {
   const stop = new AbortController()
   const signal = AbortSignal.any([interrupted, stop.signal])
-  const ready = untilReady(world, { isNew: true, signal, note })
+  const ready = waitUntilWorldReady(world, { isNew: true, signal, note })
   try {
     const ended = await Promise.race([ready, untilOneEnds(world, signal)])
     if (typeof ended === 'string') throw new Error(ended)
@@ -250,33 +258,36 @@ async function waitUntilReady(world: DockerWorld, interrupted: AbortSignal, note
   }
 }
 
-/** Resolves with what has ended and its last words, or, at `signal`, with nothing. */
+/** Resolves with a description of the first container that exits, or with undefined when `signal` aborts. */
 async function untilOneEnds(world: DockerWorld, signal: AbortSignal): Promise<string | undefined> {
   while (!signal.aborted) {
     const ended = await describeEnded(world)
     if (ended !== null && !signal.aborted) return ended
-    await new Promise((resolve) => setTimeout(resolve, lookIntervalMs))
+    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
   }
   return undefined
 }
 
-/** The first container that has ended and its last words, or null. */
+/** Returns the name and last log line of an exited container, or null. */
 async function describeEnded(world: DockerWorld): Promise<string | null> {
   const ended = (await world.containers()).find(({ state }) => state === 'exited' || state === 'dead')
   if (ended === undefined) return null
-  const words = lastLines(await outputOf(world.docker.getContainer(ended.id), 20), 1)
-  return `${targetName(ended)} has ended: ${words.slice(0, 300)}`
+  const lastLine = lastLines(await readContainerOutput(world.docker.getContainer(ended.id), 20), 1)
+  return `${targetName(ended)} exited: ${lastLine.slice(0, 300)}`
 }
 
-/** The last words of a world that did not come up. */
-async function keepLogs(docker: Dockerode, world: string, say: (line: string) => void): Promise<void> {
+/** Saves the container logs of a world that failed to start. */
+async function keepLogs(docker: Dockerode, world: string, log: (line: string) => void): Promise<void> {
   const folder = join(stateFolder, 'failed-up', world)
   await mkdir(folder, { recursive: true })
   const containers = await listContainers(docker, world)
   await Promise.all(
     containers.map(async (each) => {
-      await writeFile(join(folder, `${targetName(each)}.log`), await outputOf(docker.getContainer(each.id), 2000))
+      await writeFile(
+        join(folder, `${targetName(each)}.log`),
+        await readContainerOutput(docker.getContainer(each.id), 2000),
+      )
     }),
   )
-  if (containers.length > 0) say(`the containers' logs are in ${folder}`)
+  if (containers.length > 0) log(`the containers' logs are in ${folder}`)
 }

@@ -1,17 +1,17 @@
-// Brings a dead or paused WAN back: without it nothing else of a world can be reached or healed.
+// Resumes a stopped or paused WAN, without which nothing in a world can be reached or healed.
 import type Dockerode from 'dockerode'
-import { untilAnswered } from '#runtime/wait.ts'
+import { retryUntilSuccess } from '#runtime/wait.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { EnvironmentError } from './host/environment-error.ts'
 import { clockNs } from './view/wan-calls.ts'
-import { findContainer, recreateAsItIs } from './docker/world-containers.ts'
+import { findContainer, currentRecreateCommand } from './docker/world-containers.ts'
 
 const answersWithinMs = 20_000
 
 /**
- * Returns once it answers.
- * @returns a sentence that says what was done; null if the WAN ran
- * @throws EnvironmentError if it can't be started or does not answer; the world has to be recreated then
+ * Resolves once the WAN responds.
+ * @returns a description of the action taken, or null if the WAN was already running
+ * @throws EnvironmentError if it does not start or respond; the world must then be recreated
  */
 export async function startWan(docker: Dockerode, world: string): Promise<string | null> {
   const { id, state } = await findContainer(docker, world, { site: null, service: 'wan' })
@@ -20,13 +20,13 @@ export async function startWan(docker: Dockerode, world: string): Promise<string
     if (state === 'paused') await container.unpause()
     else if (state !== 'running') await container.start()
     await using opened = await openWorldOn(docker, world)
-    await untilAnswered(() => clockNs(opened), answersWithinMs, new AbortController().signal)
+    await retryUntilSuccess(() => clockNs(opened), answersWithinMs, new AbortController().signal)
   } catch (error) {
-    const what = state === 'running' ? 'runs and does not answer' : `is ${state} and does not start`
+    const problem = state === 'running' ? 'is running but not responding' : `is ${state} and does not start`
     throw new EnvironmentError(
-      `the WAN of world ${world} ${what}: ${(error as Error).message.trim()}; recreate the world: ${await recreateAsItIs(docker, world)}`,
+      `the WAN of world ${world} ${problem}: ${(error as Error).message.trim()}; recreate the world: ${await currentRecreateCommand(docker, world)}`,
       { cause: error },
     )
   }
-  return state === 'running' ? null : `wan (${state}) brought back`
+  return state === 'running' ? null : `wan (${state}) resumed`
 }

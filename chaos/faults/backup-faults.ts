@@ -1,83 +1,83 @@
-// What befalls backups: one rots on the disk of a store, or all are deleted by somebody who has the store's key.
+// Backup faults: corruption of one backup on disk, and deletion of all backups by an attacker with the store's key.
 import { z } from 'zod'
 import { backupBucket, deletedReply, repositoryOf, undeleteRequest } from '#protocol/backups.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { allDone } from '#runtime/all-done.ts'
-import { until } from '#runtime/wait.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
+import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { listBackups, takeBackup, verifyBackups } from '#world/view/backups.ts'
-import { askStore, storeOf } from '#world/view/object-stores.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { queryObjectStore, readObjectStoreStatus } from '#world/view/object-stores.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { holdOn } from '../held.ts'
-import { shell } from '../proof/disk-aside.ts'
-import { runningNames, runningTargets } from '../proof/stores.ts'
-import { nameOf, regionOf, servicesOf } from '../proof/targets.ts'
+import { claimOn } from '../claims.ts'
+import { runShellScript } from '../proof/lost-disk.ts'
+import { runningContainerNames, runningTargets } from '../proof/stores.ts'
+import { formatTargetName, regionOf, servicesOf } from '../proof/targets.ts'
 
 const copiedWithinMs = 60_000
-/** Each version of a store is asked for. */
+/** Generous, because the store makes one request per object version. */
 const deletedWithinMs = 30 * 60_000
 const volume = '/var/lib/firedrill/objects'
 const aside = `${volume}/whole`
 
 export const needsBackups = {
-  lacks: ({ backups }) => (backups ? null : { expected: 'expected topology.backups: true', found: 'no backups' }),
+  checkTopology: ({ backups }) =>
+    backups ? null : { expected: 'expected topology.backups: true', found: 'no backups' },
   impossible: ({ topology }) =>
-    Promise.resolve(topology.backups ? null : 'the world has no backups; make one that has: --set backups=true'),
+    Promise.resolve(topology.backups ? null : 'this world has no backups. Recreate it with --set backups=true'),
 } satisfies Partial<FaultHandler>
 
-const ofStores = {
+const storeFaultDefaults = {
   ...needsBackups,
   movesRole: 'never',
-  touches: (layout, { target }) => servicesOf(layout, target).map(nameOf),
-  strikes: (layout, { target }) => servicesOf(layout, target).map(nameOf),
+  touches: (layout, { target }) => servicesOf(layout, target).map(formatTargetName),
+  requiredContainers: (layout, { target }) => servicesOf(layout, target).map(formatTargetName),
 } satisfies Partial<FaultHandler>
 
-const regionsHit = ({ topology }: RunningWorld, target: string): readonly Region[] =>
+const targetRegions = ({ topology }: RunningWorld, target: string): readonly Region[] =>
   servicesOf(topology, target).map(({ site }) => regionOf(topology, site ?? ''))
 
 async function runningStores(world: RunningWorld): Promise<readonly Region[]> {
-  const running = await runningNames(world)
+  const running = await runningContainerNames(world)
   return world.topology.regions.filter((region) => running.has(`objects.${region}`))
 }
 
-/** Those whose list of backups is as wanted within a minute; the others may be cut off. */
+/** Returns the regions whose backup list satisfies the predicate within a minute. Other regions may be partitioned. */
 async function storesWhere(
   world: RunningWorld,
-  isSo: (labels: readonly string[]) => boolean,
+  predicate: (labels: readonly string[]) => boolean,
 ): Promise<readonly Region[]> {
   const all = await runningStores(world)
   const found = new Set<Region>()
-  const look = async (): Promise<readonly string[]> => {
+  const poll = async (): Promise<readonly string[]> => {
     for (const region of all.filter((each) => !found.has(each)))
-      if (isSo((await listBackups(world, region)).backups.map(({ label }) => label))) found.add(region)
+      if (predicate((await listBackups(world, region)).backups.map(({ label }) => label))) found.add(region)
     return all.filter((each) => !found.has(each))
   }
-  await until(look, copiedWithinMs, new AbortController().signal)
+  await waitUntil(poll, copiedWithinMs, new AbortController().signal)
   return all.filter((each) => found.has(each))
 }
 
-/** The largest file of a backup is kept aside as it is, with its name; then bytes in the middle of it are changed. */
-const rot = (folder: string): string =>
+/** Script that saves a copy of the backup's largest file, then overwrites 512 bytes in the middle of the original. */
+const corruptScript = (folder: string): string =>
   `set -e; file=$(ls -S ${folder}/bundle/* | head -n 1); mkdir ${aside}.next; cp "$file" ${aside}.next/content
   echo "$file" > ${aside}.next/name; mv ${aside}.next ${aside}
   yes rotten | head -c 512 | dd of="$file" bs=1 seek=$(($(stat -c %s "$file") / 2)) conv=notrunc status=none`
-const unrot = `set -e; if [ -d ${aside} ]; then cat ${aside}/content > "$(cat ${aside}/name)"; fi; rm -rf ${aside} ${aside}.next`
+const restoreScript = `set -e; if [ -d ${aside} ]; then cat ${aside}/content > "$(cat ${aside}/name)"; fi; rm -rf ${aside} ${aside}.next`
 
-/** Those of the stores that run and have the damage. */
-async function rotten(world: RunningWorld, target: string): Promise<readonly string[]> {
-  const running = await runningNames(world)
-  const stores = servicesOf(world.topology, target).filter((each) => running.has(nameOf(each)))
-  const seen = await Promise.all(stores.map((store) => world.exec(store, ['test', '-d', aside])))
-  return stores.filter((_, index) => seen[index]?.exitCode === 0).map(nameOf)
+async function corruptedStores(world: RunningWorld, target: string): Promise<readonly string[]> {
+  const running = await runningContainerNames(world)
+  const stores = servicesOf(world.topology, target).filter((each) => running.has(formatTargetName(each)))
+  const results = await Promise.all(stores.map((store) => world.exec(store, ['test', '-d', aside])))
+  return stores.filter((_, index) => results[index]?.exitCode === 0).map(formatTargetName)
 }
 
 export const badBackup: FaultHandler<'bad-backup'> = {
-  ...ofStores,
-  summary: 'a backup is taken, and some of its bytes rot on the disks of these object stores',
-  expected: (_, spec) => `nothing, until somebody verifies or restores the newest backup in ${spec.target}`,
-  holds: (layout, target) => servicesOf(layout, target).map(holdOn('disk')),
+  ...storeFaultDefaults,
+  summary: 'take a backup and corrupt it on the disks of the target object stores',
+  expected: (_, spec) => `no effect until the newest backup in ${spec.target} is verified or restored`,
+  claims: (layout, target) => servicesOf(layout, target).map(claimOn('disk')),
   detail: () => ({}),
 
   async inject(world, { target }) {
@@ -86,49 +86,62 @@ export const badBackup: FaultHandler<'bad-backup'> = {
     await storesWhere(world, (labels) => labels.includes(label))
     const { name } = world.dataSet
     const folder = `${volume}/buckets/${backupBucket}/${repositoryOf(name, epoch)}/backup/${name}/${label}`
-    return between(world, () => Promise.all(stores.map((store) => shell(world, store, rot(folder)))))
+    return timeOnWanClock(world, () =>
+      Promise.all(stores.map((store) => runShellScript(world, store, corruptScript(folder)))),
+    )
   },
 
   async prove(world, { target }) {
     const running = await runningStores(world)
-    const hit = regionsHit(world, target).filter((region) => running.includes(region))
-    if (hit.length === 0) throw new FaultUnproven(`expected a store of ${target} to run, saw none`)
-    const seen = hit.map(async (region) => {
+    const hit = targetRegions(world, target).filter((region) => running.includes(region))
+    if (hit.length === 0) throw new FaultUnproven(`no object store in ${target} is running`)
+    const results = hit.map(async (region) => {
       const damaged = (await verifyBackups(world, region)).backups.find(({ flaw }) => flaw !== null)
-      if (damaged === undefined) throw new FaultUnproven(`expected a damaged backup in objects.${region}, saw none`)
+      if (damaged === undefined) throw new FaultUnproven(`verification found no damaged backup in objects.${region}`)
       return `objects.${region}: backup ${damaged.label} is damaged (${damaged.flaw})`
     })
-    return (await Promise.all(seen)).join('; ')
+    return (await Promise.all(results)).join('; ')
   },
 
-  async lookCloser(world, { target }) {
-    return (await rotten(world, target)).length > 0 ? null : `no store of ${target} that runs has the damage`
+  async probeEnded(world, { target }) {
+    return (await corruptedStores(world, target)).length > 0
+      ? null
+      : `no running store in ${target} has a corrupted backup`
   },
 
   async heal(world, { target }) {
-    // One that is dead holds up no other, and is healed when it runs again.
-    await allDone(servicesOf(world.topology, target).map((store) => shell(world, store, unrot)))
+    // A stopped store must not block the others. It is healed once it is running again.
+    await settleAllOrThrow(
+      servicesOf(world.topology, target).map((store) => runShellScript(world, store, restoreScript)),
+    )
   },
 
   async isHealed(world, { target }) {
-    return (await rotten(world, target)).length === 0 ? `the backup in ${target} has its own bytes again` : null
+    return (await corruptedStores(world, target)).length === 0
+      ? `the corrupted backup in ${target} has been repaired`
+      : null
   },
 }
 
-const regionHit = (world: RunningWorld, target: string): Region => regionAt(regionsHit(world, target), 0)
+const targetRegion = (world: RunningWorld, target: string): Region => regionAt(targetRegions(world, target), 0)
 
 function deletedIn(world: RunningWorld, target: string, detail: unknown): Promise<z.infer<typeof deletedReply>> {
   const path = `/deleted?since=${undeleteRequest.parse(detail).since}`
-  return askStore(world, regionHit(world, target), { method: 'GET', path, reply: deletedReply }, deletedWithinMs)
+  return queryObjectStore(
+    world,
+    targetRegion(world, target),
+    { method: 'GET', path, reply: deletedReply },
+    deletedWithinMs,
+  )
 }
 
 export const backupsDeleted: FaultHandler<'backups-deleted'> = {
-  ...ofStores,
-  summary: 'ransomware deletes all that an object store holds; the heal brings it back from the locked versions',
+  ...storeFaultDefaults,
+  summary: 'delete every object in a store, as ransomware would; healing restores the locked versions',
   expected: (_, spec) =>
     `${spec.target} refuses to remove any version; the deletes are copied, and no store lists a backup`,
-  holds: () => ['broken:backups'],
-  flaws: (layout, { target }) =>
+  claims: () => ['broken:backups'],
+  validate: (layout, { target }) =>
     servicesOf(layout, target).length === 1
       ? []
       : [
@@ -142,34 +155,36 @@ export const backupsDeleted: FaultHandler<'backups-deleted'> = {
 
   async survey(world, { target }) {
     await runningTargets(world, target)
-    return { since: (await storeOf(world, regionHit(world, target))).newest }
+    return { since: (await readObjectStoreStatus(world, targetRegion(world, target))).newest }
   },
 
   inject(world, { target }) {
     const call = { method: 'POST', path: '/delete-all', reply: z.unknown() } as const
-    return between(world, () => askStore(world, regionHit(world, target), call, deletedWithinMs))
+    return timeOnWanClock(world, () => queryObjectStore(world, targetRegion(world, target), call, deletedWithinMs))
   },
 
   async prove(world, { target, detail }) {
     const without = await storesWhere(world, (labels) => labels.length === 0)
-    if (!without.includes(regionHit(world, target)))
-      throw new FaultUnproven(`expected no backup in ${target}, saw some`)
+    if (!without.includes(targetRegion(world, target)))
+      throw new FaultUnproven(`${target} still lists backups after the deletion`)
     const { keys, kept } = await deletedIn(world, target, detail)
-    return `${keys} objects are deleted, and no backup is listed in region ${without.join(', ')}; the lock has kept the versions of ${kept}`
+    return `${keys} objects are deleted, and no backup is listed in region ${without.join(', ')}; object lock preserved the versions of ${kept}`
   },
 
-  async lookCloser(world, { target }) {
-    return (await listBackups(world, regionHit(world, target))).backups.length === 0 ? null : `${target} lists a backup`
+  async probeEnded(world, { target }) {
+    return (await listBackups(world, targetRegion(world, target))).backups.length === 0
+      ? null
+      : `${target} lists a backup`
   },
 
   async heal(world, { target, detail }) {
     const call = { method: 'POST', path: '/undelete', body: undeleteRequest.parse(detail), reply: z.unknown() } as const
-    await askStore(world, regionHit(world, target), call, deletedWithinMs)
+    await queryObjectStore(world, targetRegion(world, target), call, deletedWithinMs)
   },
 
   async isHealed(world, { target, detail }) {
     if ((await deletedIn(world, target, detail)).keys > 0) return null
-    const { backups } = await listBackups(world, regionHit(world, target))
-    return `no object is deleted any more, and ${target} lists ${backups.length === 1 ? '1 backup' : `${backups.length} backups`}`
+    const { backups } = await listBackups(world, targetRegion(world, target))
+    return `all objects are restored, and ${target} lists ${backups.length === 1 ? '1 backup' : `${backups.length} backups`}`
   },
 }

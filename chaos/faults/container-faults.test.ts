@@ -1,5 +1,4 @@
-// Faults of containers against a world in memory: what they find is kept and given back, from the ledger entry alone, and what did not
-// take effect is not taken for a fault.
+// Container faults in a fake world: previous state is restored from the ledger, and ineffective faults fail verification.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
@@ -10,12 +9,11 @@ import { FaultImpossible, FaultUnproven, NothingToBreak } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
 import { handlerOf } from '../library.ts'
 
-const spec = (words: object): FaultSpec => faultSpec.parse({ id: 'x', ...words })
+const spec = (options: object): FaultSpec => faultSpec.parse({ id: 'x', ...options })
 const answering = { state: 'standby', responsive: true }
 
-/** As the agent of a Postgres says it. */
-function agentAnswers(world: FakeWorld, region: string, said: object): void {
-  world.answers.set(`postgres.${region}`, [{ ...agent, ...said, region }])
+function stubAgentStatus(world: FakeWorld, region: string, overrides: object): void {
+  world.responses.set(`postgres.${region}`, [{ ...agent, ...overrides, region }])
 }
 const agent = {
   incarnation: 'one',
@@ -38,39 +36,39 @@ void describe('limits', () => {
   const starved = spec({ kind: 'cpu-starvation', target: 'app.a, app.b', share: 0.1 })
   const short = spec({ kind: 'memory-limit', target: 'app.a', limit: '64MiB' })
 
-  void test('a container gets back the very limits that it had, by the ledger entry alone', async () => {
+  void test('healing restores the previous limits from the ledger entry', async () => {
     const world = createFakeWorld()
-    world.limits.set('app.b', { processors: 0.5, memoryBytes: null })
+    world.limits.set('app.b', { cpus: 0.5, memoryBytes: null })
     const { entry } = await injectFault(world, 'drill', starved)
-    assert.equal(world.limits.get('app.a')?.processors, 0.1)
+    assert.equal(world.limits.get('app.a')?.cpus, 0.1)
     assert.match(await proveFault(world, entry), /throttled by the kernel/)
     const handler = handlerOf('cpu-starvation')
     await handler.heal(world, JSON.parse(JSON.stringify(entry)))
     assert.deepEqual(
-      ['app.a', 'app.b'].map((name) => world.limits.get(name)?.processors),
+      ['app.a', 'app.b'].map((name) => world.limits.get(name)?.cpus),
       [null, 0.5],
     )
   })
 
-  void test('a quota that the kernel does not enforce is no starvation', async () => {
+  void test('verification fails if the kernel does not enforce the CPU quota', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(world, 'drill', starved)
-    world.limits.set('app.b', { processors: null, memoryBytes: null })
+    world.limits.set('app.b', { cpus: null, memoryBytes: null })
     await assert.rejects(proveFault(world, entry), (error) => {
       return error instanceof FaultUnproven && error.message.includes('app.b')
     })
   })
 
-  void test('heal lifts a limit of memory and starts who died of it', async () => {
+  void test('healing lifts a memory limit and restarts the container that it killed', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(world, 'drill', short)
     assert.match(await proveFault(world, entry), /app\.a uses 0 MiB of 64 MiB/)
     world.setState('app.a', 'exited')
-    assert.match(await healFault(world, entry), /app\.a: runs/)
+    assert.match(await healFault(world, entry), /app\.a: running/)
     assert.deepEqual([world.limits.get('app.a')?.memoryBytes, world.stateOf('app.a')], [null, 'running'])
   })
 
-  /** A world whose Docker refuses limits of running containers. */
+  /** Makes Docker reject memory limits on running containers. */
   function refusing(world: FakeWorld, message: string): FakeWorld {
     return {
       ...world,
@@ -81,23 +79,23 @@ void describe('limits', () => {
     }
   }
 
-  void test('a kernel that refuses a limit below what is used is stood in for: the container dies as under others', async () => {
+  void test('the container is killed if the kernel rejects a limit below its current usage', async () => {
     const world = createFakeWorld()
     const busy = refusing(world, 'unable to set memory limit to 67108864 (current usage: 111198208)')
     const { entry } = await injectFault(busy, 'drill', short)
     assert.deepEqual([world.stateOf('app.a'), world.limits.get('app.a')?.memoryBytes], ['exited', 64 * 2 ** 20])
-    assert.match(await proveFault(busy, entry), /app\.a is dead: 64 MiB are less than it used/)
+    assert.match(await proveFault(busy, entry), /app\.a was killed because it used more than 64 MiB/)
     await healFault(busy, entry)
     assert.deepEqual([world.limits.get('app.a')?.memoryBytes, world.stateOf('app.a')], [null, 'running'])
   })
 
-  void test('a limit that Docker refuses for another reason is taken back', async () => {
+  void test('the fault is rolled back if Docker rejects the limit for another reason', async () => {
     const world = createFakeWorld()
     await assert.rejects(injectFault(refusing(world, 'minimum is 6MB'), 'drill', short), /minimum is 6MB/)
     assert.deepEqual([world.ledger, world.stateOf('app.a')], [[], 'running'])
   })
 
-  void test('who is dead for another reason is no proof of a limit', async () => {
+  void test('a container that exited for another reason does not verify the limit', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(world, 'drill', short)
     world.setState('app.a', 'exited')
@@ -105,14 +103,14 @@ void describe('limits', () => {
     await assert.rejects(proveFault(world, entry), FaultUnproven)
   })
 
-  void test('a second one of the same kind must wait: it would give back the first one’s limit', async () => {
+  void test('a second limit of the same kind on one container is refused', async () => {
     const world = createFakeWorld()
     await injectFault(world, 'drill', starved)
     const second = faultSpec.parse({ id: 'y', kind: 'cpu-starvation', target: 'app.b' })
     await assert.rejects(injectFault(world, 'drill', second), (error) => {
       return (
         error instanceof FaultImpossible &&
-        /cpu-starvation of app\.a, app\.b \(drill\.x\) and cpu-starvation of app\.b \(drill\.y\) .* both set the processors of app\.b/.test(
+        /cpu-starvation of app\.a, app\.b \(drill\.x\) and cpu-starvation of app\.b \(drill\.y\) .* both set the CPU limit of app\.b/.test(
           error.message,
         )
       )
@@ -121,7 +119,7 @@ void describe('limits', () => {
     await injectFault(world, 'drill', short)
   })
 
-  void test('an engine without control groups refuses before anything is done', async () => {
+  void test('an engine without cgroups refuses the fault before changing anything', async () => {
     const world = createFakeWorld()
     world.unsupported.push({ kind: 'memory-limit', reason: 'no control groups' })
     await assert.rejects(injectFault(world, 'drill', short), (error) => {
@@ -138,13 +136,13 @@ void describe('a full disk', () => {
     return Object.assign(world, { topology: topology.parse({ disk: '512MiB' }) })
   }
 
-  void test('needs a topology that has disks, and says so', async () => {
+  void test('is refused with a hint if the topology has no dedicated disks', async () => {
     await assert.rejects(injectFault(createFakeWorld(), 'drill', full), (error) => {
       return error instanceof FaultImpossible && error.message.includes('disk: 512MiB')
     })
   })
 
-  void test('is filled, proven, emptied from the WAN’s container, and its Postgres started if it died', async () => {
+  void test('is filled and emptied from the WAN container, and healing restarts Postgres', async () => {
     const world = worldWithDisks()
     let isFull = false
     world.onExec = (container, argv) => {
@@ -156,10 +154,10 @@ void describe('a full disk', () => {
       return isFull ? 'free 0' : 'free 9\nemptied'
     }
     const { entry } = await injectFault(world, 'drill', full)
-    assert.match(await proveFault(world, entry), /one byte more is refused/)
+    assert.match(await proveFault(world, entry), /writing one more byte fails/)
     world.setState('postgres.b', 'exited')
-    agentAnswers(world, 'b', answering)
-    assert.match(await healFault(world, entry), /its disk has room, and Postgres is back/)
+    stubAgentStatus(world, 'b', answering)
+    assert.match(await healFault(world, entry), /its disk has free space, and Postgres is back/)
     assert.deepEqual([world.stateOf('postgres.b'), isFull], ['running', false])
   })
 
@@ -194,7 +192,7 @@ void describe('a crash of one process', () => {
     } satisfies Partial<FakeWorld>)
   }
 
-  void test('is proven by the very process being gone, though another of its name has come', async () => {
+  void test('is verified when the target process exits, even if another with the same name starts', async () => {
     const world = worldWithBalancer()
     const kills: string[] = []
     world.onExec = (_, argv) => {
@@ -203,8 +201,8 @@ void describe('a crash of one process', () => {
     }
     const { entry } = await injectFault(world, 'drill', crash)
     assert.deepEqual(kills, ['8 at 40'])
-    assert.match(await proveFault(world, entry), /process 8 of glb\.ap \(haproxy -db\) runs no more/)
-    assert.match(await healFault(world, entry), /haproxy is back/)
+    assert.match(await proveFault(world, entry), /process 8 of glb\.ap \(haproxy -db\) has exited/)
+    assert.match(await healFault(world, entry), /haproxy has restarted/)
   })
 
   void test('is not proven while it still runs', async () => {
@@ -214,49 +212,50 @@ void describe('a crash of one process', () => {
     await assert.rejects(proveFault(world, entry), FaultUnproven)
   })
 
-  void test('of a process that is not there is no fault: what runs there is told', async () => {
+  void test('is refused with a list of running processes if none matches', async () => {
     const world = worldWithBalancer()
     world.onExec = () => '90\n1\t0\tS\t5\ttini\ttini\n'
     await assert.rejects(injectFault(world, 'drill', crash), (error) => {
       return (
-        error instanceof NothingToBreak && error.message.includes('expected a process "haproxy" in glb.ap, saw none')
+        error instanceof NothingToBreak &&
+        error.message.includes('no process matches "haproxy" in glb.ap. Running processes: none')
       )
     })
     assert.deepEqual(world.ledger, [])
   })
 })
 
-void describe('a wrong clock', () => {
+void describe('clock skew', () => {
   const skewed = spec({ kind: 'clock-skew', target: 'gate.a', by: '-90s' })
   const file = 'gate.a:/var/lib/firedrill-clock'
 
-  void test('is written with its sign, proven by the process’s own words, and written right again', async () => {
+  void test('writes a signed offset, verifies it with the process, and resets it', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(world, 'drill', skewed)
     assert.equal(world.files.get(file), '-90\n')
-    // The fake's clock is at 0, and goes on by 1 ms a call: what the gate says lies between two of the WAN's answers.
-    const says = (wallMs: number): void => {
+    // The fake clock advances 1 ms per call. The gate's reading must fall between the two readings of the WAN's clock.
+    const stubClock = (wallMs: number): void => {
       const nextNs = 1_000_000_000n + BigInt(world.done.length + 1) * 1_000_000n
-      world.answers.set('gate.a', [{ monotonicNs: nextNs.toString(), wallMs }])
+      world.responses.set('gate.a', [{ monotonicNs: nextNs.toString(), wallMs }])
     }
-    says(-90_000)
-    assert.match(await proveFault(world, entry), /gate\.a itself says -90\.0 s/)
+    stubClock(-90_000)
+    assert.match(await proveFault(world, entry), /gate\.a itself reports -90\.0 s/)
     await handlerOf('clock-skew').heal(world, entry)
     assert.equal(world.files.get(file), '+0\n')
-    says(-90_000)
+    stubClock(-90_000)
     assert.equal(await handlerOf('clock-skew').isHealed(world, entry), null)
-    says(0)
-    assert.match((await handlerOf('clock-skew').isHealed(world, entry)) ?? '', /the wall clock is right/)
+    stubClock(0)
+    assert.match((await handlerOf('clock-skew').isHealed(world, entry)) ?? '', /the wall clock is correct/)
   })
 
-  void test('is not shown to be healed by a program that tells no time', async () => {
+  void test('is not reported as healed if the clock cannot be read', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(world, 'drill', spec({ kind: 'clock-skew', target: 'redis.a', by: '-90s' }))
     const silent = { ...world, exec: () => Promise.resolve({ exitCode: 1, stdout: '', stderr: 'Connection refused' }) }
     assert.equal(await handlerOf('clock-skew').isHealed(silent, entry), null)
   })
 
-  void test('of a container that does not run needs no proof of its end', async () => {
+  void test('is healed without verification if the container is stopped', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(world, 'drill', skewed)
     world.setState('gate.a', 'exited')
@@ -265,15 +264,15 @@ void describe('a wrong clock', () => {
 })
 
 void describe('pauses and kills', () => {
-  void test('a kill that Docker did not do is no kill', async () => {
+  void test('verification fails if a container survives the kill', async () => {
     const world = createFakeWorld()
     world.stuck.add('bridge.b')
     const killed = spec({ kind: 'container-kill', target: 'app.b, bridge.b' })
     const { entry } = await injectFault(world, 'drill', killed)
-    await assert.rejects(proveFault(world, entry), /saw bridge\.b run/)
+    await assert.rejects(proveFault(world, entry), /still running: bridge\.b$/)
   })
 
-  void test('who is asked to stop is stopped in order, and started again', async () => {
+  void test('signal: stop stops the container gracefully, and healing restarts it', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(
       world,
@@ -285,7 +284,7 @@ void describe('pauses and kills', () => {
     assert.ok(world.done.includes('start app.b'))
   })
 
-  void test('a thaw lets go on who was paused, and starts nobody', async () => {
+  void test('healing a pause does not start a container that has exited', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(world, 'drill', spec({ kind: 'container-pause', target: 'redis.b' }))
     assert.equal(world.stateOf('redis.b'), 'paused')
@@ -294,11 +293,11 @@ void describe('pauses and kills', () => {
     assert.ok(!world.done.some((each) => each.startsWith('start')))
   })
 
-  void test('that nothing answers is said only of what would answer: an app is anybody’s program', async () => {
+  void test('only services with a control API are reported as not responding', async () => {
     for (const [target, proof] of [
       ['app.b', 'app.b: paused'],
       ['redis.b', 'redis.b: paused'],
-      ['gate.b', 'gate.b: paused, and nothing of it answers'],
+      ['gate.b', 'gate.b: paused and not responding'],
     ] as const) {
       const world = createFakeWorld()
       const { entry } = await injectFault(world, 'drill', spec({ kind: 'container-pause', target }))
@@ -307,12 +306,12 @@ void describe('pauses and kills', () => {
   })
 })
 
-void test('a container that dies only after heal had looked at it is started all the same', async () => {
+void test('a container that exits after the first heal attempt is still restarted', async () => {
   const world = createFakeWorld()
   const { entry } = await injectFault(world, 'drill', spec({ kind: 'container-kill', target: 'app.b' }))
-  // Docker has not learned of its end yet.
+  // Docker has not noticed the exit yet.
   world.stuck.add('app.b')
   setTimeout(() => world.stuck.delete('app.b'), 100)
-  assert.equal(await healFault(world, entry, 20_000), 'app.b: all of them run')
+  assert.equal(await healFault(world, entry, 20_000), 'app.b: all containers are running')
   assert.equal(world.done.filter((each) => each === 'start app.b').length, 2)
 })

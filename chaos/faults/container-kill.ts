@@ -1,53 +1,52 @@
-// Single services die (kill -9) or are stopped in order (SIGTERM); heal starts them again.
 import { z } from 'zod'
-import { factsOf, notRunning, startDead } from '../proof/containers.ts'
+import { inspectContainers, checkContainersRunning, startStoppedContainers } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { heldWords, holdOn, nothingHeld, released } from '../held.ts'
-import { containersStay } from '../proof/sight.ts'
-import { nameOf, regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
+import { containerFaultStatus } from '../proof/snapshot.ts'
+import { formatTargetName, regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 
 const killDetail = z.object({ target: z.string(), signal: z.enum(['kill', 'stop']) })
 
 export const containerKill: FaultHandler<'container-kill'> = {
-  summary: 'containers die by kill -9 (signal: kill) or are stopped in order (signal: stop); heal starts them',
+  summary: 'kill containers (signal: kill) or stop them gracefully (signal: stop); healing restarts them',
   expected: (_, spec) =>
     spec.signal === 'kill'
-      ? `${spec.target}: dead at once; its connections are reset, its disk stays`
-      : `${spec.target}: stopped in order, as for maintenance; its disk stays`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
-  hits: regionsOfServices,
-  holds: (layout, target) => servicesOf(layout, target).map(holdOn('dead')),
+      ? `${spec.target}: killed immediately; connections are reset and the disk is preserved`
+      : `${spec.target}: stopped gracefully, as for maintenance; the disk is preserved`,
+  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  affectedRegions: regionsOfServices,
+  claims: (layout, target) => servicesOf(layout, target).map(claimOn('dead')),
 
   detail: (_, spec) => ({ target: spec.target, signal: spec.signal }),
 
   inject(world, entry) {
     const detail = killDetail.parse(entry.detail)
     const targets = servicesOf(world.topology, detail.target)
-    return between(world, () => (detail.signal === 'kill' ? world.kill(targets) : world.stop(targets)))
+    return timeOnWanClock(world, () => (detail.signal === 'kill' ? world.kill(targets) : world.stop(targets)))
   },
 
   async prove(world, entry) {
     const { target } = killDetail.parse(entry.detail)
-    const facts = await factsOf(world, servicesOf(world.topology, target))
+    const facts = await inspectContainers(world, servicesOf(world.topology, target))
     const alive = facts.filter((each) => each.state !== 'exited' && each.state !== 'dead')
     if (alive.length > 0)
-      throw new FaultUnproven(`expected ${target} dead, saw ${alive.map((each) => each.label).join(', ')} run`)
-    return `${target}: none of them runs`
+      throw new FaultUnproven(`could not stop ${target}; still running: ${alive.map((each) => each.label).join(', ')}`)
+    return `${target}: no container is running`
   },
 
-  endedIn: (layout, entry, sight) =>
-    containersStay(servicesOf(layout, killDetail.parse(entry.detail).target), 'dead', sight),
+  endedIn: (layout, entry, snapshot) =>
+    containerFaultStatus(servicesOf(layout, killDetail.parse(entry.detail).target), 'dead', snapshot),
 
-  async heal(world, entry, held = nothingHeld) {
-    await startDead(world, servicesOf(world.topology, killDetail.parse(entry.detail).target), held)
+  async heal(world, entry, claimOwners = noClaims) {
+    await startStoppedContainers(world, servicesOf(world.topology, killDetail.parse(entry.detail).target), claimOwners)
   },
 
-  async isHealed(world, entry, held = nothingHeld) {
+  async isHealed(world, entry, claimOwners = noClaims) {
     const targets = servicesOf(world.topology, killDetail.parse(entry.detail).target)
-    const free = released(targets, 'dead', held)
-    if ((await notRunning(world, free)) !== null) return null
-    const all = free.length === targets.length ? 'all of them run' : 'all others run'
-    return `${entry.target}: ${all}${heldWords(targets, 'dead', held)}`
+    const free = unclaimedTargets(targets, 'dead', claimOwners)
+    if ((await checkContainersRunning(world, free)) !== null) return null
+    const all = free.length === targets.length ? 'all containers are running' : 'all other containers are running'
+    return `${entry.target}: ${all}${describeClaims(targets, 'dead', claimOwners)}`
   },
 }

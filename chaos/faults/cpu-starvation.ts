@@ -1,31 +1,31 @@
-// Containers get a small share of one processor, as beside a greedy neighbor. The kernel counts how often it made them wait.
+// Limits containers to a fraction of one CPU to simulate a noisy neighbor. The kernel's throttling counter verifies it.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
-import { allDone } from '#runtime/all-done.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
-import { factsOf } from '../proof/containers.ts'
+import { inspectContainers } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { holdOn } from '../held.ts'
-import { limitsBefore, limitsDiffering, limitsFound } from '../proof/limits.ts'
-import { nameOf, regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { claimOn } from '../claims.ts'
+import { readContainerLimits, findChangedLimit, savedLimits } from '../proof/limits.ts'
+import { formatTargetName, regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 
-const starvationDetail = z.object({ target: z.string(), share: z.number(), before: limitsFound })
+const starvationDetail = z.object({ target: z.string(), share: z.number(), before: savedLimits })
 
-/** So long it is looked at before it is made to work. */
+/** How long to wait for throttling under the container's own load before adding artificial load. */
 const ownWorkMs = 1000
-const lookEveryMs = 100
+const pollIntervalMs = 100
 
-/** An idle container is never made to wait: it is made to want more than its share. Each tenth of a second the kernel counts again. */
+/** A busy loop that exceeds the quota of a 100 ms scheduler period. Needed because an idle container is never throttled. */
 const work = (share: number): string =>
   `i=0; while [ $i -lt ${Math.round(40_000 + 400_000 * share)} ]; do i=$((i+1)); done`
 
-/** A busy container shows it by itself, at once; work that it is made to do would wait behind its own for most of a minute. */
+/** Checked first: a busy container is throttled immediately, and an added busy loop would take it almost a minute. */
 async function isThrottledAlready(world: RunningWorld, target: Target): Promise<boolean> {
   const before = (await world.statistics(target)).throttledPeriods
   const deadlineMs = performance.now() + ownWorkMs
   while (performance.now() < deadlineMs) {
-    await sleep(lookEveryMs)
+    await sleep(pollIntervalMs)
     if ((await world.statistics(target)).throttledPeriods > before) return true
   }
   return false
@@ -39,24 +39,23 @@ async function isThrottled(world: RunningWorld, target: Target, share: number): 
 }
 
 export const cpuStarvation: FaultHandler<'cpu-starvation'> = {
-  summary:
-    'containers get only a share of one processor (a CPU quota, 0.05 unless stated); heal gives back what they had',
+  summary: 'limit containers to a fraction of one CPU (default: 0.05); healing restores the previous limit',
   expected: (_, spec) =>
-    `${spec.target}: late in all it does, with ${Math.round(spec.share * 100)} % of one processor each`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
-  hits: regionsOfServices,
-  holds: (layout, target) => servicesOf(layout, target).map(holdOn('cpu')),
+    `${spec.target}: slow responses, with ${Math.round(spec.share * 100)} % of one CPU per container`,
+  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  affectedRegions: regionsOfServices,
+  claims: (layout, target) => servicesOf(layout, target).map(claimOn('cpu')),
 
   detail: (_, spec) => ({ target: spec.target, share: spec.share }),
 
   async survey(world, spec) {
-    return { before: await limitsBefore(world, servicesOf(world.topology, spec.target)) }
+    return { before: await readContainerLimits(world, servicesOf(world.topology, spec.target)) }
   },
 
   inject(world, entry) {
     const { target, share } = starvationDetail.parse(entry.detail)
-    return between(world, () =>
-      allDone(servicesOf(world.topology, target).map(async (each) => world.limit(each, { processors: share }))),
+    return timeOnWanClock(world, () =>
+      settleAllOrThrow(servicesOf(world.topology, target).map(async (each) => world.limit(each, { cpus: share }))),
     )
   },
 
@@ -65,32 +64,32 @@ export const cpuStarvation: FaultHandler<'cpu-starvation'> = {
     for (const each of servicesOf(world.topology, target))
       if (!(await isThrottledAlready(world, each)) && !(await isThrottled(world, each, share)))
         throw new FaultUnproven(
-          `expected the kernel to throttle ${nameOf(each)} when it wants more than ${share} of a processor, saw no period in which it did`,
+          `the kernel did not throttle ${formatTargetName(each)} under a load of more than ${share} CPU`,
         )
-    return `${target}: throttled by the kernel when it wants more than ${share} of a processor`
+    return `${target}: throttled by the kernel at ${share} CPU`
   },
 
-  lookCloser(world, entry) {
+  probeEnded(world, entry) {
     const { target, share } = starvationDetail.parse(entry.detail)
-    return limitsDiffering(world, servicesOf(world.topology, target), { processors: share })
+    return findChangedLimit(world, servicesOf(world.topology, target), { cpus: share })
   },
 
   async heal(world, entry) {
     const { target, before } = starvationDetail.parse(entry.detail)
-    await allDone(
+    await settleAllOrThrow(
       servicesOf(world.topology, target).map(async (each) =>
-        world.limit(each, { processors: before[nameOf(each)]?.processors ?? null }),
+        world.limit(each, { cpus: before[formatTargetName(each)]?.cpus ?? null }),
       ),
     )
   },
 
   async isHealed(world, entry) {
     const { target, share, before } = starvationDetail.parse(entry.detail)
-    for (const each of await factsOf(world, servicesOf(world.topology, target))) {
-      const had = before[each.label]?.processors ?? null
-      if ((await world.limitsOf(each)).processors !== had) return null
+    for (const each of await inspectContainers(world, servicesOf(world.topology, target))) {
+      const had = before[each.label]?.cpus ?? null
+      if ((await world.limitsOf(each)).cpus !== had) return null
       if (had === null && each.state === 'running' && (await isThrottled(world, each, share))) return null
     }
-    return `${target}: the share of the processors is what it was, and the kernel throttles it no more`
+    return `${target}: the previous CPU limit is restored and throttling has stopped`
   },
 }

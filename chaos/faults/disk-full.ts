@@ -1,15 +1,15 @@
-// A Postgres's disk has no byte left. It is a file system of limited size (topology `disk: SIZE`) that the WAN's container mounts
-// as well, so it can be filled and emptied whether Postgres runs, hangs or can't even start.
+// Fills a Postgres node's disk (topology `disk: SIZE`). The WAN container also mounts that file system, so it can be
+// filled and emptied even if Postgres hangs or cannot start.
 import { z } from 'zod'
 import { isRegion, type Layout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { diskFolder } from '#world/docker/compose-text.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
-import { notRunning, postgresIsBack, startDead } from '../proof/containers.ts'
+import { checkContainersRunning, checkPostgresRecovered, startStoppedContainers } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { heldWords, holdOn, nothingHeld, released } from '../held.ts'
-import { nameOf, regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
+import { formatTargetName, regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 
 const diskDetail = z.object({ target: z.string() })
 const wan: Target = { site: null, service: 'wan' }
@@ -17,10 +17,10 @@ const filler = 'firedrill-filler'
 const oneByte = 'firedrill-one-byte'
 
 const filling = `dd if=/dev/zero of=${filler} bs=1M oflag=append conv=notrunc 2>/dev/null`
-/** Whatever Postgres has freed since is taken too: then one byte more must be refused. */
+/** Refills any space that Postgres has freed, then tries to write one more byte, which must fail. */
 const proving = `${filling}; dd if=/dev/zero of=${oneByte} bs=1 count=1; stat -f -c 'free %f' .; rm -f ${oneByte}`
 const emptying = `rm -f ${filler} ${oneByte}`
-const looking = `stat -f -c 'free %f' .; [ ! -e ${filler} ] && echo emptied`
+const statusScript = `stat -f -c 'free %f' .; [ ! -e ${filler} ] && echo emptied`
 
 async function onDisk(world: RunningWorld, region: Region, script: string): Promise<string> {
   const { stdout, stderr } = await world.exec(wan, ['sh', '-c', `cd ${diskFolder(region)} && { ${script}; }`])
@@ -33,13 +33,13 @@ function regionsOf(layout: Layout, target: string): readonly Region[] {
 
 export const diskFull: FaultHandler<'disk-full'> = {
   summary:
-    "a Postgres's disk is filled to the last byte (needs a topology with `disk: SIZE`); heal empties it and starts the dead",
+    'fill a Postgres disk (requires `disk: SIZE` in the topology); healing frees the space and restarts Postgres',
   expected: (_, spec) =>
-    `${spec.target}: no byte can be written; a primary can't go on and is failed away from, a standby confirms nothing more`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
+    `${spec.target}: disk writes fail; a primary fails over, and a standby stops confirming commits`,
+  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
 
-  hits: regionsOfServices,
-  lacks: ({ disk }) =>
+  affectedRegions: regionsOfServices,
+  checkTopology: ({ disk }) =>
     disk === null
       ? {
           expected:
@@ -47,11 +47,11 @@ export const diskFull: FaultHandler<'disk-full'> = {
           found: 'none',
         }
       : null,
-  holds: (layout, target) => servicesOf(layout, target).map(holdOn('disk')),
+  claims: (layout, target) => servicesOf(layout, target).map(claimOn('disk')),
 
   async impossible(world) {
     return world.topology.disk === null
-      ? "this world's Postgres has no disk of its own; bring it up with a topology that has one, such as disk: 512MiB"
+      ? 'Postgres has no dedicated disk in this world. Recreate the world with a disk size, such as disk: 512MiB'
       : null
   },
 
@@ -59,7 +59,7 @@ export const diskFull: FaultHandler<'disk-full'> = {
 
   inject(world, entry) {
     const { target } = diskDetail.parse(entry.detail)
-    return between(world, () =>
+    return timeOnWanClock(world, () =>
       Promise.all(regionsOf(world.topology, target).map(async (each) => onDisk(world, each, filling))),
     )
   },
@@ -67,36 +67,41 @@ export const diskFull: FaultHandler<'disk-full'> = {
   async prove(world, entry) {
     const { target } = diskDetail.parse(entry.detail)
     for (const region of regionsOf(world.topology, target)) {
-      const seen = await onDisk(world, region, proving)
-      if (!/free 0$/m.test(seen) || !/No space left on device/.test(seen))
-        throw new FaultUnproven(`expected no byte left on the disk of postgres.${region}, saw ${seen}`)
+      const output = await onDisk(world, region, proving)
+      if (!/free 0$/m.test(output) || !/No space left on device/.test(output))
+        throw new FaultUnproven(`the disk of postgres.${region} is not full: ${output}`)
     }
-    return `${target}: one byte more is refused (no space left on device), and no block is free`
+    return `${target}: writing one more byte fails (no space left on device), and no block is free`
   },
 
-  // A Postgres that dies of it may give some blocks back; who takes the filler away has ended it.
-  async lookCloser(world, entry) {
+  // Check for the filler file instead of free space, because a crashing Postgres may release some blocks.
+  async probeEnded(world, entry) {
     for (const region of regionsOf(world.topology, diskDetail.parse(entry.detail).target))
-      if (/^emptied$/m.test(await onDisk(world, region, looking)))
-        return `somebody else emptied the disk of postgres.${region}`
+      if (/^emptied$/m.test(await onDisk(world, region, statusScript)))
+        return `the disk of postgres.${region} was freed externally`
     return null
   },
 
-  async heal(world, entry, held = nothingHeld) {
+  async heal(world, entry, claimOwners = noClaims) {
     const { target } = diskDetail.parse(entry.detail)
     await Promise.all(regionsOf(world.topology, target).map(async (each) => onDisk(world, each, emptying)))
-    await startDead(world, servicesOf(world.topology, target), held)
+    await startStoppedContainers(world, servicesOf(world.topology, target), claimOwners)
   },
 
-  async isHealed(world, entry, held = nothingHeld) {
+  async isHealed(world, entry, claimOwners = noClaims) {
     const { target } = diskDetail.parse(entry.detail)
-    const free = released(released(servicesOf(world.topology, target), 'dead', held), 'paused', held)
-    if ((await notRunning(world, free)) !== null) return null
+    const free = unclaimedTargets(
+      unclaimedTargets(servicesOf(world.topology, target), 'dead', claimOwners),
+      'paused',
+      claimOwners,
+    )
+    if ((await checkContainersRunning(world, free)) !== null) return null
     for (const region of regionsOf(world.topology, target)) {
-      const seen = await onDisk(world, region, looking)
-      if (/free 0$/m.test(seen) || !/^emptied$/m.test(seen)) return null
-      if (free.some(({ site }) => site === region) && (await postgresIsBack(world, region)) === null) return null
+      const output = await onDisk(world, region, statusScript)
+      if (/free 0$/m.test(output) || !/^emptied$/m.test(output)) return null
+      if (free.some(({ site }) => site === region) && (await checkPostgresRecovered(world, region)) === null)
+        return null
     }
-    return `${target}: its disk has room, and Postgres is back${heldWords(servicesOf(world.topology, target), 'dead', held)}`
+    return `${target}: its disk has free space, and Postgres is back${describeClaims(servicesOf(world.topology, target), 'dead', claimOwners)}`
   },
 }

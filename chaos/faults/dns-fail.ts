@@ -1,20 +1,20 @@
-// Authoritative DNS servers answer SERVFAIL, nothing, or what was true when it began. Resolvers keep what they have until its TTL
-// ends, and ask the other regions' servers. The servers themselves end it when its time is over; a restart ends it as well.
+// Makes authoritative DNS servers return SERVFAIL, nothing, or stale records. Resolvers serve cached records until the TTL
+// expires, then try other regions' servers. A server ends the fault on expiry or when it restarts.
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { firstDataSet } from '#protocol/data-set.ts'
 import { dnsFailureModes, dnsNamesOf, dnsStatus, dnsZone } from '#protocol/dns.ts'
 import { areasOf, isRegion } from '#protocol/layout.ts'
 import { type Area, type Region, regionHosts, regionName } from '#protocol/sites.ts'
-import { steerings } from '#protocol/steering.ts'
+import { steeringModes } from '#protocol/steering.ts'
 import type { RunningWorld, ServiceName, Target } from '#world/running-world.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { holdOn } from '../held.ts'
-import { askDns, runningNames, type DnsReply } from '../proof/inside.ts'
-import { lastsMs } from '../lease.ts'
-import { together, type Judgement } from '../proof/sight.ts'
-import { nameOf, servicesOf } from '../proof/targets.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { claimOn } from '../claims.ts'
+import { queryDns, runningContainerNames, type DnsReply } from '../proof/network-probes.ts'
+import { faultDurationMs } from '../lease.ts'
+import { combineStatuses, type FaultStatus } from '../proof/snapshot.ts'
+import { formatTargetName, servicesOf } from '../proof/targets.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 
 const failDetail = z.object({
   servers: z.array(regionName),
@@ -24,24 +24,24 @@ const failDetail = z.object({
 const timeoutMs = 3000
 const ordersName = dnsNamesOf(firstDataSet).writes
 
-/** Some container of the server's own region, so that no link lies between. */
-function askerIn(region: Region, running: ReadonlySet<string>): Target | null {
+/** Picks a container in the server's region to query from, so that link faults cannot interfere. */
+function querySourceIn(region: Region, running: ReadonlySet<string>): Target | null {
   const service = Object.keys(regionHosts).find((each) => each !== 'dns' && running.has(`${each}.${region}`))
   return service === undefined ? null : { site: region, service: service as ServiceName }
 }
 
-function told(reply: DnsReply | null): string {
+function formatReply(reply: DnsReply | null): string {
   if (reply === null) return 'nothing'
   return reply.address === null ? reply.code : `${reply.code} with ${reply.address}`
 }
 
-/** A name that no cache can know: a resolver has to ask a server, one after another until one answers. */
-async function askResolver(world: RunningWorld, running: ReadonlySet<string>): Promise<string | null> {
+/** Queries a random name to bypass the resolver's cache and force it to contact the authoritative servers. */
+async function queryResolver(world: RunningWorld, running: ReadonlySet<string>): Promise<string | null> {
   const area = areasOf(world.topology).find((each) => running.has(`client.${each}`) && running.has(`resolver.${each}`))
   if (area === undefined) return null
   const name = `x${randomBytes(4).toString('hex')}.${dnsZone}`
-  const reply = await askDns(world, { site: area, service: 'client' }, `resolver.${area satisfies Area}`, name)
-  return `resolver.${area} answers ${told(reply)} to a name that it does not know`
+  const reply = await queryDns(world, { site: area, service: 'client' }, `resolver.${area satisfies Area}`, name)
+  return `resolver.${area} returns ${formatReply(reply)} for an uncached name`
 }
 
 async function failingOf(world: RunningWorld, region: Region): Promise<z.infer<typeof dnsStatus>['failing']> {
@@ -60,30 +60,30 @@ function isAnswered(reply: DnsReply | null): boolean {
 }
 
 export const dnsFail: FaultHandler<'dns-fail'> = {
-  summary: 'authoritative DNS servers answer SERVFAIL, nothing, or what was true when it began',
+  summary: 'make authoritative DNS servers return SERVFAIL, nothing, or stale records',
   endsBy: 'the DNS server',
 
   expected(layout, spec) {
-    const what = {
+    const behavior = {
       servfail: 'answer SERVFAIL',
       silent: 'do not answer',
-      stale: 'answer as now, whatever becomes of the regions',
+      stale: 'keep returning the current records, even after a failover',
     }
     const all = servicesOf(layout, spec.target).length === layout.regions.length
     const others = all
-      ? 'once the TTL of what resolvers know has ended, names fail'
-      : 'resolvers go on to the other servers'
-    return `${spec.target}: servers ${what[spec.mode]}${spec.mode === 'stale' ? '' : `; ${others}`}`
+      ? 'lookups fail once the TTL of cached records expires'
+      : 'resolvers fall back to the other servers'
+    return `${spec.target}: servers ${behavior[spec.mode]}${spec.mode === 'stale' ? '' : `; ${others}`}`
   },
 
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
-  strikes: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
-  holds: (layout, target) => servicesOf(layout, target).map(holdOn('dns')),
-  lacks: ({ steering }) =>
-    steerings[steering].asksDns
+  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  requiredContainers: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  claims: (layout, target) => servicesOf(layout, target).map(claimOn('dns')),
+  checkTopology: ({ steering }) =>
+    steeringModes[steering].usesDns
       ? null
       : {
-          expected: `expected topology.steering: dns for dns-fail: with ${steering} no client asks the DNS`,
+          expected: `expected topology.steering: dns for dns-fail: with ${steering} no client uses DNS`,
           found: `steering: ${steering}`,
         },
 
@@ -94,12 +94,12 @@ export const dnsFail: FaultHandler<'dns-fail'> = {
       ),
     ],
     mode: spec.mode,
-    expiresInMs: lastsMs(spec),
+    expiresInMs: faultDurationMs(spec),
   }),
 
   async inject(world, entry) {
     const { servers, ...body } = failDetail.parse(entry.detail)
-    return between(world, () =>
+    return timeOnWanClock(world, () =>
       Promise.all(
         servers.map((region) =>
           world.gateway.control(`dns.${region}`, {
@@ -116,31 +116,32 @@ export const dnsFail: FaultHandler<'dns-fail'> = {
 
   async prove(world, entry) {
     const { servers, mode } = failDetail.parse(entry.detail)
-    const running = await runningNames(world)
-    const seen = await Promise.all(
+    const running = await runningContainerNames(world)
+    const results = await Promise.all(
       servers.map(async (region) => {
         const host = `dns.${region}`
         const failing = await failingOf(world, region)
-        if (failing !== mode) throw new FaultUnproven(`expected ${host} to say ${mode}, saw ${String(failing)}`)
-        const asker = askerIn(region, running)
-        if (asker === null) return `nothing runs in region ${region} that could ask ${host}`
-        const reply = await askDns(world, asker, host, ordersName)
+        if (failing !== mode)
+          throw new FaultUnproven(`${host} reports failure mode ${String(failing)} instead of ${mode}`)
+        const asker = querySourceIn(region, running)
+        if (asker === null) return `no container is running in region ${region} to query ${host} from`
+        const reply = await queryDns(world, asker, host, ordersName)
         if (!rightReply[mode](reply))
-          throw new FaultUnproven(`expected ${host} to be ${mode}, saw it answer ${told(reply)}`)
-        return `${host} answers ${told(reply)}`
+          throw new FaultUnproven(`${host} returned ${formatReply(reply)} although its failure mode is ${mode}`)
+        return `${host} returns ${formatReply(reply)}`
       }),
     )
-    const resolver = mode === 'stale' ? null : await askResolver(world, running)
-    return [...seen, ...(resolver === null ? [] : [resolver])].join('; ')
+    const resolver = mode === 'stale' ? null : await queryResolver(world, running)
+    return [...results, ...(resolver === null ? [] : [resolver])].join('; ')
   },
 
-  // A server forgets it with its process.
+  // The failure mode is kept in memory, so a restart clears it.
   endedIn(_, entry, { events }) {
     const servers = failDetail.parse(entry.detail).servers.map((region) => `dns.${region}`)
-    return together(
+    return combineStatuses(
       events
         .filter(({ name, action }) => servers.includes(name) && (action === 'die' || action === 'start'))
-        .map(({ name, action, atNs }): Judgement => ({
+        .map(({ name, action, atNs }): FaultStatus => ({
           atNs,
           why: `container ${name} ${action === 'die' ? 'died' : 'was restarted'}`,
           expired: false,
@@ -148,12 +149,12 @@ export const dnsFail: FaultHandler<'dns-fail'> = {
     )
   },
 
-  async lookCloser(world, entry) {
+  async probeEnded(world, entry) {
     const { servers, mode } = failDetail.parse(entry.detail)
-    const running = await runningNames(world)
+    const running = await runningContainerNames(world)
     for (const region of servers.filter((each) => running.has(`dns.${each}`))) {
       const failing = await failingOf(world, region)
-      if (failing !== mode) return `dns.${region} says that it ${failing === null ? 'fails no more' : `is ${failing}`}`
+      if (failing !== mode) return `dns.${region} reports that it is ${failing ?? 'no longer failing'}`
     }
     return null
   },
@@ -166,7 +167,7 @@ export const dnsFail: FaultHandler<'dns-fail'> = {
 
   async heal(world, entry) {
     const { servers } = failDetail.parse(entry.detail)
-    const running = await runningNames(world)
+    const running = await runningContainerNames(world)
     const left = servers.filter((region) => running.has(`dns.${region}`))
     await Promise.all(
       left.map((region) =>
@@ -177,18 +178,18 @@ export const dnsFail: FaultHandler<'dns-fail'> = {
 
   async isHealed(world, entry) {
     const { servers } = failDetail.parse(entry.detail)
-    const running = await runningNames(world)
-    const seen = await Promise.all(
+    const running = await runningContainerNames(world)
+    const results = await Promise.all(
       servers.map(async (region): Promise<string | null> => {
-        // Its next start begins without the failure.
-        if (!running.has(`dns.${region}`)) return `dns.${region} does not run`
+        // The server will start without the failure mode.
+        if (!running.has(`dns.${region}`)) return `dns.${region} is not running`
         if ((await failingOf(world, region)) !== null) return null
-        const asker = askerIn(region, running)
-        if (asker === null) return `nothing runs in region ${region} that could ask dns.${region}`
-        const reply = await askDns(world, asker, `dns.${region}`, ordersName)
-        return isAnswered(reply) ? `dns.${region} answers ${told(reply)} again` : null
+        const asker = querySourceIn(region, running)
+        if (asker === null) return `no container is running in region ${region} to query dns.${region} from`
+        const reply = await queryDns(world, asker, `dns.${region}`, ordersName)
+        return isAnswered(reply) ? `dns.${region} returns ${formatReply(reply)} again` : null
       }),
     )
-    return seen.includes(null) ? null : seen.join('; ')
+    return results.includes(null) ? null : results.join('; ')
   },
 }

@@ -1,18 +1,17 @@
-// Members of etcd die by kill -9; heal starts them with the disk that they had.
 import { z } from 'zod'
 import { electorateOf, isElector, type Layout, majorityOf } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { backWords, holdOn, nothingHeld, released } from '../held.ts'
-import { containersStay } from '../proof/sight.ts'
-import { reachableRegions, runningNames, runningTargets } from '../proof/stores.ts'
-import { nameOf, regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
+import { containerFaultStatus } from '../proof/snapshot.ts'
+import { reachableRegions, runningContainerNames, runningTargets } from '../proof/stores.ts'
+import { formatTargetName, regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 
 const lossDetail = z.object({ target: z.string() })
-const askTimeoutMs = 2000
-/** The others elect a leader within 1 to 2 s if the dead member was it; a busy machine takes longer. */
+const requestTimeoutMs = 2000
+/** Electing a new leader takes 1 to 2 s, and longer on a busy machine. */
 const electionWithinMs = 15_000
 
 function membersIn(layout: Layout, targets: readonly Target[]): readonly Region[] {
@@ -23,14 +22,14 @@ function regionsOf(layout: Layout, target: string): readonly Region[] {
   return membersIn(layout, servicesOf(layout, target))
 }
 
-/** What a member says of its leader: its id, null for none, undefined if the member does not answer. */
-async function leaderSeenBy(world: RunningWorld, region: Region): Promise<string | null | undefined> {
+/** Returns the leader ID that a member reports: null if it has no leader, undefined if it does not respond. */
+async function queryLeader(world: RunningWorld, region: Region): Promise<string | null | undefined> {
   const forward = await world.gateway.forward(`etcd.${region}`, ports.etcd)
-  // As with Kafka's: most commands begin sooner without.
+  // Imported lazily to keep CLI startup fast.
   const { Etcd } = await import('#runtime/etcd.ts')
   const etcd = new Etcd([`127.0.0.1:${forward.port}`], () => performance.now())
   try {
-    return await etcd.leader(askTimeoutMs)
+    return await etcd.leader(requestTimeoutMs)
   } catch {
     return undefined
   } finally {
@@ -39,84 +38,86 @@ async function leaderSeenBy(world: RunningWorld, region: Region): Promise<string
   }
 }
 
-/** What those that are left say, once they agree on a leader or would have had the time to. */
-async function told(world: RunningWorld, others: readonly Region[]): Promise<string> {
+/** Describes the surviving members once they agree on a leader or the election times out. */
+async function describeSurvivors(world: RunningWorld, others: readonly Region[]): Promise<string> {
   if (others.length === 0) return 'no member is left'
   const names = others.map((region) => `etcd.${region}`).join(' and ')
-  if (others.length < majorityOf(world.topology)) return `${names} alone is no quorum`
+  if (others.length < majorityOf(world.topology)) return `${names} alone cannot form a quorum`
   const deadline = performance.now() + electionWithinMs
   for (;;) {
-    const leaders = new Set(await Promise.all(others.map((region) => leaderSeenBy(world, region))))
+    const leaders = new Set(await Promise.all(others.map((region) => queryLeader(world, region))))
     const [leader] = leaders
     if (leaders.size === 1 && typeof leader === 'string') return `${names} follow one leader`
-    if (performance.now() > deadline) return `${names} have no leader in common, which other faults must explain`
+    if (performance.now() > deadline) return `${names} do not agree on a leader, possibly because of other faults`
     await new Promise((resolve) => setTimeout(resolve, 200))
   }
 }
 
-/** A sentence once the member takes part again, or would but for other faults; null before. */
-export async function memberIsBack(
+/** Returns evidence once the member has rejoined the cluster, or is only blocked by other faults; otherwise null. */
+export async function checkMemberRecovered(
   world: RunningWorld,
   region: Region,
   running: ReadonlySet<string>,
 ): Promise<string | null> {
-  const leader = await leaderSeenBy(world, region)
+  const leader = await queryLeader(world, region)
   if (leader === undefined) return null
-  if (leader !== null) return `etcd.${region} answers and knows its leader`
+  if (leader !== null) return `etcd.${region} responds and has a leader`
   const reached = await reachableRegions(world, region, 'control')
   const peers = reached.filter((each) => running.has(`etcd.${each}`)).length
   return peers + 1 < majorityOf(world.topology)
-    ? `etcd.${region} answers; other faults leave it without a quorum`
+    ? `etcd.${region} responds; other faults leave it without a quorum`
     : null
 }
 
 export const etcdLoss: FaultHandler<'etcd-loss'> = {
-  summary: 'members of etcd die by kill -9 and come back with their disk; more than half of them are a quorum',
+  summary: 'kill etcd members; healing restarts them with their data',
   expected: (layout, spec) => {
     const members = electorateOf(layout).length
     const left = members - new Set(regionsOf(layout, spec.target)).size
     return left >= majorityOf(layout)
-      ? `${spec.target} is gone; the ${left} others are a quorum, with a leader within 2 s: failovers and permits go on`
-      : `${spec.target} is gone and ${left} of ${members} members are no quorum: no epoch can be taken, no permit renewed, until it is back`
+      ? `${spec.target} is down; the other ${left} members form a quorum and elect a leader within 2 s, so failovers and permits still work`
+      : `${spec.target} is down and ${left} of ${members} members cannot form a quorum; failovers and permit renewals stop until it recovers`
   },
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
-  hits: regionsOfServices,
-  holds: (layout, target) => servicesOf(layout, target).map(holdOn('dead')),
+  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  affectedRegions: regionsOfServices,
+  claims: (layout, target) => servicesOf(layout, target).map(claimOn('dead')),
 
   detail: (_, spec) => ({ target: spec.target }),
 
   async inject(world, entry) {
     const targets = await runningTargets(world, lossDetail.parse(entry.detail).target)
-    return between(world, () => world.kill(targets))
+    return timeOnWanClock(world, () => world.kill(targets))
   },
 
   async prove(world, entry) {
     const lost = regionsOf(world.topology, lossDetail.parse(entry.detail).target)
     for (const region of lost)
-      if ((await leaderSeenBy(world, region)) !== undefined)
-        throw new FaultUnproven(`expected etcd.${region} to be dead, saw it answer`)
-    const running = await runningNames(world)
+      if ((await queryLeader(world, region)) !== undefined)
+        throw new FaultUnproven(`etcd.${region} still responds after being killed`)
+    const running = await runningContainerNames(world)
     const others = electorateOf(world.topology).filter(
       (region) => !lost.includes(region) && running.has(`etcd.${region}`),
     )
     const names = lost.map((region) => `etcd.${region}`).join(' and ')
-    return `${names}: no answer; ${await told(world, others)}`
+    return `${names}: no response; ${await describeSurvivors(world, others)}`
   },
 
-  endedIn: (layout, entry, sight) =>
-    containersStay(servicesOf(layout, lossDetail.parse(entry.detail).target), 'dead', sight),
+  endedIn: (layout, entry, snapshot) =>
+    containerFaultStatus(servicesOf(layout, lossDetail.parse(entry.detail).target), 'dead', snapshot),
 
-  async heal(world, entry, held = nothingHeld) {
-    await world.start(released(servicesOf(world.topology, lossDetail.parse(entry.detail).target), 'dead', held))
-  },
-
-  async isHealed(world, entry, held = nothingHeld) {
-    const running = await runningNames(world)
-    const members = servicesOf(world.topology, lossDetail.parse(entry.detail).target)
-    const free = released(members, 'dead', held)
-    const seen = await Promise.all(
-      membersIn(world.topology, free).map((region) => memberIsBack(world, region, running)),
+  async heal(world, entry, claimOwners = noClaims) {
+    await world.start(
+      unclaimedTargets(servicesOf(world.topology, lossDetail.parse(entry.detail).target), 'dead', claimOwners),
     )
-    return backWords(seen, members, 'dead', held)
+  },
+
+  async isHealed(world, entry, claimOwners = noClaims) {
+    const running = await runningContainerNames(world)
+    const members = servicesOf(world.topology, lossDetail.parse(entry.detail).target)
+    const free = unclaimedTargets(members, 'dead', claimOwners)
+    const results = await Promise.all(
+      membersIn(world.topology, free).map((region) => checkMemberRecovered(world, region, running)),
+    )
+    return describeRecovery(results, members, 'dead', claimOwners)
   },
 }

@@ -1,61 +1,60 @@
-// A region's broker dies by kill -9, and comes back with its disk or with an empty one.
+// Kills a region's Kafka broker, optionally with the loss of its disk.
 //
-// The lost disk is put aside a moment before the kill, since nothing can be done inside a dead container: whoever starts it then,
-// it finds no data and lays out new ones. Only the ids of the lost topics are kept, to show that the new ones are others.
+// The data is moved away just before the kill, because commands cannot run in a stopped container. Only the old topic IDs
+// are kept, to verify that the restarted broker created new topics.
 import { z } from 'zod'
 import { copiesPartition, positionsReply } from '#protocol/bus.ts'
 import { topicPrefixOf } from '#protocol/data-set.ts'
 import { ordersTopic } from '#protocol/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
-import { shell, startWithout } from '../proof/disk-aside.ts'
+import { runShellScript, startAfterDiskLoss } from '../proof/lost-disk.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { backWords, holdOn, nothingHeld, released } from '../held.ts'
-import { containersStay } from '../proof/sight.ts'
-import { shownInEach } from '#world/view/by-data-set.ts'
-import { ordersEnds, reachableRegions, runningNames, runningTargets } from '../proof/stores.ts'
-import { nameOf, regionOf, servicesOf } from '../proof/targets.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
+import { containerFaultStatus } from '../proof/snapshot.ts'
+import { proveInEachDataSet } from '#world/view/by-data-set.ts'
+import { readOrdersEndOffsets, reachableRegions, runningContainerNames, runningTargets } from '../proof/stores.ts'
+import { formatTargetName, regionOf, servicesOf } from '../proof/targets.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 
 const lossDetail = z.object({ target: z.string(), data: z.enum(['kept', 'lost']) })
-const askTimeoutMs = 2000
+const requestTimeoutMs = 2000
 
 const folder = '/var/lib/firedrill/kafka'
 const putAside = `set -e; cd ${folder}; rm -rf lost; mv data lost`
-const isHere = `[ -d ${folder}/data ]`
-const forget = `cd ${folder}; [ ! -d lost ] || find lost -type f ! -name partition.metadata -delete`
-/** Two lines: the id of a data set's topic of orders on the lost disk, and now; empty where there is none. */
+const hasData = `[ -d ${folder}/data ]`
+const deleteOldData = `cd ${folder}; [ ! -d lost ] || find lost -type f ! -name partition.metadata -delete`
+/** Script that prints the old and the current ID of the orders topic, one per line. A missing ID gives an empty line. */
 const topicIds = ({ dataSet }: RunningWorld): string =>
   `cd ${folder}; for each in lost data; do grep -s topic_id $each/${topicPrefixOf(dataSet)}${ordersTopic}-0/partition.metadata || echo; done`
 
-/** Whether something takes connections where the broker should. */
 async function listens(world: RunningWorld, target: Target): Promise<boolean> {
   try {
-    ;(await world.gateway.connect(nameOf(target), ports.kafka, askTimeoutMs)).destroy()
+    ;(await world.gateway.connect(formatTargetName(target), ports.kafka, requestTimeoutMs)).destroy()
     return true
   } catch {
     return false
   }
 }
 
-/** How the region's bridge stands to the regions that it can reach: a sentence once it has all that they had; null before. */
+/** Returns evidence once the region's bridge has caught up with all reachable regions; otherwise null. */
 async function caughtUp(world: RunningWorld, region: Region, running: ReadonlySet<string>): Promise<string | null> {
-  if (!running.has(`bridge.${region}`)) return `it is filled when bridge.${region} runs again`
+  if (!running.has(`bridge.${region}`)) return `it will catch up when bridge.${region} restarts`
   const sources = (await reachableRegions(world, region, 'kafka')).filter(
     (each) => world.dataSet.replicas.includes(each) && running.has(`kafka.${each}`),
   )
-  if (sources.length === 0) return 'it is filled when another Kafka can be reached'
-  const ends = await Promise.all(sources.map((each) => ordersEnds(world, each)))
-  const call = { method: 'GET', path: '/positions', reply: positionsReply, timeoutMs: askTimeoutMs } as const
+  if (sources.length === 0) return 'it will catch up when another broker is reachable'
+  const ends = await Promise.all(sources.map((each) => readOrdersEndOffsets(world, each)))
+  const call = { method: 'GET', path: '/positions', reply: positionsReply, timeoutMs: requestTimeoutMs } as const
   const positions = (await world.gateway.control(`bridge.${region}`, call)).sources
-  const isThere = sources.every((source, at) => {
+  const isCaughtUp = sources.every((source, at) => {
     const wanted = ends[at]
     const position = positions.find((each) => each.source === source)
     if (wanted == null) return true
     if (position?.topicId !== wanted.topicId || position.historyTo !== null) return false
     return wanted.ends.slice(0, copiesPartition).every((end, of) => (position.offsets[of] ?? -1) >= end)
   })
-  return isThere ? `its bridge has all that ${sources.map((each) => `kafka.${each}`).join(' and ')} had` : null
+  return isCaughtUp ? `its bridge has caught up with ${sources.map((each) => `kafka.${each}`).join(' and ')}` : null
 }
 
 async function isBack(
@@ -65,31 +64,31 @@ async function isBack(
   running: ReadonlySet<string>,
 ): Promise<string | null> {
   const region = regionOf(world.topology, target.site ?? '')
-  const own = await ordersEnds(world, region)
+  const own = await readOrdersEndOffsets(world, region)
   if (own === null) return null
-  const [before = '', now = ''] = (await shell(world, target, topicIds(world))).split('\n')
+  const [before = '', now = ''] = (await runShellScript(world, target, topicIds(world))).split('\n')
   if (data === 'lost' && before === now) return null
-  const disk = data === 'lost' && before !== '' ? 'its topic orders is a new one' : 'its topics are there'
+  const disk = data === 'lost' && before !== '' ? 'its orders topic was recreated' : 'its topics exist'
   const filled = await caughtUp(world, region, running)
-  return filled === null ? null : `${nameOf(target)} answers and ${disk}; ${filled}`
+  return filled === null ? null : `${formatTargetName(target)} responds and ${disk}; ${filled}`
 }
 
 export const kafkaLoss: FaultHandler<'kafka-loss'> = {
-  summary: 'a broker dies by kill -9, and comes back with an empty disk (data: lost) or its own (data: kept)',
+  summary: 'kill a Kafka broker; healing restarts it with an empty disk (data: lost) or with its data (data: kept)',
   expected: (_, spec) =>
     spec.data === 'lost'
-      ? `${spec.target} is gone with all events; orders go on, events wait in the outbox, and an empty broker is filled from the other regions' copies`
-      : `${spec.target} is gone; orders go on, events wait in the outbox until it is back with its disk`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
-  holds: (layout, target) => servicesOf(layout, target).map(holdOn('dead')),
+      ? `${spec.target} loses all events; writes continue, events wait in the outbox, and the broker is refilled from other regions`
+      : `${spec.target} is down; writes continue, and events wait in the outbox until it restarts`,
+  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  claims: (layout, target) => servicesOf(layout, target).map(claimOn('dead')),
 
   detail: (_, spec) => ({ target: spec.target, data: spec.data }),
 
   async inject(world, entry) {
     const { target, data } = lossDetail.parse(entry.detail)
     const targets = await runningTargets(world, target)
-    return between(world, async () => {
-      if (data === 'lost') await Promise.all(targets.map((each) => shell(world, each, putAside)))
+    return timeOnWanClock(world, async () => {
+      if (data === 'lost') await Promise.all(targets.map((each) => runShellScript(world, each, putAside)))
       await world.kill(targets)
     })
   },
@@ -97,29 +96,35 @@ export const kafkaLoss: FaultHandler<'kafka-loss'> = {
   async prove(world, entry) {
     const { target } = lossDetail.parse(entry.detail)
     const targets = servicesOf(world.topology, target)
-    const seen = await Promise.all(targets.map(async (each) => ((await listens(world, each)) ? [nameOf(each)] : [])))
-    if (seen.flat().length > 0)
-      throw new FaultUnproven(`expected ${target} to be gone, saw ${seen.flat().join(', ')} take connections`)
-    return `nothing listens at port ${ports.kafka} of ${targets.map(nameOf).join(', ')}`
+    const listening = await Promise.all(
+      targets.map(async (each) => ((await listens(world, each)) ? [formatTargetName(each)] : [])),
+    )
+    if (listening.flat().length > 0)
+      throw new FaultUnproven(`could not kill ${target}; still accepting connections: ${listening.flat().join(', ')}`)
+    return `nothing listens at port ${ports.kafka} of ${targets.map(formatTargetName).join(', ')}`
   },
 
-  endedIn: (layout, entry, sight) =>
-    containersStay(servicesOf(layout, lossDetail.parse(entry.detail).target), 'dead', sight),
+  endedIn: (layout, entry, snapshot) =>
+    containerFaultStatus(servicesOf(layout, lossDetail.parse(entry.detail).target), 'dead', snapshot),
 
-  async heal(world, entry, held = nothingHeld) {
-    const targets = released(servicesOf(world.topology, lossDetail.parse(entry.detail).target), 'dead', held)
-    await startWithout(world, targets, () => ({ isHere, forget }))
+  async heal(world, entry, claimOwners = noClaims) {
+    const targets = unclaimedTargets(
+      servicesOf(world.topology, lossDetail.parse(entry.detail).target),
+      'dead',
+      claimOwners,
+    )
+    await startAfterDiskLoss(world, targets, () => ({ hasData, deleteOldData }))
   },
 
-  async isHealed(world, entry, held = nothingHeld) {
+  async isHealed(world, entry, claimOwners = noClaims) {
     const { target, data } = lossDetail.parse(entry.detail)
-    const running = await runningNames(world)
+    const running = await runningContainerNames(world)
     const brokers = servicesOf(world.topology, target)
-    const seen = await Promise.all(
-      released(brokers, 'dead', held).map((each) =>
-        shownInEach(world, each.site, (view) => isBack(view, each, data, running)).catch(() => null),
+    const results = await Promise.all(
+      unclaimedTargets(brokers, 'dead', claimOwners).map((each) =>
+        proveInEachDataSet(world, each.site, (view) => isBack(view, each, data, running)).catch(() => null),
       ),
     )
-    return backWords(seen, brokers, 'dead', held)
+    return describeRecovery(results, brokers, 'dead', claimOwners)
   },
 }

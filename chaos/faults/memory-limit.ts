@@ -1,30 +1,29 @@
-// Containers may use only so much memory. Beyond it the kernel takes back what it can, and kills a process when it can't.
+// Limits the memory of containers. At the limit, the kernel reclaims caches and then kills a process.
 import { z } from 'zod'
-import { allDone } from '#runtime/all-done.ts'
-import { factsOf, notRunning, startDead } from '../proof/containers.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
+import { inspectContainers, checkContainersRunning, startStoppedContainers } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { heldWords, holdOn, nothingHeld, released } from '../held.ts'
-import { limitsBefore, limitsDiffering, limitsFound } from '../proof/limits.ts'
-import { nameOf, regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
+import { readContainerLimits, findChangedLimit, savedLimits } from '../proof/limits.ts'
+import { formatTargetName, regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 
-const memoryDetail = z.object({ target: z.string(), limitBytes: z.number(), before: limitsFound })
+const memoryDetail = z.object({ target: z.string(), limitBytes: z.number(), before: savedLimits })
 
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 
 export const memoryLimit: FaultHandler<'memory-limit'> = {
-  summary:
-    'containers may use only so much memory (64MiB unless stated); the kernel kills what needs more; heal lifts the limit and starts the dead',
+  summary: 'limit the memory of containers (default: 64MiB); healing lifts the limit and restarts killed containers',
   expected: (_, spec) =>
-    `${spec.target}: no more than ${mebibytes(spec.limit)} each; caches go, and a process that needs more is killed by the kernel`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
-  hits: regionsOfServices,
-  holds: (layout, target) => servicesOf(layout, target).map(holdOn('memory')),
+    `${spec.target}: no more than ${mebibytes(spec.limit)} each; caches are evicted, and a process that needs more is killed by the kernel`,
+  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  affectedRegions: regionsOfServices,
+  claims: (layout, target) => servicesOf(layout, target).map(claimOn('memory')),
 
   detail: (_, spec) => ({ target: spec.target, limitBytes: spec.limit }),
 
   async survey(world, spec) {
-    return { before: await limitsBefore(world, servicesOf(world.topology, spec.target)) }
+    return { before: await readContainerLimits(world, servicesOf(world.topology, spec.target)) }
   },
 
   inject(world, entry) {
@@ -34,57 +33,60 @@ export const memoryLimit: FaultHandler<'memory-limit'> = {
         await world.limit(each, { memoryBytes: limitBytes })
       } catch (error) {
         if (!/unable to set memory limit|resource busy/.test((error as Error).message)) throw error
-        // A kernel with control groups of version 1 refuses a limit below what is used; one with version 2 kills. Be it so here too.
+        // cgroup v1 rejects a limit below current usage, whereas v2 kills the process. Emulate v2.
         await world.kill([each])
         await world.limit(each, { memoryBytes: limitBytes })
       }
     })
-    return between(world, () => allDone(limit.map(async (each) => each())))
+    return timeOnWanClock(world, () => settleAllOrThrow(limit.map(async (each) => each())))
   },
 
   async prove(world, entry) {
     const { target, limitBytes } = memoryDetail.parse(entry.detail)
-    const seen: string[] = []
-    for (const each of await factsOf(world, servicesOf(world.topology, target))) {
+    const evidence: string[] = []
+    for (const each of await inspectContainers(world, servicesOf(world.topology, target))) {
       const { memoryLimitBytes, memoryBytes, ranOutOfMemory } = await world.statistics(each)
-      if (each.state === 'exited' && ranOutOfMemory) seen.push(`${each.label} was killed by the kernel for it`)
+      if (each.state === 'exited' && ranOutOfMemory)
+        evidence.push(`${each.label} was killed by the kernel (out of memory)`)
       else if (each.state === 'exited' && (await world.limitsOf(each)).memoryBytes === limitBytes)
-        seen.push(`${each.label} is dead: ${mebibytes(limitBytes)} are less than it used`)
+        evidence.push(`${each.label} was killed because it used more than ${mebibytes(limitBytes)}`)
       else if (memoryLimitBytes === null || memoryLimitBytes > limitBytes)
         throw new FaultUnproven(
-          `expected ${each.label} held to ${mebibytes(limitBytes)}, saw the kernel's limit ${memoryLimitBytes === null ? 'nowhere' : `at ${mebibytes(memoryLimitBytes)}`}, and it ${each.state}`,
+          `${each.label} (${each.state}) should be limited to ${mebibytes(limitBytes)}, but the kernel's limit is ${memoryLimitBytes === null ? 'not set' : mebibytes(memoryLimitBytes)}`,
         )
       else
-        seen.push(
-          `${each.label} uses ${mebibytes(memoryBytes)} of ${mebibytes(memoryLimitBytes)} by the kernel's count${ranOutOfMemory ? ', and lost a process for it' : ''}`,
+        evidence.push(
+          `${each.label} uses ${mebibytes(memoryBytes)} of ${mebibytes(memoryLimitBytes)} according to the kernel${ranOutOfMemory ? ', which killed one of its processes' : ''}`,
         )
     }
-    return seen.join('; ')
+    return evidence.join('; ')
   },
 
-  lookCloser(world, entry) {
+  probeEnded(world, entry) {
     const { target, limitBytes } = memoryDetail.parse(entry.detail)
-    return limitsDiffering(world, servicesOf(world.topology, target), { memoryBytes: limitBytes })
+    return findChangedLimit(world, servicesOf(world.topology, target), { memoryBytes: limitBytes })
   },
 
-  async heal(world, entry, held = nothingHeld) {
+  async heal(world, entry, claimOwners = noClaims) {
     const { target, before } = memoryDetail.parse(entry.detail)
     const targets = servicesOf(world.topology, target)
-    await allDone(
-      targets.map(async (each) => world.limit(each, { memoryBytes: before[nameOf(each)]?.memoryBytes ?? null })),
+    await settleAllOrThrow(
+      targets.map(async (each) =>
+        world.limit(each, { memoryBytes: before[formatTargetName(each)]?.memoryBytes ?? null }),
+      ),
     )
-    await startDead(world, targets, held)
+    await startStoppedContainers(world, targets, claimOwners)
   },
 
-  async isHealed(world, entry, held = nothingHeld) {
+  async isHealed(world, entry, claimOwners = noClaims) {
     const { target, before } = memoryDetail.parse(entry.detail)
     const targets = servicesOf(world.topology, target)
-    const free = released(targets, 'dead', held)
-    if ((await notRunning(world, released(free, 'paused', held))) !== null) return null
+    const free = unclaimedTargets(targets, 'dead', claimOwners)
+    if ((await checkContainersRunning(world, unclaimedTargets(free, 'paused', claimOwners))) !== null) return null
     for (const each of free) {
-      const had = before[nameOf(each)]?.memoryBytes ?? null
+      const had = before[formatTargetName(each)]?.memoryBytes ?? null
       if ((await world.statistics(each)).memoryLimitBytes !== had) return null
     }
-    return `${target}: runs, and the kernel's limit is what it was${heldWords(targets, 'dead', held)}`
+    return `${target}: running with the previous memory limit${describeClaims(targets, 'dead', claimOwners)}`
   },
 }

@@ -1,23 +1,23 @@
-// Postgres of a region dies by kill -9 of its postmaster, that of each data set; the agents stay alive and see it.
+// Sends SIGKILL to the postmaster of every data set in a region. The agents keep running and detect the crash.
 import { z } from 'zod'
 import { regionName } from '#protocol/sites.ts'
-import { postgresIsBack } from '../proof/containers.ts'
+import { checkPostgresRecovered } from '../proof/containers.ts'
 import { FaultUnproven, NothingToBreak, type FaultHandler } from '../fault.ts'
 import { regionOf } from '../proof/targets.ts'
-import { askAgent } from '#world/view/ask.ts'
-import { heldBy } from '#world/view/by-data-set.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { queryAgent } from '#world/view/query-status.ts'
+import { dataSetViewsAt } from '#world/view/by-data-set.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 
-/** A node that is rewound or copied in full has no postmaster meanwhile, and an incomplete one none until it finds a primary. */
-const postmasterWithinMs = { demanded: 15_000, optional: 3000 }
+/** How long to wait for a postmaster. None runs during a rewind or base backup, or while an incomplete node has no primary. */
+const postmasterWithinMs = { required: 15_000, optional: 3000 }
 
 const crashDetail = z.object({
   region: regionName,
-  waitMs: z.number().default(postmasterWithinMs.demanded),
+  waitMs: z.number().default(postmasterWithinMs.required),
 })
 
-// Runs inside the container: finds the postmasters (postgres processes whose parents are none), as soon as there is one, kills them,
-// and gives the kernel's monotonic time on both sides of the kill: far narrower than Docker's exec call.
+// Runs inside the container. Waits for a postmaster (a postgres process without a postgres parent), kills all of them, and
+// prints the monotonic time before and after. That interval is much narrower than the duration of the Docker exec call.
 const killPostmaster = (withinMs: number): string => `
 const fs = require('node:fs')
 const comm = (pid) => { try { return fs.readFileSync('/proc/' + pid + '/comm', 'utf8').trim() } catch { return '' } }
@@ -32,72 +32,71 @@ while (postmasters.length === 0 && performance.now() < deadline) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20)
   postmasters = find()
 }
-if (postmasters.length === 0) { console.error('no postmaster ran for ${withinMs / 1000} s'); process.exit(${nobody}) }
+if (postmasters.length === 0) { console.error('no postmaster ran for ${withinMs / 1000} s'); process.exit(${noPostmasterExitCode}) }
 const first = process.hrtime.bigint()
 for (const pid of postmasters) process.kill(Number(pid), 'SIGKILL')
 const last = process.hrtime.bigint()
 console.log(JSON.stringify({ firstNs: String(first), lastNs: String(last) }))
 `
-/** Exit code of the command where no postmaster runs. */
-const nobody = 3
-/** The agent is told by its kernel, but a busy machine may let it wait for its turn. */
-const seenWithinMs = 5000
+const noPostmasterExitCode = 3
+/** The kernel notifies the agent immediately, but a busy machine may delay it. */
+const verifyTimeoutMs = 5000
 const killed = z.object({ firstNs: z.string(), lastNs: z.string() })
 
 export const postgresCrash: FaultHandler<'postgres-crash'> = {
-  summary:
-    "a region's postmaster dies by kill -9; its agent lives, sees it and starts it again as a standby when told to",
+  summary: "kill a region's postmaster; its agent detects the crash and restarts it as a standby",
   expected: (_, spec) =>
-    `Postgres of ${spec.target} is gone at once; if it was primary and there is another region, that takes over, and it comes back as a standby`,
+    `Postgres in ${spec.target} crashes; if it was the primary, another region takes over (if there is one) and it rejoins as a standby`,
   touches: (layout, spec) => [`postgres.${regionOf(layout, spec.target)}`],
-  hits: (layout, target) => [regionOf(layout, target)],
-  strikes: (layout, spec) => (spec.optional ? [] : [`postgres.${regionOf(layout, spec.target)}`]),
+  affectedRegions: (layout, target) => [regionOf(layout, target)],
+  requiredContainers: (layout, spec) => (spec.optional ? [] : [`postgres.${regionOf(layout, spec.target)}`]),
   isOptional: (spec) => spec.optional,
-  holds: () => [],
+  claims: () => [],
 
   detail: (layout, spec) => ({
     region: regionOf(layout, spec.target),
-    waitMs: spec.optional ? postmasterWithinMs.optional : postmasterWithinMs.demanded,
+    waitMs: spec.optional ? postmasterWithinMs.optional : postmasterWithinMs.required,
   }),
 
   async inject(world, entry) {
     const { region, waitMs } = crashDetail.parse(entry.detail)
     let output = ''
-    const outer = await between(world, async () => {
+    const outer = await timeOnWanClock(world, async () => {
       const argv = ['node', '-e', killPostmaster(waitMs)]
       const { exitCode, stdout, stderr } = await world.exec({ site: region, service: 'postgres' }, argv)
-      const what = `expected to kill the postmaster in region ${region}, saw: ${stderr.trim()}`
-      if (exitCode === nobody) throw new NothingToBreak(what)
-      if (exitCode !== 0) throw new FaultUnproven(what)
+      const message = `could not kill the postmaster in region ${region}: ${stderr.trim()}`
+      if (exitCode === noPostmasterExitCode) throw new NothingToBreak(message)
+      if (exitCode !== 0) throw new FaultUnproven(message)
       output = stdout
     })
     const inner = killed.parse(JSON.parse(output))
     const firstNs = BigInt(inner.firstNs)
     const lastNs = BigInt(inner.lastNs)
-    // Another kernel's clock would make every figure wrong.
+    // Distrust times outside the outer interval: they come from a different kernel's clock and would corrupt all metrics.
     return firstNs >= outer.firstNs && lastNs <= outer.lastNs ? { firstNs, lastNs } : outer
   },
 
   async prove(world, entry) {
     const { region } = crashDetail.parse(entry.detail)
-    const deadline = performance.now() + seenWithinMs
+    const deadline = performance.now() + verifyTimeoutMs
     for (;;) {
-      const statuses = await Promise.all(heldBy(world, region).map((view) => askAgent(view, region, 3000)))
+      const statuses = await Promise.all(dataSetViewsAt(world, region).map((view) => queryAgent(view, region, 3000)))
       const states = [...new Set(statuses.map(({ state }) => state))]
-      if (!states.includes('primary')) return `the agent of region ${region} lives and says ${states.join(', ')}`
+      if (!states.includes('primary'))
+        return `the agent of region ${region} is running and reports ${states.join(', ')}`
       if (performance.now() > deadline)
         throw new FaultUnproven(
-          `expected no primary in region ${region} after kill -9, saw its agent call itself primary for ${seenWithinMs / 1000} s`,
+          `the agent of region ${region} still reports a primary ${verifyTimeoutMs / 1000} s after kill -9`,
         )
       await new Promise((resolve) => setTimeout(resolve, 50))
     }
   },
 
   async heal() {
-    // Nothing to take back: the agent starts Postgres again by itself, as a standby without orders.
+    // The agent restarts Postgres as a standby automatically.
   },
 
   async isHealed(world, entry) {
-    return postgresIsBack(world, crashDetail.parse(entry.detail).region)
+    return checkPostgresRecovered(world, crashDetail.parse(entry.detail).region)
   },
 }

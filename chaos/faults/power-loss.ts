@@ -1,13 +1,21 @@
 // A region loses power: its links are cut at one instant, its containers are frozen, and then they are killed. Volumes survive.
 import type { ContainerFacts } from '#world/running-world.ts'
-import { factsOf, notRunning } from '../proof/containers.ts'
+import { inspectContainers, checkContainersRunning } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { heldWords, holdOn, nothingHeld, released } from '../held.ts'
-import { lastsMs } from '../lease.ts'
+import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
+import { faultDurationMs } from '../lease.ts'
 import { thaw } from '../proof/pausing.ts'
-import { containersStay, linksStay, together } from '../proof/sight.ts'
-import { cutChanges, describeCut, proveCut, seeDelivery } from '../proof/cut.ts'
-import { containersOf, cutOf, eachLink, type Link, linkName, nameOf, regionOf } from '../proof/targets.ts'
+import { containerFaultStatus, linkFaultStatus, combineStatuses } from '../proof/snapshot.ts'
+import { cutChanges, describeCut, proveCut, verifyDelivery } from '../proof/cut.ts'
+import {
+  containersOf,
+  parseCutTarget,
+  expandLinks,
+  type Link,
+  linkName,
+  formatTargetName,
+  regionOf,
+} from '../proof/targets.ts'
 import { changeLinks, clockNs, linkChanges, readLedger, removeLinkChange } from '#world/view/wan-calls.ts'
 import { isElector, type Layout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -16,42 +24,43 @@ import type { Region } from '#protocol/sites.ts'
 const killDelayMs = 2000
 
 function notIn(facts: readonly ContainerFacts[], region: Region, states: readonly string[]): readonly string[] {
-  return facts.filter((each) => each.site === region && !states.includes(each.state)).map(nameOf)
+  return facts.filter((each) => each.site === region && !states.includes(each.state)).map(formatTargetName)
 }
 
-/** Somebody whose heartbeats can be seen to be dropped. */
-function isAnybodyElse(layout: Layout, facts: readonly ContainerFacts[], region: Region): boolean {
+/** Whether another voting site is running. Its dropped heartbeats are the evidence for the cut. */
+function hasRunningPeer(layout: Layout, facts: readonly ContainerFacts[], region: Region): boolean {
   return facts.some(
     ({ site, state }) => site !== null && isElector(layout, site) && site !== region && state === 'running',
   )
 }
 
-/** The heartbeats of regions show what becomes of their links, so nothing has to be sent in the midst of a failover. */
+/** Heartbeats already flow on links between regions, so verifying only those adds no traffic during a failover. */
 const isBetweenRegions =
   (layout: Layout) =>
   ({ from, to }: Link): boolean =>
     isElector(layout, from) && isElector(layout, to)
 
 export const powerLoss: FaultHandler<'power-loss'> = {
-  summary: 'a region loses power: its links go dark, then its containers are killed; disks survive',
-  endsBy: 'the WAN (links) and the guard (containers)',
+  summary: "cut a region's links, then kill its containers; disks are preserved",
+  endsBy: 'the WAN (links) and the watchdog (containers)',
   expected: (_, spec) =>
-    `${spec.target} is dark: nothing in it runs or is reached; if it was primary and there is another region, that takes over`,
+    `${spec.target} is down and unreachable; if it was the primary, another region takes over (if there is one)`,
   touches: (layout, spec) => {
-    const links = eachLink(cutOf(layout, spec.target, 'cut').cut).map(linkName)
-    return [...containersOf(layout, regionOf(layout, spec.target)).map(nameOf), ...links]
+    const links = expandLinks(parseCutTarget(layout, spec.target, 'cut').cut).map(linkName)
+    return [...containersOf(layout, regionOf(layout, spec.target)).map(formatTargetName), ...links]
   },
 
-  hits: (layout, target) => [regionOf(layout, target)],
+  affectedRegions: (layout, target) => [regionOf(layout, target)],
   takesRegion: 'dead',
-  holds: (layout, target) => containersOf(layout, regionOf(layout, target)).map(holdOn('dead')),
+  claims: (layout, target) => containersOf(layout, regionOf(layout, target)).map(claimOn('dead')),
 
-  detail: (layout, spec) => describeCut(cutOf(layout, spec.target, 'cut'), { expiresInMs: lastsMs(spec) }),
+  detail: (layout, spec) =>
+    describeCut(parseCutTarget(layout, spec.target, 'cut'), { expiresInMs: faultDurationMs(spec) }),
 
   async inject(world, entry) {
     const region = regionOf(world.topology, entry.target)
     const targets = containersOf(world.topology, region)
-    const running = (await factsOf(world, targets)).filter(({ state }) => state === 'running')
+    const running = (await inspectContainers(world, targets)).filter(({ state }) => state === 'running')
     const firstNs = await changeLinks(world, cutChanges(entry))
     // A container that cannot be frozen is already cut off, and is killed with the others.
     const [freezing] = await Promise.allSettled([world.pause(running)])
@@ -71,37 +80,41 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     const facts = await world.containers()
     const alive = notIn(facts, region, ['exited', 'dead'])
     if (alive.length > 0)
-      throw new FaultUnproven(`expected region ${region} without power, saw ${alive.join(', ')} run`)
-    const cut = isAnybodyElse(world.topology, facts, region)
+      throw new FaultUnproven(`could not power off region ${region}; still running: ${alive.join(', ')}`)
+    const cut = hasRunningPeer(world.topology, facts, region)
       ? await proveCut(world, entry, isBetweenRegions(world.topology))
-      : 'and no other region is there to send to it'
+      : 'and no other region is running to send packets to it'
     return `no container of region ${region} runs, ${cut}`
   },
 
-  endedIn: (layout, entry, sight) =>
-    together([
-      linksStay(entry, cutChanges(entry).length, sight),
-      containersStay(containersOf(layout, regionOf(layout, entry.target)), 'dead', sight),
+  endedIn: (layout, entry, snapshot) =>
+    combineStatuses([
+      linkFaultStatus(entry, cutChanges(entry).length, snapshot),
+      containerFaultStatus(containersOf(layout, regionOf(layout, entry.target)), 'dead', snapshot),
     ]),
 
-  async heal(world, entry, held = nothingHeld) {
-    const targets = released(containersOf(world.topology, regionOf(world.topology, entry.target)), 'dead', held)
+  async heal(world, entry, claimOwners = noClaims) {
+    const targets = unclaimedTargets(
+      containersOf(world.topology, regionOf(world.topology, entry.target)),
+      'dead',
+      claimOwners,
+    )
     // An interrupted injection leaves frozen containers.
-    await thaw(world, targets, held)
+    await thaw(world, targets, claimOwners)
     await removeLinkChange(world, entry.id)
     await world.start(targets)
   },
 
-  async isHealed(world, entry, held = nothingHeld) {
+  async isHealed(world, entry, claimOwners = noClaims) {
     const region = regionOf(world.topology, entry.target)
     const all = containersOf(world.topology, region)
-    const free = released(all, 'dead', held)
-    if ((await notRunning(world, free)) !== null) return null
+    const free = unclaimedTargets(all, 'dead', claimOwners)
+    if ((await checkContainersRunning(world, free)) !== null) return null
     const changes = await linkChanges(world)
     if (changes.some((change) => change.id === entry.id)) return null
-    const delivery = await seeDelivery(world, entry, isBetweenRegions(world.topology))
+    const delivery = await verifyDelivery(world, entry, isBetweenRegions(world.topology))
     if (delivery === null) return null
     const containers = free.length === all.length ? 'all containers' : 'all other containers'
-    return `${containers} of region ${region} run, ${delivery}${heldWords(all, 'dead', held)}`
+    return `${containers} of region ${region} run, ${delivery}${describeClaims(all, 'dead', claimOwners)}`
   },
 }

@@ -1,24 +1,30 @@
-// A region's Redis takes connections and answers nobody, as one that is stuck in a slow command. The kernel stops its process, and lets
-// it go on where it was. CLIENT PAUSE is no way: it holds up the CLIENT UNPAUSE that is to end it, as it does every other command.
+// Stops a Redis with SIGSTOP, so that it accepts connections but never responds, as if stuck in a slow command.
+// CLIENT PAUSE is unsuitable because it also blocks the CLIENT UNPAUSE that would end it.
 import { z } from 'zod'
 import { ports } from '#protocol/sites.ts'
-import { allDone } from '#runtime/all-done.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
 import type { ContainerFacts, RunningWorld, Target } from '#world/running-world.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { backWords, holdOn, nothingHeld, released } from '../held.ts'
-import { factsOf } from '../proof/containers.ts'
-import { runInside } from '../proof/inside.ts'
-import { processesOf, processFound, signalProcess, victimIn, type ProcessFound } from '../proof/processes.ts'
-import { nameOf, servicesOf } from '../proof/targets.ts'
-import { between } from '#world/view/wan-calls.ts'
+import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
+import { inspectContainers } from '../proof/containers.ts'
+import { runInside } from '../proof/network-probes.ts'
+import {
+  processesOf,
+  processIdentity,
+  signalProcess,
+  findTargetProcess,
+  type ProcessIdentity,
+} from '../proof/processes.ts'
+import { formatTargetName, servicesOf } from '../proof/targets.ts'
+import { timeOnWanClock } from '#world/view/wan-calls.ts'
 
 const hangDetail = z.object({
   target: z.string(),
-  /** By container: the process that is stopped. */
-  servers: z.record(z.string(), processFound),
+  /** The process to stop, by container name. */
+  servers: z.record(z.string(), processIdentity),
 })
 
-/** A new connection, as a client makes it. */
+/** Script that sends PING over a new connection. */
 const pinging = `
 exec 3<>/dev/tcp/127.0.0.1/"$1" || exit
 echo connected
@@ -26,8 +32,8 @@ echo PING >&3
 IFS= read -r -t 1 answer <&3 && echo "$answer"
 `
 
-/** What it says to PING; `silent`: it took the connection and said nothing for a second; null: it took none. */
-async function answerOf(world: RunningWorld, target: Target): Promise<string | null> {
+/** Returns the response to PING, `silent` if none arrives within a second, or null if the connection fails. */
+async function ping(world: RunningWorld, target: Target): Promise<string | null> {
   const [connected = '', answer = ''] = (await runInside(world, target, pinging, [ports.redis])).split('\n')
   return connected === '' ? null : answer.trim() || 'silent'
 }
@@ -36,7 +42,7 @@ interface Server {
   readonly target: Target
   readonly name: string
   readonly state: ContainerFacts['state'] | 'gone'
-  readonly process: ProcessFound
+  readonly process: ProcessIdentity
 }
 
 async function serversOf(
@@ -44,97 +50,101 @@ async function serversOf(
   targets: readonly Target[],
   found: z.infer<typeof hangDetail>['servers'],
 ): Promise<readonly Server[]> {
-  const states = new Map((await factsOf(world, targets)).map(({ label, state }) => [label, state]))
+  const states = new Map((await inspectContainers(world, targets)).map(({ label, state }) => [label, state]))
   return targets.flatMap((target) => {
-    const name = nameOf(target)
+    const name = formatTargetName(target)
     const process = found[name]
     return process === undefined ? [] : [{ target, name, state: states.get(name) ?? 'gone', process }]
   })
 }
 
-/** Why it does not hang any more; null if it does. */
+/** Returns why the server is no longer hung, or null if it still is. */
 async function endOf(world: RunningWorld, { target, name, state, process }: Server): Promise<string | null> {
-  // A paused one answers nobody either.
+  // A paused container is equally unresponsive.
   if (state === 'paused') return null
   if (state !== 'running') return `container ${name} is ${state}`
   const now = (await processesOf(world, target)).find(
     ({ pid, startedTicks }) => pid === process.pid && startedTicks === process.startedTicks,
   )
   if (now === undefined) return `${name} was restarted`
-  return now.isStopped ? null : `somebody else let ${name} go on`
+  return now.isStopped ? null : `${name} was resumed externally`
 }
 
 async function isBack(world: RunningWorld, { target, name, state }: Server): Promise<string | null> {
   if (state === 'paused') return null
-  // Its next start begins without the fault.
-  if (state !== 'running') return `${name} does not run`
-  return (await answerOf(world, target)) === '+PONG' ? `${name} answers again` : null
+  // A restart clears the fault.
+  if (state !== 'running') return `${name} is not running`
+  return (await ping(world, target)) === '+PONG' ? `${name} responds again` : null
 }
 
 export const redisHang: FaultHandler<'redis-hang'> = {
-  summary: 'a Redis takes connections and answers nobody; heal lets it go on where it was, with all that it holds',
+  summary: 'make a Redis accept connections but never respond; healing resumes it with its data',
   expected: (_, spec) =>
-    `${spec.target}: connections open and nothing is answered; reads wait for the cache in vain, then come from Postgres, and the projection stands still`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
-  strikes: (layout, spec) => servicesOf(layout, spec.target).map(nameOf),
-  holds: (layout, target) => servicesOf(layout, target).map(holdOn('hung')),
+    `${spec.target}: requests get no response; cache reads time out and fall back to Postgres, and the projection stalls`,
+  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  requiredContainers: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  claims: (layout, target) => servicesOf(layout, target).map(claimOn('hung')),
 
   detail: (_, spec) => ({ target: spec.target }),
 
   async survey(world, spec) {
     const found = servicesOf(world.topology, spec.target).map(
-      async (target) => [nameOf(target), await victimIn(world, target, 'redis-server')] as const,
+      async (target) => [formatTargetName(target), await findTargetProcess(world, target, 'redis-server')] as const,
     )
     return { servers: Object.fromEntries(await Promise.all(found)) }
   },
 
   async inject(world, entry) {
     const { target, servers } = hangDetail.parse(entry.detail)
-    const struck = await serversOf(world, servicesOf(world.topology, target), servers)
-    return between(world, () =>
-      allDone(struck.map(async (each) => signalProcess(world, each.target, each.process, 'STOP'))),
+    const affected = await serversOf(world, servicesOf(world.topology, target), servers)
+    return timeOnWanClock(world, () =>
+      settleAllOrThrow(affected.map(async (each) => signalProcess(world, each.target, each.process, 'STOP'))),
     )
   },
 
   async prove(world, entry) {
     const { target, servers } = hangDetail.parse(entry.detail)
-    const struck = await serversOf(world, servicesOf(world.topology, target), servers)
-    const seen = await Promise.all(
-      struck.map(async (each) => {
-        const answer = await answerOf(world, each.target)
+    const affected = await serversOf(world, servicesOf(world.topology, target), servers)
+    const evidence = await Promise.all(
+      affected.map(async (each) => {
+        const answer = await ping(world, each.target)
         if (answer !== 'silent')
           throw new FaultUnproven(
-            `expected ${each.name} to take a connection and say nothing, saw ${answer === null ? 'it take none' : `it say ${answer}`}`,
+            `${each.name} is not hung: it ${answer === null ? 'refused the connection' : `responded with ${answer}`}`,
           )
-        // A busy one may be as silent for a second.
+        // A busy server can also be silent for a second, so check the process state too.
         const ended = await endOf(world, each)
-        if (ended !== null) throw new FaultUnproven(`expected ${each.name} to hang, saw that ${ended}`)
-        return `${each.name} took a connection and said nothing to PING for 1 s`
+        if (ended !== null) throw new FaultUnproven(`${each.name} is not hung: ${ended}`)
+        return `${each.name} accepted a connection and did not respond to PING for 1 s`
       }),
     )
-    return seen.join('; ')
+    return evidence.join('; ')
   },
 
-  // By the kernel's word: a connection that is never taken up would stay in the queue, which is full after some hundred.
-  async lookCloser(world, entry) {
+  // Check the process state instead of pinging: a few hundred unaccepted connections would fill the listen backlog.
+  async probeEnded(world, entry) {
     const { target, servers } = hangDetail.parse(entry.detail)
-    const struck = await serversOf(world, servicesOf(world.topology, target), servers)
-    const ends = await Promise.all(struck.map(async (each) => endOf(world, each)))
+    const affected = await serversOf(world, servicesOf(world.topology, target), servers)
+    const ends = await Promise.all(affected.map(async (each) => endOf(world, each)))
     return ends.find((each) => each !== null) ?? null
   },
 
-  async heal(world, entry, held = nothingHeld) {
+  async heal(world, entry, claimOwners = noClaims) {
     const { target, servers } = hangDetail.parse(entry.detail)
-    const free = await serversOf(world, released(servicesOf(world.topology, target), 'hung', held), servers)
+    const free = await serversOf(
+      world,
+      unclaimedTargets(servicesOf(world.topology, target), 'hung', claimOwners),
+      servers,
+    )
     const running = free.filter(({ state }) => state === 'running')
-    await allDone(running.map(async (each) => signalProcess(world, each.target, each.process, 'CONT')))
+    await settleAllOrThrow(running.map(async (each) => signalProcess(world, each.target, each.process, 'CONT')))
   },
 
-  async isHealed(world, entry, held = nothingHeld) {
+  async isHealed(world, entry, claimOwners = noClaims) {
     const { target, servers } = hangDetail.parse(entry.detail)
     const targets = servicesOf(world.topology, target)
-    const free = await serversOf(world, released(targets, 'hung', held), servers)
-    const seen = await Promise.all(free.map(async (each) => isBack(world, each)))
-    return backWords(seen, targets, 'hung', held)
+    const free = await serversOf(world, unclaimedTargets(targets, 'hung', claimOwners), servers)
+    const evidence = await Promise.all(free.map(async (each) => isBack(world, each)))
+    return describeRecovery(evidence, targets, 'hung', claimOwners)
   },
 }

@@ -1,4 +1,4 @@
-// Faults of Kafka, Redis and etcd against a world in memory: what is done in which order, and what is no fault at all.
+// Kafka, Redis and etcd faults in a fake world: the order of operations, and targets that cannot be broken.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { faultSpec } from '#protocol/faults.ts'
@@ -9,17 +9,17 @@ import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven, NothingToBreak } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
 import { handlerOf } from '../library.ts'
-import { nameOf } from '../proof/targets.ts'
+import { formatTargetName } from '../proof/targets.ts'
 
-type Answer = { readonly exitCode: number; readonly stdout: string; readonly stderr: string }
+type ExecResult = { readonly exitCode: number; readonly stdout: string; readonly stderr: string }
 
-/** What commands inside containers say. Each is told to `done`. */
-function withExec(world: FakeWorld, answer: (command: string) => Partial<Answer>): FakeWorld {
+/** Stubs commands inside containers, and records each call in `done`. */
+function withExec(world: FakeWorld, answer: (command: string) => Partial<ExecResult>): FakeWorld {
   return {
     ...world,
     exec: (target: Target, argv: readonly string[]) => {
       const command = argv.join(' ')
-      world.done.push(`exec ${nameOf(target)}`)
+      world.done.push(`exec ${formatTargetName(target)}`)
       return Promise.resolve({ exitCode: 0, stdout: '', stderr: '', ...answer(command) })
     },
   }
@@ -30,7 +30,7 @@ const kept = faultSpec.parse({ id: 'x', kind: 'kafka-loss', target: 'kafka.a', d
 const empty = faultSpec.parse({ id: 'x', kind: 'redis-empty', target: 'redis.b' })
 const member = faultSpec.parse({ id: 'x', kind: 'etcd-loss', target: 'etcd.b' })
 
-void test('a disk is put aside before its broker dies, and only if it is to be lost', async () => {
+void test('kafka-loss moves the data away before the kill, and only with data: lost', async () => {
   for (const [spec, wanted] of [
     [lost, ['exec kafka.a', 'kill kafka.a']],
     [kept, ['kill kafka.a']],
@@ -42,7 +42,7 @@ void test('a disk is put aside before its broker dies, and only if it is to be l
   }
 })
 
-void test('a broker that lost its disk and was not killed any more is killed by heal, and starts with an empty one', async () => {
+void test('healing kills and restarts a broker that was left running without its data', async () => {
   const world = withExec(createFakeWorld(), (command) => ({ exitCode: command.includes('[ -d ') ? 1 : 0 }))
   const { entry } = await injectFault(world, 'drill', lost)
   world.setState('kafka.a', 'running')
@@ -60,7 +60,7 @@ void test('a broker that has its disk is not killed by heal', async () => {
   assert.ok(acts(world).every((each) => !each.startsWith('kill')))
 })
 
-void test('where nothing of the target runs there is nothing to break', async () => {
+void test('a fault is refused if no target is running', async () => {
   for (const [spec, name] of [
     [lost, 'kafka.a'],
     [empty, 'redis.b'],
@@ -73,7 +73,7 @@ void test('where nothing of the target runs there is nothing to break', async ()
   }
 })
 
-void test('a Redis that answered but kept its keys is not taken for an empty one', async () => {
+void test('redis-empty fails verification if the marker is from another fault', async () => {
   let mark = 'drill.x 12'
   const world = withExec(createFakeWorld(), () => ({ stdout: `${mark}\n` }))
   const { entry } = await injectFault(world, 'drill', empty)
@@ -82,7 +82,7 @@ void test('a Redis that answered but kept its keys is not taken for an empty one
   await assert.rejects(proveFault(world, entry), FaultUnproven)
 })
 
-void test('a Redis that another fault keeps from being rebuilt is healed, and says what it waits for', async () => {
+void test('redis-empty counts as healed while another fault blocks the rebuild, and names the missing service', async () => {
   const world = withExec(createFakeWorld(), () => ({}))
   const { entry } = await injectFault(world, 'drill', empty)
   assert.equal(await handlerOf('redis-empty').isHealed(world, entry), null)
@@ -90,19 +90,19 @@ void test('a Redis that another fault keeps from being rebuilt is healed, and sa
   assert.match((await handlerOf('redis-empty').isHealed(world, entry)) ?? '', /when kafka\.b runs again/)
 })
 
-void test('a loss that leaves no quorum of etcd is announced as one', () => {
+void test('etcd-loss predicts whether a quorum remains', () => {
   const expected = (target: string, layout = standardLayout): string =>
     handlerOf('etcd-loss').expected(layout, faultSpec.parse({ id: 'x', kind: 'etcd-loss', target }))
-  assert.match(expected('etcd.b'), /the 2 others are a quorum/)
-  assert.match(expected('etcd.*'), /0 of 3 members are no quorum/)
-  assert.match(expected('etcd.a, etcd.b'), /1 of 3 members are no quorum/)
-  assert.match(expected('etcd.a, etcd.b', wideLayout), /the 3 others are a quorum/)
+  assert.match(expected('etcd.b'), /the other 2 members form a quorum/)
+  assert.match(expected('etcd.*'), /0 of 3 members cannot form a quorum/)
+  assert.match(expected('etcd.a, etcd.b'), /1 of 3 members cannot form a quorum/)
+  assert.match(expected('etcd.a, etcd.b', wideLayout), /the other 3 members form a quorum/)
 })
 
 void describe('a Redis that hangs', () => {
   const hang = (id: string, target = 'redis.b') => faultSpec.parse({ id, kind: 'redis-hang', target })
 
-  /** Each container's server as the kernel has it: what signals do to it, what its /proc shows, what it says to PING. */
+  /** Simulates a Redis process in each container: signal handling, its /proc entry and its response to PING. */
   function withRedis() {
     const world = createFakeWorld()
     const stopped = new Set<string>()
@@ -123,16 +123,19 @@ void describe('a Redis that hangs', () => {
     return { world, stopped, signals, server }
   }
 
-  void test('is shown by its silence, and goes on by the ledger entry alone', async () => {
+  void test('is verified by an unanswered PING, and resumed from the ledger entry', async () => {
     const { world, signals } = withRedis()
     await injectFault(world, 'drill', hang('x', 'redis.*'))
     const [entry] = world.ledger
     assert.ok(entry)
-    assert.match(await proveFault(world, entry), /redis\.a took a connection and said nothing.*redis\.c took/)
+    assert.match(
+      await proveFault(world, entry),
+      /redis\.a accepted a connection and did not respond.*redis\.c accepted/,
+    )
     assert.equal(await handlerOf('redis-hang').isHealed(world, entry), null)
     assert.equal(
       await healFault(world, structuredClone(entry)),
-      'redis.a answers again; redis.b answers again; redis.c answers again',
+      'redis.a responds again; redis.b responds again; redis.c responds again',
     )
     assert.deepEqual(
       signals,
@@ -142,38 +145,41 @@ void describe('a Redis that hangs', () => {
     assert.deepEqual(world.ledger, [])
   })
 
-  void test('is none while it answers', async () => {
+  void test('fails verification if it still responds', async () => {
     const { world, server } = withRedis()
     server.isDeaf = true
     const { entry } = await injectFault(world, 'drill', hang('x'))
-    await assert.rejects(proveFault(world, entry), /expected redis\.b to take a connection .*, saw it say \+PONG/)
+    await assert.rejects(proveFault(world, entry), /redis\.b is not hung: it responded with \+PONG/)
   })
 
-  void test('hangs no more once somebody lets it go on, or it is another process, or dead', async () => {
+  void test('is no longer hung after it is resumed, restarted or stopped', async () => {
     const { world, stopped, server } = withRedis()
     const { entry } = await injectFault(world, 'drill', hang('x'))
-    const look = () => handlerOf('redis-hang').lookCloser?.(world, entry)
-    assert.equal(await look(), null)
+    const probe = () => handlerOf('redis-hang').probeEnded?.(world, entry)
+    assert.equal(await probe(), null)
     stopped.clear()
-    assert.equal(await look(), 'somebody else let redis.b go on')
+    assert.equal(await probe(), 'redis.b was resumed externally')
     server.startedTicks = 80
-    assert.equal(await look(), 'redis.b was restarted')
+    assert.equal(await probe(), 'redis.b was restarted')
     world.setState('redis.b', 'exited')
-    assert.equal(await look(), 'container redis.b is exited')
-    assert.equal(await healFault(world, entry), 'redis.b does not run')
+    assert.equal(await probe(), 'container redis.b is exited')
+    assert.equal(await healFault(world, entry), 'redis.b is not running')
   })
 
-  void test('hangs until the last fault that holds it is healed', async () => {
+  void test('stays hung until the last fault that claims it is healed', async () => {
     const { world, stopped } = withRedis()
     const { entry: one } = await injectFault(world, 'drill', hang('one'))
     const { entry: all } = await injectFault(world, 'drill', hang('all', 'redis.*'))
-    assert.equal(await healFault(world, all), 'redis.a answers again; redis.c answers again; redis.b held by drill.one')
+    assert.equal(
+      await healFault(world, all),
+      'redis.a responds again; redis.c responds again; redis.b claimed by drill.one',
+    )
     assert.deepEqual([...stopped], ['redis.b'])
     await healFault(world, one)
     assert.deepEqual([...stopped], [])
   })
 
-  void test('can be neither paused, since no signal would reach it, nor emptied', async () => {
+  void test('cannot be paused or flushed', async () => {
     const { world } = withRedis()
     await injectFault(world, 'drill', hang('x'))
     const frozen = faultSpec.parse({ id: 'y', kind: 'region-freeze', target: 'region b' })
@@ -182,7 +188,7 @@ void describe('a Redis that hangs', () => {
     assert.equal(world.ledger.length, 1)
   })
 
-  void test('that does not run is nothing to break', async () => {
+  void test('is refused as a fault if a target is not running', async () => {
     const { world } = withRedis()
     world.setState('redis.b', 'exited')
     await assert.rejects(injectFault(world, 'drill', hang('x', 'redis.*')), NothingToBreak)

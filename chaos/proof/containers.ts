@@ -1,37 +1,43 @@
-// What faults ask and do of the containers that they name: how they are, starting the dead.
+// Container and Postgres status helpers for fault handlers.
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { ContainerFacts, RunningWorld, ServiceName, Target } from '#world/running-world.ts'
-import { askAgent } from '#world/view/ask.ts'
-import { shownInEach } from '#world/view/by-data-set.ts'
-import { released, type Held } from '../held.ts'
-import { nameOf } from './targets.ts'
+import { queryAgent } from '#world/view/query-status.ts'
+import { proveInEachDataSet } from '#world/view/by-data-set.ts'
+import { unclaimedTargets, type ClaimOwners } from '../claims.ts'
+import { formatTargetName } from './targets.ts'
 
-const askTimeoutMs = 1500
+const requestTimeoutMs = 1500
 
-export async function factsOf(
+export async function inspectContainers(
   world: RunningWorld,
   targets: readonly Target[],
 ): Promise<readonly (ContainerFacts & { readonly label: string })[]> {
-  const names = new Set(targets.map(nameOf))
+  const names = new Set(targets.map(formatTargetName))
   const facts = await world.containers()
-  return facts.filter((each) => names.has(nameOf(each))).map((each) => ({ ...each, label: nameOf(each) }))
+  return facts
+    .filter((each) => names.has(formatTargetName(each)))
+    .map((each) => ({ ...each, label: formatTargetName(each) }))
 }
 
-/** But for those that another fault keeps dead. */
-export async function startDead(world: RunningWorld, targets: readonly Target[], held: Held): Promise<void> {
-  await world.start(await factsOf(world, released(targets, 'dead', held)))
+/** Starts the targets, except those that another fault keeps stopped. */
+export async function startStoppedContainers(
+  world: RunningWorld,
+  targets: readonly Target[],
+  claimOwners: ClaimOwners,
+): Promise<void> {
+  await world.start(await inspectContainers(world, unclaimedTargets(targets, 'dead', claimOwners)))
 }
 
-/** Null if all of them run, else the names of the others. */
-export async function notRunning(world: RunningWorld, targets: readonly Target[]): Promise<string | null> {
-  const facts = await factsOf(world, targets)
+/** Returns the comma-separated names of targets that are not running, or null if all are. */
+export async function checkContainersRunning(world: RunningWorld, targets: readonly Target[]): Promise<string | null> {
+  const facts = await inspectContainers(world, targets)
   const names = facts.filter((each) => each.state !== 'running').map((each) => each.label)
   return names.length === 0 ? null : names.join(', ')
 }
 
-/** Whether a process of ours in it answers control calls; the other containers run servers that are not ours. */
-const answersCalls: Readonly<Record<ServiceName, boolean>> = {
+/** Whether each service has firedrill's control API. Third-party servers do not. */
+const servesControlApi: Readonly<Record<ServiceName, boolean>> = {
   app: false,
   gate: true,
   postgres: true,
@@ -48,32 +54,32 @@ const answersCalls: Readonly<Record<ServiceName, boolean>> = {
   wan: true,
 }
 
-export function hasControl({ service }: Target): boolean {
-  return answersCalls[service]
+export function hasControlApi({ service }: Target): boolean {
+  return servesControlApi[service]
 }
 
-/** What a region's agent says of its Postgres; null if it does not answer. */
+/** Returns null if the region's agent does not respond. */
 export async function nodeStatus(world: RunningWorld, region: Region): Promise<AgentStatus | null> {
-  return askAgent(world, region, askTimeoutMs).catch(() => null)
+  return queryAgent(world, region, requestTimeoutMs).catch(() => null)
 }
 
-/** The agent of the primary of the latest epoch; null if there is none that answers. */
+/** Returns the status of the primary with the highest epoch, or null if no primary responds. */
 export async function findPrimary(world: RunningWorld): Promise<AgentStatus | null> {
   const all = await Promise.all(world.dataSet.replicas.map((region) => nodeStatus(world, region)))
   const primaries = all.filter((each) => each?.state === 'primary').filter((each) => each !== null)
   return primaries.toSorted((left, right) => right.promised - left.promised)[0] ?? null
 }
 
-/** What shows that a region's Postgres is back after a crash, that of each data set; null while one is not. */
-export function postgresIsBack(world: RunningWorld, region: Region): Promise<string | null> {
-  return shownInEach(world, region, (view) => isBackIn(view, region))
+/** Returns evidence that the region's Postgres has recovered for every data set; null until then. */
+export function checkPostgresRecovered(world: RunningWorld, region: Region): Promise<string | null> {
+  return proveInEachDataSet(world, region, (view) => isBackIn(view, region))
 }
 
 async function isBackIn(view: RunningWorld, region: Region): Promise<string | null> {
   const status = await nodeStatus(view, region)
-  if (status?.responsive === true) return `Postgres of region ${region} answers its agent`
-  // The crash is over: what keeps Postgres down now is that its copying was broken off, until there is a primary to copy.
+  if (status?.responsive === true) return `Postgres of region ${region} responds to its agent`
+  // A node with an interrupted rebuild cannot start until it has a primary to copy. The crash itself counts as healed.
   return status?.consistent === false
-    ? `the agent of region ${region} answers; its Postgres comes with a new copy`
+    ? `the agent of region ${region} responds; Postgres will start after it is rebuilt`
     : null
 }

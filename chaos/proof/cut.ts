@@ -1,10 +1,10 @@
-// Cutting links and showing that packets really vanish; shared by power loss and partition.
+// Cuts links and verifies that packets are dropped. Shared by `power-loss` and `partition`.
 import { z } from 'zod'
 import { type LinkClass, linkClasses, siteName } from '#protocol/sites.ts'
-import { linkTurns, type LedgerEntry, type LinkChange, type LinkTurns } from '#protocol/wan.ts'
+import { flapSchedule, type LedgerEntry, type LinkChange, type FlapSchedule } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '../fault.ts'
-import { eachLink, linkName, type CutTarget, type Link } from './targets.ts'
+import { expandLinks, linkName, type CutTarget, type Link } from './targets.ts'
 import { usableLinks, watchTraffic } from './traffic.ts'
 
 const linkSets = z.array(z.object({ from: z.array(siteName), to: z.array(siteName) }))
@@ -12,20 +12,20 @@ export const cutDetail = z.object({
   cut: linkSets,
   spared: linkSets,
   class: z.enum(linkClasses).optional(),
-  turns: linkTurns.optional(),
+  turns: flapSchedule.optional(),
   expiresInMs: z.number(),
 })
 
 const proofWithinMs = 5000
 const healProofWithinMs = 2500
-/** An up turn that comes later than this is not waited for. */
+/** The up phase of a flapping link is verified only if its down phase is at most this long. */
 const longestDownMs = 2000
 
 export function describeCut(
   { cut, spared }: CutTarget,
   options: {
     readonly class?: LinkClass | undefined
-    readonly turns?: LinkTurns | undefined
+    readonly turns?: FlapSchedule | undefined
     readonly expiresInMs: number
   },
 ): z.infer<typeof cutDetail> {
@@ -38,7 +38,7 @@ export function describeCut(
   }
 }
 
-/** With the turns and the expiry that the WAN itself carries out. */
+/** Builds the link changes for a cut. The WAN handles flapping and expiry. */
 export function cutChanges(entry: LedgerEntry): LinkChange[] {
   const { cut, class: linkClass, turns, expiresInMs } = cutDetail.parse(entry.detail)
   return cut.map(({ from, to }) => ({
@@ -52,55 +52,56 @@ export function cutChanges(entry: LedgerEntry): LinkChange[] {
   }))
 }
 
-/** Which of the links are looked at. */
-type Looked = (link: Link) => boolean
-const all: Looked = () => true
+type LinkFilter = (link: Link) => boolean
+const all: LinkFilter = () => true
 
 /**
- * Watches the WAN drop packets on every cut link, and deliver on those that the cut leaves alone.
+ * Verifies that the WAN drops packets on every cut link and delivers them on the spared links.
  * @throws FaultUnproven after 5 s
  */
-export async function proveCut(world: RunningWorld, entry: LedgerEntry, isLooked: Looked = all): Promise<string> {
+export async function proveCut(world: RunningWorld, entry: LedgerEntry, filter: LinkFilter = all): Promise<string> {
   const { cut, spared, class: linkClass, turns } = cutDetail.parse(entry.detail)
-  const dropping = eachLink(cut).filter(isLooked)
+  const dropping = expandLinks(cut).filter(filter)
   const flapsSoon = turns !== undefined && turns.onMs <= longestDownMs
-  const delivering = [...(await usableLinks(world, eachLink(spared), linkClass)), ...(flapsSoon ? dropping : [])]
-  const seen = await watchTraffic(world, { dropping, delivering, class: linkClass, withinMs: proofWithinMs })
-  if (seen.unseen.length > 0)
+  const delivering = [...(await usableLinks(world, expandLinks(spared), linkClass)), ...(flapsSoon ? dropping : [])]
+  const traffic = await watchTraffic(world, { dropping, delivering, class: linkClass, withinMs: proofWithinMs })
+  if (traffic.unseen.length > 0)
     throw new FaultUnproven(
-      `expected ${entry.target} to be cut, saw within ${proofWithinMs / 1000} s no packet that made ${seen.unseen.join(', ')}`,
+      `could not verify the cut of ${entry.target}. Not observed within ${proofWithinMs / 1000} s: ${traffic.unseen.join(', ')}`,
     )
-  if (seen.dropped === 0)
-    throw new FaultUnproven(`expected packets to be dropped on ${entry.target}, saw nobody who could send any`)
-  const parts = [`${seen.dropped} packets dropped since on ${describeLinks(dropping.map(linkName), seen.mute)}`]
-  if (flapsSoon) parts.push('which deliver in their up turns')
+  if (traffic.dropped === 0)
+    throw new FaultUnproven(`could not verify the cut of ${entry.target}: no container is running to send packets`)
+  const parts = [`${traffic.dropped} packets dropped on ${describeLinks(dropping.map(linkName), traffic.untested)}`]
+  if (flapsSoon) parts.push('which deliver packets while they are up')
   if (delivering.length > 0 && !flapsSoon)
-    parts.push(`${seen.delivered} delivered on ${delivering.map(linkName).join(', ')}`)
+    parts.push(`${traffic.delivered} delivered on ${delivering.map(linkName).join(', ')}`)
   return parts.join(', ')
 }
 
 function describeLinks(names: readonly string[], mute: readonly string[]): string {
   const received = names.filter((each) => !mute.includes(each))
-  const more = mute.length === 0 ? '' : ` (nobody is there to send on ${mute.join(', ')})`
+  const more = mute.length === 0 ? '' : ` (no sender is running on ${mute.join(', ')})`
   return `${received.join(', ')}${more}`
 }
 
-/** A sentence if packets pass on all links that were cut and that nothing else cuts now, else null. */
-export async function seeDelivery(
+/** Returns evidence once packets pass on all previously cut links that no other change blocks; otherwise null. */
+export async function verifyDelivery(
   world: RunningWorld,
   entry: LedgerEntry,
-  isLooked: Looked = all,
+  filter: LinkFilter = all,
 ): Promise<string | null> {
   const { cut, class: linkClass } = cutDetail.parse(entry.detail)
-  const links = eachLink(cut).filter(isLooked)
+  const links = expandLinks(cut).filter(filter)
   const delivering = await usableLinks(world, links, linkClass)
-  const seen = await watchTraffic(world, { dropping: [], delivering, class: linkClass, withinMs: healProofWithinMs })
-  if (seen.unseen.length > 0) return null
-  const received = delivering.map(linkName).filter((each) => !seen.mute.includes(each))
+  const traffic = await watchTraffic(world, { dropping: [], delivering, class: linkClass, withinMs: healProofWithinMs })
+  if (traffic.unseen.length > 0) return null
+  const received = delivering.map(linkName).filter((each) => !traffic.untested.includes(each))
   const cutByOthers = links.length - delivering.length
   return [
-    received.length === 0 ? 'its links have their own settings again' : `packets pass again on ${received.join(', ')}`,
-    ...(cutByOthers === 0 ? [] : [`${cutByOthers} links are held down by something else`]),
-    ...(seen.mute.length === 0 ? [] : [`nobody is there to send on ${seen.mute.join(', ')}`]),
+    received.length === 0
+      ? 'its links have their previous settings again'
+      : `packets pass again on ${received.join(', ')}`,
+    ...(cutByOthers === 0 ? [] : [`${cutByOthers} links are still cut by other changes`]),
+    ...(traffic.untested.length === 0 ? [] : [`no sender is running on ${traffic.untested.join(', ')}`]),
   ].join('; ')
 }

@@ -1,33 +1,34 @@
-// What containers were granted before a fault, kept in the ledger so that whoever heals can give it back.
+// Records container resource limits before a fault. They are stored in the ledger so that any process can restore them.
 import { z } from 'zod'
-import type { Limits, RunningWorld, Target } from '#world/running-world.ts'
-import { nameOf } from './targets.ts'
+import type { ContainerLimits, RunningWorld, Target } from '#world/running-world.ts'
+import { formatTargetName } from './targets.ts'
 
-/** By container. */
-export const limitsFound = z.record(
+/** Resource limits by container name. */
+export const savedLimits = z.record(
   z.string(),
-  z.object({ processors: z.number().nullable(), memoryBytes: z.number().nullable() }),
+  z.object({ cpus: z.number().nullable(), memoryBytes: z.number().nullable() }),
 )
 
-export async function limitsBefore(
+export async function readContainerLimits(
   world: RunningWorld,
   targets: readonly Target[],
-): Promise<Readonly<Record<string, Limits>>> {
-  const found = targets.map(async (each) => [nameOf(each), await world.limitsOf(each)] as const)
+): Promise<Readonly<Record<string, ContainerLimits>>> {
+  const found = targets.map(async (each) => [formatTargetName(each), await world.limitsOf(each)] as const)
   return Object.fromEntries(await Promise.all(found))
 }
 
-/** Which of them has another limit than this fault gave it, by Docker's word; null if none has. */
-export async function limitsDiffering(
+/** Describes the first target whose limits in Docker differ from `given`. Returns null if all match. */
+export async function findChangedLimit(
   world: RunningWorld,
   targets: readonly Target[],
-  given: Partial<Limits>,
+  expectedLimits: Partial<ContainerLimits>,
 ): Promise<string | null> {
   for (const target of targets) {
     const found = await world.limitsOf(target)
-    for (const [field, value] of Object.entries(given)) {
-      const seen = found[field as keyof Limits]
-      if (seen !== value) return `${nameOf(target)} has another limit (${field} ${seen ?? 'without one'})`
+    for (const [field, value] of Object.entries(expectedLimits)) {
+      const actual = found[field as keyof ContainerLimits]
+      if (actual !== value)
+        return `the limit of ${formatTargetName(target)} was changed (${field === 'memoryBytes' ? 'memory' : 'CPU'}: ${actual ?? 'unlimited'})`
     }
   }
   return null

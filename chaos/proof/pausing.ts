@@ -1,48 +1,57 @@
-// What freeze and pause share: containers stand still, and go on where they were.
+// Helpers shared by `region-freeze` and `container-pause`.
 import { clockReply } from '#protocol/wan.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
-import { factsOf, hasControl } from './containers.ts'
+import { inspectContainers, hasControlApi } from './containers.ts'
 import { FaultUnproven } from '../fault.ts'
-import { heldWords, released, type Held } from '../held.ts'
-import { nameOf } from './targets.ts'
+import { describeClaims, unclaimedTargets, type ClaimOwners } from '../claims.ts'
+import { formatTargetName } from './targets.ts'
 
-/** A thawed process answers within this time, so one that doesn't stands still. */
-const answerMs = 1000
+/** A process that does not respond within this time is considered paused. */
+const responseTimeoutMs = 1000
 
 /** @throws FaultUnproven */
-export async function provePaused(world: RunningWorld, targets: readonly Target[], what: string): Promise<string> {
-  const awake = (await factsOf(world, targets)).filter((each) => each.state !== 'paused').map((each) => each.label)
-  if (awake.length > 0) throw new FaultUnproven(`expected ${what} paused, saw ${awake.join(', ')} not paused`)
-  // A pause can fail without a word on a busy host, so Docker's own view is not enough.
-  const asked = targets.filter(hasControl)
-  const answers = await Promise.all(asked.map(async (each) => ((await doesAnswer(world, each)) ? nameOf(each) : null)))
+export async function provePaused(world: RunningWorld, targets: readonly Target[], label: string): Promise<string> {
+  const awake = (await inspectContainers(world, targets))
+    .filter((each) => each.state !== 'paused')
+    .map((each) => each.label)
+  if (awake.length > 0) throw new FaultUnproven(`could not pause ${label}; not paused: ${awake.join(', ')}`)
+  // A pause can fail silently on a busy host, so Docker's own view is not enough.
+  const probeTargets = targets.filter(hasControlApi)
+  const answers = await Promise.all(
+    probeTargets.map(async (each) => ((await responds(world, each)) ? formatTargetName(each) : null)),
+  )
   const answered = answers.filter((each) => each !== null)
-  if (answered.length > 0) throw new FaultUnproven(`expected ${what} to stand still, saw ${answered.join(', ')} answer`)
-  return asked.length === 0 ? `${what}: paused` : `${what}: paused, and nothing of it answers`
+  if (answered.length > 0) throw new FaultUnproven(`could not pause ${label}; still responding: ${answered.join(', ')}`)
+  return probeTargets.length === 0 ? `${label}: paused` : `${label}: paused and not responding`
 }
 
-async function doesAnswer(world: RunningWorld, target: Target): Promise<boolean> {
+async function responds(world: RunningWorld, target: Target): Promise<boolean> {
   return world.gateway
-    .control(nameOf(target), { method: 'GET', path: '/clock', reply: clockReply, timeoutMs: answerMs })
+    .control(formatTargetName(target), {
+      method: 'GET',
+      path: '/clock',
+      reply: clockReply,
+      timeoutMs: responseTimeoutMs,
+    })
     .then(() => true)
     .catch(() => false)
 }
 
-/** But for those that another fault keeps paused. */
-export async function thaw(world: RunningWorld, targets: readonly Target[], held: Held): Promise<void> {
-  const facts = await factsOf(world, released(targets, 'paused', held))
+/** Resumes the targets, except those that another fault keeps paused. */
+export async function thaw(world: RunningWorld, targets: readonly Target[], claimOwners: ClaimOwners): Promise<void> {
+  const facts = await inspectContainers(world, unclaimedTargets(targets, 'paused', claimOwners))
   await world.unpause(facts.filter((each) => each.state === 'paused'))
 }
 
-export async function isThawed(
+export async function checkThawed(
   world: RunningWorld,
   targets: readonly Target[],
-  what: string,
-  held: Held,
+  label: string,
+  claimOwners: ClaimOwners,
 ): Promise<string | null> {
-  const free = released(targets, 'paused', held)
-  const facts = await factsOf(world, free)
+  const free = unclaimedTargets(targets, 'paused', claimOwners)
+  const facts = await inspectContainers(world, free)
   if (facts.some((each) => each.state === 'paused')) return null
-  const else_ = free.length === targets.length ? '' : ' else'
-  return `${what}: nothing${else_} of it is paused${heldWords(targets, 'paused', held)}`
+  const other = free.length === targets.length ? '' : ' other'
+  return `${label}: no${other} container is paused${describeClaims(targets, 'paused', claimOwners)}`
 }

@@ -1,24 +1,24 @@
-// The processes inside a container, as its /proc shows them: no tool but a shell is needed there.
+// Lists and signals processes inside a container, using only /proc and a shell.
 import { z } from 'zod'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import { NothingToBreak } from '../fault.ts'
-import { notRunning } from './containers.ts'
-import { nameOf } from './targets.ts'
+import { checkContainersRunning } from './containers.ts'
+import { formatTargetName } from './targets.ts'
 
-/** What the ledger keeps of a process. */
-export const processFound = z.object({
+/** Identifies a process in a ledger entry. */
+export const processIdentity = z.object({
   pid: z.number(),
-  /** Clock ticks from the machine's start to the process's: with the pid it names a process for ever. */
+  /** Start time in clock ticks since boot. Distinguishes processes that reuse a PID. */
   startedTicks: z.number(),
-  /** As the kernel calls it: `postgres`, `haproxy`. */
+  /** The kernel's name for the process (`comm`), such as `postgres`. */
   name: z.string(),
-  /** Its command line, or what the process has put in its place. */
+  /** The command line, or the title that the process has set. */
   title: z.string(),
 })
-export type ProcessFound = Readonly<z.infer<typeof processFound>>
+export type ProcessIdentity = Readonly<z.infer<typeof processIdentity>>
 
-export interface Process extends ProcessFound {
-  /** By a signal: it does nothing until another lets it go on. */
+export interface Process extends ProcessIdentity {
+  /** Whether a signal such as SIGSTOP has suspended the process. */
   readonly isStopped: boolean
 }
 
@@ -33,13 +33,13 @@ done`
 /** Sends the signal $1 to the process $2 if it is still the one that started at $3. */
 const signalling = `IFS= read -r line </proc/$2/stat && signal=$1 && pid=$2 && started=$3 && set -- \${line##*) } && [ \${20} = $started ] && kill -$signal $pid`
 
-/** Without the container's reaper and the listing itself. */
+/** Lists a container's processes, excluding PID 1, zombies and the listing script. */
 export async function processesOf(world: RunningWorld, target: Target): Promise<readonly Process[]> {
   const { stdout } = await world.exec(target, ['sh', '-c', listing])
-  return parseListing(stdout)
+  return parseProcessList(stdout)
 }
 
-export function parseListing(text: string): readonly Process[] {
+export function parseProcessList(text: string): readonly Process[] {
   const [own = '', ...lines] = text.split('\n')
   return lines.flatMap((line) => {
     const [pid = '', parent, state, started, name = '', title = ''] = line.split('\t')
@@ -48,36 +48,38 @@ export function parseListing(text: string): readonly Process[] {
   })
 }
 
-/** The one that a fault is to strike. @throws NothingToBreak if its container does not run, or has no such process */
-export async function victimIn(world: RunningWorld, target: Target, wanted: string): Promise<Process> {
-  if ((await notRunning(world, [target])) !== null)
-    throw new NothingToBreak(`expected ${nameOf(target)} to run, saw that it does not`)
+/** @throws NothingToBreak if the container is not running or has no matching process */
+export async function findTargetProcess(world: RunningWorld, target: Target, wanted: string): Promise<Process> {
+  if ((await checkContainersRunning(world, [target])) !== null)
+    throw new NothingToBreak(`${formatTargetName(target)} is not running`)
   const processes = await processesOf(world, target)
   const victim = findProcess(processes, wanted)
   if (victim !== null) return victim
-  const seen = [...new Set(processes.map((each) => each.title.slice(0, 60) || each.name))].join('; ')
-  throw new NothingToBreak(`expected a process ${JSON.stringify(wanted)} in ${nameOf(target)}, saw ${seen || 'none'}`)
+  const titles = [...new Set(processes.map((each) => each.title.slice(0, 60) || each.name))].join('; ')
+  throw new NothingToBreak(
+    `no process matches ${JSON.stringify(wanted)} in ${formatTargetName(target)}. Running processes: ${titles || 'none'}`,
+  )
 }
 
-/** The one that has run longest, of those whose name, program or command line is as `wanted` says. */
+/** Returns the oldest process whose name, program or command-line prefix matches `wanted`. */
 export function findProcess(processes: readonly Process[], wanted: string): Process | null {
   const found = processes.filter((each) => isCalled(each, wanted))
   return found.toSorted((left, right) => left.startedTicks - right.startedTicks || left.pid - right.pid)[0] ?? null
 }
 
 function isCalled({ name, title }: Process, wanted: string): boolean {
-  // Postgres's own titles have its cluster's name in between: `postgres: a: walwriter`.
+  // Postgres includes the cluster name in its process titles: `postgres: a: walwriter`.
   const duty = /^postgres: (?:\w+: )?(.*)$/.exec(title)?.[1]
   const program = title.split(' ')[0]?.split('/').at(-1)
   if (name === wanted || program === wanted || title.startsWith(wanted)) return true
   return duty !== undefined && (duty.startsWith(wanted) || `postgres: ${duty}`.startsWith(wanted))
 }
 
-/** No error if it has ended by itself. */
+/** Does nothing if the process has already exited. */
 export async function signalProcess(
   world: RunningWorld,
   target: Target,
-  { pid, startedTicks }: ProcessFound,
+  { pid, startedTicks }: ProcessIdentity,
   signal: 'KILL' | 'STOP' | 'CONT',
 ): Promise<void> {
   await world.exec(target, ['sh', '-c', signalling, 'sh', signal, String(pid), String(startedTicks)])

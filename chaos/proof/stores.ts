@@ -1,41 +1,41 @@
-// What the faults of Kafka, Redis and etcd ask of a world: which containers run, what a region's Kafka holds, who reaches whom.
+// Queries shared by the Kafka, Redis and etcd faults.
 import { topicPrefixOf } from '#protocol/data-set.ts'
 import { otherElectors } from '#protocol/layout.ts'
 import { ordersTopic } from '#protocol/order.ts'
 import { ports, type LinkClass, type Region } from '#protocol/sites.ts'
-import { type KafkaSession, openKafkaWith } from '#runtime/kafka.ts'
+import { type KafkaSession, withTopicPrefix } from '#runtime/kafka.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import { NothingToBreak } from '../fault.ts'
-import { nameOf, servicesOf } from './targets.ts'
-import { linksState } from '#world/view/wan-calls.ts'
+import { formatTargetName, servicesOf } from './targets.ts'
+import { readLinksState } from '#world/view/wan-calls.ts'
 
 export interface OpenSession extends AsyncDisposable {
   readonly session: KafkaSession
 }
 
-/** Names of the containers that run. */
-export async function runningNames(world: RunningWorld): Promise<ReadonlySet<string>> {
-  return new Set((await world.containers()).filter((each) => each.state === 'running').map(nameOf))
+/** Returns the names of running containers, such as `kafka.b`. */
+export async function runningContainerNames(world: RunningWorld): Promise<ReadonlySet<string>> {
+  return new Set((await world.containers()).filter((each) => each.state === 'running').map(formatTargetName))
 }
 
-/** Those of a fault's targets that run. @throws NothingToBreak if none does */
+/** @throws NothingToBreak if no target is running */
 export async function runningTargets(world: RunningWorld, target: string): Promise<readonly Target[]> {
-  const running = await runningNames(world)
-  const found = servicesOf(world.topology, target).filter((each) => running.has(nameOf(each)))
-  if (found.length === 0) throw new NothingToBreak(`expected ${target} to run, saw none of it run`)
+  const running = await runningContainerNames(world)
+  const found = servicesOf(world.topology, target).filter((each) => running.has(formatTargetName(each)))
+  if (found.length === 0) throw new NothingToBreak(`${target} is not running`)
   return found
 }
 
-/** What a region's Kafka has of the world's data set, through the gateway. */
+/** Opens a session to a region's Kafka through the gateway, scoped to the current data set's topics. */
 export async function openRegionKafka(
   world: Pick<RunningWorld, 'dataSet' | 'gateway'>,
   region: Region,
 ): Promise<OpenSession> {
   const forward = await world.gateway.forward(`kafka.${region}`, ports.kafka)
   try {
-    // Most commands never need it, and begin sooner without.
+    // Imported lazily to keep CLI startup fast.
     const { openKafka } = await import('#runtime/kafkajs-session.ts')
-    const session = await openKafkaWith(topicPrefixOf(world.dataSet), openKafka)(`127.0.0.1:${forward.port}`)
+    const session = await withTopicPrefix(topicPrefixOf(world.dataSet), openKafka)(`127.0.0.1:${forward.port}`)
     return {
       session,
       [Symbol.asyncDispose]: async () => {
@@ -49,8 +49,8 @@ export async function openRegionKafka(
   }
 }
 
-/** Id and ends of topic `orders`; null if there is no such topic. */
-export async function ordersEnds(
+/** Returns the ID of the `orders` topic and the end offset of each partition, or null if the topic does not exist. */
+export async function readOrdersEndOffsets(
   world: RunningWorld,
   region: Region,
 ): Promise<{ readonly topicId: string; readonly ends: readonly number[] } | null> {
@@ -64,13 +64,13 @@ export async function ordersEnds(
   return { topicId: facts.id, ends }
 }
 
-/** The other regions, and the witness, that a region reaches and that reach it. */
+/** Returns the other regions, including a witness, that have working links with `region` in both directions. */
 export async function reachableRegions(
   world: RunningWorld,
   region: Region,
   linkClass: LinkClass,
 ): Promise<readonly Region[]> {
-  const { effective, fenced } = await linksState(world)
+  const { effective, fenced } = await readLinksState(world)
   if (fenced.includes(region)) return []
   const isCut = (other: Region): boolean =>
     effective.some(

@@ -1,5 +1,5 @@
-// From the words of a runbook to regions, containers and links.
-import { readTarget, regionNamed, servicesNamed } from '#protocol/fault-target.ts'
+// Resolves fault targets in runbook syntax to regions, containers and links.
+import { parseFaultTarget, regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import {
   areasOf,
   hostsOf,
@@ -8,7 +8,7 @@ import {
   isSite,
   type Layout,
   otherElectors,
-  servicesCalled,
+  serviceInstances,
   sitesOf,
 } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
@@ -16,45 +16,45 @@ import type { ServiceName, Target } from '#world/running-world.ts'
 
 const oneOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })
 
-/** Of `region X`, or of the name alone. @throws RangeError if it is neither */
+/** Parses `region X` or a bare region name. @throws RangeError if the layout has no such region */
 export function regionOf(layout: Layout, target: string): Region {
-  const name = regionNamed(target) ?? target
+  const name = regionInTarget(target) ?? target
   if (isRegion(layout, name)) return name
   const known = layout.regions.map((region) => `"region ${region}"`)
-  throw new RangeError(`expected ${oneOf.format(known)}, saw ${JSON.stringify(target)}`)
+  throw new RangeError(`expected ${oneOf.format(known)}, found ${JSON.stringify(target)}`)
 }
 
-/** What a target says, or `otherwise` where it can't be read: that is told where it stands. */
-export function unlessUnread<Value>(read: () => Value, otherwise: Value): Value {
+/** Returns `fallback` if parsing throws a RangeError. Invalid targets are reported by runbook validation instead. */
+export function parseOrDefault<Value>(parse: () => Value, fallback: Value): Value {
   try {
-    return read()
+    return parse()
   } catch (error) {
-    if (error instanceof RangeError) return otherwise
+    if (error instanceof RangeError) return fallback
     throw error
   }
 }
 
-/** All containers of a region. */
 export function containersOf(layout: Layout, region: Region): readonly Target[] {
   return Object.keys(hostsOf(layout, region)).map((service) => ({ site: region, service: service as ServiceName }))
 }
 
-/** `controller.*, etcd.a` to containers. @throws RangeError for a service that its site does not have */
+/** Resolves a list such as `controller.*, etcd.a` to containers. @throws RangeError if one does not exist */
 export function servicesOf(layout: Layout, target: string): readonly Target[] {
-  const named = servicesNamed(target)
+  const named = servicesInTarget(target)
   if (named.length === 0)
-    throw new RangeError(`expected services, each as "service.site", saw ${JSON.stringify(target)}`)
+    throw new RangeError(`expected services, each as "service.site", found ${JSON.stringify(target)}`)
   return named.flatMap(({ name: each, service, site }): readonly Target[] => {
-    const all = servicesCalled(layout, [service]) as readonly Target[]
+    const all = serviceInstances(layout, [service]) as readonly Target[]
     const found = site === '*' ? all : all.filter((one) => one.site === site)
     if (found.length > 0) return found
-    if (all.length === 0) throw new RangeError(`expected a service that this topology has, saw ${JSON.stringify(each)}`)
+    if (all.length === 0)
+      throw new RangeError(`expected a service that this topology has, found ${JSON.stringify(each)}`)
     const sites = all.map((one) => one.site)
-    throw new RangeError(`expected "${service}.X" with X one of ${sites.join(', ')}, saw ${JSON.stringify(each)}`)
+    throw new RangeError(`expected "${service}.X" with X one of ${sites.join(', ')}, found ${JSON.stringify(each)}`)
   })
 }
 
-/** Directed links from each of `from` to each other site of `to`, as a link change states them. */
+/** All directed links from a site in `from` to a different site in `to`. */
 export interface LinkSet {
   readonly from: Site[]
   readonly to: Site[]
@@ -66,25 +66,25 @@ export interface Link {
   readonly to: Site
 }
 
-/** Each directed link of the sets once. */
-export function eachLink(sets: readonly LinkSet[]): readonly Link[] {
+/** Expands link sets into distinct directed links. */
+export function expandLinks(sets: readonly LinkSet[]): readonly Link[] {
   const all = sets.flatMap((set) => set.from.flatMap((from) => set.to.map((to) => ({ from, to }))))
   return all.filter(
     ({ from, to }, index) => from !== to && all.findIndex((other) => other.from === from && other.to === to) === index,
   )
 }
 
-/** What a region needs to be, or to choose, a primary; a witness chooses only. */
+/** Services that a region needs in order to be the primary or to elect one. */
 const roleParts: readonly string[] = ['postgres', 'app', 'gate', 'controller', 'etcd']
 
-/** The regions, and the witness, whose parts in the choice of a primary are among these services. */
+/** Returns the regions (and witness) in which the target includes a service needed to be or to elect the primary. */
 export function regionsOfServices(layout: Layout, target: string): readonly Region[] {
   return servicesOf(layout, target).flatMap(({ site, service }) =>
     roleParts.includes(service) && site !== null && isElector(layout, site) ? [site] : [],
   )
 }
 
-/** Those in which a link begins or ends: between two regions both. */
+/** Returns the regions (and witness) at either end of the links. May contain duplicates. */
 export function regionsOfLinks(layout: Layout, links: readonly Link[]): readonly Region[] {
   return links.flatMap(({ from, to }) => [from, to]).filter((site) => isElector(layout, site))
 }
@@ -94,23 +94,22 @@ export function linkName({ from, to }: Link): string {
   return `${from} -> ${to}`
 }
 
-/** Those of them that there are. */
 function sitesIn(layout: Layout, names: readonly string[]): Site[] {
   return names.filter((name) => isSite(layout, name))
 }
 
 /** Directed links of `a -> b,c`, `a <-> b` (both directions) or `all`. */
 export function linksOf(layout: Layout, target: string): readonly LinkSet[] {
-  const read = readTarget(target)
+  const read = parseFaultTarget(target)
   if (read.form === 'all-links') return [{ from: [...sitesOf(layout)], to: [...sitesOf(layout)] }]
   const from = sitesIn(layout, 'from' in read ? read.from : [])
   const to = sitesIn(layout, 'to' in read ? read.to : [])
   if (from.length === 0 || to.length === 0)
-    throw new RangeError(`expected "all", "a -> b,c" or "a <-> b", saw ${JSON.stringify(target)}`)
+    throw new RangeError(`expected "all", "a -> b,c" or "a <-> b", found ${JSON.stringify(target)}`)
   return read.form === 'one-way' ? [{ from, to }] : bothWays(from, to)
 }
 
-/** What the target of a partition cuts, and which links of the same sites it leaves alone. */
+/** The links that a partition cuts, and the links of the same sites that must keep working. */
 export interface CutTarget {
   readonly cut: readonly LinkSet[]
   readonly spared: readonly LinkSet[]
@@ -124,13 +123,15 @@ function bothWays(from: Site[], to: Site[]): LinkSet[] {
 }
 
 /**
- * `region a`: all its links, or those to other regions if clients stay. `a -> b,c`: one way. `a,na|b,c`: all links between sites of
- * different groups; a site that is in no group keeps all its links. `bridge b`: the regions other than b, and the witness, don't reach each other;
- * each reaches b, and areas reach all.
- * @throws RangeError if it is none of these
+ * Resolves a partition target:
+ * - `region a`: all its links, or only those to other regions if `clients` is `stay`.
+ * - `a -> b,c`: one direction only.
+ * - `a,na|b,c`: all links between the groups. Sites in no group keep their links.
+ * - `bridge b`: the other regions and the witness can reach b but not each other. Client areas are unaffected.
+ * @throws RangeError for any other target
  */
-export function cutOf(layout: Layout, target: string, clients: 'cut' | 'stay'): CutTarget {
-  const read = readTarget(target)
+export function parseCutTarget(layout: Layout, target: string, clients: 'cut' | 'stay'): CutTarget {
+  const read = parseFaultTarget(target)
   if (read.form === 'region') {
     const region = regionOf(layout, target)
     const cut = bothWays([region], othersThan(layout, region, clients === 'cut'))
@@ -146,7 +147,7 @@ export function cutOf(layout: Layout, target: string, clients: 'cut' | 'stay'): 
   }
   const groups = read.form === 'groups' ? read.groups.map((group) => sitesIn(layout, group)) : []
   if (groups.length < 2 || groups.some((group) => group.length === 0))
-    throw new RangeError(`expected "region a", "a -> b,c", "a,na|b,c" or "bridge b", saw ${JSON.stringify(target)}`)
+    throw new RangeError(`expected "region a", "a -> b,c", "a,na|b,c" or "bridge b", found ${JSON.stringify(target)}`)
   return {
     cut: groups.map((group) => ({ from: group, to: groups.filter((other) => other !== group).flat() })),
     spared: groups.map((group) => ({ from: group, to: group })),
@@ -154,7 +155,7 @@ export function cutOf(layout: Layout, target: string, clients: 'cut' | 'stay'): 
 }
 
 /** Text form, as in container names: `controller.a`, `wan`. */
-export function nameOf(target: Target): string {
+export function formatTargetName(target: Target): string {
   return target.site === null ? target.service : `${target.service}.${target.site}`
 }
 

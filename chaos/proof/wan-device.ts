@@ -1,20 +1,20 @@
-// Asks the fence device or the provisioner from where a controller would: that shows whether chaos has broken it.
+// Probes the fence device or the provisioner from a controller's container, to verify that a fault has broken it.
 import { electorateOf, otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { linksState } from '#world/view/wan-calls.ts'
-import { runInside, runningNames } from './inside.ts'
-import { effectiveOn } from './traffic.ts'
+import { readLinksState } from '#world/view/wan-calls.ts'
+import { runInside, runningContainerNames } from './network-probes.ts'
+import { effectiveLinkSetting } from './traffic.ts'
 
 export interface WanDevice {
-  /** Of its token, in the secrets file. */
+  /** Key of the device's token in the secrets file. */
   readonly secret: string
   readonly port: number
   readonly path: string
 }
 
-// An order that a working device refuses as malformed (400), so that nothing is ever done by asking. Prints the status, if any.
-const ask = ({ secret, port, path }: WanDevice): string => `
+// Sends an empty request, which a working device rejects with 400 and without side effects. Prints the HTTP status, if any.
+const probeScript = ({ secret, port, path }: WanDevice): string => `
 [[ $(</run/firedrill/secrets.json) =~ \\"${secret}\\":\\ *\\"([^\\"]+)\\" ]] || exit
 exec 3<>/dev/tcp/wan/${port} || exit
 printf 'POST ${path} HTTP/1.1\\r\\nhost: wan\\r\\nauthorization: Bearer %s\\r\\ncontent-type: application/json\\r\\n' "\${BASH_REMATCH[1]}" >&3
@@ -22,25 +22,28 @@ printf 'content-length: 2\\r\\nconnection: close\\r\\n\\r\\n{}' >&3
 read -r -t 1.5 _ status _ <&3 && echo "$status"
 `
 
-/** A region whose controller runs and has a link: a device may leave others without an answer even if it works. */
-async function findAsker(world: RunningWorld): Promise<Region | null> {
-  const [running, state] = [await runningNames(world), await linksState(world)]
+/** Finds a connected region with a running controller. Even a working device may not respond to an isolated region. */
+async function findProbeSource(world: RunningWorld): Promise<Region | null> {
+  const [running, state] = [await runningContainerNames(world), await readLinksState(world)]
   const found = electorateOf(world.topology).find(
     (region) =>
       running.has(`controller.${region}`) &&
       otherElectors(world.topology, region).some(
-        (to) => effectiveOn(state, { from: region, to }, 'control')?.up === true,
+        (to) => effectiveLinkSetting(state, { from: region, to }, 'control')?.up === true,
       ),
   )
   return found ?? null
 }
 
-/** The status that the device answers to a controller's container with; empty: nothing within 1.5 s. Null: nobody can ask. */
-export async function askDevice(
+/** Returns the HTTP status, which is empty after a timeout of 1.5 s. Returns null if no region can send the probe. */
+export async function probeDevice(
   world: RunningWorld,
   device: WanDevice,
 ): Promise<{ readonly region: Region; readonly status: string } | null> {
-  const region = await findAsker(world)
+  const region = await findProbeSource(world)
   if (region === null) return null
-  return { region, status: (await runInside(world, { site: region, service: 'controller' }, ask(device), [])).trim() }
+  return {
+    region,
+    status: (await runInside(world, { site: region, service: 'controller' }, probeScript(device), [])).trim(),
+  }
 }

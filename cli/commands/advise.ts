@@ -1,16 +1,14 @@
-// `advise`: the cheapest pattern that met an RTO and an RPO in the drills that `compare patterns` has stored.
-import { join } from 'node:path'
 import type { Command } from 'commander'
 import { loadPrices } from '#lab/cost/price-sheet.ts'
-import { adviceScreen, advise } from '#lab/patterns/advise.ts'
+import { formatAdvice, advise } from '#lab/patterns/advise.ts'
 import { allComparisons, comparisonsFolder } from '#lab/patterns/comparison.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { pricesOption } from '../prices-option.ts'
-import { duration, print } from '../shared.ts'
+import { outOption, type OutOptions } from '../out-option.ts'
+import { durationParser, print } from '../shared.ts'
 
-interface Options {
+interface Options extends OutOptions {
   readonly rto?: number
   readonly rpo?: number
   readonly budget?: number
@@ -21,31 +19,31 @@ interface Options {
 export function registerAdvise(program: Command): void {
   program
     .command('advise')
-    .description('name the cheapest pattern that met an RTO and an RPO in all drills of compare patterns')
-    .option('--rto <duration>', 'the longest time until service is restored, such as 15m', duration('--rto'))
-    .option('--rpo <duration>', 'the longest time that lost writes may span, such as 1m', duration('--rpo'))
-    .option('--budget <amount>', "the most per month, in the price sheet's currency", budgetFrom)
+    .description('recommend the cheapest pattern that met an RTO and RPO')
+    .option('--rto <duration>', 'maximum time to restore service, such as 15m', durationParser('--rto'))
+    .option('--rpo <duration>', 'maximum time span of lost writes, such as 1m', durationParser('--rpo'))
+    .option('--budget <amount>', 'maximum monthly cost, in the currency of the price sheet', parseBudget)
     .addOption(pricesOption())
+    .addOption(outOption())
     .option('--json', 'print the advice as JSON')
     .action(giveAdvice)
 }
 
-function budgetFrom(text: string): number {
+function parseBudget(text: string): number {
   if (/^\d+(\.\d+)?$/.test(text)) return Number(text)
-  throw new EnvironmentError(`--budget: expected an amount such as 200, saw ${JSON.stringify(text)}`)
+  throw new EnvironmentError(`--budget must be an amount such as 200, not ${JSON.stringify(text)}`)
 }
 
-async function giveAdvice({ rto, rpo, budget, prices, json }: Options): Promise<void> {
+async function giveAdvice({ rto, rpo, budget, prices, json, out: drillsFolder }: Options): Promise<void> {
   if (rto === undefined || rpo === undefined)
-    throw new EnvironmentError('expected both --rto and --rpo, such as: ./firedrill advise --rto 15m --rpo 1m')
+    throw new EnvironmentError('both --rto and --rpo are required, for example: ./firedrill advise --rto 15m --rpo 1m')
   const sheet = await loadPrices(prices)
-  const drillsFolder = join(checkout, 'drills')
   const stored = await allComparisons(drillsFolder)
   const advice = advise(stored, { rtoMs: rto, rpoMs: rpo, budget: budget ?? null }, sheet)
   if (advice.candidates.every(({ drills }) => drills === 0))
     throw new EnvironmentError(
-      `expected measurements in ${comparisonsFolder(drillsFolder)}, found none; make them: ./firedrill compare patterns`,
+      `no measurements found in ${comparisonsFolder(drillsFolder)}; run ./firedrill compare patterns first`,
     )
-  print(json === true ? JSON.stringify(advice, null, 2) : adviceScreen(advice))
+  print(json === true ? JSON.stringify(advice, null, 2) : formatAdvice(advice))
   process.exitCode = advice.advised === null ? exitCodes.fail : exitCodes.pass
 }

@@ -1,68 +1,43 @@
-// `chaos`: the faults that there are, one of them by hand, and those that are in force.
 import { type Command, Option } from 'commander'
 import { handlerOf } from '#chaos/library.ts'
-import { standardLayout } from '#protocol/layout.ts'
 import { clockNs, linkChanges, readFence, readLedger } from '#world/view/wan-calls.ts'
-import { describeFaults, lasting } from '#runbook/fault-words.ts'
-import { faultFrom, injectByHand } from '#runbook/manual-fault.ts'
-import { presentKind, whatKind } from '#protocol/faults.ts'
-import { faultsNotOffered } from '#protocol/not-offered.ts'
-import { busy } from '#world/holds/busy-lock.ts'
-import { reachEngine, type Engine } from '#world/docker/docker-engine.ts'
+import { faultDurationParameter } from '#runbook/fault-descriptions.ts'
+import { parseFaultArguments, injectManualFault } from '#runbook/manual-fault.ts'
+import { worldLockedError } from '#world/locks/world-lock.ts'
+import { requireEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { layoutOf } from '#world/docker/world-containers.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
-import { holderWords } from '#world/holds/holder.ts'
-import { guardsWork, lookAtDriver, readHolds } from '#world/holds/holds.ts'
+import { describeLockOwner } from '#world/locks/lock-owner.ts'
+import { watchdogActivity, inspectWorldLock, readLocks } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { faultListScreen, faultRow, fenceLine, linkRow, roughly, textColumns } from '../fault-screen.ts'
-import { seeToGuard } from '../guard.ts'
-import { presentTopology } from '../present-topology.ts'
-import { hostConfig, print, say, worldOption, worldWords } from '../shared.ts'
-import { collect } from '../topology-options.ts'
+import { checkFaultKind } from '../fault-kind.ts'
+import { faultRow, fenceLine, linkRow, formatRoundedDuration, textColumns } from '../fault-screen.ts'
+import { ensureWatchdog } from '../watchdog.ts'
+import { hostConfig, print, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
+import { collectRepeatedOption } from '../topology-options.ts'
 
 export function registerChaos(program: Command): void {
   const chaos = program
     .command('chaos')
-    .description('faults: list the kinds, inject one by hand, show those in force; heal ends them')
+    .description('inject a fault manually, or show the active faults')
     .helpCommand(false)
   chaos
-    .command('list')
-    .description('every kind of fault, its target and parameters, and who heals it when all else is dead')
-    .argument('[kind]', 'only this one')
-    .option('--json', 'print it as JSON')
-    .addOption(worldOption())
-    .action(list)
-  chaos
     .command('inject')
-    .description('inject one fault, beside a running drill too; it ends by itself after --for')
-    .argument('<kind>', 'such as partition; see: ./firedrill chaos list')
-    .argument('<target...>', 'such as region a, controller.b, "a -> b,c"')
+    .description('inject a fault, even during a drill; it expires after --for')
+    .argument('<kind>', 'fault kind, such as partition; see ./firedrill list faults')
+    .argument('<target...>', 'fault target, such as region a, controller.b or "a -> b,c"')
     .addOption(worldOption())
-    .addOption(new Option('--for <time>', `the longest that it may last (default: ${lasting().default})`))
-    .option('--set <key=value>', 'a parameter of the kind, such as loss=0.1 (repeatable)', collect, [])
+    .addOption(
+      new Option('--for <time>', `maximum duration of the fault (default: ${faultDurationParameter().default})`),
+    )
+    .option('--set <key=value>', 'set a fault parameter, such as loss=0.1 (repeatable)', collectRepeatedOption, [])
     .action(inject)
   chaos
     .command('status')
-    .description('the faults in force, whose they are and how long they last; link changes; the fence device')
+    .description('show active faults, link changes and the fence device')
     .addOption(worldOption())
-    .option('--json', 'print it as JSON')
+    .option('--json', 'print the result as JSON')
     .action(status)
-}
-
-/** Targets are named as in the world that is there; without one as in the usual one. */
-async function list(
-  kind: string | undefined,
-  options: { readonly json?: true; readonly world: string },
-): Promise<void> {
-  const layout = (await presentTopology(options.world)) ?? standardLayout
-  const faults = describeFaults(layout).filter((each) => kind === undefined || each.kind === presentKind(kind))
-  if (faults.length === 0) throw new EnvironmentError(`${whatKind(kind)}, saw ${JSON.stringify(kind)}`)
-  print(
-    options.json === true
-      ? JSON.stringify({ kinds: faults, for: lasting(), notOffered: faultsNotOffered }, null, 2)
-      : faultListScreen(faults, lasting(), kind === undefined ? faultsNotOffered : {}),
-  )
 }
 
 interface InjectOptions {
@@ -72,49 +47,49 @@ interface InjectOptions {
 }
 
 async function inject(kind: string, target: readonly string[], options: InjectOptions): Promise<void> {
+  checkFaultKind(kind)
   const { set } = options
-  const engine = await reachEngine(hostConfig())
-  const spec = faultFrom(await layoutOf(engine.docker, options.world), {
+  const engine = await requireEngine(hostConfig())
+  const spec = parseFaultArguments(await layoutOf(engine.docker, options.world), {
     kind,
     target: target.join(' '),
     set,
     ...(options.for === undefined ? {} : { for: options.for }),
   })
-  if (spec.kind !== kind) say(`${kind} is called ${spec.kind} now`)
   await beforeManualFault(engine, options.world)
   await using world = await openWorldOn(engine.docker, options.world)
-  const { entry, proven } = await injectByHand(world, spec)
+  const { entry, proven } = await injectManualFault(world, spec)
   const proof = await proven
   const leftMs = Number(BigInt(entry.expiresNs) - (await clockNs(world))) / 1e6
   const until = new Date(Date.now() + leftMs).toTimeString().slice(0, 8)
   print(`${entry.id}: ${entry.kind} of ${entry.target}
-  seen    ${proof}
-  lasts   until ${until} (${roughly(leftMs)} left), then ${handlerOf(entry.kind).endsBy ?? 'the guard'} ends it
-  heal    ./firedrill heal ${entry.id}${worldWords(options.world)}`)
+  effect  ${proof}
+  lasts   until ${until} (${formatRoundedDuration(leftMs)} left), then ${handlerOf(entry.kind).endsBy ?? 'the watchdog'} ends it
+  heal    ./firedrill heal ${entry.id}${formatWorldFlag(options.world)}`)
 }
 
 /**
- * Sees to it that a fault by hand is guarded, and that nobody takes it away unawares.
- * @throws EnvironmentError if it can't be, or if the world is being brought up, down or healed
+ * Ensures that a watchdog is running and that no other command is about to heal the new fault.
+ * @throws EnvironmentError if the watchdog cannot start, or the world is being started, removed or healed
  */
 export async function beforeManualFault(engine: Engine, name: string): Promise<void> {
-  await seeToGuard(engine, name, { injects: null })
+  await ensureWatchdog(engine, name, { injects: null })
   await using world = await openWorldOn(engine.docker, name)
-  await besideWhom(engine.docker, world)
+  await checkLockOwner(engine.docker, world)
 }
 
 /**
- * Waits for a guard that heals: it would take this fault with the others. Says whose drill will tell of it.
- * @throws EnvironmentError if the world is being brought up, down or healed
+ * Waits while the watchdog is healing, because it would heal the new fault too. Warns if a drill is running.
+ * @throws EnvironmentError if the world is being started, removed or healed
  */
-async function besideWhom(docker: Engine['docker'], world: RunningWorld): Promise<void> {
+async function checkLockOwner(docker: Engine['docker'], world: RunningWorld): Promise<void> {
   for (;;) {
-    const { state, holder } = await lookAtDriver(docker, world.name, world)
+    const { state, holder } = await inspectWorldLock(docker, world.name, world)
     if (state !== 'held' && state !== 'away') return
-    if (holder.doing !== guardsWork) {
-      if (!/^(run|fuzz|bench)\b/.test(holder.doing)) throw busy(world.name, holder)
-      say(
-        `world ${world.name} is held by ${holderWords(holder)}: the drill tells of this fault, and can't pass any more`,
+    if (holder.doing !== watchdogActivity) {
+      if (!/^(run|fuzz|bench)\b/.test(holder.doing)) throw worldLockedError(world.name, holder)
+      printNotice(
+        `world ${world.name} is locked by ${describeLockOwner(holder)}; that drill will report this fault and can no longer pass`,
       )
       return
     }
@@ -123,20 +98,24 @@ async function besideWhom(docker: Engine['docker'], world: RunningWorld): Promis
 }
 
 async function status(options: { readonly world: string; readonly json?: true }): Promise<void> {
-  const engine = await reachEngine(hostConfig())
-  await seeToGuard(engine, options.world)
+  const engine = await requireEngine(hostConfig())
+  await ensureWatchdog(engine, options.world)
   await using world = await openWorldOn(engine.docker, options.world)
-  const [faults, links, fence, nowNs, { guard }] = await Promise.all([
+  const [faults, links, fence, nowNs, { watchdog }] = await Promise.all([
     readLedger(world),
     linkChanges(world),
     readFence(world),
     clockNs(world),
-    readHolds(world),
+    readLocks(world),
   ])
-  const guardedBy = guard.state === 'held' ? guard.holder : null
+  const watchdogOwner = watchdog.state === 'held' ? watchdog.holder : null
   if (options.json === true) {
     print(
-      JSON.stringify({ world: world.name, nowNs: nowNs.toString(), faults, links, fence, guard: guardedBy }, null, 2),
+      JSON.stringify(
+        { world: world.name, nowNs: nowNs.toString(), faults, links, fence, watchdog: watchdogOwner },
+        null,
+        2,
+      ),
     )
     return
   }
@@ -146,15 +125,15 @@ async function status(options: { readonly world: string; readonly json?: true })
   print(
     [
       ...block(
-        `faults (heal one: ./firedrill heal ID${worldWords(world.name)}; all: ./firedrill heal${worldWords(world.name)}):`,
-        'no fault in the ledger',
+        `faults (heal one: ./firedrill heal ID${formatWorldFlag(world.name)}; all: ./firedrill heal${formatWorldFlag(world.name)}):`,
+        'no active faults',
         faults.map((each) => faultRow(each, now)),
       ),
-      ...block('link changes:', 'every link has its own settings', links.map(linkRow)),
+      ...block('link changes:', 'no link changes', links.map(linkRow)),
       fenceLine(fence),
-      guardedBy === null
-        ? 'guard: none'
-        : `guard: process ${guardedBy.pid} of user ${guardedBy.user} on host ${guardedBy.host} since ${guardedBy.since}`,
+      watchdogOwner === null
+        ? 'watchdog: none'
+        : `watchdog: process ${watchdogOwner.pid} of user ${watchdogOwner.user} on host ${watchdogOwner.host} since ${watchdogOwner.since}`,
     ].join('\n'),
   )
 }

@@ -1,47 +1,46 @@
-// `compare`: drills or designs side by side.
-import { join } from 'node:path'
 import type { Command } from 'commander'
-import { compareGroups, compareHtml, compareScreen } from '#report/compare.ts'
-import { allDrills, findGroup, sameGroups } from '#report/find-drills.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { compareGroups, renderComparisonHtml, renderComparisonText } from '#report/compare.ts'
+import { allDrills, findGroup, findDuplicateGroups } from '#report/find-drills.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { print, say, writePage } from '../shared.ts'
+import { outOption, type OutOptions } from '../out-option.ts'
+import { print, printNotice, writeHtmlReport } from '../shared.ts'
 import { registerComparePatterns } from './compare-patterns.ts'
 
 export function registerCompare(program: Command): void {
   const command = program
     .command('compare')
-    .description('put drills or designs side by side: n, min, median and max of each figure')
+    .description('compare the results of drills or patterns')
     .argument(
-      '<what...>',
-      "two or more of: a drill, a runbook's name, a pattern such as '*-region-loss', NAME=drill,drill",
+      '<drills...>',
+      "two or more of: a drill, a runbook name, a glob such as '*-region-loss', NAME=drill,drill",
     )
-    .option('--html <file>', 'write a page with plots')
-    .option('--json', 'print the figures as JSON')
+    .option('--html <file>', 'write an HTML report with plots')
+    .addOption(outOption())
+    .option('--json', 'print the results as JSON')
     .action(compare)
   registerComparePatterns(command)
 }
 
 async function compare(
-  asked: readonly string[],
-  options: { readonly html?: string; readonly json?: true },
+  selectors: readonly string[],
+  options: OutOptions & { readonly html?: string; readonly json?: true },
 ): Promise<void> {
-  if (asked.length < 2) throw new EnvironmentError(`expected two or more to compare, found ${asked.length}`)
-  const drillsFolder = join(checkout, 'drills')
-  const all = await allDrills(drillsFolder, say)
-  const groups = await Promise.all(asked.map((word) => findGroup(word, drillsFolder, all, say)))
+  if (selectors.length < 2) throw new EnvironmentError('specify at least two drills or groups to compare')
+  const drillsFolder = options.out
+  const all = await allDrills(drillsFolder, printNotice)
+  const groups = await Promise.all(selectors.map((word) => findGroup(word, drillsFolder, all, printNotice)))
   const names = groups.map(({ name }) => name)
   if (new Set(names).size < names.length)
     throw new EnvironmentError(
-      `expected another name for each group, found ${names.join(', ')}; name them: NAME=drill,drill`,
+      `group names must be unique (${names.join(', ')}); name each group with NAME=drill,drill`,
     )
-  const same = sameGroups(groups)
-  if (same !== null) throw new EnvironmentError(`expected different drills, found the same in ${same.join(' and ')}`)
+  const same = findDuplicateGroups(groups)
+  if (same !== null) throw new EnvironmentError(`${same.join(' and ')} select the same drills; specify different ones`)
   const compared = compareGroups(groups)
-  if (options.json !== true) print(compareScreen(groups, compared))
+  if (options.json !== true) print(renderComparisonText(groups, compared))
   else {
     print(JSON.stringify(compared, null, 2))
-    for (const each of groups.flatMap(({ changed }) => changed)) say(each)
+    for (const each of groups.flatMap(({ changed }) => changed)) printNotice(each)
   }
-  if (options.html !== undefined) await writePage(options.html, compareHtml(groups, compared))
+  if (options.html !== undefined) await writeHtmlReport(options.html, renderComparisonHtml(groups, compared))
 }

@@ -1,23 +1,27 @@
-// `heal`: removes every fault of a world, and the load that a killed drill left, from a fresh process; or one fault alone.
 import { Argument, type Command } from 'commander'
 import { healFault } from '#chaos/inject.ts'
 import { readLedger } from '#world/view/wan-calls.ts'
 import { healWorld } from '#drill/heal-world.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { lockWorld } from '#world/holds/busy-lock.ts'
-import { reachEngine, type Engine } from '#world/docker/docker-engine.ts'
+import { lockWorld } from '#world/locks/world-lock.ts'
+import { requireEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError, environmentExitCode } from '#world/host/environment-error.ts'
-import { DecisionNeeded, untilReadyAgain } from '#world/ready-again.ts'
+import { DecisionNeeded, waitUntilReadyAgain } from '#world/ready-again.ts'
 import { reconnect } from '#world/reconnect.ts'
-import { hasVolumes, lostForGood, remadeWords, remakeMissing } from '#world/remake.ts'
+import {
+  hasVolumes,
+  describePermanentLosses,
+  describeRecreated,
+  recreateMissingContainers,
+} from '#world/recreate-containers.ts'
 import { findContainer, listContainers } from '#world/docker/world-containers.ts'
 import { startWan } from '#world/wan-start.ts'
-import { seeToGuard } from '../guard.ts'
-import { hostConfig, print, say, worldOption } from '../shared.ts'
+import { ensureWatchdog } from '../watchdog.ts'
+import { hostConfig, print, printNotice, worldOption } from '../shared.ts'
 
-const tellAfterMs = 3000
+const waitNoticeAfterMs = 3000
 
 interface HealOptions {
   readonly world: string
@@ -27,71 +31,78 @@ interface HealOptions {
 export function registerHeal(program: Command): void {
   program
     .command('heal')
-    .description('remove every fault of a world, start what is dead, and end load that was left')
-    .addArgument(new Argument('[fault]', 'only this one, beside a running drill too; see: ./firedrill chaos status'))
+    .description('heal faults, restart containers and stop leftover load')
+    .addArgument(new Argument('[fault]', 'heal only this fault, even during a drill; "chaos status" lists the IDs'))
     .addOption(worldOption())
-    .option('--all', 'every fault, which is the default')
+    .option('--all', 'heal all faults (the default)')
     .action(heal)
 }
 
 async function heal(fault: string | undefined, options: HealOptions): Promise<void> {
   if (fault !== undefined && options.all === true)
-    throw new EnvironmentError(`expected the fault ${fault} or --all, saw both; leave one out`)
+    throw new EnvironmentError(`specify either the fault ${fault} or --all, not both`)
   if (fault !== undefined) {
-    const engine = await reachEngine(hostConfig())
-    await wake(engine, options.world)
+    const engine = await requireEngine(hostConfig())
+    await ensureWanRunning(engine, options.world)
     await healOne(engine.docker, options.world, fault)
     return
   }
   process.once('SIGINT', () => {
-    say(`interrupted: what is healed stays so; heal the rest: ./firedrill heal --world ${options.world}`)
+    printNotice(`interrupted; to heal the remaining faults, run ./firedrill heal --world ${options.world}`)
     process.exit(130)
   })
-  const engine = await reachEngine(hostConfig())
+  const engine = await requireEngine(hostConfig())
   const { docker } = engine
-  await using lock = await lockWorld({ docker, world: options.world, doing: 'heal', say })
+  await using lock = await lockWorld({ docker, world: options.world, doing: 'heal', say: printNotice })
   const containers = await listContainers(docker, options.world)
   if (containers.length === 0 && !(await hasVolumes(docker, options.world)))
     await findContainer(docker, options.world, { site: null, service: 'wan' })
   if (!lock.isHeld) await lock.claim()
-  // Where Docker has a WAN, why it does not start is told before anything is made.
+  // Start an existing WAN container first, so that a startup failure is reported before anything is recreated.
   const hasWan = containers.some(({ service }) => service === 'wan')
-  const wokenFirst = hasWan ? await wake(engine, options.world) : null
-  const { layout, remade, revived } = await remakeMissing({ engine, config: hostConfig(), world: options.world, say })
-  for (const line of [...remadeWords(layout, remade), ...revived]) print(`healed: ${line}`)
+  const wokenFirst = hasWan ? await ensureWanRunning(engine, options.world) : null
+  const {
+    layout,
+    recreated: remade,
+    revived,
+  } = await recreateMissingContainers({ engine, config: hostConfig(), world: options.world, say: printNotice })
+  for (const line of [...describeRecreated(layout, remade), ...revived]) print(`healed: ${line}`)
   const reconnected = await reconnect(docker, options.world)
-  for (const name of reconnected) print(`healed: ${name} is on its network again`)
-  const woken = hasWan ? wokenFirst : await wake(engine, options.world)
+  for (const name of reconnected) print(`healed: reconnected ${name} to its network`)
+  const woken = hasWan ? wokenFirst : await ensureWanRunning(engine, options.world)
   if (!lock.isHeld) await lock.attach()
   await using world = await openWorldOn(docker, options.world)
   const { healed, left } = await healWorld(world)
   for (const line of healed) print(`healed: ${line}`)
-  const lost = lostForGood(remade, world.name, world.topology)
-  // Also where nothing was to be healed now: an earlier heal may have been broken off.
-  const lacking = lost.length + left.length > 0 ? lost : await lacks(world)
-  for (const line of [...left, ...lacking]) print(`left: ${line}`)
-  if (woken === null && remade.length + reconnected.length + healed.length + left.length + lacking.length === 0)
-    print(`world ${world.name} has no fault and no load`)
-  if (left.length + lacking.length > 0) process.exitCode = environmentExitCode
+  const lost = describePermanentLosses(remade, world.name, world.topology)
+  // Check readiness even if nothing needed healing, because an earlier heal may have been interrupted.
+  const problems = lost.length + left.length > 0 ? lost : await findReadinessProblems(world)
+  for (const line of [...left, ...problems]) print(`unresolved: ${line}`)
+  if (woken === null && remade.length + reconnected.length + healed.length + left.length + problems.length === 0)
+    print(`world ${world.name} has no active faults or load`)
+  if (left.length + problems.length > 0) process.exitCode = environmentExitCode
 }
 
-async function lacks(world: DockerWorld): Promise<readonly string[]> {
-  const telling = setTimeout(() => say(`waiting until all of world ${world.name} is ready`), tellAfterMs)
+async function findReadinessProblems(world: DockerWorld): Promise<readonly string[]> {
+  const noticeTimer = setTimeout(
+    () => printNotice(`waiting for world ${world.name} to become ready`),
+    waitNoticeAfterMs,
+  )
   try {
-    await untilReadyAgain(world, new AbortController().signal)
+    await waitUntilReadyAgain(world, new AbortController().signal)
     return []
   } catch (error) {
     if (error instanceof DecisionNeeded) return [error.message]
     return [`the world is ${messageOf(error)}; see ./firedrill status --world ${world.name}`]
   } finally {
-    clearTimeout(telling)
+    clearTimeout(noticeTimer)
   }
 }
 
-async function wake(engine: Engine, world: string): Promise<string | null> {
+async function ensureWanRunning(engine: Engine, world: string): Promise<string | null> {
   const woken = await startWan(engine.docker, world)
   if (woken !== null) print(`healed: ${woken}`)
-  await seeToGuard(engine, world)
+  await ensureWatchdog(engine, world)
   return woken
 }
 
@@ -101,8 +112,8 @@ async function healOne(docker: Engine['docker'], name: string, fault: string): P
   const entry = entries.find(({ id }) => id === fault || id === `${manualDrill}.${fault}`)
   if (entry === undefined) {
     const ids = entries.map(({ id }) => id)
-    const there = ids.length === 0 ? 'none' : ids.join(', ')
-    throw new EnvironmentError(`world ${name} has no fault ${JSON.stringify(fault)}; there is ${there}`)
+    const activeIds = ids.length === 0 ? 'none' : ids.join(', ')
+    throw new EnvironmentError(`world ${name} has no fault ${JSON.stringify(fault)}; active faults: ${activeIds}`)
   }
   print(`healed: ${entry.kind} of ${entry.target}: ${await healFault(world, entry)}`)
 }

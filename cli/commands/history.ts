@@ -1,33 +1,33 @@
-// `history`: MTTR, RTO and RPO over the game days of a runbook.
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { allDrills, changedIn } from '#report/find-drills.ts'
-import { historiesOf, historyScreen } from '#report/history.ts'
-import { checkout } from '#world/host/checkout.ts'
+import { allDrills, integrityWarnings } from '#report/find-drills.ts'
+import { historiesOf, renderHistoryText } from '#report/history.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { print, say } from '../shared.ts'
+import { outOption, type OutOptions } from '../out-option.ts'
+import { print, printNotice } from '../shared.ts'
 
 export function registerHistory(program: Command): void {
   program
     .command('history')
-    .description('MTTR, RTO and RPO over past game days')
-    .argument('[runbook]', 'only this one')
-    .option('--json', 'print it as JSON')
+    .description('show MTTR, RTO and RPO across past drills')
+    .argument('[runbook]', 'show only drills of this runbook')
+    .addOption(outOption())
+    .option('--json', 'print the result as JSON')
     .action(history)
 }
 
-async function history(runbook: string | undefined, options: { readonly json?: true }): Promise<void> {
-  const drillsFolder = join(checkout, 'drills')
-  const all = [...(await allDrills(drillsFolder, say))]
-  const asked = runbook === undefined ? all : all.filter(([, each]) => each.runbook === runbook)
-  const found = asked.map(([, journal]) => journal)
+async function history(runbook: string | undefined, options: OutOptions & { readonly json?: true }): Promise<void> {
+  const drillsFolder = options.out
+  const all = [...(await allDrills(drillsFolder, printNotice))]
+  const selected = runbook === undefined ? all : all.filter(([, each]) => each.runbook === runbook)
+  const found = selected.map(([, journal]) => journal)
   if (found.length === 0)
     throw new EnvironmentError(
-      `expected finished drills${runbook === undefined ? '' : ` of ${runbook}`} in ${drillsFolder}, found none`,
+      `no finished drills${runbook === undefined ? '' : ` of ${runbook}`} in ${drillsFolder}; run a drill first, or choose another folder with --out`,
     )
-  const changed = (await Promise.all(asked.map(([name]) => changedIn(join(drillsFolder, name))))).flat()
+  const changed = (await Promise.all(selected.map(([name]) => integrityWarnings(join(drillsFolder, name))))).flat()
   const histories = historiesOf(found)
-  if (options.json !== true) return print(historyScreen(histories, changed))
+  if (options.json !== true) return print(renderHistoryText(histories, changed))
   print(JSON.stringify(histories, null, 2))
-  for (const each of changed) say(each)
+  for (const each of changed) printNotice(each)
 }

@@ -1,4 +1,3 @@
-// `init`: a game-day folder of one's own, with a runbook to begin with.
 import { existsSync } from 'node:fs'
 import { open, rm } from 'node:fs/promises'
 import { join, normalize } from 'node:path'
@@ -6,26 +5,26 @@ import type { Command } from 'commander'
 import { runbookSchema } from '#runbook/schema.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { print, quoted } from '../shared.ts'
+import { print, shellQuote } from '../shared.ts'
 import { starterFiles } from '../starter-files.ts'
 
 export function registerInit(program: Command): void {
   program
     .command('init')
-    .description('begin a game-day folder of your own: a runbook with its page of prose, and its schema for editors')
-    .argument('[folder]', 'where', 'gamedays')
+    .description('create a folder with a starter runbook')
+    .argument('[folder]', 'folder to create', 'gamedays')
     .action(init)
 }
 
-/** @throws EnvironmentError if any of the files is there, or can't be written; none is overwritten */
-async function init(given: string): Promise<void> {
-  if (given.trim() === '') throw new EnvironmentError(`expected a folder, saw ${JSON.stringify(given)}`)
-  const folder = normalize(given).replace(/\/$/, '')
+/** Never overwrites a file. @throws EnvironmentError if a file already exists or cannot be written */
+async function init(folderName: string): Promise<void> {
+  if (folderName.trim() === '') throw new EnvironmentError('the folder name is empty; specify one such as gamedays')
+  const folder = normalize(folderName).replace(/\/$/, '')
   const files = starterFiles(folder, runbookSchema())
-  const there = files.map(({ name }) => join(folder, name)).filter((file) => existsSync(file))
-  if (there.length > 0)
+  const existing = files.map(({ name }) => join(folder, name)).filter((file) => existsSync(file))
+  if (existing.length > 0)
     throw new EnvironmentError(
-      `expected a folder without ${there.join(', ')}, saw them there: nothing was written; name another folder, as in ./firedrill init ${quoted(`${folder}-2`)}`,
+      `refusing to overwrite ${existing.join(', ')}; choose another folder, for example: ./firedrill init ${shellQuote(`${folder}-2`)}`,
     )
   const written: string[] = []
   try {
@@ -36,19 +35,19 @@ async function init(given: string): Promise<void> {
       await file.writeFile(text)
     }
   } catch (error) {
-    // What is there at the next try would be in its way.
+    // Leftover files would make the next attempt fail.
     for (const file of written) await rm(file, { force: true })
     throw new EnvironmentError(
-      `${folder}: expected a folder that can be written, saw: ${(error as Error).message}; name another one, as in ./firedrill init ~/gamedays`,
+      `cannot write to ${folder} (${(error as Error).message}); choose another folder, for example: ./firedrill init ~/gamedays`,
       { cause: error },
     )
   }
-  const book = join(folder, 'lose-a-region.yaml')
+  const runbookFile = join(folder, 'lose-a-region.yaml')
   print(
     [
-      `${folder}/ has ${files.map(({ name }) => name).join(', ')}; next:`,
-      `./firedrill run ${quoted(book)} --dry-run`,
-      `./firedrill run ${quoted(book)}`,
+      `created ${files.map(({ name }) => name).join(', ')} in ${folder}/; next:`,
+      `./firedrill run ${shellQuote(runbookFile)} --dry-run`,
+      `./firedrill run ${shellQuote(runbookFile)}`,
     ].join('\n'),
   )
 }

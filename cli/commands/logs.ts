@@ -1,27 +1,27 @@
-// `logs`: what one container has said. Docker alone is asked: a world whose WAN is dead has logs too.
+// Reads logs directly from Docker, so that the command works while the WAN is down.
 import { type Command, Argument } from 'commander'
-import { reachEngine } from '#world/docker/docker-engine.ts'
-import { outputOf } from '#world/docker/docker-output.ts'
+import { requireEngine } from '#world/docker/docker-engine.ts'
+import { readContainerOutput } from '#world/docker/docker-output.ts'
 import { followLogs } from '#world/docker/terminal.ts'
 import { findContainer } from '#world/docker/world-containers.ts'
-import { seeToGuard } from '../guard.ts'
-import { hostConfig, interruption, print, worldOption } from '../shared.ts'
-import { targetFrom } from '../target.ts'
+import { ensureWatchdog } from '../watchdog.ts'
+import { hostConfig, createInterruptSignal, print, worldOption } from '../shared.ts'
+import { resolveContainerTarget } from '../target.ts'
 
 export function registerLogs(program: Command): void {
   program
     .command('logs')
     .description("print a container's log")
-    .addArgument(new Argument('<target>', 'such as app.a, controller.b, glb.na, wan'))
+    .addArgument(new Argument('<target>', 'container, such as app.a, controller.b, glb.na or wan'))
     .addOption(worldOption())
-    .option('-f, --follow', 'go on as it grows, until Ctrl-C')
+    .option('-f, --follow', 'stream new output until Ctrl-C')
     .action(async (name: string, options: { readonly world: string; readonly follow?: true }) => {
-      const engine = await reachEngine(hostConfig())
-      const target = await targetFrom(engine, options.world, name)
-      await seeToGuard(engine, options.world)
+      const engine = await requireEngine(hostConfig())
+      const target = await resolveContainerTarget(engine, options.world, name)
+      await ensureWatchdog(engine, options.world)
       const { docker } = engine
       const { id } = await findContainer(docker, options.world, target)
-      if (options.follow === true) await followLogs(docker, id, interruption('ending'))
-      else print(await outputOf(docker.getContainer(id)))
+      if (options.follow === true) await followLogs(docker, id, createInterruptSignal('stopping'))
+      else print(await readContainerOutput(docker.getContainer(id)))
     })
 }

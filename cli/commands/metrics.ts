@@ -1,21 +1,20 @@
-// `metrics`: the whole world once, in Prometheus' text format.
-import { join } from 'node:path'
 import type { Command } from 'commander'
-import { checkout } from '#world/host/checkout.ts'
-import { reachEngine } from '#world/docker/docker-engine.ts'
+import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
+import { outOption, type OutOptions } from '../out-option.ts'
 import { hostConfig, print, worldOption } from '../shared.ts'
 
 export function registerMetrics(program: Command): void {
   program
     .command('metrics')
-    .description("print the metrics of a world and of its drills once, in Prometheus' text format")
+    .description('print world and drill metrics in Prometheus format')
     .addOption(worldOption())
-    .action(async (options: { readonly world: string }) => {
-      const { docker } = await reachEngine(hostConfig())
+    .addOption(outOption())
+    .action(async (options: OutOptions & { readonly world: string }) => {
+      const { docker } = await requireEngine(hostConfig())
       await using world = await openWorldOn(docker, options.world)
       // Loaded late, because --help imports every command.
       const { renderWorldMetrics } = await import('#observe/metrics/world-metrics.ts')
-      print(await renderWorldMetrics(world, join(checkout, 'drills')))
+      print(await renderWorldMetrics(world, options.out))
     })
 }

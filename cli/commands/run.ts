@@ -1,201 +1,224 @@
-// `run`: drills of one runbook or of several, one after another, in a world that is brought up if it is not there.
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { groupByTopology, renderGameDayJunit, renderSummary, runGameDay, worstExitCode } from '#drill/game-day.ts'
-import type { Ask } from '#drill/live-drill.ts'
+import type { ConfirmPrompt } from '#drill/live-drill.ts'
 import { renderPlan } from '#drill/plan.ts'
 import { renderJunit } from '#report/junit.ts'
 import { reportDrill } from '#report/past-drill.ts'
 import type { DrillOptions, DrillResult } from '#drill/run-drill.ts'
-import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks, statesRegions } from '#runbook/validate.ts'
+import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks, definesRegions } from '#runbook/validate.ts'
 import { loadTopology } from '#runbook/topology-file.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
-import { patternNames, usualPattern } from '#protocol/patterns/patterns.ts'
+import { patternNames, defaultPattern } from '#protocol/patterns/patterns.ts'
 import { commitModes, type Topology } from '#protocol/topology.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
-import { lockWorld } from '#world/holds/busy-lock.ts'
+import { lockWorld } from '#world/locks/world-lock.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { siteSettings } from '#world/topology-environment.ts'
-import { ask, canAsk } from '../ask.ts'
+import { promptYesNo, canPrompt } from '../prompt.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { presentTopology } from '../present-topology.ts'
+import { readExistingTopology } from '../existing-topology.ts'
+import { outOption, type OutOptions } from '../out-option.ts'
 import {
   hostConfig,
-  interruption,
-  otlpEndpoint,
+  createInterruptSignal,
+  parseOtlpEndpoint,
   print,
-  quoted,
-  say,
-  wholeNumber,
+  shellQuote,
+  rateParser,
+  printNotice,
+  integerParser,
   worldOption,
-  worldWords,
+  formatWorldFlag,
 } from '../shared.ts'
-import { addTopologyFile, collect, shortOptions } from '../topology-options.ts'
-import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
+import { addTopologyFile, collectRepeatedOption, expandShorthandOptions } from '../topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 
-interface RunOptions extends RecreateOptions {
+interface RunOptions extends OutOptions, RecreateOptions {
   readonly world: string
   readonly topology?: string
   readonly set: readonly string[]
   readonly pattern?: string
   readonly commit?: string
+  readonly rate?: number
   readonly seed?: number
   readonly all?: true
   readonly junit?: string
   readonly dryRun?: true
   readonly approveInDashboard?: true
+  readonly verbose?: true
   readonly json?: true
   readonly otlp?: string
   readonly dashboard: boolean
 }
 
-const drillsFolder = join(checkout, 'drills')
-
 export function registerRun(program: Command): void {
   const command = program
     .command('run')
-    .description('run a drill: steady state, load and faults, heal, recover, final reads, check, report')
-    .argument('[runbooks...]', 'shipped names such as region-loss, or paths; several are run one after another')
+    .description('run drills and measure their RTO and RPO')
+    .argument('[runbooks...]', 'built-in runbook names such as region-loss, or files; run in sequence')
     .addOption(worldOption())
-    .option('--all', 'every shipped runbook')
+    .option('--all', 'run all built-in runbooks')
     .option(
       '--set <name=value>',
-      'a parameter of the runbook, or any value by its path, such as topology.commit=async (repeatable)',
-      collect,
+      'set a runbook parameter, or any value by path, such as topology.commit=async (repeatable)',
+      collectRepeatedOption,
       [],
     )
     .addOption(new Option('--pattern <name>', 'short for --set topology.pattern=<name>').choices(patternNames))
     .addOption(new Option('--commit <mode>', 'short for --set topology.commit=<mode>').choices([...commitModes]))
-    .option('--seed <number>', 'seed of the load', wholeNumber('--seed', 0, 2 ** 31 - 1))
-    .option('--dry-run', 'print what would be done, what it touches and how long it takes; needs no Docker')
-    .option('--yes', 'answer yes to every approve step, and before --recreate')
-    .option('--approve-in-dashboard', 'approve steps wait for an answer in the dashboard, also without a terminal')
+    .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
+    .option('--seed <number>', 'random seed for the load (default: generated)', integerParser('--seed', 0, 2 ** 31 - 1))
+    .option('--dry-run', 'print the steps, their targets and the duration; does not need Docker')
+    .option('--yes', 'confirm all approve steps and --recreate')
+    .option('--approve-in-dashboard', 'wait for approvals in the dashboard, even without a terminal')
     .option('--junit <file>', 'write one JUnit file, with a suite for each runbook')
-    .option('--json', 'print journal.json on standard output; a list of them if there are several runbooks')
-    .option('--otlp <url>', 'send traces there by OTLP over HTTP (default: OTEL_EXPORTER_OTLP_ENDPOINT)', otlpEndpoint)
-    .option('--no-dashboard', 'start no dashboard')
+    .option('-v, --verbose', 'print all results instead of the summary')
+    .addOption(outOption())
+    .option('--json', 'print the journal as JSON (an array for several runbooks)')
+    .option(
+      '--otlp <url>',
+      'export traces to this OTLP/HTTP endpoint (default: OTEL_EXPORTER_OTLP_ENDPOINT)',
+      parseOtlpEndpoint,
+    )
+    .option('--no-dashboard', 'do not start the dashboard')
     .addHelpText(
       'after',
-      '\nExit code: 0 pass, 1 fail, 2 unknown, 3 usage or environment; of several runbooks the worst of 0, 2, 1, 3.',
+      '\nExit codes: 0 pass, 1 fail, 2 unknown, 3 usage or environment error.\nWith several runbooks, 3 takes precedence over 1, and 1 over 2.',
     )
   addRecreateOption(addTopologyFile(command)).action(run)
 }
 
 async function run(names: readonly string[], options: RunOptions): Promise<void> {
-  const present = await presentFor(options)
-  let books = await loadAll(names, options, present)
+  const present = await findInheritedTopology(options)
+  let runbooks = await loadAll(names, options, present)
   if (options.dryRun === true && options.json === true)
-    throw new EnvironmentError('expected --dry-run or --json, saw both: a drill that is not run has no journal')
-  if (options.dryRun === true) return print(books.map(renderPlan).join('\n\n\n'))
-  await refuseUnwritable(options.junit)
+    throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
+  if (options.dryRun === true) return print(runbooks.map(renderPlan).join('\n\n\n'))
+  await checkWritable(options.junit)
   const config = hostConfig()
-  const interrupted = interruption('rolling back and healing what the drill has broken')
-  const doing = books.length === 1 ? books[0]?.name : `${books.length} runbooks`
-  const engine = await connectEngine(config, say)
-  // Docker may have been started just now, and with it a world be there.
-  const started = present === null ? await presentFor(options) : null
-  if (started !== null) books = await loadAll(names, options, started)
-  await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing: `run ${doing}`, say })
-  const ending = { signal: AbortSignal.any([interrupted, lock.lost]), lost: lock.lost }
-  await using keeper = new WorldKeeper({ ...options, engine, config, name: options.world, signal: interrupted, lock })
-  if (options.all !== true && names.length === 1 && books[0] !== undefined) {
-    const [loaded] = books
-    const world = await keeper.ready(loaded.runbook.topology, ending.signal, loaded.runbook)
-    return conclude(await drillIn(world, loaded, options, ending), options)
+  const interrupted = createInterruptSignal('rolling back and healing the injected faults')
+  const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
+  const engine = await connectEngine(config, printNotice)
+  // If connectEngine had to start Docker, an existing world only becomes visible now.
+  const started = present === null ? await findInheritedTopology(options) : null
+  if (started !== null) runbooks = await loadAll(names, options, started)
+  await using lock = await lockWorld({
+    docker: engine.docker,
+    world: options.world,
+    doing: `run ${doing}`,
+    say: printNotice,
+  })
+  const signals = { signal: AbortSignal.any([interrupted, lock.lost]), lost: lock.lost }
+  await using manager = new WorldManager({ ...options, engine, config, name: options.world, signal: interrupted, lock })
+  if (options.all !== true && names.length === 1 && runbooks[0] !== undefined) {
+    const [loaded] = runbooks
+    const world = await manager.ready(loaded.runbook.topology, signals.signal, loaded.runbook)
+    return printResult(await drillIn(world, loaded, options, signals), options)
   }
   const outcomes = await runGameDay({
-    books: groupByTopology(books),
-    signal: ending.signal,
+    runbooks: groupByTopology(runbooks),
+    signal: signals.signal,
     drill: async (loaded) => {
-      const world = await keeper.ready(loaded.runbook.topology, ending.signal, loaded.runbook)
-      return drillIn(world, loaded, options, ending)
+      const world = await manager.ready(loaded.runbook.topology, signals.signal, loaded.runbook)
+      const result = await drillIn(world, loaded, options, signals)
+      if (options.verbose === true && options.json !== true)
+        print((await reportDrill(options.out, result.folder)).screen)
+      return result
     },
     ended: ({ loaded, result, refused }) => {
-      say(`${loaded.name}: ${result?.journal.verdict.toUpperCase() ?? `refused: ${refused}`}`)
+      printNotice(`${loaded.name}: ${result?.journal.verdict.toUpperCase() ?? `refused: ${refused}`}`)
     },
   })
   if (options.junit !== undefined) await writeFile(options.junit, renderGameDayJunit(outcomes))
   const journals = outcomes.flatMap(({ result }) => (result === null ? [] : [result.journal]))
   print(options.json === true ? JSON.stringify(journals, null, 2) : renderSummary(outcomes))
-  say(`world ${options.world} is left up; remove it: ./firedrill down${worldWords(options.world)}`)
+  printNotice(
+    `world ${options.world} is still running; to remove it, run ./firedrill down${formatWorldFlag(options.world)}`,
+  )
   process.exitCode = worstExitCode(outcomes)
 }
 
 const setsSites = ({ set }: RunOptions): boolean => set.some((each) => /^topology\.(regions|areas|witness)=/.test(each))
 
-/** The world in whose regions drills are to run; null: there is none, or it is said otherwise which regions they have. */
-async function presentFor(options: RunOptions): Promise<Topology | null> {
-  // For a machine that tests one version after the other: what the last one has left says nothing.
+/** Returns the topology of the existing world, or null if there is none or the options override its sites. */
+async function findInheritedTopology(options: RunOptions): Promise<Topology | null> {
+  // CI machines use --all --recreate, and must not inherit the topology of a previous job.
   const isFresh = options.all === true && options.recreate === true
-  return options.topology !== undefined || setsSites(options) || isFresh ? null : await presentTopology(options.world)
+  return options.topology !== undefined || setsSites(options) || isFresh
+    ? null
+    : await readExistingTopology(options.world)
 }
 
-/** @throws RunbookInvalid before anything is begun: what is wrong with the last runbook is told before the first is run */
+/** Validates all runbooks before the first one runs. @throws RunbookInvalid */
 async function loadAll(
   names: readonly string[],
   options: RunOptions,
   world: Topology | null,
 ): Promise<readonly LoadedRunbook[]> {
   if (options.all === true && names.length > 0)
-    throw new EnvironmentError(`expected runbooks or --all, saw both: ${names.join(', ')} and --all`)
+    throw new EnvironmentError(`specify either runbooks (${names.join(', ')}) or --all, not both`)
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
-  const canApprove = options.dryRun === true || options.yes === true || options.approveInDashboard === true || canAsk()
-  const how = { topology, world, set: settingsOf(options), canApprove }
-  const wanted = options.all === true ? await everyRunbook(how) : names
+  const canApprove =
+    options.dryRun === true || options.yes === true || options.approveInDashboard === true || canPrompt()
+  const loadOptions = { topology, world, set: settingsOf(options), canApprove }
+  const wanted = options.all === true ? await listCompatibleRunbooks(loadOptions) : names
   if (wanted.length === 0)
-    throw new EnvironmentError(
-      `expected a runbook (${(await shippedRunbooks()).join(', ')}, or a path) or --all, saw none`,
-    )
-  const { valid, problems, notes } = await loadRunbooks(wanted, how)
+    throw new EnvironmentError('specify a runbook or --all; ./firedrill list runbooks shows the built-in runbooks')
+  const { valid, problems } = await loadRunbooks(wanted, loadOptions)
   if (problems.length > 0) throw new RunbookInvalid(problems)
-  for (const note of notes) say(note)
   return valid
 }
 
-/** With `--topology`, and in a world of other regions or another pattern than the usual ones, some make no sense, or have regions of their own: they are named and left out. */
-async function everyRunbook(how: Parameters<typeof loadRunbooks>[1]): Promise<readonly string[]> {
+/** Returns the built-in runbooks that support the selected topology and pattern, and prints those it skips. */
+async function listCompatibleRunbooks(loadOptions: Parameters<typeof loadRunbooks>[1]): Promise<readonly string[]> {
   const all = await shippedRunbooks()
-  const regions = JSON.stringify(how.world?.regions ?? standardLayout.regions)
-  const hasOtherSites = how.topology !== undefined || regions !== JSON.stringify(standardLayout.regions)
-  const pattern = how.set.filter((each) => each.startsWith('topology.pattern='))
-  if (!hasOtherSites && pattern.length === 0 && (how.world?.pattern ?? usualPattern) === usualPattern) return all
-  // What is wrong with the other settings is told of each.
-  const plain = { ...how, set: pattern, canApprove: true }
+  const regions = JSON.stringify(loadOptions.world?.regions ?? standardLayout.regions)
+  const hasOtherSites = loadOptions.topology !== undefined || regions !== JSON.stringify(standardLayout.regions)
+  const pattern = loadOptions.set.filter((each) => each.startsWith('topology.pattern='))
+  if (!hasOtherSites && pattern.length === 0 && (loadOptions.world?.pattern ?? defaultPattern) === defaultPattern)
+    return all
+  // Ignore the other settings here: an invalid one must cause an error later, not skip the runbook.
+  const plain = { ...loadOptions, set: pattern, canApprove: true }
   const isFit = async (name: string): Promise<boolean> =>
-    (!hasOtherSites || how.topology?.['regions'] !== undefined || !(await statesRegions(name))) &&
+    (!hasOtherSites || loadOptions.topology?.['regions'] !== undefined || !(await definesRegions(name))) &&
     (await loadRunbooks([name], plain)).problems.length === 0
   const fit = await Promise.all(all.map(isFit))
   const left = all.filter((_, index) => fit[index] === false)
-  // Then the world is what is wrong, and one runbook tells it.
+  // If no runbook fits, the topology itself is invalid. Loading one runbook reports why.
   if (left.length === all.length) return ['region-loss']
-  if (left.length > 0) say(`left out, since they are for another topology: ${left.join(', ')}`)
+  if (left.length > 0) printNotice(`skipping runbooks that need another topology: ${left.join(', ')}`)
   return all.filter((_, index) => fit[index] === true)
 }
 
-function settingsOf({ pattern, commit, set }: RunOptions): readonly string[] {
+function settingsOf({ pattern, commit, rate, set }: RunOptions): readonly string[] {
+  const rateSettings = rate === undefined ? [] : [`load.rate=${rate}/s`]
+  const conflict = set.find((each) => each.startsWith('load.rate='))
+  if (rate !== undefined && conflict !== undefined)
+    throw new EnvironmentError(`--rate conflicts with --set ${conflict}; remove one of them`)
   // Without `topology.` a setting names a parameter.
-  const short = shortOptions(
+  const short = expandShorthandOptions(
     { pattern, commit },
     set.filter((each) => each.startsWith('topology.')),
   )
-  return [...set, ...short.map(([key, value]) => `topology.${key}=${value}`)]
+  return [...set, ...rateSettings, ...short.map(([key, value]) => `topology.${key}=${value}`)]
 }
 
-/** @throws EnvironmentError now, and not after an hour of drills */
-async function refuseUnwritable(file: string | undefined): Promise<void> {
+/** Fails early, instead of after an hour of drills. @throws EnvironmentError */
+async function checkWritable(file: string | undefined): Promise<void> {
   if (file === undefined) return
   try {
     makeFolder(dirname(file))
     await writeFile(file, '', { flag: existsSync(file) ? 'r+' : 'w' })
   } catch (error) {
     throw new EnvironmentError(
-      `--junit ${file}: expected a file that can be written, saw: ${(error as Error).message}`,
+      `cannot write the --junit file ${file} (${(error as Error).message}); choose another path`,
       {
         cause: error,
       },
@@ -207,7 +230,7 @@ async function drillIn(
   world: RunningWorld,
   loaded: LoadedRunbook,
   options: RunOptions,
-  ending: Pick<DrillOptions, 'signal' | 'lost'>,
+  signals: Pick<DrillOptions, 'signal' | 'lost'>,
 ): Promise<DrillResult> {
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   // Dry runs and invalid runbooks do not need the database clients.
@@ -215,46 +238,49 @@ async function drillIn(
   const result = await runDrill({
     world,
     loaded,
-    drillsFolder,
+    drillsFolder: options.out,
     seed,
     command: commandOf(loaded, options, seed),
     progress: drillProgress,
     approve: approver(options),
-    ...ending,
+    ...signals,
   })
   const endpoint = options.otlp ?? hostConfig().otlpEndpoint
   if (endpoint !== null) {
-    // Much to load for what few drills need.
+    // Imported lazily because OpenTelemetry is slow to load.
     const { sendTraces } = await import('#observe/telemetry/send-traces.ts')
-    say(await sendTraces(result.folder, endpoint))
+    printNotice(await sendTraces(result.folder, endpoint))
   }
   return result
 }
 
-async function conclude({ journal, folder }: DrillResult, options: RunOptions): Promise<void> {
+async function printResult({ journal, folder }: DrillResult, options: RunOptions): Promise<void> {
   if (options.junit !== undefined) await writeFile(options.junit, renderJunit(journal))
   if (options.json === true) print(JSON.stringify(journal, null, 2))
-  else print((await reportDrill(drillsFolder, folder)).screen)
-  for (const line of leftBehind(journal)) say(line)
+  else {
+    const { screen, summary } = await reportDrill(options.out, folder)
+    print(options.verbose === true ? screen : summary)
+  }
+  for (const line of cleanupHints(journal)) printNotice(line)
   process.exitCode = journal.exitCode
 }
 
-/** What runs the same drill again. */
+/** Returns the command line that reproduces the drill. */
 function commandOf(loaded: LoadedRunbook, options: RunOptions, seed: number): string {
   const isShipped = loaded.file.startsWith(join(checkout, 'runbooks'))
   const isStated = options.topology !== undefined || setsSites(options)
-  // Later another world may be up.
+  // Include the sites explicitly, because a different world may be running when the command is repeated.
   const sites = isStated ? [] : siteSettings(loaded.runbook.topology)
   const topology = options.topology === undefined ? [] : ['--topology', options.topology]
-  const words = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
-  return [...words, ...[...new Set([...sites, ...settingsOf(options)])].flatMap((each) => ['--set', each])]
-    .map(quoted)
+  const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
+  return [...argv, ...[...new Set([...sites, ...settingsOf(options)])].flatMap((each) => ['--set', each])]
+    .map(shellQuote)
     .join(' ')
 }
 
-/** What there is after a drill that was not there before it, and how to be rid of it. */
-function leftBehind({ world, faults, epochs, topology, dataSets }: Journal): readonly string[] {
-  const where = worldWords(world)
+/** Describes the state that a drill left behind, with the commands to clean it up. */
+function cleanupHints({ world, faults, epochs, topology, dataSets }: Journal): readonly string[] {
+  const where = formatWorldFlag(world)
   const all = Object.entries<{ readonly epochs: Journal['epochs']; readonly home: string }>(
     dataSets ?? { '': { epochs, home: topology.home } },
   )
@@ -267,24 +293,24 @@ function leftBehind({ world, faults, epochs, topology, dataSets }: Journal): rea
       .filter((fault) => fault.healedNs === null)
       .map(({ kind, target, outside }) =>
         outside
-          ? `${kind} of ${target}, not by this drill, was not undone by its end; bring all back: ./firedrill heal${where}`
-          : `${kind} of ${target} is not healed; heal it: ./firedrill heal${where}`,
+          ? `${kind} of ${target} came from outside this drill and is still active; run ./firedrill heal${where}`
+          : `${kind} of ${target} is not healed; run ./firedrill heal${where}`,
       ),
     ...(away.length === 0
       ? []
-      : [`${away.join(', ')}; move it home once all replicas stream: ./firedrill failback${where}`]),
-    `world ${world} is left up; remove it: ./firedrill down${where}`,
+      : [`${away.join(', ')}; once all replicas are streaming, run ./firedrill failback${where}`]),
+    `world ${world} is still running; to remove it, run ./firedrill down${where}`,
   ]
 }
 
-function approver(options: RunOptions): Ask {
+function approver(options: RunOptions): ConfirmPrompt {
   if (options.yes === true) return () => Promise.resolve(true)
-  if (canAsk()) return ask
+  if (canPrompt()) return promptYesNo
   return (question, signal) =>
     new Promise((_resolve, reject) => {
-      say(`waiting for an answer in the dashboard: ${question}`)
-      const give = (): void => reject(new Error('not asked any more'))
-      if (signal.aborted) give()
-      else signal.addEventListener('abort', give, { once: true })
+      printNotice(`waiting for approval in the dashboard: ${question}`)
+      const cancel = (): void => reject(new Error('the approval request was cancelled'))
+      if (signal.aborted) cancel()
+      else signal.addEventListener('abort', cancel, { once: true })
     })
 }

@@ -1,16 +1,15 @@
-// What is printed before and after the transcript of one schedule.
-import type { Schedule } from '#simulation/draw.ts'
-import type { Outcome } from '#simulation/run.ts'
+import type { Schedule } from '#simulation/schedule.ts'
+import type { ScheduleOutcome } from '#simulation/run.ts'
 import { invariants } from '#simulation/violation.ts'
 import { print } from '../shared.ts'
 
-export function printSchedule({ faults, ...drawn }: Schedule): void {
-  print(`schedule ${JSON.stringify(drawn)}`)
+export function printSchedule({ faults, ...settings }: Schedule): void {
+  print(`schedule ${JSON.stringify(settings)}`)
   for (const fault of faults) print(`fault ${JSON.stringify(fault)}`)
 }
 
 /** @returns the exit code */
-export function printEnd({ violation, simulatedMs, faults, acks }: Outcome): number {
+export function printScheduleOutcome({ violation, simulatedMs, faults, acks }: ScheduleOutcome): number {
   print(`${simulatedMs} ms simulated, ${faults} faults, ${acks} acked writes`)
   print(
     violation === null

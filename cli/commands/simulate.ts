@@ -1,18 +1,17 @@
-// `simulate`: the real cores in a simulated world, many schedules of faults from seeds; or one of them, replayed with its transcript.
 import { Option, type Command } from 'commander'
-import { mostFurtherDataSets } from '#protocol/data-set.ts'
+import { maxAdditionalDataSets } from '#protocol/data-set.ts'
 import { type PatternName, patternNames } from '#protocol/patterns/patterns.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { Coverage, universe } from '#simulation/coverage.ts'
-import { type DrawOptions, drawSchedule, type Schedule } from '#simulation/draw.ts'
-import { misfit } from '#simulation/draw-pattern.ts'
+import { Coverage, coveragePoints } from '#simulation/coverage.ts'
+import { type ScheduleOptions, generateSchedule, type Schedule } from '#simulation/schedule.ts'
+import { unmetPatternRequirement } from '#simulation/generate-pattern.ts'
 import { runSchedule } from '#simulation/run.ts'
-import { search, type Searched } from '#simulation/search.ts'
+import { search, type SearchResult } from '#simulation/search.ts'
 import { shrink } from '#simulation/shrink.ts'
 import { invariants, type Violation } from '#simulation/violation.ts'
-import { print, say, wholeNumber } from '../shared.ts'
+import { print, printNotice, integerParser } from '../shared.ts'
 import { simulateMutations } from './simulate-mutations.ts'
-import { printEnd, printSchedule } from './simulate-transcript.ts'
+import { printScheduleOutcome, printSchedule } from './simulate-transcript.ts'
 
 interface Options {
   readonly schedules?: number
@@ -28,119 +27,115 @@ interface Options {
   readonly json?: true
 }
 
-const fewSchedules = 2000
-const mostFound = 20
+const defaultSchedules = 2000
+const maxViolations = 20
 
 export function registerSimulate(program: Command): void {
   program
     .command('simulate')
-    .description('search for schedules of faults that break the control plane, in a simulated world')
+    .description('search for control plane bugs in a deterministic simulator')
     .option(
       '--schedules <n>',
-      'how many schedules (default: 2000; of each mutation at most 50,000)',
-      wholeNumber('--schedules', 1, 100_000_000),
+      'number of fault schedules (default: 2000; with --mutations, up to 50,000 each)',
+      integerParser('--schedules', 1, 100_000_000),
     )
-    .option('--first-seed <n>', 'the seed of the first one', wholeNumber('--first-seed', 0, 2 ** 52), 1)
-    .option('--seed <n>', 'replay one schedule and print its transcript', wholeNumber('--seed', 0, 2 ** 52))
+    .option('--first-seed <n>', 'seed of the first schedule', integerParser('--first-seed', 0, 2 ** 52), 1)
+    .option('--seed <n>', 'replay one schedule and print its transcript', integerParser('--seed', 0, 2 ** 52))
     .option('--shrink', 'with --seed: replay the smallest schedule that breaks the same invariant')
-    .option('--regions <n>', 'how many regions; 2: beside a witness (default: drawn)', wholeNumber('--regions', 1, 7))
+    .option('--regions <n>', 'number of regions; 2 adds a witness (default: random)', integerParser('--regions', 1, 7))
     .option(
       '--data-sets <n>',
-      'how many data sets, 1 to 4; several have commit: quorum (default: drawn; with --regions: 1)',
-      wholeNumber('--data-sets', 1, 1 + mostFurtherDataSets),
+      'number of data sets, 1 to 4; several imply --commit quorum (default: random; with --regions: 1)',
+      integerParser('--data-sets', 1, 1 + maxAdditionalDataSets),
     )
-    .addOption(new Option('--commit <mode>', 'what confirms an ack (default: drawn)').choices(['quorum', 'async']))
+    .addOption(new Option('--commit <mode>', 'commit mode (default: random)').choices(['quorum', 'async']))
     .addOption(
-      new Option('--pattern <name>', 'what standbys run (default: drawn; with --regions: active-passive)').choices(
-        patternNames,
-      ),
+      new Option(
+        '--pattern <name>',
+        'disaster recovery pattern (default: random; with --regions: active-passive)',
+      ).choices(patternNames),
     )
-    .option(
-      '--mutations',
-      'remove the safety rules, one at a time, from a copy of the code, and search until an invariant is broken',
-    )
-    .option('--only <name>', 'with --mutations: this one; with --seed: replay it')
-    .option('--json', 'with --mutations: print the figures as JSON')
+    .option('--mutations', 'remove one safety rule at a time and check that the simulator detects it')
+    .option('--only <name>', 'with --mutations: test only this mutation; add --seed to replay it')
+    .option('--json', 'with --mutations: print the results as JSON')
     .action(async (options: Options) => {
       if (options.mutations === true) {
         process.exitCode = await simulateMutations(options)
         return
       }
       if (options.only !== undefined || options.json === true)
-        throw new EnvironmentError('--only and --json: expected --mutations beside them')
-      const draw = drawOf(options)
+        throw new EnvironmentError('--only and --json require --mutations')
+      const scheduleOptions = toScheduleOptions(options)
       process.exitCode =
         options.seed === undefined
-          ? await searchAll(options, draw)
-          : replay(options.seed, draw, options.shrink === true)
+          ? await searchAll(options, scheduleOptions)
+          : replay(options.seed, scheduleOptions, options.shrink === true)
     })
 }
 
-function drawOf({ regions, commit, dataSets, pattern }: Options): DrawOptions {
+function toScheduleOptions({ regions, commit, dataSets, pattern }: Options): ScheduleOptions {
   if (regions === 1 && commit === 'quorum')
-    throw new EnvironmentError('--commit: expected async beside --regions 1: a quorum needs more, saw quorum')
+    throw new EnvironmentError('--commit quorum needs several regions; use --commit async with --regions 1')
   const hasSeveral = dataSets !== undefined && dataSets > 1
   if (hasSeveral && (regions === 1 || commit === 'async'))
     throw new EnvironmentError(
-      `--data-sets: expected 1 beside --regions 1 or --commit async: several need a quorum, saw ${dataSets}`,
+      `--data-sets ${dataSets} needs a quorum, so it cannot be combined with --regions 1 or --commit async`,
     )
-  const draw: DrawOptions = {
+  const scheduleOptions: ScheduleOptions = {
     ...sizeOf(regions),
     commit: hasSeveral ? 'quorum' : (commit ?? null),
     dataSetCount: dataSets,
     pattern,
   }
-  const needed = pattern === undefined ? null : misfit(pattern, draw)
+  const needed = pattern === undefined ? null : unmetPatternRequirement(pattern, scheduleOptions)
   if (needed !== null)
-    throw new EnvironmentError(
-      `--pattern: expected one that fits the other options, saw ${pattern}: it needs ${needed}`,
-    )
-  return draw
+    throw new EnvironmentError(`--pattern ${pattern} conflicts with the other options: it needs ${needed}`)
+  return scheduleOptions
 }
 
-function sizeOf(regions: number | undefined): Pick<DrawOptions, 'regionCount' | 'hasWitness'> {
+function sizeOf(regions: number | undefined): Pick<ScheduleOptions, 'regionCount' | 'hasWitness'> {
   if (regions === undefined) return { regionCount: null }
   return regions === 2 ? { regionCount: 3, hasWitness: true } : { regionCount: regions, hasWitness: false }
 }
 
-/** The same lines each time; a schedule that breaks nothing can't be made smaller and is replayed as it is. */
-function replay(seed: number, draw: DrawOptions, isShrunk: boolean): number {
-  const whole = drawSchedule(seed, draw)
-  const schedule = isShrunk && broken(whole) !== null ? smallest(whole) : whole
+/** Prints a deterministic transcript. A schedule can be shrunk only if it violates an invariant. */
+function replay(seed: number, scheduleOptions: ScheduleOptions, isShrunk: boolean): number {
+  const original = generateSchedule(seed, scheduleOptions)
+  const schedule = isShrunk && violatedInvariant(original) !== null ? smallest(original) : original
   printSchedule(schedule)
-  return printEnd(runSchedule(schedule, print))
+  return printScheduleOutcome(runSchedule(schedule, print))
 }
 
-function broken(schedule: Schedule): Violation['invariant'] | null {
+function violatedInvariant(schedule: Schedule): Violation['invariant'] | null {
   return runSchedule(schedule).violation?.invariant ?? null
 }
 
-function smallest(whole: Schedule): Schedule {
-  const { schedule, runs } = shrink(whole, broken)
+function smallest(original: Schedule): Schedule {
+  const { schedule, runs } = shrink(original, violatedInvariant)
   print(
-    `shrunk in ${runs} runs: ${whole.faults.length} faults to ${schedule.faults.length}, ${whole.regionCount} regions to ${schedule.regionCount}, ${whole.chaosMs} ms of chaos to ${schedule.chaosMs}`,
+    `shrunk in ${runs} runs: ${original.faults.length} faults to ${schedule.faults.length}, ${original.regionCount} regions to ${schedule.regionCount}, ${original.chaosMs} ms of chaos to ${schedule.chaosMs}`,
   )
   return schedule
 }
 
-async function searchAll(options: Options, draw: DrawOptions): Promise<number> {
-  const { schedules = fewSchedules, firstSeed } = options
-  say(`${schedules} schedules from seed ${firstSeed} on`)
+async function searchAll(options: Options, scheduleOptions: ScheduleOptions): Promise<number> {
+  const { schedules = defaultSchedules, firstSeed } = options
+  printNotice(`running ${schedules} schedules, starting at seed ${firstSeed}`)
   const beganMs = performance.now()
   let tenths = 0
   let violations = 0
   const searched = await search(
-    { ...draw, firstSeed, schedules, mostFound },
+    { ...scheduleOptions, firstSeed, schedules, maxViolations },
     {
       found: ({ seed, violation }) => {
         violations += 1
-        say(`seed ${seed}: ${violation.invariant}: ${violation.what}`)
+        printNotice(`seed ${seed}: ${violation.invariant}: ${violation.what}`)
       },
       ran: (done) => {
         if (Math.floor((10 * done) / schedules) === tenths) return
         tenths = Math.floor((10 * done) / schedules)
         const minutes = (performance.now() - beganMs) / 60_000
-        say(`${done} of ${schedules} schedules in ${minutes.toFixed(1)} min, ${violations} violations`)
+        printNotice(`${done} of ${schedules} schedules in ${minutes.toFixed(1)} min, ${violations} violations`)
       },
     },
   )
@@ -153,29 +148,29 @@ async function searchAll(options: Options, draw: DrawOptions): Promise<number> {
   const first = searched.found[0]
   if (first === undefined) return 0
   const { regions, commit, dataSets, pattern } = options
-  const drawn = Object.entries({ regions, commit, 'data-sets': dataSets, pattern })
+  const flags = Object.entries({ regions, commit, 'data-sets': dataSets, pattern })
     .map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`))
     .join('')
   print(
-    `the first one, made smaller, is told below; replay: ./firedrill simulate --seed ${first.seed}${drawn} [--shrink]`,
+    `the first violation follows, shrunk; to replay it: ./firedrill simulate --seed ${first.seed}${flags} [--shrink]`,
   )
-  return replay(first.seed, draw, true)
+  return replay(first.seed, scheduleOptions, true)
 }
 
-function printSizes({ sizes }: Searched): void {
+function printSizes({ sizes }: SearchResult): void {
   for (const [regions, size] of Object.entries(sizes)) {
     const perMinute = Math.round(size.schedules / (size.wallMs / 60_000))
     const each = (total: number): string => (total / size.schedules).toFixed(1)
     print(
-      `${regions} voting sites: ${size.schedules} schedules, ${perMinute} a minute and core; each on average ${each(size.simulatedMs / 1000)} s simulated, ${each(size.faults)} faults, ${each(size.acks)} acked writes, and at least ${(size.shortestMs / 1000).toFixed(1)} s and ${size.fewestFaults} faults`,
+      `${regions} voting sites: ${size.schedules} schedules, ${perMinute} per minute per core; each on average ${each(size.simulatedMs / 1000)} s simulated, ${each(size.faults)} faults, ${each(size.acks)} acked writes, and at least ${(size.shortestMs / 1000).toFixed(1)} s and ${size.minFaults} faults`,
     )
   }
 }
 
-function printCoverage({ counts }: Searched): void {
+function printCoverage({ counts }: SearchResult): void {
   const coverage = new Coverage()
   coverage.add(counts)
-  for (const group of Object.keys(universe)) {
+  for (const group of Object.keys(coveragePoints)) {
     if (group === 'fault in phase') continue
     const names = Object.entries(counts[group] ?? {}).sort(([left], [right]) => left.localeCompare(right))
     print(`${group}: ${names.map(([name, count]) => `${name} ${count}`).join(', ')}`)

@@ -1,14 +1,13 @@
-// `test`: brings Docker and the images, runs the tests, removes what they left.
 import { randomBytes } from 'node:crypto'
 import { globSync } from 'node:fs'
 import { relative } from 'node:path'
 import type { Command } from 'commander'
-import { checkout } from '#world/host/checkout.ts'
+import { checkout, requireClone } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { removeWorld } from '#world/down.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { hostConfig, interruption, say } from '../shared.ts'
+import { hostConfig, createInterruptSignal, printNotice } from '../shared.ts'
 import { runTestGroups, type TestGroup } from '../test-runner.ts'
 import { planTests, suiteNames, type TestPlan } from '../test-plan.ts'
 
@@ -18,6 +17,7 @@ export function registerTest(program: Command): void {
     .description('run the tests; same as npm test')
     .argument('[tests...]', `test files, folders or suites (${suiteNames.join(', ')}); full is default plus long`)
     .action(async (names: readonly string[]) => {
+      requireClone('test')
       const selectors = names.map((name) => (suiteNames.includes(name) ? name : relative(checkout, name)))
       const files = globSync('**/*.test.ts', { cwd: checkout, exclude: ['**/node_modules', 'drills'] })
       const plan = planTests(selectors.length === 0 ? ['default'] : selectors, files)
@@ -31,9 +31,9 @@ export function registerTest(program: Command): void {
 /** Builds images while the tests that do not need them run. */
 async function withImages(unit: TestGroup, { integration, worlds, final }: TestPlan): Promise<boolean> {
   const config = hostConfig()
-  const engine = await connectEngine(config, say)
+  const engine = await connectEngine(config, printNotice)
   const run = randomBytes(2).toString('hex')
-  const interrupted = interruption('the tests end, and their worlds are removed')
+  const interrupted = createInterruptSignal('stopping the tests and removing their worlds')
   const unbuilt = new AbortController()
   const signal = AbortSignal.any([interrupted, unbuilt.signal])
   const build = (backups: boolean): Promise<unknown> =>

@@ -1,14 +1,13 @@
-// `up`: a world, ready for use.
 import type { Command } from 'commander'
 import { topologyNotes } from '#runbook/topology-file.ts'
-import { topologyWords } from '#runbook/topology-words.ts'
-import { lockWorld } from '#world/holds/busy-lock.ts'
-import { connectEngine, reachEngine } from '#world/docker/docker-engine.ts'
+import { describeTopology } from '#runbook/describe-topology.ts'
+import { lockWorld } from '#world/locks/world-lock.ts'
+import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { planUp } from '#world/up.ts'
-import { hostConfig, interruption, print, say, worldOption, worldWords } from '../shared.ts'
-import { addTopologyOptions, topologyFrom, type TopologyOptions } from '../topology-options.ts'
-import { addRecreateOption, type RecreateOptions, WorldKeeper } from '../world-keeper.ts'
+import { hostConfig, createInterruptSignal, print, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
+import { addTopologyOptions, topologyFromOptions, type TopologyOptions } from '../topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 
 interface UpOptions extends TopologyOptions, RecreateOptions {
   readonly world: string
@@ -19,32 +18,30 @@ interface UpOptions extends TopologyOptions, RecreateOptions {
 export function registerUp(program: Command): void {
   const command = program
     .command('up')
-    .description(
-      'bring a world up and wait until it is ready; start what is dead or paused in one that exists; only --recreate removes it',
-    )
+    .description('create or repair a world and wait until it is ready')
     .addOption(worldOption())
-    .option('--no-dashboard', 'start no dashboard')
-    .option('--dry-run', 'print what would be done; asks Docker what is there')
+    .option('--no-dashboard', 'do not start the dashboard')
+    .option('--dry-run', 'print the planned changes; needs Docker')
   addRecreateOption(addTopologyOptions(command)).action(up)
 }
 
 async function up(options: UpOptions): Promise<void> {
   const config = hostConfig()
-  const topology = await topologyFrom(options)
-  for (const note of topologyNotes(topology)) say(note)
+  const topology = await topologyFromOptions(options)
+  for (const note of topologyNotes(topology)) printNotice(note)
   if (options.dryRun === true) {
-    const engine = await reachEngine(config)
+    const engine = await requireEngine(config)
     print(await planUp(engine.docker, options.world, topology, options.recreate === true))
-    print(`asked for: ${topologyWords(topology)}`)
+    print(`requested: ${describeTopology(topology)}`)
     return
   }
-  const signal = interruption('a world that is being made is taken down, one that was there stays')
-  const engine = await connectEngine(config, say)
-  await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing: 'up', say })
-  await using keeper = new WorldKeeper({ ...options, engine, config, name: options.world, signal, lock })
-  const world = await keeper.ready(topology, AbortSignal.any([signal, lock.lost]))
-  if (signal.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is left up`)
-  const where = worldWords(world.name)
+  const signal = createInterruptSignal('stopping, and removing the world if this command created it')
+  const engine = await connectEngine(config, printNotice)
+  await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing: 'up', say: printNotice })
+  await using manager = new WorldManager({ ...options, engine, config, name: options.world, signal, lock })
+  const world = await manager.ready(topology, AbortSignal.any([signal, lock.lost]))
+  if (signal.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)
+  const where = formatWorldFlag(world.name)
   const first = topology.regions.length === 1 ? 'region-restart' : 'region-loss'
   print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill run ${first}${where}`)
 }

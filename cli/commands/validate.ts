@@ -1,22 +1,24 @@
-// `validate`: everything that is wrong with runbooks, before anything starts.
+import { readdir, stat } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { Command } from 'commander'
 import { runbookSchema } from '#runbook/schema.ts'
 import { loadTopology, topologyNotes } from '#runbook/topology-file.ts'
-import { loadRunbooks, RunbookInvalid } from '#runbook/validate.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
-import { print, say } from '../shared.ts'
-import { addTopologyFile, collect, topologyFrom } from '../topology-options.ts'
+import { loadRunbooks, RunbookInvalid, shippedRunbooks } from '#runbook/validate.ts'
+import { EnvironmentError, environmentExitCode } from '#world/host/environment-error.ts'
+import { print, printNotice } from '../shared.ts'
+import { addTopologyFile, collectRepeatedOption, topologyFromOptions } from '../topology-options.ts'
 
 export function registerValidate(program: Command): void {
   const command = program
     .command('validate')
-    .description('check runbooks, or a topology; each problem is named with file, line and column')
-    .argument('[runbooks...]', 'shipped names such as region-loss, or paths')
+    .description('check runbooks or a topology for errors')
+    .argument('[runbooks...]', 'built-in runbook names such as region-loss, files or folders')
+    .option('--json', 'print { valid, validFiles, problems } as JSON')
     .option('--schema', 'print the JSON Schema of runbooks, for editors')
     .option(
       '--set <name=value>',
-      'a parameter of the runbook, or any value by its path, such as topology.commit=async (repeatable)',
-      collect,
+      'set a runbook parameter, or any value by path, such as topology.commit=async (repeatable)',
+      collectRepeatedOption,
       [],
     )
   addTopologyFile(command).action(validate)
@@ -26,19 +28,51 @@ interface ValidateOptions {
   readonly topology?: string
   readonly set: readonly string[]
   readonly schema?: true
+  readonly json?: true
+}
+
+interface ValidationResult {
+  readonly validFiles: readonly string[]
+  readonly problems: readonly string[]
 }
 
 async function validate(names: readonly string[], options: ValidateOptions): Promise<void> {
   if (options.schema === true) return print(runbookSchema())
   if (names.length === 0 && options.topology === undefined)
-    throw new EnvironmentError('expected a runbook, --topology or --schema, saw none')
-  if (names.length === 0) {
-    for (const note of topologyNotes(await topologyFrom(options))) say(note)
-    return print(`${options.topology} is valid`)
+    throw new EnvironmentError('specify a runbook, a folder, --topology or --schema')
+  const { validFiles, problems } = await validateFiles(names, options).catch(toFailedResult)
+  if (options.json === true) {
+    print(JSON.stringify({ valid: problems.length === 0, validFiles, problems }, null, 2))
+    if (problems.length > 0) process.exitCode = environmentExitCode
+    return
+  }
+  for (const file of validFiles) print(`${file} is valid`)
+  if (problems.length > 0) throw new RunbookInvalid(problems)
+}
+
+async function validateFiles(names: readonly string[], options: ValidateOptions): Promise<ValidationResult> {
+  if (names.length === 0 && options.topology !== undefined) {
+    for (const note of topologyNotes(await topologyFromOptions(options))) printNotice(note)
+    return { validFiles: [options.topology], problems: [] }
   }
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
-  const { valid, problems, notes } = await loadRunbooks(names, { topology, set: options.set, canApprove: true })
-  for (const note of notes) say(note)
-  if (valid.length > 0) print(valid.map(({ file }) => `${file} is valid`).join('\n'))
-  if (problems.length > 0) throw new RunbookInvalid(problems)
+  const files = (await Promise.all(names.map(expandFolder))).flat()
+  const { valid, problems } = await loadRunbooks(files, { topology, set: options.set, canApprove: true })
+  return { validFiles: valid.map(({ file }) => file), problems }
+}
+
+function toFailedResult(error: unknown): ValidationResult {
+  if (error instanceof RunbookInvalid) return { validFiles: [], problems: error.problems }
+  if (error instanceof EnvironmentError) return { validFiles: [], problems: [error.message] }
+  throw error
+}
+
+/** Expands a folder to the YAML files directly in it. As in `run`, a built-in runbook name takes precedence over a path. */
+async function expandFolder(name: string): Promise<readonly string[]> {
+  const stats = await stat(name).catch(() => null)
+  if (stats?.isDirectory() !== true || (await shippedRunbooks()).includes(name)) return [name]
+  const files = (await readdir(name)).filter((file) => /\.ya?ml$/.test(file))
+  if (files.length === 0)
+    throw new EnvironmentError(`folder ${name} contains no .yaml or .yml files; create a runbook with ./firedrill init`)
+  return files.toSorted().map((file) => join(name, file))
 }

@@ -25,20 +25,20 @@ class Order(BaseModel):
 
 def connection_pool(size: int) -> AsyncConnectionPool:
     # libpq takes the address from PGHOST, PGPORT, PGUSER and PGDATABASE.
-    # The keepalives find a Postgres that vanished while a COMMIT waits for its answer.
+    # Keepalives detect a Postgres server that disappears during a COMMIT.
     options = {"connect_timeout": 3, "keepalives_idle": 5, "keepalives_interval": 2, "keepalives_count": 3}
     return AsyncConnectionPool(
         kwargs={"row_factory": dict_row, **options}, min_size=size, timeout=2, reconnect_timeout=0, open=False
     )
 
 
-# Writes that wait for other regions must not keep reads from a connection.
+# Separate pools, so that writes waiting for replication cannot starve reads.
 writes = connection_pool(40)
 reads = connection_pool(4)
 
 
 async def keep_connected() -> None:
-    """Replace broken connections before requests need them: a failover brings many at once."""
+    """Replace broken connections before requests need them, because a failover breaks many at once."""
     while True:
         await asyncio.sleep(2)
         await asyncio.gather(writes.check(), reads.check())
@@ -86,7 +86,7 @@ async def place_order(order: Order, idempotency_key: Annotated[str, Header()], r
 
 
 async def commit(connection: psycopg.AsyncConnection) -> None:
-    """COMMIT, or answer 504. A warning means that Postgres stopped waiting for other regions."""
+    """COMMIT, or respond with 504. A warning means that Postgres stopped waiting for other regions."""
     warnings = []
     connection.add_notice_handler(warnings.append)
     try:
@@ -117,12 +117,12 @@ async def refused(_: Request, error: HTTPException) -> JSONResponse:
 
 @app.exception_handler(psycopg.DataError)
 @app.exception_handler(psycopg.IntegrityError)
-async def wrong_order(_: Request, error: psycopg.Error) -> JSONResponse:
+async def invalid_order(_: Request, error: psycopg.Error) -> JSONResponse:
     return JSONResponse({"message": str(error)}, 400)
 
 
 @app.exception_handler(psycopg.Error)
-async def nothing_done(_: Request, error: psycopg.Error) -> JSONResponse:
+async def database_unavailable(_: Request, error: psycopg.Error) -> JSONResponse:
     return JSONResponse({"message": str(error)}, 503)
 
 

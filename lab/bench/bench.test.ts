@@ -1,4 +1,4 @@
-// The parts of the benches that need no world.
+// Benchmark logic that needs no world.
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -7,22 +7,22 @@ import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { measure } from '#measure/measure.ts'
-import { stillOut, withMissing } from '#test/fixtures/planted-journals.ts'
+import { unrecoveredJournal, journalWithMissingOperations } from '#test/fixtures/planted-journals.ts'
 import { loadRunbook } from '#runbook/validate.ts'
 import { distribution } from '#report/distribution.ts'
-import { benched, figuresOf, shorten, summary } from './failover.ts'
-import { lookDuring, perOrder } from './growth.ts'
+import { loadBenchRunbook, summarizeRun, shortenHolds, summarizeFailoverBench } from './failover.ts'
+import { sampleDuring, bytesPerOrder } from './growth.ts'
 import { resumeState, writeState } from './state.ts'
 
-void test('a distribution leaves out what was not measured, and says so by n', () => {
+void test('a distribution excludes null values from n', () => {
   assert.deepEqual(distribution([3, null, 1, 2]), { n: 3, min: 1, median: 2, max: 3 })
   assert.deepEqual(distribution([4, 1]), { n: 2, min: 1, median: 2.5, max: 4 })
   assert.equal(distribution([null]), null)
 })
 
-void test('short holds keep every other step, and leave windows enough for restored', async () => {
+void test('shortening changes only the holds, and leaves enough time to measure recovery', async () => {
   const { runbook } = await loadRunbook('region-loss', { set: [], canApprove: false })
-  const short = shorten(runbook.method)
+  const short = shortenHolds(runbook.method)
   assert.deepEqual(
     short.filter((step) => step.hold === undefined),
     runbook.method.filter((step) => step.hold === undefined),
@@ -31,34 +31,37 @@ void test('short holds keep every other step, and leave windows enough for resto
   assert.deepEqual(holdsMs, [5000, 7000, 7000])
 })
 
-void test('a runbook that somebody brings is benched at its own rate', async () => {
+void test('a custom runbook keeps its own load rate', async () => {
   const shipped = await loadRunbook('region-loss', { set: [], canApprove: false })
-  const rates = [(await benched('region-loss')).runbook.load.rate, (await benched(shipped.file)).runbook.load.rate]
+  const rates = [
+    (await loadBenchRunbook('region-loss')).runbook.load.rate,
+    (await loadBenchRunbook(shipped.file)).runbook.load.rate,
+  ]
   assert.deepEqual(rates, [100, shipped.runbook.load.rate])
 })
 
-void test('what a hold expects is expected of a short one too', async () => {
+void test('shortened holds keep their expectations', async () => {
   const { runbook } = await loadRunbook('control-plane-loss', { set: [], canApprove: false })
   assert.deepEqual(
-    shorten(runbook.method).map((step) => step.expect),
+    shortenHolds(runbook.method).map((step) => step.expect),
     runbook.method.map((step) => step.expect),
   )
 })
 
-void test('a world is looked at while it is written to, and no longer, however early that ends', async () => {
-  let looks = 0
+void test('sampling stops as soon as the work succeeds or fails', async () => {
+  let samples = 0
   const work = Promise.withResolvers<string>()
-  const look = async (): Promise<void> => {
-    looks += 1
-    if (looks === 3) work.resolve('done')
+  const sample = async (): Promise<void> => {
+    samples += 1
+    if (samples === 3) work.resolve('done')
   }
-  assert.equal(await lookDuring(work.promise, 1, look), 'done')
-  assert.equal(looks, 3)
-  const failed = lookDuring(Promise.reject(new Error('the drill broke')), 3_600_000, look)
+  assert.equal(await sampleDuring(work.promise, 1, sample), 'done')
+  assert.equal(samples, 3)
+  const failed = sampleDuring(Promise.reject(new Error('the drill broke')), 3_600_000, sample)
   await assert.rejects(failed, /the drill broke/)
 })
 
-void test('what an order takes is what has grown since the first look, on the disks of all regions', () => {
+void test('storage per order is the growth since the first sample, summed over all regions', () => {
   const first = {
     atMs: 0,
     orderCount: 10,
@@ -80,48 +83,51 @@ void test('what an order takes is what has grown since the first look, on the di
     wal: 9999,
     etcd: 999,
   }
-  assert.deepEqual(perOrder(standardLayout, first, last), { redis: 450, disk: 3 * (100 + 100 + 10) })
+  assert.deepEqual(bytesPerOrder(standardLayout, first, last), { redis: 450, disk: 3 * (100 + 100 + 10) })
 })
 
-const asked = { runs: 2, runbooks: ['a-drill'], images: ['firedrill-node:one'], topology: '' }
+const parameters = { runs: 2, runbooks: ['a-drill'], images: ['firedrill-node:one'], topology: '' }
 
-void test('runs of an interrupted bench survive; a finished one, or another question, begins again', async () => {
+void test('an interrupted benchmark resumes; a finished one, or one with other parameters, starts over', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-bench-'))
   try {
     const file = join(folder, 'deep', 'state.json')
-    assert.deepEqual(await resumeState(file, asked), [])
-    const run = figuresOf(measure(goodRecord()), 'drills/one')
-    await writeState(file, { asked, complete: false, runs: [run], figures: {} })
-    assert.deepEqual(await resumeState(file, asked), [run])
-    assert.deepEqual(await resumeState(file, { ...asked, runs: 3 }), [])
-    await writeState(file, { asked, complete: false, runs: [run], figures: {} })
-    assert.deepEqual(await resumeState(file, { ...asked, images: ['firedrill-node:two'] }), [], 'of other code')
-    await writeState(file, { asked, complete: true, runs: [run, run], figures: {} })
-    assert.deepEqual(await resumeState(file, asked), [])
+    assert.deepEqual(await resumeState(file, parameters), [])
+    const run = summarizeRun(measure(goodRecord()), 'drills/one')
+    await writeState(file, { asked: parameters, complete: false, runs: [run], metrics: {} })
+    assert.deepEqual(await resumeState(file, parameters), [run])
+    assert.deepEqual(await resumeState(file, { ...parameters, runs: 3 }), [])
+    await writeState(file, { asked: parameters, complete: false, runs: [run], metrics: {} })
+    assert.deepEqual(await resumeState(file, { ...parameters, images: ['firedrill-node:two'] }), [], 'different images')
+    await writeState(file, { asked: parameters, complete: true, runs: [run, run], metrics: {} })
+    assert.deepEqual(await resumeState(file, parameters), [])
     assert.ok((await readFile(`${file}.previous`, 'utf8')).includes('drills/one'))
   } finally {
     await rm(folder, { recursive: true })
   }
 })
 
-void test('figures are summed up by runbook, and one failed run makes the bench fail and is named', () => {
-  const run = figuresOf(measure(goodRecord()), 'drills/one')
-  const good = summary([run, { ...run, firstWriteMs: 2050 }], ['a-drill'])
+void test('metrics are grouped by runbook, and a failed run is named and fails the benchmark', () => {
+  const run = summarizeRun(measure(goodRecord()), 'drills/one')
+  const good = summarizeFailoverBench([run, { ...run, firstWriteMs: 2050 }], ['a-drill'])
   assert.match(good.screen, /a-drill \(2 of 2 passed\) +first write +2 +1050 ms +1550 ms +2050 ms/)
   assert.equal(good.verdict, 'pass')
   const record = goodRecord()
-  const failed = figuresOf(measure({ ...record, runbook: { ...record.runbook, objectives: { rto: 1 } } }), 'drills/two')
-  const mixed = summary([run, failed, { ...run, verdict: 'unknown' }], ['a-drill'])
-  assert.match(mixed.screen, /^fail {2}a-drill: rto 1\.05 s, or up to 0\.15 s less \(drills\/two\)$/m)
+  const failed = summarizeRun(
+    measure({ ...record, runbook: { ...record.runbook, objectives: { rto: 1 } } }),
+    'drills/two',
+  )
+  const mixed = summarizeFailoverBench([run, failed, { ...run, verdict: 'unknown' }], ['a-drill'])
+  assert.match(mixed.screen, /^fail {2}a-drill: rto 0\.90-1\.05 s \(drills\/two\)$/m)
   assert.equal(mixed.verdict, 'fail')
 })
 
-void test('what is unknown of a run is not in n, and its reason is told once', () => {
-  const known = figuresOf(measure(goodRecord()), 'drills/one')
-  const missing = figuresOf({ ...withMissing(), runbook: 'a-drill' }, 'drills/two')
-  const out = figuresOf({ ...stillOut(), runbook: 'a-drill' }, 'drills/three')
-  const { screen } = summary([known, missing, out], ['a-drill'])
-  assert.match(screen, /a-drill .*\n +restored +1 +1050 ms +1050 ms +1050 ms +1 unknown, 1 still out\n/)
+void test('unknown metrics are excluded from n, and each reason is printed once', () => {
+  const known = summarizeRun(measure(goodRecord()), 'drills/one')
+  const missing = summarizeRun({ ...journalWithMissingOperations(), runbook: 'a-drill' }, 'drills/two')
+  const out = summarizeRun({ ...unrecoveredJournal(), runbook: 'a-drill' }, 'drills/three')
+  const { screen } = summarizeFailoverBench([known, missing, out], ['a-drill'])
+  assert.match(screen, /a-drill .*\n +restored +1 +1050 ms +1050 ms +1050 ms +1 unknown, 1 not recovered\n/)
   assert.match(screen, /^ +lost +2 +0 +0 +0 +1 unknown$/m)
   assert.equal(
     screen.match(/unknown in 1 run: lost, split brain, failed requests: 160 operations of na are missing/g)?.length,

@@ -1,4 +1,4 @@
-// What each bench is given, and what it gives.
+// Options and results common to all benchmarks.
 import type { Progress } from '#drill/progress.ts'
 import type { Verdict } from '#protocol/journal.ts'
 import type { LoadedRunbook } from '#runbook/validate.ts'
@@ -10,7 +10,7 @@ export const benchKinds = [
   'wan',
   'footprint',
   'growth',
-  'guard',
+  'watchdog',
   'gate',
   'restore',
   'objects',
@@ -21,31 +21,31 @@ export type BenchKind = (typeof benchKinds)[number]
 export interface BenchOptions {
   readonly kind: BenchKind
   readonly world: RunningWorld
-  /** failover: runs of each runbook. */
+  /** Number of runs per runbook in `bench failover`. */
   readonly runs: number
-  /** failover: what is run. */
+  /** Runbooks for `bench failover`. */
   readonly runbooks: readonly LoadedRunbook[]
-  /** steady, growth, objects: how long, ms. */
+  /** Duration of `bench steady`, `growth` and `objects`. */
   readonly durationMs: number
-  /** growth, footprint: operations per second. */
+  /** Operations per second in `bench growth` and `footprint`. */
   readonly rate: number
-  /** guard: which kinds of faults; empty for all. */
+  /** Fault kinds for `bench watchdog`; empty means all. */
   readonly kinds: readonly string[]
-  /** restore: of the data, bytes. */
+  /** Database sizes in bytes for `bench restore`. */
   readonly sizes: readonly number[]
   readonly drillsFolder: string
-  /** failover: finished runs are kept in this file, and those of an interrupted bench are not repeated. */
+  /** File in which `bench failover` saves finished runs, so that it can resume after an interruption. */
   readonly stateFile: string
-  /** A new world in the place of one that can't be made healthy any more. */
-  readonly remake: (why: string) => Promise<RunningWorld>
+  /** Replaces a world that cannot be repaired. */
+  readonly recreate: (why: string) => Promise<RunningWorld>
   readonly progress: Progress
   readonly signal: AbortSignal
 }
 
 export interface BenchResult {
-  /** A table for people. */
+  /** Formatted output for the terminal. */
   readonly screen: string
   readonly json: unknown
-  /** `pass` where nothing is judged. */
+  /** Always `pass` for a benchmark without pass criteria. */
   readonly verdict: Verdict
 }

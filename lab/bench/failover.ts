@@ -1,13 +1,13 @@
-// Many short drills of one world: distributions of how long service was gone, and of what was lost.
-import { withoutSuccess, type Journal } from '#protocol/journal.ts'
+// Runs many short drills in one world and reports the distributions of downtime and data loss.
+import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import type { Step } from '#protocol/runbook.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { readyWorld } from '#drill/ready-world.ts'
-import { notKnownText } from '#report/compare.ts'
-import { reasonOf } from '#report/figures.ts'
-import { many } from '#report/words.ts'
+import { prepareWorld } from '#drill/ready-world.ts'
+import { formatExcludedCounts } from '#report/compare.ts'
+import { unknownReason } from '#report/format-metrics.ts'
+import { formatCount } from '#report/format.ts'
 import { type DrillOptions, runDrill } from '#drill/run-drill.ts'
-import type { StatedTopology } from '#runbook/topology-file.ts'
+import type { TopologySettings } from '#runbook/topology-file.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { loadRunbook, type LoadedRunbook } from '#runbook/validate.ts'
 import { distribution, renderTable, type Distribution } from '#report/distribution.ts'
@@ -20,8 +20,8 @@ const firstHoldMs = 5000
 /** Time to recover after a fault or a failback, plus the 3 s window that proves the recovery. */
 const recoveryHoldMs = 7000
 
-/** The same game day with short holds. */
-export function shorten(method: readonly Step[]): readonly Step[] {
+/** Caps the duration of each `hold` step. */
+export function shortenHolds(method: readonly Step[]): readonly Step[] {
   return method.map((step, index) => {
     if (step.hold === undefined) return step
     const longest = index === 0 ? firstHoldMs : recoveryHoldMs
@@ -29,7 +29,7 @@ export function shorten(method: readonly Step[]): readonly Step[] {
   })
 }
 
-/** Where the journal has the figures of a run. */
+/** The journal path of each metric. */
 const paths = {
   firstWriteMs: 'rto.firstWriteMs',
   restoredMs: 'rto.restoredMs',
@@ -42,11 +42,11 @@ const paths = {
 } as const
 
 function unknownOf(journal: Journal): Readonly<Record<string, string>> {
-  const reasons = Object.entries(paths).map(([key, path]) => [key, reasonOf(journal, path)] as const)
+  const reasons = Object.entries(paths).map(([key, path]) => [key, unknownReason(journal, path)] as const)
   return Object.fromEntries(reasons.filter(([, reason]) => reason !== null)) as Record<string, string>
 }
 
-export function figuresOf(journal: Journal, folder: string): FinishedRun {
+export function summarizeRun(journal: Journal, folder: string): FinishedRun {
   return {
     runbook: journal.runbook,
     folder,
@@ -63,7 +63,7 @@ export function figuresOf(journal: Journal, folder: string): FinishedRun {
     failbackFailed: journal.failback.failed,
     lost: journal.rpo.postgres.lostCount,
     splitBrain: journal.splitBrain.count,
-    failedRequests: withoutSuccess(journal),
+    failedRequests: countUnsuccessfulRequests(journal),
     tookMs: journal.durationMs,
     firstWriteResolutionMs: journal.rto.firstWriteResolutionMs,
     resolutionMs: journal.rto.resolutionMs,
@@ -72,9 +72,9 @@ export function figuresOf(journal: Journal, folder: string): FinishedRun {
   }
 }
 
-/** A run that ended without a journal: it counts, and measured nothing. */
+/** A run that failed without a journal. It is counted, with every metric unknown. */
 function brokenRun(runbook: string, error: unknown): FinishedRun {
-  const why = `the drill broke: ${messageOf(error)}`
+  const why = `the drill failed with an error: ${messageOf(error)}`
   return {
     runbook,
     folder: null,
@@ -96,57 +96,62 @@ function brokenRun(runbook: string, error: unknown): FinishedRun {
   }
 }
 
-/** More than the rate of the runbooks that come with firedrill, for the sake of finer figures. */
+/** Higher than the rate in the built-in runbooks, for better time resolution. */
 const benchedRate = 'load.rate=100/s'
 
-/** A runbook as it is benched; one of yours keeps its own rate. */
-export async function benched(name: string, topology: StatedTopology = {}): Promise<LoadedRunbook> {
+/** Loads a runbook with shortened holds. Only the default runbooks get the higher load rate. */
+export async function loadBenchRunbook(name: string, topology: TopologySettings = {}): Promise<LoadedRunbook> {
   const set = benchedRunbooks.includes(name) ? [benchedRate] : []
   const loaded = await loadRunbook(name, { set, topology, canApprove: false })
-  return { ...loaded, runbook: { ...loaded.runbook, method: [...shorten(loaded.runbook.method)] } }
+  return { ...loaded, runbook: { ...loaded.runbook, method: [...shortenHolds(loaded.runbook.method)] } }
 }
 
-/** @param names empty: the usual five. @throws RunbookInvalid for the first that can't be run in this topology */
-export async function allBenched(
+/** Loads the named runbooks, or the defaults if `names` is empty. @throws RunbookInvalid if one does not suit the topology */
+export async function loadBenchRunbooks(
   names: readonly string[],
-  topology: StatedTopology,
+  topology: TopologySettings,
 ): Promise<readonly LoadedRunbook[]> {
-  const books: LoadedRunbook[] = []
-  for (const name of names.length > 0 ? names : benchedRunbooks) books.push(await benched(name, topology))
-  return books
+  const runbooks: LoadedRunbook[] = []
+  for (const name of names.length > 0 ? names : benchedRunbooks) runbooks.push(await loadBenchRunbook(name, topology))
+  return runbooks
 }
 
-/** One drill in a world that is ready for it. Never rejects. */
+/** Runs one drill in a prepared world. An error becomes a run with the verdict `unknown`. */
 export async function runOnce(options: Omit<DrillOptions, 'approve'>): Promise<FinishedRun> {
   return runDrill({ ...options, approve: () => Promise.resolve(false) })
-    .then(({ journal, folder }) => figuresOf(journal, folder))
+    .then(({ journal, folder }) => summarizeRun(journal, folder))
     .catch((error: unknown) => brokenRun(options.loaded.name, error))
 }
 
-/** Runbooks take turns, so that what changes on the machine meanwhile touches all of them. */
+/** Interleaves the runbooks, so that changes in machine load affect them equally. */
 export async function benchFailover(options: BenchOptions): Promise<BenchResult> {
-  const { runbooks: books, stateFile, signal } = options
+  const { runbooks, stateFile, signal } = options
   const images = [...new Set((await options.world.containers()).map((each) => each.image))].sort()
   const topology = topologyOptions(options.world.topology).trim()
-  const asked = { runs: options.runs, runbooks: books.map((each) => each.name), images, topology }
-  let finished = await resumeState(stateFile, asked)
+  const parameters = { runs: options.runs, runbooks: runbooks.map((each) => each.name), images, topology }
+  let finished = await resumeState(stateFile, parameters)
   let { world } = options
   const save = (complete: boolean): Promise<void> =>
-    writeState(stateFile, { asked, complete, runs: [...finished], figures: figures(finished, asked.runbooks) })
+    writeState(stateFile, {
+      asked: parameters,
+      complete,
+      runs: [...finished],
+      metrics: distributionsOf(finished, parameters.runbooks),
+    })
   for (let run = 0; run < options.runs; run += 1) {
-    for (const loaded of books) {
-      if (signal.aborted) return summary(finished, asked.runbooks)
+    for (const loaded of runbooks) {
+      if (signal.aborted) return summarizeFailoverBench(finished, parameters.runbooks)
       if (finished.filter((each) => each.runbook === loaded.name).length > run) continue
-      world = await readyWorld(world, { ...options, runbook: loaded.runbook })
+      world = await prepareWorld(world, { ...options, runbook: loaded.runbook })
       const ended = await runOnce({ ...options, world, loaded, seed: run + 1 })
-      // What Ctrl-C has cut short is no run.
-      if (signal.aborted) return summary(finished, asked.runbooks)
+      // Discard a run that was interrupted by Ctrl-C.
+      if (signal.aborted) return summarizeFailoverBench(finished, parameters.runbooks)
       finished = [...finished, ended]
       await save(false)
     }
   }
   await save(true)
-  return summary(finished, asked.runbooks)
+  return summarizeFailoverBench(finished, parameters.runbooks)
 }
 
 const columns = [
@@ -161,9 +166,9 @@ const columns = [
   ['run took', 'tookMs'],
 ] as const
 
-type Figures = Readonly<Record<string, Readonly<Record<string, Distribution | null>>>>
+type Distributions = Readonly<Record<string, Readonly<Record<string, Distribution | null>>>>
 
-function figures(finished: readonly FinishedRun[], names: readonly string[]): Figures {
+function distributionsOf(finished: readonly FinishedRun[], names: readonly string[]): Distributions {
   return Object.fromEntries(
     names.map((name) => {
       const runs = finished.filter((each) => each.runbook === name)
@@ -172,46 +177,51 @@ function figures(finished: readonly FinishedRun[], names: readonly string[]): Fi
   )
 }
 
-/** What is not in n: `2 unknown, 1 still out`. */
-export function notInN(runs: readonly FinishedRun[], key: string): string {
+/** Describes the runs that have no value for a metric, such as `2 unknown, 1 not recovered`. */
+export function describeExcludedRuns(runs: readonly FinishedRun[], key: string): string {
   const stillOut = key === 'restoredMs' ? runs.filter((each) => each.stillOutMs !== null).length : 0
-  return notKnownText({ stillOut, unknown: runs.filter((each) => each.unknown[key] !== undefined).length })
+  return formatExcludedCounts({ stillOut, unknown: runs.filter((each) => each.unknown[key] !== undefined).length })
 }
 
-const mostReasons = 10
+const maxReasons = 10
 
-/** Each reason once, with the figures that it made unknown and in how many runs. */
+/** Formats one line per distinct reason, with the metrics that it left unknown and the number of runs. */
 function reasonLines(finished: readonly FinishedRun[]): readonly string[] {
   const titles = new Map<string, string>(columns.map(([title, key]) => [key, title]))
   const all = finished.flatMap((run) => Object.entries(run.unknown).map(([key, reason]) => ({ run, key, reason })))
   const byReason = [...Map.groupBy(all, ({ reason }) => reason)]
   const lines = byReason.map(([reason, found]) => {
-    const figures = [...new Set(found.map(({ key }) => titles.get(key) ?? key))].join(', ')
-    return `unknown in ${many(new Set(found.map(({ run }) => run)).size, 'run')}: ${figures}: ${reason}`
+    const metrics = [...new Set(found.map(({ key }) => titles.get(key) ?? key))].join(', ')
+    return `unknown in ${formatCount(new Set(found.map(({ run }) => run)).size, 'run')}: ${metrics}: ${reason}`
   })
-  const rest = lines.length - mostReasons
-  return [...lines.slice(0, mostReasons), ...(rest > 0 ? [`and ${many(rest, 'more reason')}`] : [])]
+  const rest = lines.length - maxReasons
+  return [...lines.slice(0, maxReasons), ...(rest > 0 ? [`and ${formatCount(rest, 'more reason')}`] : [])]
 }
 
-function tableOf(finished: readonly FinishedRun[], names: readonly string[], seen: Figures): string {
+function tableOf(finished: readonly FinishedRun[], names: readonly string[], distributions: Distributions): string {
   const rows = names.flatMap((name) => {
     const runs = finished.filter((each) => each.runbook === name)
     const passed = runs.filter((each) => each.verdict === 'pass').length
     return columns.map(([title, key], index) => {
-      const of = seen[name]?.[key] ?? null
+      const of = distributions[name]?.[key] ?? null
       const unit = key.endsWith('Ms') ? ' ms' : ''
       const cells =
         of === null
           ? ['0', '-', '-', '-']
           : [String(of.n), ...[of.min, of.median, of.max].map((each) => `${Math.round(each)}${unit}`)]
-      return [index === 0 ? `${name} (${passed} of ${runs.length} passed)` : '', title, ...cells, notInN(runs, key)]
+      return [
+        index === 0 ? `${name} (${passed} of ${runs.length} passed)` : '',
+        title,
+        ...cells,
+        describeExcludedRuns(runs, key),
+      ]
     })
   })
-  return renderTable([['runbook', 'figure', 'n', 'min', 'median', 'max', 'not in n'], ...rows])
+  return renderTable([['runbook', 'metric', 'n', 'min', 'median', 'max', 'excluded'], ...rows])
 }
 
-/** Each run that did not pass, and why figures are unknown. */
-export function troubleLines(finished: readonly FinishedRun[]): readonly string[] {
+/** Lists the runs that did not pass and the reasons for unknown metrics. */
+export function describeRunProblems(finished: readonly FinishedRun[]): readonly string[] {
   const troubles = finished
     .filter((each) => each.verdict !== 'pass')
     .map((each) => `${each.verdict}  ${each.runbook}: ${each.why}${each.folder === null ? '' : ` (${each.folder})`}`)
@@ -223,12 +233,12 @@ export function worstVerdict(finished: readonly FinishedRun[]): BenchResult['ver
   return verdicts.find((each) => each === 'fail') ?? verdicts.find((each) => each === 'unknown') ?? 'pass'
 }
 
-export function summary(finished: readonly FinishedRun[], names: readonly string[]): BenchResult {
-  const seen = figures(finished, names)
-  const lines = troubleLines(finished)
+export function summarizeFailoverBench(finished: readonly FinishedRun[], names: readonly string[]): BenchResult {
+  const distributions = distributionsOf(finished, names)
+  const lines = describeRunProblems(finished)
   return {
-    screen: [tableOf(finished, names, seen), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n'),
-    json: { figures: seen, runs: finished },
+    screen: [tableOf(finished, names, distributions), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n'),
+    json: { metrics: distributions, runs: finished },
     verdict: worstVerdict(finished),
   }
 }

@@ -1,4 +1,4 @@
-// What the gate before an app costs: the same requests, sent to the app itself and through its gate, in turns.
+// Measures the gate's overhead by sending the same requests to the app directly and through its gate.
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
 import { ports } from '#protocol/sites.ts'
@@ -7,13 +7,13 @@ import { renderTable } from '#report/distribution.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 import { runScript } from './run-script.ts'
 
-/** So that a machine which gets slower meanwhile does it to both. */
-const turns = 4
-const turnMs = 5000
-/** Writes wait for another region, and 20 of them at a time leave both ends something to do. */
-const atOnce = { writes: 20, reads: 4 } as const
+/** Several alternating rounds spread changes in machine load over both variants. */
+const rounds = 4
+const roundMs = 5000
+/** Writes wait for another region, so they need more concurrency to keep the gate and the app busy. */
+const concurrency = { writes: 20, reads: 4 } as const
 
-// Places orders, then reads each of them once: the gate has none of them in its cache.
+// Places orders, then reads each one only once, so that every read misses the gate's cache.
 const script = `
 const http = require('node:http')
 const agent = new http.Agent({ keepAlive: true })
@@ -23,7 +23,7 @@ const send = (method, path, headers, body) => new Promise((resolve, reject) => {
     let text = ''
     response.setEncoding('utf8').on('data', (chunk) => { text += chunk }).on('end', () => {
       if (response.statusCode < 300) resolve(text)
-      else reject(new Error(method + ' ' + path + ' was answered ' + response.statusCode + ': ' + text))
+      else reject(new Error(method + ' ' + path + ' returned ' + response.statusCode + ': ' + text))
     })
   })
   request.on('error', reject).end(body)
@@ -40,7 +40,7 @@ const measure = async (inFlight, work, mayGoOn) => {
   const took = []
   const beganMs = performance.now()
   await Promise.all(Array.from({ length: inFlight }, async () => {
-    while (performance.now() - beganMs < ${turnMs} && mayGoOn()) {
+    while (performance.now() - beganMs < ${roundMs} && mayGoOn()) {
       const sentMs = performance.now()
       await work()
       took.push(performance.now() - sentMs)
@@ -48,46 +48,46 @@ const measure = async (inFlight, work, mayGoOn) => {
   }))
   return { tookMs: took, spanMs: performance.now() - beganMs }
 }
-await measure(${atOnce.writes}, write, () => count < 100)
-const writes = await measure(${atOnce.writes}, write, () => true)
-const reads = await measure(${atOnce.reads}, read, () => ids.length > 0)
+await measure(${concurrency.writes}, write, () => count < 100)
+const writes = await measure(${concurrency.writes}, write, () => true)
+const reads = await measure(${concurrency.reads}, read, () => ids.length > 0)
 console.log(JSON.stringify({ writes, reads }))
 agent.destroy()
 `
 const measured = z.object({ tookMs: z.array(z.number()), spanMs: z.number() })
 const output = z.object({ writes: measured, reads: measured })
-type Measured = z.infer<typeof measured>
+type Timings = z.infer<typeof measured>
 
 export async function benchGate({ world, progress }: BenchOptions): Promise<BenchResult> {
   const { home } = world.topology
   const found = { app: [] as z.infer<typeof output>[], gate: [] as z.infer<typeof output>[] }
-  for (let turn = 1; turn <= turns; turn += 1)
+  for (let round = 1; round <= rounds; round += 1)
     for (const service of ['app', 'gate'] as const) {
-      const text = await progress.step(`${service}.${home}, turn ${turn} of ${turns}`, () =>
+      const text = await progress.step(`${service}.${home}, round ${round} of ${rounds}`, () =>
         runScript(world, { site: home, service: 'dns' }, script, `${service}.${home}`, randomUUID()),
       )
       found[service].push(output.parse(JSON.parse(text)))
     }
-  const figures = (['writes', 'reads'] as const).map((kind) => {
-    const [app, gate] = [found.app, found.gate].map((each) => figuresOf(each.map((one) => one[kind])))
+  const results = (['writes', 'reads'] as const).map((kind) => {
+    const [app, gate] = [found.app, found.gate].map((each) => summarizeTimings(each.map((one) => one[kind])))
     return { kind, app: app!, gate: gate! }
   })
-  const rows = figures.flatMap(({ kind, app, gate }) =>
-    (['perSecond', 'p50Ms', 'p99Ms'] as const).map((figure) => [
-      `${kind} ${{ perSecond: 'per second', p50Ms: 'p50, ms', p99Ms: 'p99, ms' }[figure]}`,
-      app[figure].toFixed(1),
-      gate[figure].toFixed(1),
-      `${(100 * (gate[figure] / app[figure] - 1)).toFixed(1)} %`,
+  const rows = results.flatMap(({ kind, app, gate }) =>
+    (['perSecond', 'p50Ms', 'p99Ms'] as const).map((metric) => [
+      `${kind} ${{ perSecond: 'per second', p50Ms: 'p50, ms', p99Ms: 'p99, ms' }[metric]}`,
+      app[metric].toFixed(1),
+      gate[metric].toFixed(1),
+      `${(100 * (gate[metric] / app[metric] - 1)).toFixed(1)} %`,
     ]),
   )
   const screen = [
-    `${atOnce.writes} writes at a time, then ${atOnce.reads} reads, from region ${home} itself; ${turns} turns of ${turnMs / 1000} s each`,
+    `${concurrency.writes} concurrent writes, then ${concurrency.reads} concurrent reads, from within region ${home}; ${rounds} rounds of ${roundMs / 1000} s each`,
     renderTable([['', 'app alone', 'through its gate', 'difference'], ...rows]),
   ].join('\n')
-  return { screen, json: Object.fromEntries(figures.map(({ kind, ...each }) => [kind, each])), verdict: 'pass' }
+  return { screen, json: Object.fromEntries(results.map(({ kind, ...each }) => [kind, each])), verdict: 'pass' }
 }
 
-function figuresOf(each: readonly Measured[]): Readonly<Record<'perSecond' | 'p50Ms' | 'p99Ms', number>> {
+function summarizeTimings(each: readonly Timings[]): Readonly<Record<'perSecond' | 'p50Ms' | 'p99Ms', number>> {
   const took = each.flatMap(({ tookMs }) => tookMs)
   const spanMs = each.reduce((sum, one) => sum + one.spanMs, 0)
   return {

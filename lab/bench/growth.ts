@@ -1,23 +1,22 @@
-// How a world grows that is written to for long: what each store takes, by order, what every process remembers, and whether the world
-// still fails over afterwards as a new one does.
+// Measures growth under sustained writes: storage per order, memory per service, and failover time afterwards.
 import { runbook } from '#protocol/runbook.ts'
-import { type Layout, valueOf } from '#protocol/layout.ts'
+import { type Layout, valueForSite } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { roomOf } from '#world/view/room.ts'
+import { readWorldCapacity } from '#world/view/capacity.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { figureOf, unknownOf } from '#report/figures.ts'
+import { formatMetric, groupUnknownMetrics } from '#report/format-metrics.ts'
 import { RegionPostgres } from '#measure/final-reads/region-postgres.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { runDrill } from '#drill/run-drill.ts'
 import { pause } from '#runtime/wait.ts'
 import { renderTable, sum } from '#report/distribution.ts'
-import { containerUsage, type Usage } from './usage.ts'
+import { containerUsage, type ResourceUsage } from './usage.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 
-const looks = 10
+const sampleCount = 10
 const mebibyte = 2 ** 20
 
-/** Files on disk, in the first region of the world; all regions hold the same. */
+/** Data directories. Only the home region is measured, because all regions store the same data. */
 const places = {
   orders: { service: 'postgres', path: '/var/lib/firedrill/postgres/data/base' },
   wal: { service: 'postgres', path: '/var/lib/firedrill/postgres/data/pg_wal' },
@@ -29,20 +28,20 @@ type Place = keyof typeof places
 
 type Memory = Readonly<Record<string, number>>
 
-/** Bytes but for the first two. */
-export interface Size extends Readonly<Record<Place, number>> {
+/** All sizes are in bytes. */
+export interface SizeSample extends Readonly<Record<Place, number>> {
   readonly atMs: number
   readonly orderCount: number
-  /** What Redis keeps in memory, which is what bounds it. */
+  /** Memory used by Redis, which limits its capacity. */
   readonly redis: number
-  /** Anonymous memory of all containers of a service together, by its name. */
+  /** Anonymous memory by service name, summed over that service's containers. */
   readonly memory: Memory
 }
 
-async function sizeOf(world: RunningWorld, atMs: number): Promise<Size> {
+async function sizeOf(world: RunningWorld, atMs: number): Promise<SizeSample> {
   const site = world.topology.home
   await using postgres = new RegionPostgres(world, site)
-  const [row] = await postgres.ask('SELECT count(*)::integer AS count FROM orders')
+  const [row] = await postgres.query('SELECT count(*)::integer AS count FROM orders')
   const sizes = await Promise.all(
     Object.entries(places).map(async ([name, { service, path }]) => {
       const { stdout } = await world.exec({ site, service }, ['du', '-s', '--block-size=1', path])
@@ -53,29 +52,33 @@ async function sizeOf(world: RunningWorld, atMs: number): Promise<Size> {
     ...(Object.fromEntries(sizes) as Record<Place, number>),
     atMs,
     orderCount: Number(row?.['count']),
-    redis: valueOf(await roomOf(world), site).redis?.usedBytes ?? Number.NaN,
+    redis: valueForSite(await readWorldCapacity(world), site).redis?.usedBytes ?? Number.NaN,
     memory: byService(await containerUsage(world)),
   }
 }
 
-function byService(containers: readonly Usage[]): Memory {
+function byService(containers: readonly ResourceUsage[]): Memory {
   const services = [...Map.groupBy(containers, ({ component }) => component)]
   return Object.fromEntries(services.map(([service, all]) => [service, sum(all.map((each) => each.anonymousBytes))]))
 }
 
-/** What an order takes for good, bytes: between two looks, so that what a new world has anyway is not in it. */
-export function perOrder({ regions }: Layout, first: Size, last: Size): Readonly<Record<'redis' | 'disk', number>> {
+/** Computes storage per order from the difference between two samples, which excludes the size of an empty world. */
+export function bytesPerOrder(
+  { regions }: Layout,
+  first: SizeSample,
+  last: SizeSample,
+): Readonly<Record<'redis' | 'disk', number>> {
   const orders = last.orderCount - first.orderCount
   const grown = (name: Place | 'redis'): number => (last[name] - first[name]) / orders
-  // WAL is bounded, and etcd knows no orders.
+  // WAL and etcd are excluded, because neither grows with the number of orders.
   return { redis: grown('redis'), disk: regions.length * (grown('orders') + grown('kafka') + grown('redisFile')) }
 }
 
-/** Looks again and again while the work goes on; if that ends early, so does this. */
-export async function lookDuring<Result>(
+/** Calls `sample` every `paceMs` until `work` settles. */
+export async function sampleDuring<Result>(
   work: Promise<Result>,
   paceMs: number,
-  look: () => Promise<void>,
+  sample: () => Promise<void>,
 ): Promise<Result> {
   const over = new AbortController()
   const isOver = async (): Promise<boolean> =>
@@ -83,14 +86,14 @@ export async function lookDuring<Result>(
       () => false,
       () => true,
     )
-  const looking = (async () => {
-    while (!(await isOver())) await look()
+  const sampling = (async () => {
+    while (!(await isOver())) await sample()
   })()
   try {
     return await work
   } finally {
     over.abort()
-    await looking
+    await sampling
   }
 }
 
@@ -114,35 +117,35 @@ export async function benchGrowth(options: BenchOptions): Promise<BenchResult> {
   })
   const loaded = { name: 'bench-growth', file: 'bench-growth', runbook: { ...parsed, topology: world.topology } }
   const beganMs = performance.now()
-  const sizes: Size[] = []
-  // One that fails is not worth an hour of writing.
+  const sizes: SizeSample[] = []
+  // Record failed samples instead of throwing, which would waste a long run.
   const missed: string[] = []
-  const look = async (): Promise<void> => {
+  const sample = async (): Promise<void> => {
     await sizeOf(world, performance.now() - beganMs).then(
       (size) => sizes.push(size),
       (error: unknown) => missed.push(messageOf(error)),
     )
   }
   sizes.push(await sizeOf(world, 0))
-  // The region is lost at the end of that time, and a look takes seconds in a large world.
-  const isWhole = (): boolean => performance.now() - beganMs < durationMs * (1 - 1 / looks)
-  const { journal, folder } = await lookDuring(
+  // Stop sampling shortly before the region loss, because a sample takes seconds in a large world.
+  const isBeforeRegionLoss = (): boolean => performance.now() - beganMs < durationMs * (1 - 1 / sampleCount)
+  const { journal, folder } = await sampleDuring(
     runDrill({ ...options, loaded, seed: 1, approve: () => Promise.resolve(false) }),
-    durationMs / looks,
+    durationMs / sampleCount,
     async () => {
-      if (isWhole()) await look()
+      if (isBeforeRegionLoss()) await sample()
     },
   )
-  await look()
-  const [first, last] = [sizes[0], sizes.at(-1)] as [Size, Size]
-  const each = perOrder(world.topology, first, last)
+  await sample()
+  const [first, last] = [sizes[0], sizes.at(-1)] as [SizeSample, SizeSample]
+  const each = bytesPerOrder(world.topology, first, last)
   const megabytes = (bytes: number): string => (bytes / mebibyte).toFixed(0)
   const columns = ['orders', 'wal', 'kafka', 'redisFile', 'etcd', 'redis'] as const
   const services = Object.keys(last.memory).toSorted()
-  const memoryOf = ({ memory }: Size): number => Object.values(memory).reduce((sum, bytes) => sum + bytes, 0)
+  const memoryOf = ({ memory }: SizeSample): number => Object.values(memory).reduce((sum, bytes) => sum + bytes, 0)
   const screen = [
     renderTable([
-      ['after', 'orders', 'Postgres', 'WAL', 'Kafka', "Redis' file", 'etcd', 'Redis', 'memory of all'],
+      ['after', 'orders', 'Postgres', 'WAL', 'Kafka', 'Redis file', 'etcd', 'Redis', 'total memory'],
       ...sizes.map((size) => [
         formatMs(size.atMs),
         String(size.orderCount),
@@ -150,15 +153,15 @@ export async function benchGrowth(options: BenchOptions): Promise<BenchResult> {
         megabytes(memoryOf(size)),
       ]),
     ]),
-    `MiB, of region ${world.topology.home}; the last line is after the loss of that region and the failback`,
+    `Sizes are in MiB for region ${world.topology.home}. The last row was measured after the region loss and failback.`,
     renderTable([
-      ['memory of all containers of', 'at first', 'at last'],
+      ['memory by service', 'start', 'end'],
       ...services.map((name) => [name, megabytes(first.memory[name] ?? 0), megabytes(last.memory[name] ?? 0)]),
     ]),
-    ...missed.map((reason) => `a look failed   ${reason}`),
-    `an order takes  ${each.redis.toFixed(0)} bytes of each Redis, ${each.disk.toFixed(0)} of the disk that all regions share`,
-    `the drill       ${journal.verdict}; first write ${figureOf(journal, 'rto.firstWriteMs', journal.rto.firstWriteMs, formatMs).text}`,
-    ...unknownOf(journal).map(({ reason, figures }) => `unknown         ${figures.join(', ')}: ${reason}`),
+    ...missed.map((reason) => `sample failed   ${reason}`),
+    `per order       ${each.redis.toFixed(0)} bytes in each Redis, ${each.disk.toFixed(0)} bytes of disk across all regions`,
+    `the drill       ${journal.verdict}; first write ${formatMetric(journal, 'rto.firstWriteMs', journal.rto.firstWriteMs, formatMs).text}`,
+    ...groupUnknownMetrics(journal).map(({ reason, metrics }) => `unknown         ${metrics.join(', ')}: ${reason}`),
     `files           ${folder}`,
   ].join('\n')
   return { screen, json: { sizes, bytesPerOrder: each, rto: journal.rto, folder }, verdict: journal.verdict }

@@ -1,13 +1,13 @@
-// How `bench move-user` could lie: by a lost or doubled order that it does not count, or by a move that met no request.
+// `bench move-user` must not pass if an order is lost or duplicated, or if no request was redirected.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { judgeMoves, type Seen } from './move-user.ts'
+import { evaluateMoves, type UserActivity } from './move-user.ts'
 
-const seen: Seen = { tookMs: [90, 400], failures: [], redirects: 1, acked: ['one', 'two'] }
-const verdictOf = (own: Partial<Seen>, ...held: string[][]): string =>
-  judgeMoves({ ...seen, ...own }, [{ orders: 1, heldMs: 300 }], held).verdict
+const activity: UserActivity = { tookMs: [90, 400], failures: [], redirects: 1, acked: ['one', 'two'] }
+const verdictOf = (own: Partial<UserActivity>, ...held: string[][]): string =>
+  evaluateMoves({ ...activity, ...own }, [{ orders: 1, heldMs: 300 }], held).verdict
 
-void test('a move passes only if every order is at home alone, and no request failed', () => {
+void test('a move passes only if every order exists once, in the home data set, and no request failed', () => {
   assert.equal(verdictOf({}, ['one', 'two'], []), 'pass')
   assert.equal(verdictOf({}, ['one'], []), 'fail')
   assert.equal(verdictOf({}, ['one', 'two', 'two again'], []), 'fail')
@@ -15,6 +15,6 @@ void test('a move passes only if every order is at home alone, and no request fa
   assert.equal(verdictOf({ failures: ['POST 503'] }, ['one', 'two'], []), 'fail')
 })
 
-void test('a move that met no request is unknown', () => {
+void test('the verdict is unknown if no request was redirected', () => {
   assert.equal(verdictOf({ redirects: 0 }, ['one', 'two'], []), 'unknown')
 })

@@ -1,38 +1,38 @@
-// How the RTO of cold standby grows with the data: the same region loss at several sizes, and a straight line through them.
-import { readyWorld } from '#drill/ready-world.ts'
+// Measures how the RTO of cold standby grows with database size, by fitting a line to region losses at several sizes.
+import { prepareWorld } from '#drill/ready-world.ts'
 import { renderTable } from '#report/distribution.ts'
 import { formatMs } from '#runbook/objectives.ts'
 import { type LoadedRunbook, loadRunbook } from '#runbook/validate.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { until } from '#runtime/wait.ts'
+import { waitUntil } from '#runtime/wait.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { listBackups, primaryOf, runSql, takeBackup } from '#world/view/backups.ts'
-import { stepHome } from '#world/view/step-home.ts'
+import { tryFailback } from '#world/view/step-home.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
-import { runOnce, troubleLines, worstVerdict } from './failover.ts'
+import { runOnce, describeRunProblems, worstVerdict } from './failover.ts'
 import type { FinishedRun } from './state.ts'
 
 export const restoreTopology = { pattern: 'cold-standby' } as const
 
 const settlesWithinMs = 3_600_000
 const rowBytes = 1170
-const mostRowsAtOnce = 50_000
+const maxBatchRows = 50_000
 const terabyte = 1e12
-/** Of the time that the line gains from the smallest size to the largest. */
-const mostMissShare = 0.25
+/** Largest accepted residual, as a fraction of the fitted increase from the smallest size to the largest. */
+const maxResidualRatio = 0.25
 
-/** Half of each row is what compression can't help with. */
+/** Half of each row is random, to limit how well it compresses. */
 const fill = (rows: number): string =>
   `CREATE TABLE IF NOT EXISTS ballast (id bigint GENERATED ALWAYS AS IDENTITY, filling text);
   INSERT INTO ballast (filling) SELECT repeat(md5(n::text), 16) || (SELECT string_agg(md5(random()::text || n || part), '') FROM generate_series(1, 16) AS part)
   FROM generate_series(1, ${rows}) AS n`
 const clusterBytes = 'SELECT sum(pg_database_size(oid)) FROM pg_database'
-/** Of all rows, in any order. */
+/** Row count and an order-independent checksum. */
 const checksum = `SELECT count(*) || ' rows, ' || coalesce(sum(('x' || left(md5(ballast::text), 15))::bit(60)::bigint), 0) FROM ballast`
 
-export interface SizeMeasured {
-  /** Of the cluster, and of its full backup in the store. */
+export interface RestoreMeasurement {
+  /** Size of the database cluster, and size of its full backup in the object store. */
   readonly bytes: number
   readonly storedBytes: number
   /** Count and checksum of the rows in the source, and in the restored primary. Null: no other region became primary. */
@@ -41,7 +41,7 @@ export interface SizeMeasured {
   readonly run: FinishedRun
 }
 
-/** Without its failback, and with time for any size. */
+/** Loads `region-loss` without its failback, and with timeouts long enough for large restores. */
 async function regionLoss(): Promise<LoadedRunbook> {
   const waits = ['method[2].wait-for.within=1h', 'method[5].wait-for.within=1h']
   const set = ['objectives={ rpo: 5s }', 'load.rate=20/s', 'method[0].hold=5s', 'method[3].hold=10s', ...waits]
@@ -51,12 +51,13 @@ async function regionLoss(): Promise<LoadedRunbook> {
   return { ...loaded, runbook: { ...loaded.runbook, method: method.slice(0, failback) } }
 }
 
-/** Copies of much data take longer than a drill waits for its world. */
+/** Replicating large backups takes longer than a drill's own readiness timeout. */
 async function settle(world: RunningWorld, { progress, signal }: BenchOptions): Promise<void> {
-  const missing = await progress.step('Every object store has all of it', (note) =>
-    until(() => stepHome(world), settlesWithinMs, signal, note),
+  const missing = await progress.step('Wait for the object stores to catch up', (note) =>
+    waitUntil(() => tryFailback(world), settlesWithinMs, signal, note),
   )
-  if (missing.length > 0) throw new EnvironmentError(`the world has not settled in an hour: ${missing.join('; ')}`)
+  if (missing.length > 0)
+    throw new EnvironmentError(`the world did not become healthy within an hour: ${missing.join('; ')}`)
 }
 
 async function growTo(world: RunningWorld, bytes: number, { signal }: BenchOptions): Promise<void> {
@@ -64,27 +65,31 @@ async function growTo(world: RunningWorld, bytes: number, { signal }: BenchOptio
   for (let rows = 0; ;) {
     signal.throwIfAborted()
     await runSql(world, home, fill(rows))
-    rows = Math.min(mostRowsAtOnce, Math.floor((bytes - Number(await runSql(world, home, clusterBytes))) / rowBytes))
-    if (rows < mostRowsAtOnce / 100) return
+    rows = Math.min(maxBatchRows, Math.floor((bytes - Number(await runSql(world, home, clusterBytes))) / rowBytes))
+    if (rows < maxBatchRows / 100) return
   }
 }
 
-async function measureSize(options: BenchOptions, bytes: number, loaded: LoadedRunbook): Promise<SizeMeasured> {
+async function measureSize(options: BenchOptions, bytes: number, loaded: LoadedRunbook): Promise<RestoreMeasurement> {
   const { world, progress, signal } = options
   const { home } = world.topology
   await settle(world, options)
-  await readyWorld(world, { ...options, remake: (why) => Promise.reject(new EnvironmentError(why)) })
+  await prepareWorld(world, { ...options, recreate: (why) => Promise.reject(new EnvironmentError(why)) })
   await progress.step(`Fill to ${Math.round(bytes / 1e6)} MB`, () => growTo(world, bytes, options))
-  // The first read of new rows writes each page into the WAL. After the backup, the restore would have to fetch all of that too.
+  // The first read of new rows logs each page to the WAL. Do that before the backup, so the restore need not replay it.
   await runSql(world, home, 'VACUUM ballast')
   const source = await runSql(world, home, checksum)
   await settle(world, options)
   const { label } = await progress.step('Full backup', () => takeBackup(world, 'full'))
-  const look = async (): Promise<readonly string[]> => {
+  const poll = async (): Promise<readonly string[]> => {
     const lists = await Promise.all(world.topology.regions.map((region) => listBackups(world, region)))
-    return lists.every(({ backups }) => backups.some((each) => each.label === label)) ? [] : ['it is being copied']
+    return lists.every(({ backups }) => backups.some((each) => each.label === label))
+      ? []
+      : ['the backup is being copied']
   }
-  await progress.step('Every object store has it', (note) => until(look, settlesWithinMs, signal, note))
+  await progress.step('Wait for the backup to reach every object store', (note) =>
+    waitUntil(poll, settlesWithinMs, signal, note),
+  )
   const backup = (await listBackups(world, home)).backups.find((each) => each.label === label)
   const run = await runOnce({ ...options, loaded, seed: 1 })
   signal.throwIfAborted()
@@ -93,7 +98,7 @@ async function measureSize(options: BenchOptions, bytes: number, loaded: LoadedR
   return { bytes: backup?.bytes ?? bytes, storedBytes: backup?.storedBytes ?? 0, source, restored, run }
 }
 
-/** By least squares. Null: fewer than three sizes have a time (any two lie on a line), it does not grow with them, or chance weighs as much as the size. */
+/** Least-squares fit. Returns null if there are fewer than three points, the slope is not positive, or the fit is poor. */
 export function fitLine(
   points: readonly { readonly bytes: number; readonly ms: number }[],
 ): { readonly fixedMs: number; readonly msPerByte: number; readonly worstMissMs: number } | null {
@@ -108,10 +113,10 @@ export function fitLine(
   const worstMissMs = Math.max(...misses)
   const sizes = points.map((each) => each.bytes)
   const growthMs = msPerByte * (Math.max(...sizes) - Math.min(...sizes))
-  return worstMissMs > mostMissShare * growthMs ? null : { fixedMs, msPerByte, worstMissMs }
+  return worstMissMs > maxResidualRatio * growthMs ? null : { fixedMs, msPerByte, worstMissMs }
 }
 
-export function restoreSummary(measured: readonly SizeMeasured[]): BenchResult {
+export function restoreSummary(measured: readonly RestoreMeasurement[]): BenchResult {
   const megabytes = (bytes: number): string => `${Math.round(bytes / 1e6)} MB`
   const time = (ms: number | null): string => (ms === null ? 'unknown' : formatMs(ms))
   const rows = measured.map(({ bytes, storedBytes, source, restored, run }) => [
@@ -125,29 +130,29 @@ export function restoreSummary(measured: readonly SizeMeasured[]): BenchResult {
   const fit = fitLine(
     measured.flatMap(({ bytes, run }) => (run.firstWriteMs === null ? [] : [{ bytes, ms: run.firstWriteMs }])),
   )
-  const told =
+  const conclusion =
     fit === null
       ? [
-          'No line, so the time for 1 TB is unknown: it needs three times that grow steadily with the sizes. Try more sizes, and larger ones.',
+          'The restore time for 1 TB is unknown: extrapolation needs three times that grow steadily with size. Try more sizes, and larger ones.',
         ]
       : [
           `First write = ${formatMs(fit.fixedMs)} + data at ${Math.round(1 / fit.msPerByte / 1000)} MB/s; no drill is more than ${formatMs(fit.worstMissMs)} from that line.`,
-          `1 TB would take ${((fit.fixedMs + fit.msPerByte * terabyte) / 3_600_000).toFixed(1)} h, if the line held that far: the same disk and processors, data that compresses as well, and a full backup just before the loss. Here the backup may still be in the machine's memory.`,
+          `1 TB would take ${((fit.fixedMs + fit.msPerByte * terabyte) / 3_600_000).toFixed(1)} h by extrapolation, assuming the same disk and CPUs, equally compressible data, and a full backup just before the loss. In this benchmark the backup may be in the page cache.`,
         ]
   const runs = measured.map(({ run }) => run)
   const table = renderTable([['data', 'backup', 'first write', 'restored', 'lost', 'rows and their checksum'], ...rows])
   return {
-    screen: [table, '', ...told, ...troubleLines(runs)].join('\n'),
+    screen: [table, '', ...conclusion, ...describeRunProblems(runs)].join('\n'),
     json: { sizes: measured, fit },
     verdict: measured.some(({ source, restored }) => source !== restored) ? 'fail' : worstVerdict(runs),
   }
 }
 
-/** The data that it adds is removed again; its backups stay in the stores. */
+/** Drops its filler table afterwards. The backups remain in the object stores. */
 export async function benchRestore(options: BenchOptions): Promise<BenchResult> {
   const { world, signal } = options
   const loaded = await regionLoss()
-  const measured: SizeMeasured[] = []
+  const measured: RestoreMeasurement[] = []
   try {
     for (const bytes of options.sizes.toSorted((left, right) => left - right))
       measured.push(await measureSize(options, bytes, loaded))
@@ -157,7 +162,7 @@ export async function benchRestore(options: BenchOptions): Promise<BenchResult> 
     const verdict = summary.verdict === 'fail' ? 'fail' : 'unknown'
     return { ...summary, screen: `${summary.screen}\nThe next size was not measured: ${messageOf(error)}`, verdict }
   } finally {
-    // Without a primary there is nobody to remove it from.
+    // Best effort: this fails if there is no primary.
     await primaryOf(world)
       .then((primary) => runSql(world, primary, 'DROP TABLE IF EXISTS ballast'))
       .catch(() => {})

@@ -1,10 +1,10 @@
-// `bench`: distributions from many short drills of one world, and figures of the world itself.
+// Dispatches `bench KIND` to the benchmark's implementation.
 import type { BenchKind, BenchOptions, BenchResult } from './bench.ts'
 import { benchFailover } from './failover.ts'
 import { benchFootprint } from './footprint.ts'
 import { benchGate } from './gate.ts'
 import { benchGrowth } from './growth.ts'
-import { benchGuard } from './guard.ts'
+import { benchWatchdog } from './watchdog.ts'
 import { benchMoveUser } from './move-user.ts'
 import { benchObjects } from './objects.ts'
 import { benchRestore } from './restore.ts'
@@ -17,7 +17,7 @@ const benches: Readonly<Record<BenchKind, (options: BenchOptions) => Promise<Ben
   wan: benchWan,
   footprint: benchFootprint,
   growth: benchGrowth,
-  guard: benchGuard,
+  watchdog: benchWatchdog,
   gate: benchGate,
   restore: benchRestore,
   objects: benchObjects,

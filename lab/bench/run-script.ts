@@ -1,19 +1,19 @@
-// Short programs of benches, run inside containers of a world.
+// Runs a benchmark's Node.js script inside a container.
 import type { RunningWorld, Target } from '#world/running-world.ts'
 
 /**
  * @param script may use `require`, and `await` at top level; `process.argv` has the arguments from 1 on
- * @returns what it printed
- * @throws Error with its last words if it fails
+ * @returns the script's stdout
+ * @throws Error with the script's stderr if it fails
  */
 export async function runScript(
   world: RunningWorld,
   target: Target,
   script: string,
-  ...given: readonly string[]
+  ...args: readonly string[]
 ): Promise<string> {
   const asModule = `import { createRequire } from 'node:module'\nconst require = createRequire('/')\n${script}`
-  const result = await world.exec(target, ['node', '--input-type=module', '-e', asModule, ...given])
+  const result = await world.exec(target, ['node', '--input-type=module', '-e', asModule, ...args])
   if (result.exitCode !== 0) throw new Error(`${target.service}.${target.site}: ${result.stderr.trim()}`)
   return result.stdout
 }

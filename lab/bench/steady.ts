@@ -1,7 +1,7 @@
-// Steady load over poor links: how many failovers happen that nobody ordered and no fault explains.
+// Counts false failovers under steady load over degraded links.
 import { runbook } from '#protocol/runbook.ts'
 import { formatMs } from '#runbook/objectives.ts'
-import { figureOf, requestsOf, unknownOf } from '#report/figures.ts'
+import { formatMetric, formatRequestCounts, groupUnknownMetrics } from '#report/format-metrics.ts'
 import { runDrill } from '#drill/run-drill.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 
@@ -46,10 +46,10 @@ export async function benchSteady(options: BenchOptions): Promise<BenchResult> {
   const screen = [
     `${formatMs(options.durationMs)} of 100 operations/s, 10 % jitter and 1 % loss on every link`,
     ...(journal.interruption === null ? [] : [`ended early: ${journal.interruption}`]),
-    `false failovers  ${figureOf(journal, 'falseFailovers', journal.falseFailovers).text}`,
-    `requests         ${requestsOf(journal).text}`,
-    `longest gap      ${figureOf(journal, 'outage.longestMs', journal.outage.longestMs, formatMs).text}`,
-    ...unknownOf(journal).map(({ reason, figures }) => `unknown          ${figures.join(', ')}: ${reason}`),
+    `false failovers  ${formatMetric(journal, 'falseFailovers', journal.falseFailovers).text}`,
+    `requests         ${formatRequestCounts(journal).text}`,
+    `longest gap      ${formatMetric(journal, 'outage.longestMs', journal.outage.longestMs, formatMs).text}`,
+    ...groupUnknownMetrics(journal).map(({ reason, metrics }) => `unknown          ${metrics.join(', ')}: ${reason}`),
     `files            ${folder}`,
   ].join('\n')
   return { screen, json, verdict: journal.verdict }

@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { footprintBetween, hostUsage, type Usage } from './usage.ts'
+import { footprintBetween, hostUsage, type ResourceUsage } from './usage.ts'
 
-function gate(id: string, atMs: number, cpuMs: number): Usage {
+function gate(id: string, atMs: number, cpuMs: number): ResourceUsage {
   return { id, component: 'gate', atMs, cpuMs, anonymousBytes: atMs * 1000 }
 }
 
@@ -25,8 +25,8 @@ void test('a container that starts, stops or restarts invalidates the measuremen
 void test('host processes are counted with their children, and those of other worlds are ignored', () => {
   using procfs = mkdtempDisposableSync(join(tmpdir(), 'firedrill-procfs-'))
   const commands = [
-    'firedrill guard mine',
-    'firedrill guard other',
+    'firedrill watchdog mine',
+    'firedrill watchdog other',
     'node /x/cli/main.ts dashboard-server --world mine',
     '/usr/bin/containerd-shim-runc-v2 -id 1',
     'less dockerd mine',

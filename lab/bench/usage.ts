@@ -1,11 +1,11 @@
 // Cumulative CPU time and anonymous memory of a world's containers and of the host processes that serve it.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { nameOf } from '#chaos/proof/targets.ts'
+import { formatTargetName } from '#chaos/proof/targets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 
 /** One reading of a container or a host process. */
-export interface Usage {
+export interface ResourceUsage {
   /** Container name (`gate.a`) or process id. */
   readonly id: string
   /** Service name (`gate`), or one of `hostComponents`. */
@@ -23,21 +23,21 @@ export const hostComponents = ['harness', 'watchdog', 'dashboard', 'dockerd'] as
 const tickMs = 10
 
 /** Reads every running container. @throws Error if Docker has no accounting for one of them */
-export async function containerUsage(world: RunningWorld): Promise<readonly Usage[]> {
+export async function containerUsage(world: RunningWorld): Promise<readonly ResourceUsage[]> {
   const running = (await world.containers()).filter(({ state }) => state === 'running')
   return Promise.all(
     running.map(async (container) => {
-      const id = nameOf(container)
-      const { wallMs, processorMs, anonymousBytes } = await world.statistics(container)
-      if (processorMs === null || anonymousBytes === null)
+      const id = formatTargetName(container)
+      const { wallMs, cpuMs, anonymousBytes } = await world.statistics(container)
+      if (cpuMs === null || anonymousBytes === null)
         throw new Error(`Docker reports no CPU time or memory for ${id}; enable cgroup accounting`)
-      return { id, component: container.service, atMs: wallMs, cpuMs: processorMs, anonymousBytes }
+      return { id, component: container.service, atMs: wallMs, cpuMs, anonymousBytes }
     }),
   )
 }
 
 /** Reads this process, the world's watchdog and dashboard, and a local Docker daemon. Empty on a host without procfs. */
-export function hostUsage(world: string, procfs = '/proc'): readonly Usage[] {
+export function hostUsage(world: string, procfs = '/proc'): readonly ResourceUsage[] {
   const pids = existsSync(procfs) ? readdirSync(procfs).filter((name) => /^\d+$/.test(name)) : []
   return pids.flatMap((id) => {
     const read = (file: string): string => readFileSync(`${procfs}/${id}/${file}`, 'utf8')
@@ -62,7 +62,7 @@ export function hostUsage(world: string, procfs = '/proc'): readonly Usage[] {
 function componentOf(argv: readonly string[], world: string): (typeof hostComponents)[number] | null {
   if (/^(dockerd|docker-proxy|containerd(-shim.*)?)$/.test(basename(argv[0] ?? ''))) return 'dockerd'
   // The watchdog replaces its command line with a title.
-  if (argv[0] === `firedrill guard ${world}`) return 'watchdog'
+  if (argv[0] === `firedrill watchdog ${world}`) return 'watchdog'
   return argv.includes('dashboard-server') && argv.includes(world) ? 'dashboard' : null
 }
 
@@ -74,7 +74,10 @@ export interface Footprint {
 }
 
 /** Sums two sets of readings by component. @throws Error if anything started, stopped or restarted between them */
-export function footprintBetween(before: readonly Usage[], after: readonly Usage[]): Record<string, Footprint> {
+export function footprintBetween(
+  before: readonly ResourceUsage[],
+  after: readonly ResourceUsage[],
+): Record<string, Footprint> {
   const components: Record<string, Footprint> = {}
   for (const { id, component } of new Map([...before, ...after].map((each) => [each.id, each])).values()) {
     const [first, last] = [before, after].map((readings) => readings.find((each) => each.id === id))

@@ -1,4 +1,4 @@
-// How exact the WAN's delay is under load, and how much one link carries on an idle world.
+// Measures the accuracy of the WAN's delay under load, and the throughput of one link in an idle world.
 import { z } from 'zod'
 import { runbook } from '#protocol/runbook.ts'
 import { areasOf, baseDelayMs, regionAt } from '#protocol/layout.ts'
@@ -6,7 +6,7 @@ import type { Region } from '#protocol/sites.ts'
 import { clockNs } from '#world/view/wan-calls.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { startLoad, stopLoad } from '#drill/load.ts'
-import { planFor } from '#runbook/load-plan.ts'
+import { createLoadPlan } from '#runbook/load-plan.ts'
 import { percentile } from '#measure/service.ts'
 import { pause } from '#runtime/wait.ts'
 import { distribution } from '#report/distribution.ts'
@@ -14,17 +14,16 @@ import type { BenchOptions, BenchResult } from './bench.ts'
 import { runScript } from './run-script.ts'
 
 const pings = 500
-/** So many connections are open at once at the most. */
+/** Maximum number of open connections. */
 const pingBatch = 100
-/** More often, the handshakes themselves would keep both ends busy. */
+/** A shorter interval would add noticeable load at both ends. */
 const pingEveryMs = 100
 const throughputPort = 9100
 const throughputMs = 5000
-/** One stream would be held back by its sender's window: the default of 4 MiB is good for about 200 Mbit/s over 80 ms. */
+/** A single stream is limited by its send window: the default 4 MiB allows about 200 Mbit/s at 80 ms. */
 const streams = 4
 
-// A TCP handshake takes one round trip. Both kernels do it by themselves, and the first one keeps how long it took (tcp_info), so
-// that no process's own lateness is measured.
+// A TCP handshake takes one round trip. Reading its duration from the kernel (tcp_info) excludes process scheduling delays.
 const pingScript = `
 const net = require('node:net')
 const { execFileSync } = require('node:child_process')
@@ -109,7 +108,7 @@ export async function benchWan(options: BenchOptions): Promise<BenchResult> {
   const bitsPerSecond = await progress.step('Throughput of one link, idle world', () =>
     measureThroughput(world, signal),
   )
-  const book = runbook.parse({
+  const parsed = runbook.parse({
     title: 'Load for the WAN bench',
     load: { rate: '100/s', from: areasOf(world.topology) },
     'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },
@@ -118,7 +117,7 @@ export async function benchWan(options: BenchOptions): Promise<BenchResult> {
   const rtts = await progress.step('Round trips under 100 operations/s', async () => {
     const areas = areasOf(world.topology)
     const startNs = (await clockNs(world)) + 300_000_000n
-    await startLoad(world, areas, planFor(book, `bench-wan-${startNs}`, 1, startNs))
+    await startLoad(world, areas, createLoadPlan(parsed, `bench-wan-${startNs}`, 1, startNs))
     try {
       await pause(3000, signal)
       return await measureRtts(world)

@@ -1,4 +1,4 @@
-// What regions use, and what that comes to by a price sheet. Use is stored without prices, so that it can be priced again. Pure.
+// Prices the resource usage of regions. Usage is stored without prices, so a different price sheet can be applied later.
 import { z } from 'zod'
 import { regionName } from '#protocol/sites.ts'
 import { sum } from '#report/distribution.ts'
@@ -6,8 +6,8 @@ import type { PriceSheet } from './price-sheet.ts'
 
 const amount = z.number().min(0)
 
-/** Of one region in steady state under load. docs/explanation/cost.md says how each is measured. */
-export const regionUse = z.object({
+/** Steady-state usage of one region under load. See docs/explanation/cost.md for how each value is measured. */
+export const regionUsage = z.object({
   region: regionName,
   isHome: z.boolean(),
   processorSecondsPerHour: amount,
@@ -16,17 +16,17 @@ export const regionUse = z.object({
   toClientsBytesPerHour: amount,
   diskBytes: amount,
   objectBytes: amount,
-  /** Stores that are dormant. Their disks can't be asked, and are not in `diskBytes`. */
+  /** Dormant stores, whose disks cannot be measured and are excluded from `diskBytes`. */
   unaskedDisks: z.array(z.string()),
 })
-export type RegionUse = z.infer<typeof regionUse>
+export type RegionUsage = z.infer<typeof regionUsage>
 
-/** A twelfth of a year, as clouds count it. */
+/** One twelfth of a year, the convention in cloud pricing. */
 const hoursPerMonth = 730
 const gib = 2 ** 30
 
-/** Of these regions together, in the sheet's currency. */
-export function costPerMonth(regions: readonly RegionUse[], { prices }: PriceSheet): number {
+/** Returns the total for these regions in the price sheet's currency. */
+export function costPerMonth(regions: readonly RegionUsage[], { prices }: PriceSheet): number {
   const costs = regions.map((use) => {
     const perHour =
       (use.processorSecondsPerHour / 3600) * prices['processor-hour'] +
@@ -40,15 +40,15 @@ export function costPerMonth(regions: readonly RegionUse[], { prices }: PriceShe
   return sum(costs)
 }
 
-/** `12.30 USD` */
-export function moneyText(cost: number | null, { currency }: PriceSheet): string {
+/** Formats a cost, such as `12.30 USD`. */
+export function formatMoney(cost: number | null, { currency }: PriceSheet): string {
   return cost === null ? 'unknown' : `${cost.toFixed(2)} ${currency}`
 }
 
-/** What belongs beside every cost. */
+/** The price source and caveat that accompany every cost report. */
 export function priceLines({ source, date }: PriceSheet): readonly string[] {
   return [
-    `Prices of ${date}: ${source}.`,
-    'Cost is what the regions used under the load of the drill. A cloud bills what you reserve, which is more.',
+    `Prices as of ${date}: ${source}.`,
+    'Cost reflects actual usage under the load of the drill. A cloud bills for reserved capacity, which costs more.',
   ]
 }

@@ -1,20 +1,23 @@
-// A price sheet that is wrong is refused at its line and column; one that is right prices each kind of use.
+// Price sheet validation and cost calculation.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { stringify } from 'yaml'
-import { sheet, unused } from '#test/fixtures/comparisons.ts'
-import { costPerMonth, type RegionUse } from './cost.ts'
+import { testPriceSheet, zeroUsage } from '#test/fixtures/comparisons.ts'
+import { costPerMonth, type RegionUsage } from './cost.ts'
 import { loadPrices, parsePrices } from './price-sheet.ts'
 
-const text = stringify(sheet)
+const text = stringify(testPriceSheet)
 
-void test('the shipped sheet says that it is an example, and was not checked', async () => {
+void test('the built-in sheet is labelled as an unverified example', async () => {
   assert.match((await loadPrices('example')).source, /an example.*not checked/)
-  await assert.rejects(loadPrices('nothing'), /--prices: expected one of example, or the path of a YAML file/)
+  await assert.rejects(
+    loadPrices('nothing'),
+    /--prices: "nothing" was not found\. Use one of example, or the path of a YAML file/,
+  )
 })
 
-void test('each mistake is one line with its place', () => {
-  assert.deepEqual(parsePrices('own.yaml', text), sheet)
+void test('each error is one line with its file position', () => {
+  assert.deepEqual(parsePrices('own.yaml', text), testPriceSheet)
   const mistakes: readonly (readonly [string, string, RegExp])[] = [
     ['  to-clients-gib: 7\n', '', /^own\.yaml:5:3: prices\.to-clients-gib: expected a price .*, found nothing$/],
     ['gib: 7', 'gib: -7', /^own\.yaml:8:19: prices\.to-clients-gib: expected a price of 0 or more.*, found -7$/],
@@ -38,8 +41,8 @@ void test('each mistake is one line with its place', () => {
     )
 })
 
-void test('what is used by the hour is paid 730 times a month, and what is stored once', () => {
-  const costOf = (use: Partial<RegionUse>): number => costPerMonth([{ ...unused, ...use }], sheet)
+void test('hourly usage is billed 730 times a month, and storage once', () => {
+  const costOf = (use: Partial<RegionUsage>): number => costPerMonth([{ ...zeroUsage, ...use }], testPriceSheet)
   assert.equal(costOf({ processorSecondsPerHour: 1800 }), 730)
   assert.equal(costOf({ memoryBytes: 2 ** 30 }), 3 * 730)
   assert.equal(costOf({ toRegionsBytesPerHour: 2 ** 30 }), 5 * 730)

@@ -1,26 +1,26 @@
-// What a cloud asks for each thing that a region uses, as `--prices` takes it (docs/explanation/cost.md).
+// The cloud price sheet format for `--prices` (docs/explanation/cost.md).
 import { z } from 'zod'
-import { type OptionFile, parseChecked, readNamed } from '#runbook/option-file.ts'
+import { type OptionFile, parseAndValidate, readOptionFile } from '#runbook/option-file.ts'
 import { problemsOf } from '#runbook/problems.ts'
 
 const kind: OptionFile = {
-  what: 'a price sheet',
+  label: 'a price sheet',
   option: '--prices',
   folder: 'prices',
-  mostAliases: 100,
-  hasOwnTags: false,
+  maxAliases: 100,
+  allowsCustomTags: false,
 }
 
-const priceWords = 'expected a price of 0 or more, such as 0.04'
-/** None has a default: what is left out would be free. */
-const price = z.number({ error: priceWords }).min(0, priceWords).max(1e9, 'expected a price of at most 1000000000')
-const sourceWords = 'expected text that says where the prices are from'
-const currencyWords = 'expected a currency of three capital letters, such as USD'
+const priceError = 'expected a price of 0 or more, such as 0.04'
+/** Prices have no default, so that an omitted resource is not silently free. */
+const price = z.number({ error: priceError }).min(0, priceError).max(1e9, 'expected a price of at most 1000000000')
+const sourceError = 'expected text that says where the prices are from'
+const currencyError = 'expected a currency of three capital letters, such as USD'
 
 const priceSheet = z.strictObject({
-  source: z.string({ error: sourceWords }).trim().min(1, sourceWords),
+  source: z.string({ error: sourceError }).trim().min(1, sourceError),
   date: z.iso.date({ error: 'expected a date such as 2026-12-25' }),
-  currency: z.string({ error: currencyWords }).regex(/^[A-Z]{3}$/, currencyWords),
+  currency: z.string({ error: currencyError }).regex(/^[A-Z]{3}$/, currencyError),
   prices: z.strictObject({
     'processor-hour': price,
     'memory-gib-hour': price,
@@ -37,17 +37,17 @@ export type PriceSheet = z.infer<typeof priceSheet>
  * @throws RunbookInvalid with a line for each problem
  */
 export async function loadPrices(nameOrPath: string): Promise<PriceSheet> {
-  const { file, text } = await readNamed(nameOrPath, kind)
+  const { file, text } = await readOptionFile(nameOrPath, kind)
   return parsePrices(file, text)
 }
 
 /**
- * @param file as it is named in errors
+ * @param file the file name to use in error messages
  * @throws RunbookInvalid with a line for each problem
  */
 export function parsePrices(file: string, text: string): PriceSheet {
   return priceSheet.parse(
-    parseChecked(file, text, kind, (stated) => {
+    parseAndValidate(file, text, kind, (stated) => {
       const { error } = priceSheet.safeParse(stated)
       return error === undefined ? [] : problemsOf(priceSheet, stated, error)
     }),

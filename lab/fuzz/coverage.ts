@@ -1,17 +1,17 @@
-// What a session of runs has tried: how often each kind of fault, and which kinds lasted together or met an order. Pure.
+// Coverage of a fuzzing session: how often each fault kind ran, and which kinds overlapped each other or an operator command.
 import { fuzzedKinds, type FuzzedKind } from './faults.ts'
 import { renderTable } from '#report/distribution.ts'
-import type { Drawn, PlannedFault } from './draw.ts'
+import type { FuzzSchedule, PlannedFault } from './schedule.ts'
 
-/** A planned move takes about so long. */
-const orderLastsMs = 1000
+/** Approximate duration of a switchover. */
+const commandDurationMs = 1000
 
 export interface Coverage {
-  readonly drawn: Readonly<Record<FuzzedKind, number>>
-  /** How often faults of two kinds lasted together, by `kind + kind` in the order of kinds. */
-  readonly together: ReadonlyMap<string, number>
-  /** How often an order was given while a fault of the kind lasted, or just before it began. */
-  readonly metOrder: Readonly<Record<FuzzedKind, number>>
+  readonly generated: Readonly<Record<FuzzedKind, number>>
+  /** Number of overlaps for each pair of fault kinds, keyed by `kind + kind` in `fuzzedKinds` order. */
+  readonly overlaps: ReadonlyMap<string, number>
+  /** Number of operator commands issued during or just before a fault of each kind. */
+  readonly withCommand: Readonly<Record<FuzzedKind, number>>
 }
 
 function overlap(one: PlannedFault, other: PlannedFault): boolean {
@@ -26,35 +26,37 @@ function zero(): Record<FuzzedKind, number> {
   return Object.fromEntries(fuzzedKinds.map((kind) => [kind, 0])) as Record<FuzzedKind, number>
 }
 
-export function coverageOf(draws: readonly Drawn[]): Coverage {
-  const drawn = zero()
-  const metOrder = zero()
-  const together = new Map<string, number>()
-  for (const { faults, orders } of draws)
+export function coverageOf(schedules: readonly FuzzSchedule[]): Coverage {
+  const generated = zero()
+  const withCommand = zero()
+  const overlaps = new Map<string, number>()
+  for (const { faults, commands } of schedules)
     for (const [index, fault] of faults.entries()) {
-      const { kind } = fault.words
-      drawn[kind] += 1
-      metOrder[kind] += orders.filter(({ atMs }) => atMs + orderLastsMs >= fault.fromMs && atMs <= fault.toMs).length
+      const { kind } = fault.spec
+      generated[kind] += 1
+      withCommand[kind] += commands.filter(
+        ({ atMs }) => atMs + commandDurationMs >= fault.fromMs && atMs <= fault.toMs,
+      ).length
       for (const other of faults.slice(index + 1)) {
         if (!overlap(fault, other)) continue
-        const name = pairName(kind, other.words.kind)
-        together.set(name, (together.get(name) ?? 0) + 1)
+        const name = pairName(kind, other.spec.kind)
+        overlaps.set(name, (overlaps.get(name) ?? 0) + 1)
       }
     }
-  return { drawn, together, metOrder }
+  return { generated, overlaps, withCommand }
 }
 
-/** One row a kind: how often it was drawn, with an order, and together with each kind. */
-export function renderCoverage({ drawn, together, metOrder }: Coverage): string {
+/** Renders one row per fault kind: its count, its overlaps with commands, and its overlaps with each kind. */
+export function renderCoverage({ generated, overlaps, withCommand }: Coverage): string {
   const pairs = (fuzzedKinds.length * (fuzzedKinds.length + 1)) / 2
   const rows = fuzzedKinds.map((kind) => [
     kind,
-    String(drawn[kind]),
-    String(metOrder[kind]),
-    ...fuzzedKinds.map((other) => String(together.get(pairName(kind, other)) ?? 0)),
+    String(generated[kind]),
+    String(withCommand[kind]),
+    ...fuzzedKinds.map((other) => String(overlaps.get(pairName(kind, other)) ?? 0)),
   ])
   return [
-    renderTable([['fault', 'drawn', 'at an order', ...fuzzedKinds.map((kind) => `+ ${kind}`)], ...rows]),
-    `${together.size} of ${pairs} pairs of kinds lasted together`,
+    renderTable([['fault', 'generated', 'with a command', ...fuzzedKinds.map((kind) => `+ ${kind}`)], ...rows]),
+    `${overlaps.size} of ${pairs} pairs of kinds overlapped`,
   ].join('\n')
 }

@@ -1,12 +1,11 @@
-// One run of a fuzzing session.
 import type { Journal, Verdict } from '#protocol/journal.ts'
-import type { Drawn } from './draw.ts'
-import type { Judgement } from './judge.ts'
+import type { FuzzSchedule } from './schedule.ts'
+import type { FuzzFindings } from './evaluate.ts'
 
-/** One run and what it has shown. `folder` is null unless it is kept. */
-export interface FuzzRun extends Judgement {
+/** The result of one fuzzing run. `folder` is null unless the drill was kept. */
+export interface FuzzRun extends FuzzFindings {
   readonly run: number
-  readonly drawn: Drawn
+  readonly schedule: FuzzSchedule
   readonly verdict: Verdict
   readonly journal: Journal | null
   readonly tookMs: number

@@ -1,4 +1,4 @@
-// A session of random drills of one world: draws each, runs it as any other drill, judges it, keeps what failed.
+// A fuzzing session: generates, runs and evaluates random drills in one world, and keeps those that do not pass.
 import type { Verdict } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { CommitMode } from '#protocol/topology.ts'
@@ -6,15 +6,15 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Progress } from '#drill/progress.ts'
-import { bringHome, demandRoom, readyWorld, roomLackedBy } from '#drill/ready-world.ts'
-import { DrillRefused } from '#drill/before.ts'
+import { restoreHomePrimary, requireCapacity, prepareWorld, findCapacityShortfalls } from '#drill/ready-world.ts'
+import { DrillRefused } from '#drill/preflight.ts'
 import { runDrill, type DrillOptions, type DrillResult } from '#drill/run-drill.ts'
 import { coverageOf, renderCoverage } from './coverage.ts'
-import { drawRun, type Drawn } from './draw.ts'
+import { generateSchedule, type FuzzSchedule } from './schedule.ts'
 import type { FuzzRun } from './fuzz-run.ts'
-import { highestEpochOf, judge } from './judge.ts'
+import { highestEpochOf, evaluateRun } from './evaluate.ts'
 import { dropDrill, keepDrill } from './keep-drill.ts'
-import { describeRun, summaryOf } from './words.ts'
+import { describeRun, formatFuzzSummary } from './format.ts'
 
 export interface FuzzOptions {
   readonly world: RunningWorld
@@ -24,12 +24,12 @@ export interface FuzzOptions {
   readonly commit: CommitMode
   /** Operations per second. */
   readonly rate: number
-  /** Where drills are recorded, and where those are moved that are kept. */
+  /** Drills are recorded here, and moved to `drillsFolder` if they are kept. */
   readonly recordFolder: string
   readonly drillsFolder: string
   readonly keepAll: boolean
-  /** A new world in the place of one that has shown a violation, or can't be made healthy any more. */
-  readonly remake: (why: string) => Promise<RunningWorld>
+  /** Replaces the world after a violation, or when it cannot be repaired. */
+  readonly recreate: (why: string) => Promise<RunningWorld>
   readonly progress: Progress
   readonly print: (line: string) => void
   readonly signal: AbortSignal
@@ -40,17 +40,22 @@ export interface FuzzResult {
   readonly verdict: Verdict
 }
 
-/** What a session does to a world; tests have one of their own. */
-export interface Rig {
+/** Operations on the world, which tests replace with fakes. */
+export interface FuzzPorts {
   ready(world: RunningWorld, options: FuzzOptions): Promise<RunningWorld>
-  roomLackedBy(world: RunningWorld, runbook: Runbook): Promise<readonly string[]>
+  findCapacityShortfalls(world: RunningWorld, runbook: Runbook): Promise<readonly string[]>
   drill(options: DrillOptions): Promise<DrillResult>
   bringHome(world: RunningWorld, note: (text: string) => void, signal: AbortSignal): Promise<void>
 }
 
-const realRig: Rig = { ready: readyWorld, roomLackedBy, drill: runDrill, bringHome }
+const realPorts: FuzzPorts = {
+  ready: prepareWorld,
+  findCapacityShortfalls,
+  drill: runDrill,
+  bringHome: restoreHomePrimary,
+}
 
-export async function runFuzz(options: FuzzOptions, rig: Rig = realRig): Promise<FuzzResult> {
+export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts): Promise<FuzzResult> {
   const { signal, print, runs, seed, rate } = options
   const { topology } = options.world
   const beganMs = performance.now()
@@ -59,28 +64,28 @@ export async function runFuzz(options: FuzzOptions, rig: Rig = realRig): Promise
   let epochKnown: number | null = null
   for (const run of runs) {
     if (signal.aborted) break
-    const drawn = drawRun({ seed, run, topology, rate })
+    const schedule = generateSchedule({ seed, run, topology, rate })
     try {
-      const next = await worldFor(drawn.runbook, done.at(-1), { ...options, world }, rig)
+      const next = await worldFor(schedule.runbook, done.at(-1), { ...options, world }, ports)
       if (next !== world) epochKnown = null
       world = next
     } catch (error) {
-      // What the runs so far have shown is told all the same, and decides the verdict.
+      // Still report the completed runs, and base the verdict on them.
       if (done.length === 0 || !(error instanceof EnvironmentError)) throw error
-      print(`no further run: ${error.message}`)
+      print(`cannot start another run: ${error.message}`)
       break
     }
     if (signal.aborted) break
-    const ended = await runOne({ ...options, world }, rig, { run, drawn, epochKnown })
-    // What Ctrl-C has cut short is no run.
+    const ended = await runOne({ ...options, world }, ports, { run, schedule, epochKnown })
+    // Discard a run that was interrupted by Ctrl-C.
     if (signal.aborted) break
     done.push(ended)
     for (const line of describeRun(ended)) print(line)
     epochKnown = ended.journal === null ? epochKnown : (highestEpochOf(ended.journal) ?? epochKnown)
   }
-  const coverage = renderCoverage(coverageOf(done.map((each) => each.drawn)))
+  const coverage = renderCoverage(coverageOf(done.map((each) => each.schedule)))
   const wallMs = performance.now() - beganMs
-  for (const line of ['', coverage, '', ...summaryOf(done, runs.length, wallMs)]) print(line)
+  for (const line of ['', coverage, '', ...formatFuzzSummary(done, runs.length, wallMs)]) print(line)
   return {
     runs: done,
     verdict: verdictOf(
@@ -91,23 +96,23 @@ export async function runFuzz(options: FuzzOptions, rig: Rig = realRig): Promise
 }
 
 /**
- * The world for the next run: the same one, unless it has shown a violation, can't be made healthy, or has no room.
- * @throws EnvironmentError if a new one is needed and can't be had
+ * Returns the world for the next run. It is recreated after a violation, or if it cannot be repaired or lacks capacity.
+ * @throws EnvironmentError if recreating it fails
  */
 async function worldFor(
   runbook: Runbook,
   last: FuzzRun | undefined,
   options: FuzzOptions,
-  rig: Rig,
+  ports: FuzzPorts,
 ): Promise<RunningWorld> {
   let { world } = options
-  // A violation must not be found again in the next run. An unknown says nothing against the world: a busy machine is enough for it.
-  if (last?.verdict === 'fail') world = await options.remake(`run ${last.run} ended as fail`)
-  else if (last?.verdict !== 'pass') world = await rig.ready(world, options)
-  const lacking = await rig.roomLackedBy(world, runbook)
-  if (lacking.length === 0) return world
-  world = await options.remake(lacking.join('; '))
-  await demandRoom(world, runbook, rig)
+  // Recreate after a violation so that the next run does not report it again. `unknown` may only mean a busy machine.
+  if (last?.verdict === 'fail') world = await options.recreate(`run ${last.run} failed`)
+  else if (last?.verdict !== 'pass') world = await ports.ready(world, options)
+  const shortfalls = await ports.findCapacityShortfalls(world, runbook)
+  if (shortfalls.length === 0) return world
+  world = await options.recreate(shortfalls.join('; '))
+  await requireCapacity(world, runbook, ports)
   return world
 }
 
@@ -118,18 +123,18 @@ function verdictOf(verdicts: readonly Verdict[], complete: boolean): Verdict {
 
 interface Task {
   readonly run: number
-  readonly drawn: Drawn
+  readonly schedule: FuzzSchedule
   readonly epochKnown: number | null
 }
 
-/** One drill, and the way back to where the next one begins; a world that can't go it has failed. */
-async function runOne(options: FuzzOptions, rig: Rig, { run, drawn, epochKnown }: Task): Promise<FuzzRun> {
+/** Runs one drill, then fails back to the home region. A failed failback counts as a violation. */
+async function runOne(options: FuzzOptions, ports: FuzzPorts, { run, schedule, epochKnown }: Task): Promise<FuzzRun> {
   const { world, progress, signal } = options
   const beganMs = performance.now()
-  const ended = await rig
+  const ended = await ports
     .drill({
       world,
-      loaded: { name: drawn.name, file: `${drawn.name}.yaml`, runbook: drawn.runbook },
+      loaded: { name: schedule.name, file: `${schedule.name}.yaml`, runbook: schedule.runbook },
       drillsFolder: options.recordFolder,
       seed: loadSeedOf(options.seed, run),
       progress,
@@ -141,16 +146,16 @@ async function runOne(options: FuzzOptions, rig: Rig, { run, drawn, epochKnown }
       throw error
     })
   const tookMs = (): number => performance.now() - beganMs
-  const start = { run, drawn, violations: [], journal: null, folder: null }
+  const start = { run, schedule, violations: [], journal: null, folder: null }
   if (ended instanceof DrillRefused) return { ...start, unknown: [ended.message], verdict: 'unknown', tookMs: tookMs() }
   const stuck = await progress
-    .step('Home is primary', (note) => rig.bringHome(world, note, signal))
+    .step('Make the home region primary', (note) => ports.bringHome(world, note, signal))
     .then(() => [])
-    .catch((error: unknown) => [`home does not become primary again: ${messageOf(error)}`])
-  const judged = judge(ended.journal, tookMs(), epochKnown)
+    .catch((error: unknown) => [`could not make the home region primary again: ${messageOf(error)}`])
+  const judged = evaluateRun(ended.journal, tookMs(), epochKnown)
   const violations = [...judged.violations, ...stuck]
   const verdict = violations.length > 0 ? 'fail' : judged.unknown.length > 0 ? 'unknown' : 'pass'
-  const folder = await put(ended.folder, verdict, options, { run, drawn, epochKnown })
+  const folder = await keepOrDrop(ended.folder, verdict, options, { run, schedule, epochKnown })
   return { ...start, journal: ended.journal, violations, unknown: judged.unknown, verdict, tookMs: tookMs(), folder }
 }
 
@@ -158,12 +163,12 @@ function loadSeedOf(seed: number, run: number): number {
   return (seed + run) % 2 ** 31
 }
 
-/** @returns where the drill's folder is now; null: it is gone, since nothing was wrong */
-async function put(
+/** @returns the drill's new folder, or null if it was deleted */
+async function keepOrDrop(
   folder: string,
   verdict: Verdict,
   options: FuzzOptions,
-  { run, drawn }: Task,
+  { run, schedule }: Task,
 ): Promise<string | null> {
   const { seed, commit, signal } = options
   if (signal.aborted || (verdict === 'pass' && !options.keepAll)) {
@@ -171,8 +176,8 @@ async function put(
     return null
   }
   const mode = commit === 'quorum' ? '' : ` --commit ${commit}`
-  return keepDrill(folder, options.drillsFolder, drawn, [
-    `Drawn by ./firedrill fuzz --seed ${seed} --only ${run}${mode}`,
+  return keepDrill(folder, options.drillsFolder, schedule, [
+    `Generated by ./firedrill fuzz --seed ${seed} --only ${run}${mode}`,
     `Replay: ./firedrill run <this file> --seed ${loadSeedOf(seed, run)}`,
   ])
 }

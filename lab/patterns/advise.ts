@@ -1,17 +1,18 @@
-// The cheapest pattern that met an RTO and an RPO in every stored drill. Pure.
+// Recommends the cheapest pattern that met an RTO and an RPO in every stored drill.
 import { type PatternName, patternNames } from '#protocol/patterns/patterns.ts'
 import { distribution } from '#report/distribution.ts'
-import { many } from '#report/words.ts'
+import { formatCount } from '#report/format.ts'
 import { formatMs } from '#runbook/objectives.ts'
-import { moneyText, priceLines } from '../cost/cost.ts'
+import { formatMoney, priceLines } from '../cost/cost.ts'
 import type { PriceSheet } from '../cost/price-sheet.ts'
 import { type Comparison, costOf, type PatternRun } from './comparison.ts'
-import { smallWorldWords } from './table.ts'
+import { formatCostRatio, isCostWithinNoise } from './differences.ts'
+import { scaleCaveat } from './table.ts'
 
-export interface Demands {
+export interface Requirements {
   readonly rtoMs: number
   readonly rpoMs: number
-  /** Per month, in the sheet's currency; null: any. */
+  /** Per month, in the price sheet's currency; null for no limit. */
   readonly budget: number | null
 }
 
@@ -20,17 +21,17 @@ export interface Candidate {
   readonly drills: number
   /** Drills whose own verdict was not `pass`, for whatever reason. */
   readonly notPassed: number
-  /** Of the drills in which they are known. */
+  /** Worst values among the drills in which they were measured. */
   readonly worstRtoMs: number | null
   readonly worstRpoMs: number | null
-  /** Of the whole world, by its latest known use. */
+  /** Cost of all regions, from the most recent successful usage measurement. */
   readonly costPerMonth: number | null
-  /** Empty for the one that is advised. */
+  /** Reasons for rejecting the pattern; empty for the recommended one. */
   readonly whyNot: readonly string[]
 }
 
 export interface Advice {
-  readonly demands: Demands
+  readonly demands: Requirements
   readonly prices: PriceSheet
   readonly advised: PatternName | null
   readonly candidates: readonly Candidate[]
@@ -38,7 +39,7 @@ export interface Advice {
 
 const worst = (values: readonly (number | null)[]): number | null => distribution(values)?.max ?? null
 
-/** The most that it may have been: a figure that meets the demand only within its doubt has not met it. */
+/** The upper bound of the RTO. A result that meets the objective only within measurement error does not count as met. */
 function rtoOf({ restoredMs, resolutionMs }: PatternRun): number | null {
   return restoredMs === null ? null : restoredMs + (resolutionMs ?? 0)
 }
@@ -47,19 +48,19 @@ function otherOutageOf({ otherOutageMs, otherOutageResolutionMs }: PatternRun): 
   return otherOutageMs === null ? null : otherOutageMs + otherOutageResolutionMs
 }
 
-function missedIn(runs: readonly PatternRun[], { rtoMs, rpoMs }: Demands): readonly string[] {
+function missedIn(runs: readonly PatternRun[], { rtoMs, rpoMs }: Requirements): readonly string[] {
   if (runs.length === 0) return ['no drill is stored']
-  const where = (what: string, isSo: (run: PatternRun) => boolean): readonly string[] => {
-    const count = runs.filter(isSo).length
-    return count === 0 ? [] : [`${what} in ${count} of ${many(runs.length, 'drill')}`]
+  const where = (problem: string, predicate: (run: PatternRun) => boolean): readonly string[] => {
+    const count = runs.filter(predicate).length
+    return count === 0 ? [] : [`${problem} in ${count} of ${formatCount(runs.length, 'drill')}`]
   }
   const [rto, rpo] = [worst(runs.map(rtoOf)), worst(runs.map((run) => run.rpoMs))]
   const other = worst(runs.map(otherOutageOf))
-  // Lost writes may span no time, and an RPO of 0 allows none.
+  // A single lost write spans no time, so an RPO of 0 is checked by count.
   const losesMore = (run: PatternRun): boolean => (rpoMs === 0 ? (run.lost ?? 0) > 0 : (run.rpoMs ?? 0) > rpoMs)
   return [
     ...where(`RTO missed (worst ${formatMs(rto)})`, (run) => (rtoOf(run) ?? 0) > rtoMs),
-    ...where('service did not come back', (run) => run.stillOutMs !== null),
+    ...where('service did not recover', (run) => run.stillOutMs !== null),
     ...where('RTO unknown', (run) => run.restoredMs === null && run.stillOutMs === null),
     ...where(
       `another outage was longer than the RTO (worst ${formatMs(other)})`,
@@ -74,13 +75,13 @@ function missedIn(runs: readonly PatternRun[], { rtoMs, rpoMs }: Demands): reado
 function candidateOf(
   pattern: PatternName,
   stored: readonly Comparison[],
-  demands: Demands,
+  demands: Requirements,
   sheet: PriceSheet,
 ): Candidate {
   const measured = stored.flatMap(({ patterns }) => patterns).filter((each) => each.pattern === pattern)
   const runs = measured.flatMap((each) => each.runs)
   const cost = measured.map((each) => costOf(each, sheet)).findLast((each) => each !== null)?.world ?? null
-  const isTooDear = cost !== null && demands.budget !== null && cost > demands.budget
+  const exceedsBudget = cost !== null && demands.budget !== null && cost > demands.budget
   return {
     pattern,
     drills: runs.length,
@@ -91,34 +92,56 @@ function candidateOf(
     whyNot: [
       ...missedIn(runs, demands),
       ...(cost === null && runs.length > 0 ? ['its cost is unknown'] : []),
-      ...(isTooDear ? [`${moneyText(cost, sheet)} per month is above the budget`] : []),
+      ...(exceedsBudget ? [`${formatMoney(cost, sheet)} per month is above the budget`] : []),
     ],
   }
 }
 
-/** @param stored the oldest first */
-export function advise(stored: readonly Comparison[], demands: Demands, sheet: PriceSheet): Advice {
+/** @param stored comparisons, oldest first */
+export function advise(stored: readonly Comparison[], demands: Requirements, sheet: PriceSheet): Advice {
   const all = patternNames.map((pattern) => candidateOf(pattern, stored, demands, sheet))
   const fitting = all.filter(({ whyNot }) => whyNot.length === 0)
   const [cheapest] = fitting.toSorted((left, right) => (left.costPerMonth ?? 0) - (right.costPerMonth ?? 0))
   const candidates = all.map((each) => {
     if (each === cheapest || !fitting.includes(each)) return each
-    const cost = moneyText(each.costPerMonth, sheet)
-    return { ...each, whyNot: [`met both in ${many(each.drills, 'drill')}, but is not cheaper: ${cost} per month`] }
+    const baseline = cheapest?.costPerMonth ?? null
+    const cost = `${formatCostRatio(each.costPerMonth, baseline)}, ${formatMoney(each.costPerMonth, sheet)} per month`
+    const reason = isCostWithinNoise(each.costPerMonth, baseline)
+      ? 'and the cost difference is within noise, so either will do'
+      : 'but costs more'
+    return { ...each, whyNot: [`met both in ${formatCount(each.drills, 'drill')}, ${reason} (${cost})`] }
   })
   return { demands, prices: sheet, advised: cheapest?.pattern ?? null, candidates }
 }
 
-export function adviceScreen({ demands, prices, advised, candidates }: Advice): string {
-  const budget = demands.budget === null ? '' : ` for at most ${moneyText(demands.budget, prices)} per month`
-  const asked = `an RTO of ${formatMs(demands.rtoMs)} and an RPO of ${formatMs(demands.rpoMs)}${budget}`
+/** Lists each other known cost as a multiple of the recommended pattern's cost, or else of the lowest cost. */
+function costRatioLines(candidates: readonly Candidate[], chosen: Candidate | undefined): readonly string[] {
+  const priced = candidates
+    .filter(({ costPerMonth }) => costPerMonth !== null)
+    .toSorted((left, right) => (left.costPerMonth ?? 0) - (right.costPerMonth ?? 0))
+  const baseline = chosen ?? priced[0]
+  if (baseline === undefined || priced.length < 2) return []
+  const ratios = priced
+    .filter((each) => each !== baseline)
+    .map(({ pattern, costPerMonth }) => {
+      const noise = isCostWithinNoise(costPerMonth, baseline.costPerMonth) ? ' (within noise)' : ''
+      return `${pattern} ${formatCostRatio(costPerMonth, baseline.costPerMonth)}${noise}`
+    })
+  return [`Cost relative to ${baseline.pattern}: ${ratios.join(', ')}.`]
+}
+
+export function formatAdvice({ demands, prices, advised, candidates }: Advice): string {
+  const budget = demands.budget === null ? '' : ` for at most ${formatMoney(demands.budget, prices)} per month`
+  const requirements = `an RTO of ${formatMs(demands.rtoMs)} and an RPO of ${formatMs(demands.rpoMs)}${budget}`
   const chosen = candidates.find(({ pattern }) => pattern === advised)
+  const ratios = costRatioLines(candidates, chosen)
   const head =
     chosen === undefined
-      ? [`No pattern met ${asked} in all its drills on this machine.`]
+      ? [`No pattern met ${requirements} in all its drills on this machine.`, ...ratios]
       : [
-          `${chosen.pattern} is the cheapest pattern that met ${asked} in all its drills on this machine.`,
-          `${many(chosen.drills, 'drill')}, worst RTO ${formatMs(chosen.worstRtoMs)}, worst RPO ${formatMs(chosen.worstRpoMs)}, ${moneyText(chosen.costPerMonth, prices)} per month.`,
+          `${chosen.pattern} is the cheapest pattern that met ${requirements} in all its drills on this machine.`,
+          ...ratios,
+          `${formatCount(chosen.drills, 'drill')}, worst RTO ${formatMs(chosen.worstRtoMs)}, worst RPO ${formatMs(chosen.worstRpoMs)}, ${formatMoney(chosen.costPerMonth, prices)} per month.`,
           ...(chosen.notPassed === 0
             ? []
             : [
@@ -131,7 +154,7 @@ export function adviceScreen({ demands, prices, advised, candidates }: Advice): 
     '',
     ...others.map(({ pattern, whyNot }) => `not ${pattern}: ${whyNot.join('; ')}`),
     '',
-    smallWorldWords,
+    scaleCaveat,
     ...priceLines(prices),
   ].join('\n')
 }

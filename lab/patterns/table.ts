@@ -1,51 +1,78 @@
-// The patterns side by side: the same figures on the screen and on the page. Pure.
+// The pattern comparison table, shared by the terminal output and the HTML page.
 import { patterns } from '#protocol/patterns/patterns.ts'
 import { distribution, renderTable, sum } from '#report/distribution.ts'
-import { bytesText } from '#report/words.ts'
+import { formatBytes } from '#report/format.ts'
 import { formatMs } from '#runbook/objectives.ts'
-import { notInN, troubleLines } from '../bench/failover.ts'
-import { moneyText, priceLines } from '../cost/cost.ts'
+import { describeExcludedRuns, describeRunProblems } from '../bench/failover.ts'
+import { formatMoney, priceLines } from '../cost/cost.ts'
 import type { PriceSheet } from '../cost/price-sheet.ts'
-import { type Comparison, costOf, type PatternMeasured, type PatternRun } from './comparison.ts'
+import { type Comparison, costOf, type PatternMeasurement, type PatternRun } from './comparison.ts'
+import { costNoiseRatio, formatCostRatio, isCostWithinNoise, isRtoWithinNoise } from './differences.ts'
 
-/** A figure, and below it what belongs to it: so five columns fit a terminal. */
+/** A cell: a value, with details on further lines so that five columns fit a terminal. */
 type Lines = readonly string[]
 
-export const smallWorldWords =
-  'Containers start in seconds and the data is small. Machines and real data take minutes to hours.'
+export const scaleCaveat =
+  'Here containers start in seconds and the data is small. Real machines and data take minutes to hours.'
 
-/** The median, the range, and the runs that are not in them. */
+/** Formats the median, the range, and the number of runs without a value. */
 function spread(
   runs: readonly PatternRun[],
   key: 'firstWriteMs' | 'restoredMs' | 'otherOutageMs' | 'rpoMs' | 'lost' | 'failedElsewhere',
-  shown: (value: number) => string,
+  format: (value: number) => string,
 ): Lines {
   const of = distribution(runs.map((each) => each[key]))
-  const range = of === null || of.min === of.max ? '' : `${shown(of.min)} to ${shown(of.max)}`
-  const lines = [of === null ? '' : shown(of.median), range, ...notInN(runs, key).split(', ')].filter(
+  const range = of === null || of.min === of.max ? '' : `${format(of.min)} to ${format(of.max)}`
+  const lines = [of === null ? '' : format(of.median), range, ...describeExcludedRuns(runs, key).split(', ')].filter(
     (each) => each !== '',
   )
   return lines.length === 0 ? ['unknown'] : lines
 }
 
 function standbyUse(
-  { use }: PatternMeasured,
+  { use }: PatternMeasurement,
   key: 'memoryBytes' | 'processorSecondsPerHour',
-  shown: (value: number) => string,
+  format: (value: number) => string,
 ): Lines {
   if ('unknown' in use) return ['unknown']
-  return [shown(sum(use.regions.filter(({ isHome }) => !isHome).map((each) => each[key])))]
+  return [format(sum(use.regions.filter(({ isHome }) => !isHome).map((each) => each[key])))]
 }
 
-/** A title, and a cell for each pattern. */
+/** The lines that open a comparison: each pattern's cost ratio, cheapest first, then the differences within noise. */
+export function patternSummary(
+  measured: readonly PatternMeasurement[],
+  sheet: PriceSheet,
+): {
+  readonly ratios: readonly (readonly [pattern: string, ratio: string])[]
+  readonly withinNoise: readonly string[]
+} {
+  const priced = measured
+    .map((each) => ({ ...each, cost: costOf(each, sheet)?.world ?? null }))
+    .toSorted((left, right) => (left.cost ?? Number.MAX_VALUE) - (right.cost ?? Number.MAX_VALUE))
+  const withinNoise = priced.flatMap((one, index) =>
+    priced.slice(index + 1).flatMap((other) => {
+      const metrics = [
+        ...(isCostWithinNoise(one.cost, other.cost) ? ['cost'] : []),
+        ...(isRtoWithinNoise(one.runs, other.runs) ? ['RTO'] : []),
+      ]
+      return metrics.length === 0
+        ? []
+        : [`Within noise: ${metrics.join(' and ')} of ${one.pattern} and ${other.pattern}.`]
+    }),
+  )
+  const cheapest = priced[0]?.cost ?? null
+  return { ratios: priced.map(({ pattern, cost }) => [pattern, formatCostRatio(cost, cheapest)]), withinNoise }
+}
+
+/** Returns the table rows, each with a title and one cell per pattern. */
 export function patternRows(
-  measured: readonly PatternMeasured[],
+  measured: readonly PatternMeasurement[],
   sheet: PriceSheet,
 ): readonly (readonly [string, readonly Lines[]])[] {
-  const rows: Readonly<Record<string, (each: PatternMeasured) => Lines>> = {
+  const rows: Readonly<Record<string, (each: PatternMeasurement) => Lines>> = {
     'DR level': ({ pattern }) => [`L${patterns[pattern].level}`],
-    'RTO, as guides say': ({ pattern }) => [patterns[pattern].quoted.rto],
-    'RPO, as guides say': ({ pattern }) => [patterns[pattern].quoted.rpo],
+    'RTO, typical': ({ pattern }) => [patterns[pattern].quoted.rto],
+    'RPO, typical': ({ pattern }) => [patterns[pattern].quoted.rpo],
     drills: ({ runs }) => [String(runs.length)],
     load: ({ rate }) => [`${rate} operations/s`],
     'RTO, first write': ({ runs }) => spread(runs, 'firstWriteMs', formatMs),
@@ -56,52 +83,55 @@ export function patternRows(
     'failed elsewhere': ({ pattern, runs }) =>
       patterns[pattern].usersHaveHomes === true ? spread(runs, 'failedElsewhere', String) : ['-'],
     'CPU wait': ({ runs }) => {
-      const shares = distribution(runs.map(({ cpuWaitRatio }) => cpuWaitRatio))
-      return [shares === null ? 'unknown' : `${Math.round(100 * shares.median)} %`]
+      const ratios = distribution(runs.map(({ cpuWaitRatio }) => cpuWaitRatio))
+      return [ratios === null ? 'unknown' : `${Math.round(100 * ratios.median)} %`]
     },
-    'cost per month': (each) => [moneyText(costOf(each, sheet)?.world ?? null, sheet)],
-    'standbys: cost': (each) => [moneyText(costOf(each, sheet)?.standbys ?? null, sheet)],
-    'standbys: memory': (each) => standbyUse(each, 'memoryBytes', bytesText),
-    'standbys: processors': (each) =>
+    'cost per month': (each) => [formatMoney(costOf(each, sheet)?.world ?? null, sheet)],
+    'standbys: cost': (each) => [formatMoney(costOf(each, sheet)?.standbys ?? null, sheet)],
+    'standbys: memory': (each) => standbyUse(each, 'memoryBytes', formatBytes),
+    'standbys: CPU cores': (each) =>
       standbyUse(each, 'processorSecondsPerHour', (seconds) => (seconds / 3600).toFixed(2)),
     'needs a provisioner': ({ pattern }) => [patterns[pattern].standby === null ? 'no' : 'yes'],
   }
   return Object.entries(rows).map(([title, cell]) => [title, measured.map(cell)])
 }
 
-/** How the table is to be read. */
-export function patternNotes(measured: readonly PatternMeasured[], sheet: PriceSheet): Lines {
-  const unasked = measured.filter(
+/** Footnotes that explain the table. */
+export function patternNotes(measured: readonly PatternMeasurement[], sheet: PriceSheet): Lines {
+  const withDormantDisks = measured.filter(
     ({ use }) => 'regions' in use && use.regions.some((each) => each.unaskedDisks.length > 0),
   )
-  const names = unasked.map(({ pattern }) => pattern).join(', ')
+  const names = withDormantDisks.map(({ pattern }) => pattern).join(', ')
   return [
-    'Figures of drills are medians, with the least and the most below them.',
-    smallWorldWords,
-    'Other outage: service broke down or was too slow at another time, such as while the lost region came back. It is not in the RTO.',
+    'Drill results are medians, with the range below. Typical RTO and RPO are quoted from disaster recovery guides.',
+    `Noise: costs at most ${100 * costNoiseRatio} % apart, or overlapping RTO ranges. With few drills, larger differences may be noise too.`,
+    scaleCaveat,
+    'Other outage: a separate outage or slowdown, such as while the lost region rejoined. It is not part of the RTO.',
     'CPU wait: the highest percentage of a drill that one process waited for a CPU. High values inflate the times.',
-    'Failed elsewhere: requests that failed in the whole drill, of users whose home is not the lost region.',
-    'Standbys: all regions but the lost one, also where they have users. etcd and a controller run in every region, in every pattern.',
+    'Failed elsewhere: failed requests of users whose home region was not lost.',
+    'Standbys: all regions except the lost one, even if they serve users. Every region always runs etcd and a controller.',
     ...priceLines(sheet),
-    ...(names === '' ? [] : [`The disks of dormant containers can't be asked, and are not in the cost of ${names}.`]),
+    ...(names === ''
+      ? []
+      : [`The disks of dormant containers cannot be measured, and are excluded from the cost of ${names}.`]),
   ]
 }
 
-/** Each drill that did not pass, and why a figure is unknown. */
-export function patternTroubles(measured: readonly PatternMeasured[]): Lines {
+/** Lists the drills that did not pass and the reasons for unknown results. */
+export function patternProblems(measured: readonly PatternMeasurement[]): Lines {
   return [
     ...measured.flatMap(({ pattern, use }) => ('unknown' in use ? [`unknown cost of ${pattern}: ${use.unknown}`] : [])),
-    ...troubleLines(measured.flatMap(({ runs }) => runs)),
+    ...describeRunProblems(measured.flatMap(({ runs }) => runs)),
   ]
 }
 
-/** `12 min 5 s` */
+/** Formats the elapsed time, such as `12 min 5 s`. */
 export function wallTimeText({ wallMs }: Comparison): string {
   const seconds = Math.round(wallMs / 1000)
   return `${Math.floor(seconds / 60)} min ${seconds % 60} s`
 }
 
-function patternTable(measured: readonly PatternMeasured[], sheet: PriceSheet): string {
+function patternTable(measured: readonly PatternMeasurement[], sheet: PriceSheet): string {
   const lines = patternRows(measured, sheet).flatMap(([title, cells]) =>
     Array.from({ length: Math.max(...cells.map((cell) => cell.length)) }, (_, line) => [
       line === 0 ? title : '',
@@ -113,13 +143,18 @@ function patternTable(measured: readonly PatternMeasured[], sheet: PriceSheet): 
 
 const columnsInTerminal = 5
 
-export function patternScreen(comparison: Comparison, sheet: PriceSheet): string {
+export function formatPatternComparison(comparison: Comparison, sheet: PriceSheet): string {
   const measured = comparison.patterns
   const parts = Map.groupBy(measured, (_, index) => Math.floor(index / columnsInTerminal))
+  const { ratios, withinNoise } = patternSummary(measured, sheet)
   return [
+    'Cost relative to the cheapest pattern',
+    renderTable(ratios),
+    ...withinNoise,
+    '',
     ...[...parts.values()].flatMap((part) => [patternTable(part, sheet), '']),
     ...patternNotes(measured, sheet),
-    ...patternTroubles(measured),
+    ...patternProblems(measured),
     `Wall time: ${wallTimeText(comparison)}`,
   ].join('\n')
 }

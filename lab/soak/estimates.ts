@@ -1,10 +1,10 @@
-// MTBF, MTTR and availability with their 95 % confidence intervals, for few failures too. Pure. docs/how-to/soak.md has the assumptions.
+// MTBF, MTTR and availability with 95 % confidence intervals that are valid for small samples. See docs/how-to/soak.md.
 import { gammaQuantile, gammaRatioQuantile } from './quantiles.ts'
 
-/** What lies beyond each end of an interval. */
+/** Probability in each tail of a 95 % interval. */
 const tail = 0.025
 
-/** Null: the observation gives none. */
+/** A point estimate and its confidence interval. A field is null if the data cannot determine it. */
 export interface Estimate {
   readonly value: number | null
   readonly low: number | null
@@ -12,9 +12,9 @@ export interface Estimate {
 }
 
 /**
- * Mean up time between failures, ms, of an observation that ends at a time and not with a failure. Failures are taken to be a Poisson
- * process in up time. The interval is Garwood's (Biometrika 28, 1936; NIST/SEMATECH e-Handbook of Statistical Methods, 8.4.5.1):
- * 2T / chi2(0.975, 2n + 2) to 2T / chi2(0.025, 2n). Without a failure there is only its lower end.
+ * Estimates the mean up time between failures in ms, from a time-truncated observation. Assumes that failures are a Poisson
+ * process. The interval is Garwood's (Biometrika 28, 1936; NIST/SEMATECH e-Handbook of Statistical Methods, 8.4.5.1):
+ * 2T / chi2(0.975, 2n + 2) to 2T / chi2(0.025, 2n). With no failures, only the lower bound exists.
  */
 export function mtbfOf(failures: number, upMs: number): Estimate {
   const low = upMs / gammaQuantile(1 - tail, failures + 1)
@@ -23,7 +23,7 @@ export function mtbfOf(failures: number, upMs: number): Estimate {
 }
 
 /**
- * Mean length of an outage, ms, of outages that have all ended. They are taken to be exponential, so that 2D / MTTR is chi-square with
+ * Estimates the mean duration of completed outages in ms. Assumes exponential durations, so 2D / MTTR is chi-square with
  * 2n degrees of freedom (Epstein and Sobel, "Life Testing", JASA 48, 1953).
  */
 export function mttrOf(failures: number, downMs: number): Estimate {
@@ -36,10 +36,10 @@ export function mttrOf(failures: number, downMs: number): Estimate {
 }
 
 /**
- * The share of time that service is up, 0..1. With both assumptions above, and independent up and down times, the observed MTTR / MTBF
- * over the true one is F-distributed (Thompson, "Lower Confidence Limits and a Test of Hypotheses for System Availability", IEEE
- * Transactions on Reliability 15, 1966). The lower end counts one up time more, as in `mtbfOf`: the last one was cut short.
- * Without a failure there is no interval, since nothing says how long one would last.
+ * Estimates the fraction of time that service is up. For independent exponential up and down times, the ratio of observed to
+ * true MTTR / MTBF is F-distributed (Thompson, "Lower Confidence Limits and a Test of Hypotheses for System Availability",
+ * IEEE Transactions on Reliability 15, 1966). As in `mtbfOf`, the lower bound counts the final, truncated up period too.
+ * With no failures there is no interval, because the outage duration is unknown.
  */
 export function availabilityOf(failures: number, upMs: number, downMs: number): Estimate {
   if (failures === 0) return { value: 1, low: null, high: null }
@@ -51,18 +51,18 @@ export function availabilityOf(failures: number, upMs: number, downMs: number): 
   }
 }
 
-/** What a tenth of the unavailability takes: either of the two times, with the other one as it is. */
-export interface NineMore {
-  /** 0..1. */
+/** The MTBF, or alternatively the MTTR, needed to cut unavailability to one tenth (for example from 99.9 % to 99.99 %). */
+export interface NextNine {
+  /** The target availability, from 0 to 1. */
   readonly availability: number
-  /** So many times rarer failures, or so many times faster recovery. */
+  /** Factor by which failures must become rarer, or recovery faster. */
   readonly factor: number
   readonly mtbfMs: number
   readonly mttrMs: number
 }
 
-/** From availability = MTBF / (MTBF + MTTR). Null without a failure. */
-export function nineMoreOf(failures: number, upMs: number, downMs: number): NineMore | null {
+/** Solves availability = MTBF / (MTBF + MTTR) for the target. Returns null if there were no failures. */
+export function computeNextNine(failures: number, upMs: number, downMs: number): NextNine | null {
   if (failures === 0) return null
   const wanted = downMs / (upMs + downMs) / 10
   const factor = downMs / upMs / (wanted / (1 - wanted))

@@ -1,31 +1,31 @@
-// From the incidents of a journal to the times in which clients were without service. Pure.
+// Converts a journal's incidents into the periods in which clients had no service.
 import { sinceMs } from '#measure/history.ts'
 import { coveredMs, type Span } from '#measure/span.ts'
 import type { Journal } from '#protocol/journal.ts'
-import { reasonOf } from '#report/figures.ts'
-import { many } from '#report/words.ts'
+import { unknownReason } from '#report/format-metrics.ts'
+import { formatCount } from '#report/format.ts'
 
-/** One failure as clients saw it, in ms since the load began: incidents that overlap are one. */
+/** A client-visible outage, in ms since the load began. Overlapping incidents are merged into one outage. */
 export interface Outage extends Span {
   readonly incidents: readonly string[]
-  /** It was still going on when the load ended, which is its `toMs` then. */
+  /** The outage had not ended when the load did. `toMs` is then the end of the load. */
   readonly open: boolean
 }
 
 export interface Outages {
-  /** In order of time. */
+  /** Sorted by start time. */
   readonly outages: readonly Outage[]
-  /** How long service surely was out. */
-  readonly leastDownMs: number
-  /** How far the sum of the outages may be from the truth either way, as the load is not continuous. */
+  /** Lower bound of the total downtime. */
+  readonly minDownMs: number
+  /** Maximum error of the total downtime in either direction, caused by the gaps between requests. */
   readonly resolutionMs: number
   /** Why there may have been more outages, or longer ones. */
   readonly doubts: readonly string[]
 }
 
-/** @param load the journal's `loadNs.from`, and how long it lasted */
+/** @param load the start (the journal's `loadNs.from`) and duration of the load */
 export function outagesOf(journal: Journal, load: { readonly fromNs: bigint; readonly lastedMs: number }): Outages {
-  const seen = journal.incidents
+  const spans = journal.incidents
     .flatMap(({ id, t0, restoredMs, stillOutMs, resolutionMs }) => {
       const open = stillOutMs !== null
       const lastedMs = stillOutMs ?? restoredMs ?? 0
@@ -36,15 +36,15 @@ export function outagesOf(journal: Journal, load: { readonly fromNs: bigint; rea
     .toSorted((left, right) => left.fromMs - right.fromMs)
   return {
     outages: merged(
-      seen.map(({ id, fromMs, toMs, open }) => ({ fromMs, toMs: open ? load.lastedMs : toMs, incidents: [id], open })),
+      spans.map(({ id, fromMs, toMs, open }) => ({ fromMs, toMs: open ? load.lastedMs : toMs, incidents: [id], open })),
     ),
-    leastDownMs: coveredMs(seen, { fromMs: 0, toMs: load.lastedMs }),
-    resolutionMs: seen.reduce((sum, each) => sum + (each.resolutionMs ?? 0), 0),
+    minDownMs: coveredMs(spans, { fromMs: 0, toMs: load.lastedMs }),
+    resolutionMs: spans.reduce((sum, each) => sum + (each.resolutionMs ?? 0), 0),
     doubts: doubtsOf(journal),
   }
 }
 
-/** @param outages in order of their beginnings */
+/** @param outages sorted by start time */
 function merged(outages: readonly Outage[]): readonly Outage[] {
   const apart: Outage[] = []
   for (const next of outages) {
@@ -64,12 +64,12 @@ function merged(outages: readonly Outage[]): readonly Outage[] {
 function doubtsOf(journal: Journal): readonly string[] {
   const unmeasured = journal.incidents.flatMap(({ id, restoredMs, stillOutMs }, index) => {
     if (restoredMs !== null || stillOutMs !== null) return []
-    const why = reasonOf(journal, `incidents[${index}].restoredMs`) ?? 'the journal gives no reason'
+    const why = unknownReason(journal, `incidents[${index}].restoredMs`) ?? 'the journal gives no reason'
     return [`when service was back after ${id} is unknown (${why})`]
   })
-  // An outage that no fault began is found by its operations alone.
+  // An outage without a fault is detectable only from operations, so missing operations could hide one.
   const unseen = Object.entries(journal.collection)
     .filter(([, { missing }]) => missing > 0)
-    .map(([area, { missing }]) => `an outage may hide in ${many(missing, 'missing operation')} of ${area}`)
+    .map(([area, { missing }]) => `an outage may hide in ${formatCount(missing, 'missing operation')} of ${area}`)
   return [...unmeasured, ...unseen]
 }

@@ -1,11 +1,11 @@
-// Quantiles of the gamma and beta distributions with whole shapes: their distribution functions are finite sums then. Pure.
+// Quantiles of the gamma and beta distributions with integer shapes, for which the CDFs are finite sums.
 
-/** Enough for every digit of a double. */
+/** Enough bisection steps to reach double precision. */
 const halvings = 100
 
-/** Where a rising function reaches `probability`, between 0 and `most`. */
-function bisect(distribution: (x: number) => number, probability: number, most: number): number {
-  let [low, high] = [0, most]
+/** Finds the x in [0, max] at which an increasing function reaches `probability`. */
+function bisect(distribution: (x: number) => number, probability: number, max: number): number {
+  let [low, high] = [0, max]
   for (let step = 0; step < halvings; step += 1) {
     const middle = (low + high) / 2
     if (distribution(middle) < probability) low = middle
@@ -15,8 +15,8 @@ function bisect(distribution: (x: number) => number, probability: number, most: 
 }
 
 /**
- * The sum of the first `count` terms of a series. In logarithms, since the first term of a large shape is too small for a double.
- * @param ratio of the term after term `k` to that term
+ * Sums the first `count` terms of a series. Uses logarithms, because the first term underflows for large shapes.
+ * @param ratio returns term k + 1 divided by term k
  */
 function sumOfTerms(count: number, logOfFirst: number, ratio: (k: number) => number): number {
   let [sum, log] = [0, logOfFirst]
@@ -28,21 +28,20 @@ function sumOfTerms(count: number, logOfFirst: number, ratio: (k: number) => num
 }
 
 /**
- * Of the sum of `shape` exponential times with mean 1: half the chi-square quantile with 2 * `shape` degrees of freedom.
+ * Returns a quantile of Gamma(shape, 1), which is half the chi-square quantile with 2 * `shape` degrees of freedom.
  * P(sum <= x) = 1 - P(Poisson(x) < shape) (Abramowitz and Stegun, 26.4.21).
- * @param shape a whole number from 1
+ * @param shape a positive integer
  */
 export function gammaQuantile(probability: number, shape: number): number {
   const distribution = (x: number): number => 1 - sumOfTerms(shape, -x, (k) => x / (k + 1))
-  // Less than 1e-17 of any shape lies beyond.
+  // For every shape, the probability beyond this upper bound is below 1e-17.
   return bisect(distribution, probability, 2 * shape + 50)
 }
 
 /**
- * Of the quotient of two independent such sums: `above` / `below` times the F quantile with 2 * `above` and 2 * `below` degrees of
- * freedom. It is B / (1 - B) for a beta variable, and P(B <= x) = 1 - P(Binomial(above + below - 1, x) < above) (Abramowitz and
- * Stegun, 26.5.24).
- * @param above a whole number from 1, as `below` is
+ * Returns a quantile of Gamma(above) / Gamma(below) for independent variables with positive integer shapes. It equals
+ * `above` / `below` times the F quantile with 2 * `above` and 2 * `below` degrees of freedom. It is computed as B / (1 - B) for
+ * a beta variable B, where P(B <= x) = 1 - P(Binomial(above + below - 1, x) < above) (Abramowitz and Stegun, 26.5.24).
  */
 export function gammaRatioQuantile(probability: number, above: number, below: number): number {
   const trials = above + below - 1

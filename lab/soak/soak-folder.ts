@@ -1,66 +1,69 @@
-// What a soak adds to its drill's folder. The manifest pins neither file: both can be made again, as reports can.
+// Adds soak.json and soak.yaml to a drill's folder. Like reports, they can be regenerated, so the manifest omits them.
 import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { dataSetName, firstDataSet } from '#protocol/data-set.ts'
 import type { Journal } from '#protocol/journal.ts'
-import { changedIn } from '#report/find-drills.ts'
+import { integrityWarnings } from '#report/find-drills.ts'
 import { readJournal } from '#report/past-drill.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import type { DrawnSoak } from './draw.ts'
-import { type Soak, soakOf } from './soak.ts'
+import type { GeneratedSoak } from './generate.ts'
+import { type SoakResult, evaluateSoak } from './soak.ts'
 
-/** The availability that is promised, where nobody says another. */
-export const usualSlo = 0.999
+export const defaultSlo = 0.999
 
 const soakFile = 'soak.json'
 const storedSlo = z.object({ slo: z.number().gt(0).lt(1) })
 
-export function soakText(soak: Soak): string {
+export function soakText(soak: SoakResult): string {
   return `${JSON.stringify(soak, null, 2)}\n`
 }
 
-/** Each further data set has its journal in a folder of its name. */
+/** Each additional data set has its journal in a subfolder named after it. */
 async function readJournals(folder: string): Promise<{ journal: Journal; others: Record<string, Journal> }> {
   const journal = await readJournal(folder)
   const others: Record<string, Journal> = {}
   for (const name of Object.keys(journal.dataSets ?? {}).filter((each) => each !== firstDataSet)) {
     if (!dataSetName.safeParse(name).success || !existsSync(join(folder, name, 'journal.json')))
-      throw new EnvironmentError(`${folder}: expected the folder of data set ${name}, saw none; copy the folder whole`)
+      throw new EnvironmentError(`${folder} has no subfolder for data set ${name}. Copy the complete drill folder`)
     others[name] = await readJournal(join(folder, name))
   }
   return { journal, others }
 }
 
-/** Computes the figures from the files of a drill that has ended, and puts them and the runbook beside these. */
-export async function keepSoak(folder: string, drawn: Pick<DrawnSoak, 'file' | 'text'>, slo: number): Promise<Soak> {
+/** Computes the results of a finished soak, and writes them and the runbook to its folder. */
+export async function saveSoak(
+  folder: string,
+  generated: Pick<GeneratedSoak, 'file' | 'text'>,
+  slo: number,
+): Promise<SoakResult> {
   const { journal, others } = await readJournals(folder)
-  const soak = soakOf(journal, others, slo)
-  await writeFile(join(folder, drawn.file), drawn.text)
+  const soak = evaluateSoak(journal, others, slo)
+  await writeFile(join(folder, generated.file), generated.text)
   await writeFile(join(folder, soakFile), soakText(soak))
   return soak
 }
 
 export interface RecomputedSoak {
-  readonly soak: Soak
-  /** A sentence for each file that is not as the soak wrote it. */
+  readonly soak: SoakResult
+  /** One message per file that has changed since the soak. */
   readonly changed: readonly string[]
 }
 
 /**
- * Of any drill: one without a soak.json has nothing to be compared with. Writes nothing.
- * @param slo absent: the one that the soak had
+ * Computes soak results for any drill, and compares them with soak.json if it exists. Writes nothing.
+ * @param slo defaults to the SLO stored in soak.json
  * @throws EnvironmentError if the files can't be read
  */
 export async function recomputeSoak(folder: string, slo?: number): Promise<RecomputedSoak> {
   const { journal, others } = await readJournals(folder)
   const stored = await readStored(join(folder, soakFile))
   const folders = [folder, ...Object.keys(others).map((name) => join(folder, name))]
-  const changed = (await Promise.all(folders.map(changedIn))).flat()
-  if (stored !== null && stored.text !== soakText(soakOf(journal, others, stored.slo)))
-    changed.push(`${soakFile} is not what the journal gives: one was changed, or another version wrote it`)
-  return { soak: soakOf(journal, others, slo ?? stored?.slo ?? usualSlo), changed }
+  const changed = (await Promise.all(folders.map(integrityWarnings))).flat()
+  if (stored !== null && stored.text !== soakText(evaluateSoak(journal, others, stored.slo)))
+    changed.push(`${soakFile} does not match the journal: one of them was modified`)
+  return { soak: evaluateSoak(journal, others, slo ?? stored?.slo ?? defaultSlo), changed }
 }
 
 async function readStored(file: string): Promise<{ readonly text: string; readonly slo: number } | null> {
@@ -69,7 +72,7 @@ async function readStored(file: string): Promise<{ readonly text: string; readon
   try {
     return { text, slo: storedSlo.parse(JSON.parse(text)).slo }
   } catch (error) {
-    throw new EnvironmentError(`${file}: expected JSON with the soak's "slo", saw something else; remove it`, {
+    throw new EnvironmentError(`${file} is not JSON with a valid "slo" field. Remove it and try again`, {
       cause: error,
     })
   }

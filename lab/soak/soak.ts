@@ -1,55 +1,55 @@
-// What a soak has shown, as soak.json has it: the figures of each data set, and whether it was safe. Pure.
+// Builds the contents of soak.json: the metrics of each data set and the safety verdict.
 import { firstDataSet } from '#protocol/data-set.ts'
 import type { Check, Journal, Verdict } from '#protocol/journal.ts'
-import { isUnknown, type SoakFigures, soakFigures, type Unknown } from './figures.ts'
+import { isUnknown, type SoakMetrics, computeSoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 
-/** The checks of a drill that no outage excuses. The others are about service, which a soak measures and does not demand. */
+/** Checks that must pass even during outages. The other checks concern availability, which a soak only measures. */
 export const safetyChecks: readonly string[] = [
   'no split brain',
   'one region per epoch',
   'one order id per write',
   'acked writes survive',
-  'refused writes stay away',
+  'no rejected write applied',
   'events applied once',
   'stores of all regions agree',
 ]
 
-export interface Soak {
+export interface SoakResult {
   readonly schemaVersion: 1
   readonly verdict: Verdict
   readonly drill: string
-  /** 0..1. */
+  /** Target availability, from 0 to 1. */
   readonly slo: number
-  /** Service is down where it misses these. */
+  /** Service counts as down while it misses these thresholds. */
   readonly thresholds: Journal['thresholds']
-  readonly dataSets: Readonly<Record<string, SoakFigures | Unknown>>
-  /** Safety checks that failed, a sentence each. */
+  readonly dataSets: Readonly<Record<string, SoakMetrics | UnknownSoakMetric>>
+  /** One message per failed safety check. */
   readonly violations: readonly string[]
-  /** What keeps a soak without violations from passing. */
+  /** Reasons why the result is inconclusive. */
   readonly unknown: readonly string[]
-  /** Other checks of the drill that did not pass: they decide nothing. */
+  /** Other checks that did not pass. They do not affect the verdict. */
   readonly notes: readonly string[]
 }
 
 /**
- * @param others the journals of further data sets, by their names
- * @param slo the availability that is promised, above 0 and below 1
+ * @param others the journals of additional data sets, by name
+ * @param slo the target availability, between 0 and 1 exclusive
  */
-export function soakOf(journal: Journal, others: Readonly<Record<string, Journal>>, slo: number): Soak {
+export function evaluateSoak(journal: Journal, others: Readonly<Record<string, Journal>>, slo: number): SoakResult {
   const parts = Object.entries({ [firstDataSet]: journal, ...others }).map(([name, own]) => ({
     name,
     of: Object.keys(others).length === 0 ? '' : `${name}: `,
     checks: own.checks,
-    figures: soakFigures(own, slo),
+    metrics: computeSoakMetrics(own, slo),
   }))
-  const told = (isMeant: (check: Check) => boolean): readonly string[] =>
-    parts.flatMap(({ of, checks }) => checks.filter(isMeant).map(({ name, reason }) => `${of}${name}: ${reason}`))
-  const isOfSafety = ({ name }: Check): boolean => safetyChecks.includes(name)
-  const violations = told((each) => isOfSafety(each) && each.status === 'fail')
+  const describeChecks = (predicate: (check: Check) => boolean): readonly string[] =>
+    parts.flatMap(({ of, checks }) => checks.filter(predicate).map(({ name, reason }) => `${of}${name}: ${reason}`))
+  const isSafetyCheck = ({ name }: Check): boolean => safetyChecks.includes(name)
+  const violations = describeChecks((each) => isSafetyCheck(each) && each.status === 'fail')
   const unknown = [
     ...(journal.interruption === null ? [] : [`the soak ended early: ${journal.interruption}`]),
-    ...parts.flatMap(({ of, figures }) => reasonsIn(figures).map((reason) => `${of}${reason}`)),
-    ...told((each) => isOfSafety(each) && each.status === 'unknown'),
+    ...parts.flatMap(({ of, metrics }) => reasonsIn(metrics).map((reason) => `${of}${reason}`)),
+    ...describeChecks((each) => isSafetyCheck(each) && each.status === 'unknown'),
   ]
   return {
     schemaVersion: 1,
@@ -57,14 +57,16 @@ export function soakOf(journal: Journal, others: Readonly<Record<string, Journal
     drill: journal.drill,
     slo,
     thresholds: journal.thresholds,
-    dataSets: Object.fromEntries(parts.map(({ name, figures }) => [name, figures])),
+    dataSets: Object.fromEntries(parts.map(({ name, metrics }) => [name, metrics])),
     violations,
     unknown,
-    notes: told((each) => !isOfSafety(each) && each.status !== 'pass' && each.reason !== journal.interruption),
+    notes: describeChecks(
+      (each) => !isSafetyCheck(each) && each.status !== 'pass' && each.reason !== journal.interruption,
+    ),
   }
 }
 
-function reasonsIn(figures: SoakFigures | Unknown): readonly string[] {
-  const all: readonly unknown[] = [figures, ...Object.values(figures)]
+function reasonsIn(metrics: SoakMetrics | UnknownSoakMetric): readonly string[] {
+  const all: readonly unknown[] = [metrics, ...Object.values(metrics)]
   return [...new Set(all.filter(isUnknown).map(({ unknown }) => unknown))]
 }

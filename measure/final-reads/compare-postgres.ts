@@ -1,35 +1,42 @@
-// The Postgres of every region against each other: whole tables, with all columns, whosever rows they are.
-import { orderFor, reachReply } from '#protocol/agent.ts'
+// Compares Postgres across regions: all rows and columns, including rows from earlier drills.
+import { agentCommandBody, awaitLsnReply } from '#protocol/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { StoreAgreement } from '../record/record.ts'
-import { absent, agreementOf, asked, noPrimary, type Compared, type Comparing } from './comparing.ts'
+import {
+  describeDownRegions,
+  runComparison,
+  queryWithRetry,
+  noPrimaryMessage,
+  type ComparisonProgress,
+  type ComparisonOptions,
+} from './comparison.ts'
 import { Differences } from './differences.ts'
-import { copyOf, tablesOf } from './postgres-copy.ts'
+import { postgresTableCopy, comparedTables } from './postgres-copy.ts'
 import { RegionPostgres } from './region-postgres.ts'
-import { settling } from './settling.ts'
+import { createRecheck } from './settling.ts'
 import { compareTable, type TableCopy } from './table-comparison.ts'
 
 const rowsAtATime = 5000
 const reachWithinMs = 10_000
 
-export async function comparePostgres(comparing: Comparing): Promise<StoreAgreement> {
-  const compared: Compared = {
+export async function comparePostgres(comparing: ComparisonOptions): Promise<StoreAgreement> {
+  const compared: ComparisonProgress = {
     regions: [],
     rows: 0,
     differences: new Differences(),
-    unread: [...absent(comparing.world.topology, 'postgres', comparing.live)],
+    unread: [...describeDownRegions(comparing.world.topology, 'postgres', comparing.live)],
   }
-  return agreementOf('postgres', compared, () => compareTables(comparing, compared))
+  return runComparison('postgres', compared, () => compareTables(comparing, compared))
 }
 
-async function compareTables(comparing: Comparing, compared: Compared): Promise<void> {
+async function compareTables(comparing: ComparisonOptions, compared: ComparisonProgress): Promise<void> {
   const { primary, live, world, settleWithinMs, signal, note } = comparing
-  if (primary === null) throw new Error(noPrimary)
+  if (primary === null) throw new Error(noPrimaryMessage)
   await using open = new AsyncDisposableStack()
   const session = (region: Region): RegionPostgres => open.use(new RegionPostgres(world, region))
   const ofPrimary = session(primary)
-  const standbys = await reached(
+  const standbys = await caughtUpStandbys(
     comparing,
     ofPrimary,
     live.filter((region) => region !== primary),
@@ -38,10 +45,10 @@ async function compareTables(comparing: Comparing, compared: Compared): Promise<
   const sessions = [ofPrimary, ...standbys.map((region) => session(region))]
   compared.regions = sessions.map(({ region }) => region).toSorted()
   if (sessions.length < 2) return
-  const settle = settling(settleWithinMs, signal, note)
-  for (const table of tablesOf(world.entity)) {
+  const settle = createRecheck(settleWithinMs, signal, note)
+  for (const table of comparedTables(world.entity)) {
     const copies = sessions.map((postgres): TableCopy =>
-      copyOf(table, postgres.region, (text, values) => asked(comparing, postgres, text, values)),
+      postgresTableCopy(table, postgres.region, (text, values) => queryWithRetry(comparing, postgres, text, values)),
     )
     compared.rows += await compareTable({
       table: table.name,
@@ -55,18 +62,18 @@ async function compareTables(comparing: Comparing, compared: Compared): Promise<
   }
 }
 
-/** The standbys that have what the primary has now; of the others it is told why not. */
-async function reached(
-  comparing: Comparing,
+/** Returns the standbys that catch up with the primary's current LSN. Records an error in `unread` for each other one. */
+async function caughtUpStandbys(
+  comparing: ComparisonOptions,
   primary: RegionPostgres,
   standbys: readonly Region[],
-  { unread }: Compared,
+  { unread }: ComparisonProgress,
 ): Promise<readonly Region[]> {
-  const lsn = await flushedBy(comparing, primary)
+  const lsn = await flushLsn(comparing, primary)
   const found = await Promise.all(
     standbys.map(async (region) => {
       try {
-        await reach(comparing, region, lsn)
+        await waitForReplay(comparing, region, lsn)
         return [region]
       } catch (error) {
         unread.push(messageOf(error))
@@ -77,24 +84,29 @@ async function reached(
   return found.flat()
 }
 
-async function catchUp(comparing: Comparing, primary: RegionPostgres, standbys: readonly Region[]): Promise<void> {
-  const lsn = await flushedBy(comparing, primary)
-  await Promise.all(standbys.map((region) => reach(comparing, region, lsn)))
+async function catchUp(
+  comparing: ComparisonOptions,
+  primary: RegionPostgres,
+  standbys: readonly Region[],
+): Promise<void> {
+  const lsn = await flushLsn(comparing, primary)
+  await Promise.all(standbys.map((region) => waitForReplay(comparing, region, lsn)))
 }
 
-/** Whatever the primary shows has been flushed. */
-async function flushedBy(comparing: Comparing, primary: RegionPostgres): Promise<string> {
-  const [row] = await asked(comparing, primary, 'SELECT pg_current_wal_flush_lsn()::text AS lsn')
+/** The flush LSN covers every row that is visible on the primary. */
+async function flushLsn(comparing: ComparisonOptions, primary: RegionPostgres): Promise<string> {
+  const [row] = await queryWithRetry(comparing, primary, 'SELECT pg_current_wal_flush_lsn()::text AS lsn')
   return String(row?.['lsn'])
 }
 
-/** @throws Error if the node does not have it in time */
-async function reach({ world }: Comparing, region: Region, lsn: string): Promise<void> {
-  const body = orderFor(world.dataSet.name, { lsn, withinMs: reachWithinMs })
-  const call = { method: 'POST', path: '/reach', body, reply: reachReply, timeoutMs: reachWithinMs + 2000 } as const
-  const expected = `expected Postgres of ${region} to have replayed ${lsn}`
+/** @throws Error if the node does not replay `lsn` in time */
+async function waitForReplay({ world }: ComparisonOptions, region: Region, lsn: string): Promise<void> {
+  const body = agentCommandBody(world.dataSet.name, { lsn, withinMs: reachWithinMs })
+  const call = { method: 'POST', path: '/reach', body, reply: awaitLsnReply, timeoutMs: reachWithinMs + 2000 } as const
   const { reached } = await world.gateway.control(`postgres.${region}`, call).catch((error: unknown) => {
-    throw new Error(`${expected}, saw: ${messageOf(error)}`, { cause: error })
+    throw new Error(`could not check whether Postgres in region ${region} has replayed ${lsn}: ${messageOf(error)}`, {
+      cause: error,
+    })
   })
-  if (!reached) throw new Error(`${expected} within ${reachWithinMs / 1000} s, saw it behind`)
+  if (!reached) throw new Error(`Postgres in region ${region} did not replay ${lsn} within ${reachWithinMs / 1000} s`)
 }

@@ -1,20 +1,28 @@
-// Each region's projection against the writes of the primary's Postgres: value by value, and nothing besides.
+// Verifies that each region's Redis projection has exactly the writes in the primary's Postgres, with the same values.
 import { z } from 'zod'
 import type { Region } from '#protocol/sites.ts'
-import { throwIfInterrupted, untilAnswered } from '#runtime/wait.ts'
+import { throwIfInterrupted, retryUntilSuccess } from '#runtime/wait.ts'
 import type { StoreAgreement } from '../record/record.ts'
-import { absent, agreementOf, asked, noPrimary, notRead, type Compared, type Comparing } from './comparing.ts'
-import { Differences, shown } from './differences.ts'
-import type { Entity, Written } from './entity.ts'
-import { Kept } from './kept.ts'
+import {
+  describeDownRegions,
+  runComparison,
+  queryWithRetry,
+  noPrimaryMessage,
+  storeReadError,
+  type ComparisonProgress,
+  type ComparisonOptions,
+} from './comparison.ts'
+import { Differences, truncateValue } from './differences.ts'
+import type { Entity, EntityRow } from './entity.ts'
+import { LazySession } from './lazy-session.ts'
 import { RegionRedis } from './redis.ts'
 import { RegionPostgres, type Row } from './region-postgres.ts'
-import { settling, type Settle } from './settling.ts'
+import { createRecheck, type Recheck } from './settling.ts'
 
 const rowsAtATime = 2000
 
-interface ComparingRedis extends Comparing {
-  /** Writes that Postgres did not have when the drill began, though a region had projected them. */
+interface RedisComparisonOptions extends ComparisonOptions {
+  /** Writes that were already in some Redis, but not in Postgres, before the drill. */
   readonly unstoredBefore: ReadonlySet<string>
 }
 
@@ -23,54 +31,57 @@ interface Place {
   readonly id: string
 }
 
-/** What both sides say of one write; null: they have none. */
+/** One write as stored in Postgres and as projected in Redis; null where it is absent. */
 interface Pair extends Place {
   readonly stored: string | null
   readonly projected: string | null
 }
 
-/** @param full why some writes can't have a projection; null: all can */
-export async function compareRedis(comparing: ComparingRedis, full: string | null): Promise<StoreAgreement> {
-  const compared: Compared = {
+/** @param full the error message if a Redis is out of memory; otherwise null */
+export async function compareRedis(comparing: RedisComparisonOptions, full: string | null): Promise<StoreAgreement> {
+  const compared: ComparisonProgress = {
     regions: [],
     rows: 0,
     differences: new Differences(),
-    unread: [...absent(comparing.world.topology, 'redis', comparing.live)],
+    unread: [...describeDownRegions(comparing.world.topology, 'redis', comparing.live)],
   }
-  return agreementOf('redis', compared, async () => {
+  return runComparison('redis', compared, async () => {
     if (full !== null) throw new Error(full)
-    if (comparing.primary === null) throw new Error(noPrimary)
+    if (comparing.primary === null) throw new Error(noPrimaryMessage)
     await using open = new AsyncDisposableStack()
     const postgres = open.use(new RegionPostgres(comparing.world, comparing.primary))
     const redises = new Map(
-      comparing.live.map((region) => [region, open.use(new Kept(() => RegionRedis.open(comparing.world, region)))]),
+      comparing.live.map((region) => [
+        region,
+        open.use(new LazySession(() => RegionRedis.open(comparing.world, region))),
+      ]),
     )
     await new Projections(comparing, postgres, redises, compared).compare()
   })
 }
 
 class Projections {
-  readonly #comparing: ComparingRedis
+  readonly #comparing: RedisComparisonOptions
   readonly #entity: Entity
   readonly #postgres: RegionPostgres
-  readonly #redises: ReadonlyMap<Region, Kept<RegionRedis>>
-  readonly #compared: Compared
-  readonly #settle: Settle
-  /** Projections of stored writes, by region. */
+  readonly #redises: ReadonlyMap<Region, LazySession<RegionRedis>>
+  readonly #compared: ComparisonProgress
+  readonly #settle: Recheck
+  /** Number of Postgres writes found in each region's Redis. */
   readonly #found = new Map<Region, number>()
 
   constructor(
-    comparing: ComparingRedis,
+    comparing: RedisComparisonOptions,
     postgres: RegionPostgres,
-    redises: ReadonlyMap<Region, Kept<RegionRedis>>,
-    compared: Compared,
+    redises: ReadonlyMap<Region, LazySession<RegionRedis>>,
+    compared: ComparisonProgress,
   ) {
     this.#comparing = comparing
     this.#entity = comparing.world.entity
     this.#postgres = postgres
     this.#redises = redises
     this.#compared = compared
-    this.#settle = settling(comparing.settleWithinMs, comparing.signal, comparing.note)
+    this.#settle = createRecheck(comparing.settleWithinMs, comparing.signal, comparing.note)
   }
 
   async compare(): Promise<void> {
@@ -93,12 +104,12 @@ class Projections {
   async #judge(pairs: readonly Pair[]): Promise<void> {
     const isDifferent = (pair: Pair): boolean => differs(this.#entity, pair)
     const left = await this.#settle(pairs.filter(isDifferent), async (differing) =>
-      (await this.#lookAgain(differing)).filter(isDifferent),
+      (await this.#refreshAndRethrow(differing)).filter(isDifferent),
     )
     for (const pair of left) this.#compared.differences.add(() => this.#sentenceOf(pair), pair.id)
   }
 
-  /** Looked for only where there are more projections than stored writes that have one. */
+  /** Finds projections without a Postgres row. Skips the search unless the counts show that some exist. */
   async #judgeExtras(region: Region): Promise<void> {
     const count = await this.#ask(region, async (redis) => {
       let count = 0
@@ -114,19 +125,19 @@ class Projections {
       }
       return extras
     })
-    const pairs = await this.#lookAgain([...extras].map((id) => ({ region, id })))
+    const pairs = await this.#refreshAndRethrow([...extras].map((id) => ({ region, id })))
     const own = pairs.filter((each) => each.stored !== null || !this.#isKnownLost(each))
     this.#compared.rows += own.length
     await this.#judge(own)
   }
 
   #isKnownLost({ id, projected }: Pair): boolean {
-    const { unstoredBefore, givenUpBelow } = this.#comparing
-    const epoch = projected === null ? null : (writtenIn(this.#entity, projected)?.epoch ?? null)
-    return unstoredBefore.has(id) || (epoch !== null && epoch < givenUpBelow)
+    const { unstoredBefore, acceptedLossEpoch } = this.#comparing
+    const epoch = projected === null ? null : (parseEntity(this.#entity, projected)?.epoch ?? null)
+    return unstoredBefore.has(id) || (epoch !== null && epoch < acceptedLossEpoch)
   }
 
-  async #lookAgain(places: readonly Place[]): Promise<readonly Pair[]> {
+  async #refreshAndRethrow(places: readonly Place[]): Promise<readonly Pair[]> {
     const stored = await this.#storedOf([...new Set(places.map(({ id }) => id))])
     const byRegion = [...Map.groupBy(places, ({ region }) => region)]
     const pairs = byRegion.map(async ([region, each]) => {
@@ -145,57 +156,66 @@ class Projections {
   async #storedAfter(after: string | null): Promise<ReadonlyMap<string, string>> {
     const where = after === null ? '' : 'WHERE id > $1::uuid'
     const text = `SELECT ${this.#entity.columns} FROM ${this.#entity.table} ${where} ORDER BY id LIMIT ${rowsAtATime}`
-    return projectionsOf(await asked(this.#comparing, this.#postgres, text, after === null ? [] : [after]))
+    return projectionsOf(await queryWithRetry(this.#comparing, this.#postgres, text, after === null ? [] : [after]))
   }
 
   async #storedOf(ids: readonly string[]): Promise<ReadonlyMap<string, string>> {
     const text = `SELECT ${this.#entity.columns} FROM ${this.#entity.table} WHERE id = ANY($1::uuid[])`
     const known = ids.filter((id) => z.uuid().safeParse(id).success)
-    return projectionsOf(await asked(this.#comparing, this.#postgres, text, [known]))
+    return projectionsOf(await queryWithRetry(this.#comparing, this.#postgres, text, [known]))
   }
 
   async #ask<Answer>(region: Region, work: (redis: RegionRedis) => Promise<Answer>): Promise<Answer> {
-    const { answerWithinMs, signal, note } = this.#comparing
+    const { retryTimeoutMs: answerWithinMs, signal, note } = this.#comparing
     throwIfInterrupted(signal)
-    const kept = this.#redises.get(region)
-    if (kept === undefined) throw new Error(`expected a session with Redis of ${region}, saw none`)
-    return untilAnswered(() => kept.use(work), answerWithinMs, signal, note).catch((error: unknown) => {
-      throw notRead(`Redis of ${region}`, error)
+    const lazySession = this.#redises.get(region)
+    if (lazySession === undefined) throw new Error(`no session is open for Redis in region ${region}`)
+    return retryUntilSuccess(() => lazySession.use(work), answerWithinMs, signal, note).catch((error: unknown) => {
+      throw storeReadError(`Redis of ${region}`, error)
     })
   }
 
   #sentenceOf({ region, id, stored, projected }: Pair): string {
     const named = `${this.#entity.noun} ${id}`
     const primary = this.#postgres.region
-    if (projected === null) return `${named}: missing in Redis of ${region}, there in Postgres of ${primary}`
-    if (stored === null) return `${named}: missing in Postgres of ${primary}, there in Redis of ${region}`
-    const differing = differingFields(writtenIn(this.#entity, projected), writtenIn(this.#entity, stored)).map(
+    if (projected === null) return `${named}: missing in Redis of ${region}, present in Postgres of ${primary}`
+    if (stored === null) return `${named}: missing in Postgres of ${primary}, present in Redis of ${region}`
+    const differing = differingFields(parseEntity(this.#entity, projected), parseEntity(this.#entity, stored)).map(
       ([field, left, right]) => `${field} is ${left} in Redis of ${region}, ${right} in Postgres of ${primary}`,
     )
     if (differing.length > 0) return `${named}: ${differing.join('; ')}`
-    return `${named}: expected its projection in Redis of ${region}, saw ${shown(projected)}`
+    return `${named}: invalid projection in Redis of ${region}: ${truncateValue(projected)}`
   }
 }
 
 function differs(entity: Entity, { stored, projected }: Pair): boolean {
   if (stored === projected) return false
   if (stored === null || projected === null) return true
-  const [left, right] = [writtenIn(entity, stored), writtenIn(entity, projected)]
+  const [left, right] = [parseEntity(entity, stored), parseEntity(entity, projected)]
   return left === null || right === null || differingFields(left, right).length > 0
 }
 
-/** Names of the fields, and both values as JSON. */
-function differingFields(left: Written | null, right: Written | null): readonly (readonly [string, string, string])[] {
+/** Returns [field name, left value as JSON, right value as JSON] for each field that differs. */
+function differingFields(
+  left: EntityRow | null,
+  right: EntityRow | null,
+): readonly (readonly [string, string, string])[] {
   if (left === null || right === null) return []
   return Object.keys({ ...left, ...right }).flatMap((field) =>
     left[field] === right[field]
       ? []
-      : [[field, shown(JSON.stringify(left[field] ?? null)), shown(JSON.stringify(right[field] ?? null))] as const],
+      : [
+          [
+            field,
+            truncateValue(JSON.stringify(left[field] ?? null)),
+            truncateValue(JSON.stringify(right[field] ?? null)),
+          ] as const,
+        ],
   )
 }
 
-/** Null if the text has another shape. */
-function writtenIn({ shape }: Entity, text: string): Written | null {
+/** Returns null if the text does not match the entity's schema. */
+function parseEntity({ shape }: Entity, text: string): EntityRow | null {
   try {
     return shape.parse(JSON.parse(text))
   } catch {
@@ -203,7 +223,7 @@ function writtenIn({ shape }: Entity, text: string): Written | null {
   }
 }
 
-/** As the projection keeps them: the very text, as a rule. */
+/** Serializes rows as the projection does, so that a string comparison is usually enough. */
 function projectionsOf(rows: readonly Row[]): ReadonlyMap<string, string> {
   return new Map(rows.map((row) => [String(row['id']), JSON.stringify(row)]))
 }

@@ -1,47 +1,47 @@
-// What is asked of a derived store before a drill and at its end, in every live region.
+// Interface for reading a derived store (Kafka, Redis, object store) in every live region before and after a drill.
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { Interrupted } from '#runtime/wait.ts'
-import type { Held, StoreAgreement } from '../record/record.ts'
-import type { Comparing } from './comparing.ts'
+import type { StoreContents, StoreAgreement } from '../record/record.ts'
+import type { ComparisonOptions } from './comparison.ts'
 import type { EntityStores } from './entity.ts'
 
-export interface Wanted {
+export interface StoreReadRequest {
   readonly world: EntityStores
   readonly primary: Region | null
   readonly live: readonly Region[]
-  /** Writes that are waited for. */
+  /** Writes to wait for. */
   readonly awaitedIds: readonly string[]
-  /** Other acked ones: looked for, and not waited for. */
+  /** Other acknowledged writes to look up, without waiting for them. */
   readonly otherIds: readonly string[]
-  /** For what is missing, and for each question that fails. */
+  /** How long to wait for missing writes, and to retry each failing query. */
   readonly withinMs: number
   readonly signal: AbortSignal
 }
 
-export interface Read {
-  readonly held: ReadonlyMap<Region, Held>
-  /** Awaited writes that some region still lacks, and that the outbox may bring. */
+export interface StoreReadResult {
+  readonly held: ReadonlyMap<Region, StoreContents>
+  /** Awaited writes that are still missing in some region. They may still be in the outbox. */
   readonly left: readonly string[]
 }
 
-/** It has no room for what is missing. Its own limit, and no failure of the drill. */
+/** The store is too full to accept the missing writes. This capacity limit does not count as a drill failure. */
 export class StoreFull extends Error {}
 
 export interface DerivedReader extends AsyncDisposable {
-  /** @throws Interrupted, StoreFull, and Error if a region's can't be read */
-  read(wanted: Wanted, note: (text: string) => void): Promise<Read>
+  /** @throws Interrupted, StoreFull, or Error if a region's store cannot be read */
+  read(wanted: StoreReadRequest, note: (text: string) => void): Promise<StoreReadResult>
   /**
-   * After the read. Never rejects: what could not be compared says so.
-   * @param unread why it was not read; null: it was
+   * Call after `read`. Never rejects: errors are reported in the result.
+   * @param unread the reason why `read` failed; null if it succeeded
    */
-  compare(comparing: Comparing, unread: string | null): Promise<StoreAgreement>
+  compare(comparing: ComparisonOptions, unread: string | null): Promise<StoreAgreement>
 }
 
 /**
- * Notes what earlier drills have left in a store, so that it does not count for the next one.
- * @returns what makes its reader, after that drill
- * @throws Error if the store does not answer in one of `regions`
+ * Records a store's state before a drill, so that data from earlier drills can be excluded.
+ * @returns a factory for the reader to use after the drill
+ * @throws Error if the store does not respond in one of `regions`
  */
 export type PrepareReader = (
   world: EntityStores,
@@ -49,9 +49,9 @@ export type PrepareReader = (
   regions: readonly Region[],
 ) => Promise<() => DerivedReader>
 
-/** Names the region in what goes wrong. */
-export async function ofRegion<Answer>(region: Region, asking: Promise<Answer>): Promise<Answer> {
-  return asking.catch((error: unknown) => {
+/** Prefixes any error with the region's name. */
+export async function withRegionInError<Result>(region: Region, request: Promise<Result>): Promise<Result> {
+  return request.catch((error: unknown) => {
     throw error instanceof Interrupted ? error : new Error(`region ${region}: ${messageOf(error)}`, { cause: error })
   })
 }

@@ -1,17 +1,17 @@
-// What stores disagree about: counted, with the writes that it is about, and the first of it in words.
+// Counts differences between stores, records the affected write IDs, and keeps descriptions of the first few.
 
-const inWords = 20
+const maxDescriptions = 20
 
 export class Differences {
   readonly #sentences: string[] = []
   readonly #writes = new Set<string>()
   #count = 0
 
-  /** @param write its id, where the difference is about one */
+  /** @param write the ID of the affected write, if any */
   add(sentence: () => string, write: string | null = null): void {
     this.#count += 1
     if (write !== null) this.#writes.add(write)
-    if (this.#sentences.length < inWords) this.#sentences.push(sentence())
+    if (this.#sentences.length < maxDescriptions) this.#sentences.push(sentence())
   }
 
   get count(): number {
@@ -27,9 +27,8 @@ export class Differences {
   }
 }
 
-const longestShown = 80
+const maxValueLength = 80
 
-/** A value in a sentence. */
-export function shown(value: string): string {
-  return value.length > longestShown ? `${value.slice(0, longestShown)}…` : value
+export function truncateValue(value: string): string {
+  return value.length > maxValueLength ? `${value.slice(0, maxValueLength)}…` : value
 }

@@ -1,36 +1,36 @@
-// What a workload's writes make, and where each store keeps it. The readers of the stores know nothing else of a workload.
+// Describes the entity that a workload writes and its location in each store, so that readers are workload-independent.
 import type { z } from 'zod'
 import type { Target } from '#world/running-world.ts'
 import { withoutDormant } from '#world/view/sizes.ts'
-import type { Row, StoresOf } from './region-postgres.ts'
+import type { Row, StoreAccess } from './region-postgres.ts'
 
-/** One of them, with flat values. `epoch` is the one under which it was written. */
-export type Written = Row & { readonly epoch: number }
+/** An entity as a flat row, with the epoch in which it was written. */
+export type EntityRow = Row & { readonly epoch: number }
 
 export interface Entity {
-  /** What one is called in a sentence. */
+  /** The entity's name in messages, such as `order`. */
   readonly noun: string
-  /** In Postgres, with a column `id` of type uuid: the id that an ack names. */
+  /** Postgres table. Its uuid column `id` holds the ID that is returned to the client. */
   readonly table: string
-  /** The column of the outbox that has this id. */
+  /** The outbox column that references the entity's ID. */
   readonly outboxColumn: string
-  /** A select list whose row, as JSON, has `shape`. Comparing is fastest with the fields in the sequence of the projection. */
+  /** SQL select list that produces `shape`. Comparison is fastest if the field order matches the projection. */
   readonly columns: string
-  readonly shape: z.ZodType<Written>
-  /** Of its events; the key of a record is the id. */
+  readonly shape: z.ZodType<EntityRow>
+  /** Kafka topic of the entity's events, keyed by entity ID. */
   readonly topic: string
-  /** Its projection is JSON in `field` of the hash whose key is `prefix` and the id. */
+  /** Redis location: JSON in `field` of the hash with key `prefix` + ID. */
   readonly projection: { readonly prefix: string; readonly field: string }
 }
 
-/** The stores of a world, and what is looked for in them. */
-export interface EntityStores extends StoresOf {
+/** Access to a world's stores, and the entity to read from them. */
+export interface EntityStores extends StoreAccess {
   readonly entity: Entity
 }
 
-/** @param dormant stores that are stopped on purpose: they are not read */
-export function holding(
-  { dataSet, gateway, secrets, topology }: StoresOf,
+/** @param dormant intentionally stopped stores, which are skipped */
+export function storesForEntity(
+  { dataSet, gateway, secrets, topology }: StoreAccess,
   entity: Entity,
   dormant: readonly Target[] = [],
 ): EntityStores {

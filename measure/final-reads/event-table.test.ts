@@ -1,4 +1,4 @@
-// Events of three regions against each other, in memory.
+// In-memory comparison of the events of three regions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { a, b, c } from '#test/fixtures/layouts.ts'
@@ -10,13 +10,13 @@ function filled(count: number): EventTable {
   const events = new EventTable(regions)
   for (const region of regions)
     for (let index = 0; index < count; index += 1)
-      events.saw(region, { eventId: `e${index}`, writeId: `o${index}`, value: Buffer.from(`value ${index}`) })
+      events.add(region, { eventId: `e${index}`, writeId: `o${index}`, value: Buffer.from(`value ${index}`) })
   return events
 }
 
-void test('the same events in all regions agree, those that came twice too', () => {
+void test('regions with the same events agree, even with duplicates', () => {
   const events = filled(50)
-  events.saw(b, { eventId: 'e7', writeId: 'o7', value: Buffer.from('value 7') })
+  events.add(b, { eventId: 'e7', writeId: 'o7', value: Buffer.from('value 7') })
   assert.deepEqual([...events.differences()], [])
   assert.equal(events.size, 50)
   assert.deepEqual(
@@ -25,10 +25,10 @@ void test('the same events in all regions agree, those that came twice too', () 
   )
 })
 
-void test('an event that a region lacks, one with another value or order, and one with two values are found', () => {
+void test('missing events and events with different values or order IDs are detected', () => {
   const events = filled(3)
   const saw = (region: (typeof regions)[number], eventId: string, value: string | null, writeId = 'o'): void => {
-    events.saw(region, { eventId, writeId, value: value === null ? null : Buffer.from(value) })
+    events.add(region, { eventId, writeId, value: value === null ? null : Buffer.from(value) })
   }
   for (const region of [a, c]) saw(region, 'lacked', 'v')
   for (const region of regions) saw(region, 'changed', region === c ? 'other' : 'v')
@@ -37,18 +37,18 @@ void test('an event that a region lacks, one with another value or order, and on
   saw(b, 'twice', 'other')
   for (const region of regions) saw(region, 'emptied', region === b ? null : 'v')
   assert.deepEqual(
-    [...events.differences()].map(({ eventId, missingIn, thereIn, hasOtherValues }) => ({
+    [...events.differences()].map(({ eventId, missingIn, presentIn, hasOtherValues }) => ({
       eventId,
       missingIn: missingIn.join(''),
-      thereIn: thereIn.join(''),
+      presentIn: presentIn.join(''),
       hasOtherValues,
     })),
     [
-      { eventId: 'lacked', missingIn: 'b', thereIn: 'ac', hasOtherValues: false },
-      { eventId: 'changed', missingIn: '', thereIn: 'abc', hasOtherValues: true },
-      { eventId: 'of another order', missingIn: '', thereIn: 'abc', hasOtherValues: true },
-      { eventId: 'twice', missingIn: '', thereIn: 'abc', hasOtherValues: true },
-      { eventId: 'emptied', missingIn: '', thereIn: 'abc', hasOtherValues: true },
+      { eventId: 'lacked', missingIn: 'b', presentIn: 'ac', hasOtherValues: false },
+      { eventId: 'changed', missingIn: '', presentIn: 'abc', hasOtherValues: true },
+      { eventId: 'of another order', missingIn: '', presentIn: 'abc', hasOtherValues: true },
+      { eventId: 'twice', missingIn: '', presentIn: 'abc', hasOtherValues: true },
+      { eventId: 'emptied', missingIn: '', presentIn: 'abc', hasOtherValues: true },
     ],
   )
   assert.deepEqual(events.lackedBy(b), ['lacked'])

@@ -1,9 +1,8 @@
-// The events that the regions' Kafkas hold, each id kept once for all regions: ids, and a checksum of each event's key and value.
+// Tracks which Kafka events each region has. To save memory, stores each ID once and only a checksum of the contents.
 import { hash } from 'node:crypto'
 import type { Region } from '#protocol/sites.ts'
 
-/** What one record says. */
-export interface SeenEvent {
+export interface ObservedEvent {
   readonly eventId: string
   readonly writeId: string
   readonly value: Buffer | null
@@ -13,12 +12,12 @@ export interface EventDifference {
   readonly eventId: string
   readonly writeId: string
   readonly missingIn: readonly Region[]
-  readonly thereIn: readonly Region[]
-  /** A region has it with another value than the first one, or with two. */
+  readonly presentIn: readonly Region[]
+  /** The event's value differs between regions, or between duplicates in one region. */
   readonly hasOtherValues: boolean
 }
 
-const notThere = 0
+const absent = 0
 const severalValues = -1
 
 export class EventTable {
@@ -26,7 +25,7 @@ export class EventTable {
   readonly #indexes = new Map<string, number>()
   readonly #eventIds: string[] = []
   readonly #writeIds: string[] = []
-  /** By region, by the event's index. */
+  /** Indexed by region, then by event. */
   readonly #checksums: readonly number[][]
 
   constructor(regions: readonly Region[]) {
@@ -34,13 +33,16 @@ export class EventTable {
     this.#checksums = regions.map(() => [])
   }
 
-  /** @returns its ids, in the one copy that is kept of them */
-  saw(region: Region, { eventId, writeId, value }: SeenEvent): { readonly eventId: string; readonly writeId: string } {
+  /** @returns the event's IDs as interned strings */
+  add(
+    region: Region,
+    { eventId, writeId, value }: ObservedEvent,
+  ): { readonly eventId: string; readonly writeId: string } {
     const index = this.#indexOf(eventId, writeId)
     const checksums = this.#checksums[this.#regions.indexOf(region)] ?? []
     const now = checksumOf(writeId, value)
-    const before = checksums[index] ?? notThere
-    checksums[index] = before === notThere || before === now ? now : severalValues
+    const before = checksums[index] ?? absent
+    checksums[index] = before === absent || before === now ? now : severalValues
     return { eventId: this.#eventIds[index] ?? eventId, writeId: this.#writeIds[index] ?? writeId }
   }
 
@@ -51,19 +53,19 @@ export class EventTable {
   /** Events that a region lacks and another one has. */
   lackedBy(region: Region): readonly string[] {
     const checksums = this.#checksums[this.#regions.indexOf(region)] ?? []
-    return this.#eventIds.filter((_, index) => checksums[index] === notThere)
+    return this.#eventIds.filter((_, index) => checksums[index] === absent)
   }
 
   *differences(): Generator<EventDifference> {
     for (const [index, eventId] of this.#eventIds.entries()) {
-      const found = this.#checksums.map((checksums) => checksums[index] ?? notThere)
-      const values = new Set(found.filter((each) => each !== notThere))
-      if (values.size === 1 && !values.has(severalValues) && !found.includes(notThere)) continue
+      const found = this.#checksums.map((checksums) => checksums[index] ?? absent)
+      const values = new Set(found.filter((each) => each !== absent))
+      if (values.size === 1 && !values.has(severalValues) && !found.includes(absent)) continue
       yield {
         eventId,
         writeId: this.#writeIds[index] ?? '',
-        missingIn: this.#regions.filter((_, each) => found[each] === notThere),
-        thereIn: this.#regions.filter((_, each) => found[each] !== notThere),
+        missingIn: this.#regions.filter((_, each) => found[each] === absent),
+        presentIn: this.#regions.filter((_, each) => found[each] !== absent),
         hasOtherValues: values.size > 1 || values.has(severalValues),
       }
     }
@@ -76,7 +78,7 @@ export class EventTable {
     this.#indexes.set(eventId, index)
     this.#eventIds.push(eventId)
     this.#writeIds.push(writeId)
-    for (const checksums of this.#checksums) checksums.push(notThere)
+    for (const checksums of this.#checksums) checksums.push(absent)
     return index
   }
 }

@@ -1,4 +1,4 @@
-// What the final reads wait for, and what becomes of a store that was not read.
+// Waiting and error handling in the final reads.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { orderEntity, readOrders } from '../workloads/orders.ts'
@@ -6,43 +6,43 @@ import { standardLayout } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
-import { everyStoreRead, FinalStores, stillToCome, type FinalReadOptions } from './final-reads.ts'
+import { checkAllStoresRead, FinalStores, awaitedWriteIds, type FinalReadOptions } from './final-reads.ts'
 import { KafkaFinalReads } from './kafka-reads.ts'
-import { Outstanding } from './outstanding.ts'
+import { PendingWrites } from './outstanding.ts'
 import { ObjectReads } from './object-reads.ts'
 import { RedisFinalReads } from './redis-reads.ts'
 import type { EntityStores } from './entity.ts'
 
-void test('no event of an order that Postgres has lost is waited for; where Postgres was not read, all are', () => {
-  assert.deepEqual(stillToCome(['one', 'lost', 'two'], new Set(['two', 'one', 'unacked'])), ['one', 'two'])
-  assert.deepEqual(stillToCome(['one', 'lost'], null), ['one', 'lost'])
+void test('events of orders lost in Postgres are not awaited, unless Postgres was not read', () => {
+  assert.deepEqual(awaitedWriteIds(['one', 'lost', 'two'], new Set(['two', 'one', 'unacked'])), ['one', 'two'])
+  assert.deepEqual(awaitedWriteIds(['one', 'lost'], null), ['one', 'lost'])
 })
 
-void test('only orders that a store has not shown yet are asked for again', () => {
-  const outstanding = new Outstanding(['one', 'two', 'three'])
-  const asked: string[] = []
-  const look = (there: ReadonlySet<string>): void =>
+void test('only orders that have not been found yet are queried again', () => {
+  const outstanding = new PendingWrites(['one', 'two', 'three'])
+  const queried: string[] = []
+  const poll = (present: ReadonlySet<string>): void =>
     outstanding.found((id) => {
-      asked.push(id)
-      return there.has(id)
+      queried.push(id)
+      return present.has(id)
     })
-  look(new Set(['one', 'three']))
-  assert.deepEqual(outstanding.missing('Redis of b'), ['Redis of b: 1 of 3 acked writes not there yet'])
-  look(new Set(['two']))
-  assert.deepEqual(asked, ['one', 'two', 'three', 'two'])
+  poll(new Set(['one', 'three']))
+  assert.deepEqual(outstanding.missing('Redis of b'), ['Redis of b: 1 of 3 acked writes have not arrived yet'])
+  poll(new Set(['two']))
+  assert.deepEqual(queried, ['one', 'two', 'three', 'two'])
   assert.deepEqual([outstanding.left, outstanding.missing('Redis of b')], [[], []])
 })
 
-void test('a store that was not read fails the drill by name; where that is excused, or the drill ended early, nobody knows', () => {
-  assert.equal(everyStoreRead([], false).status, 'pass')
+void test('an unread store fails the drill, or makes it unknown if excused or interrupted', () => {
+  assert.equal(checkAllStoresRead([], false).status, 'pass')
   const problem = (reason: string, isExcused = false): Failure => ({ reason, isExcused })
   const silent = problem('Redis was not read: connect ECONNREFUSED', true)
   const empty = problem('Kafka was not read: region c: no leader')
   const name = 'every store was read'
   const reason = `${silent.reason}; ${empty.reason}`
-  assert.deepEqual(everyStoreRead([silent, empty], false), { name, status: 'fail', reason })
-  assert.deepEqual(everyStoreRead([silent, empty], true), { name, status: 'unknown', reason })
-  assert.equal(everyStoreRead([silent], false).status, 'unknown')
+  assert.deepEqual(checkAllStoresRead([silent, empty], false), { name, status: 'fail', reason })
+  assert.deepEqual(checkAllStoresRead([silent, empty], true), { name, status: 'unknown', reason })
+  assert.equal(checkAllStoresRead([silent], false).status, 'unknown')
 })
 
 const silent = {
@@ -72,7 +72,7 @@ function storesOf(options: Pick<FinalReadOptions, 'primary' | 'live'>): FinalSto
       redis: () => new RedisFinalReads(new Set()),
       objects: () => new ObjectReads(),
     },
-    givenUpBelow: 0,
+    acceptedLossEpoch: 0,
     ackedIds: ['one'],
     signal,
     failureOf: async (error) => ({ reason: messageOf(error), isExcused: false }),
@@ -83,7 +83,7 @@ function storesOf(options: Pick<FinalReadOptions, 'primary' | 'live'>): FinalSto
 
 const reasonsOf = ({ problems }: FinalStores): readonly string[] => problems.map(({ reason }) => reason)
 
-void test('each store that can not be read is null and named with its region, and can not be compared', async () => {
+void test('an unreadable store yields null, is reported with its region, and is not compared', async () => {
   await using stores = storesOf({ primary: b, live: [a, b, c] })
   assert.deepEqual(await stores.read(() => {}), { postgres: null, kafka: null, redis: null, objects: null })
   assert.deepEqual(reasonsOf(stores), [
@@ -97,15 +97,15 @@ void test('each store that can not be read is null and named with its region, an
   assert.match(unread[2] ?? '', /postgres\.b is not there/)
 })
 
-void test('without a primary, and with regions that do not run, no store counts as read', async () => {
+void test('no store counts as read if there is no primary and all regions are down', async () => {
   await using stores = storesOf({ primary: null, live: [] })
   assert.deepEqual(await stores.read(() => {}), { postgres: null, kafka: null, redis: null, objects: null })
   assert.deepEqual(reasonsOf(stores), [
-    ...['a', 'b', 'c'].map((region) => `region ${region} is not live: none of its containers runs`),
+    ...['a', 'b', 'c'].map((region) => `region ${region} is down: none of its containers is running`),
     'Postgres was not read: no region is primary in an active epoch',
   ])
   for (const { regions, rows, unread } of await stores.compare(() => {})) {
     assert.deepEqual([regions, rows], [[], 0])
-    assert.match(unread ?? '', /region a is not live/)
+    assert.match(unread ?? '', /region a is down/)
   }
 })

@@ -1,13 +1,19 @@
-// Kafka at the end of a drill: the events of all regions since the drill began, and whether they are the same.
+// Reads the Kafka events that each region received during a drill, and compares them.
 import type { Region } from '#protocol/sites.ts'
 import type { StoreAgreement } from '../record/record.ts'
-import { until, untilAnswered } from '#runtime/wait.ts'
+import { waitUntil, retryUntilSuccess } from '#runtime/wait.ts'
 import { compareKafka, type KafkaReads } from './compare-kafka.ts'
-import type { Comparing } from './comparing.ts'
-import { type DerivedReader, ofRegion, type PrepareReader, type Read, type Wanted } from './derived-reader.ts'
+import type { ComparisonOptions } from './comparison.ts'
+import {
+  type DerivedReader,
+  withRegionInError,
+  type PrepareReader,
+  type StoreReadResult,
+  type StoreReadRequest,
+} from './derived-reader.ts'
 import { EventTable } from './event-table.ts'
 import { KafkaReader, topicEnd, type TopicEnd } from './kafka.ts'
-import { Outstanding } from './outstanding.ts'
+import { PendingWrites } from './outstanding.ts'
 
 const fromTheStart: TopicEnd = { topicId: '', offsets: new Map() }
 
@@ -26,22 +32,25 @@ export class KafkaFinalReads implements DerivedReader {
     this.#before = before
   }
 
-  async read({ awaitedIds, live, signal, withinMs, world }: Wanted, note: (text: string) => void): Promise<Read> {
+  async read(
+    { awaitedIds, live, signal, withinMs, world }: StoreReadRequest,
+    note: (text: string) => void,
+  ): Promise<StoreReadResult> {
     const events = new EventTable(live)
     const readers = live.map((region) =>
       this.#open.use(new KafkaReader(world, region, this.#before.get(region) ?? fromTheStart, events)),
     )
     this.#reads = { readers, events }
-    const outstanding = readers.map(() => new Outstanding(awaitedIds))
+    const outstanding = readers.map(() => new PendingWrites(awaitedIds))
     let records = -1
-    // Duplicates come late: the topics must also have been quiet from one look to the next.
-    const look = async (): Promise<readonly string[]> => {
-      // A Kafka that was starved of processors has lost its partitions' leadership to nobody, and takes it again.
+    // Duplicates arrive late, so also wait until two consecutive polls find the same number of records.
+    const poll = async (): Promise<readonly string[]> => {
+      // Retry: after CPU starvation, Kafka partitions can be briefly without a leader.
       await Promise.all(
         readers.map((reader) =>
-          ofRegion(
+          withRegionInError(
             reader.region,
-            untilAnswered(() => reader.readOn(), withinMs, signal, note),
+            retryUntilSuccess(() => reader.readToEnd(), withinMs, signal, note),
           ),
         ),
       )
@@ -54,13 +63,13 @@ export class KafkaFinalReads implements DerivedReader {
       })
       return [...missing, ...moving]
     }
-    await until(look, withinMs, signal, note)
+    await waitUntil(poll, withinMs, signal, note)
     const held = new Map(readers.map((reader) => [reader.region, reader.closeReads()]))
     return { held, left: outstanding.flatMap(({ left }) => left) }
   }
 
-  compare(comparing: Comparing, unread: string | null): Promise<StoreAgreement> {
-    const why = unread ?? 'Kafka was not read: the drill was over before'
+  compare(comparing: ComparisonOptions, unread: string | null): Promise<StoreAgreement> {
+    const why = unread ?? 'Kafka was not read because the drill ended early'
     return compareKafka(comparing, unread === null && this.#reads !== null ? this.#reads : new Error(why))
   }
 

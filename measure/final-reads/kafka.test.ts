@@ -6,9 +6,9 @@ import { orderEntity } from '../workloads/orders.ts'
 import type { EntityStores } from './entity.ts'
 import { EventTable } from './event-table.ts'
 import { KafkaReader } from './kafka.ts'
-import { Kept } from './kept.ts'
+import { LazySession } from './lazy-session.ts'
 
-void test('the event of an attachment is an event, and does not stand for that of its order', async (context) => {
+void test('an attachment event is recorded but does not count as the event of its order', async (context) => {
   const records = [
     { key: 'whole', headers: { [eventHeaders.id]: 'placed' } },
     { key: 'half', headers: { [eventHeaders.id]: 'added', [eventHeaders.type]: 'attachment-added' } },
@@ -18,9 +18,9 @@ void test('the event of an attachment is an event, and does not stand for that o
     offsets: async () => ({ first: 0, end: 2 }),
     fetch: async () => [{ partition: 0, records, nextOffset: 2, endOffset: 2 }],
   }
-  context.mock.method(Kept.prototype, 'use', (work: (opened: object) => Promise<void>) => work({ session }))
+  context.mock.method(LazySession.prototype, 'use', (work: (opened: object) => Promise<void>) => work({ session }))
   const world = { entity: orderEntity } as EntityStores
   const reader = new KafkaReader(world, a, { topicId: '', offsets: new Map() }, new EventTable([a]))
-  await reader.readOn()
+  await reader.readToEnd()
   assert.deepEqual([[...reader.writeIds], reader.eventIds], [['whole'], ['placed', 'added']])
 })

@@ -1,13 +1,13 @@
-// What a region's Kafka holds of a drill's writes: all records of their topic from given offsets on.
+// Reads a workload's topic in one region's Kafka, starting at given offsets.
 import { openRegionKafka, type OpenSession } from '#chaos/proof/stores.ts'
 import { eventHeaders } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { FetchedRecord, KafkaSession } from '#runtime/kafka.ts'
 import type { EventTable } from './event-table.ts'
-import { Kept } from './kept.ts'
+import { LazySession } from './lazy-session.ts'
 import type { EntityStores } from './entity.ts'
 
-/** Where to begin. Offsets count for this topic id only: a Kafka that lost its data has a topic of another. */
+/** End offsets by partition. Valid only for this topic ID, which changes if Kafka loses its data. */
 export interface TopicEnd {
   readonly topicId: string
   readonly offsets: ReadonlyMap<number, number>
@@ -28,73 +28,73 @@ async function offsetsOf(session: KafkaSession, topic: string, end: 'first' | 'e
   return { topicId: facts.id, offsets }
 }
 
-/** The end of each partition now: where a drill's own records will begin. */
+/** Returns the current end offset of each partition, where the next drill's records will start. */
 export async function topicEnd(world: EntityStores, region: Region): Promise<TopicEnd> {
   await using opened = await openRegionKafka(world, region)
-  // Awaited here: the session must outlive the answer.
+  // Await here so that the session is not disposed before the response arrives.
   return await offsetsOf(opened.session, world.entity.topic, 'end')
 }
 
-/** A broker whose connection is lost is connected to again, and read on where the reading had got to. */
+/** Incremental topic reader that reconnects and resumes after a lost connection. */
 export class KafkaReader implements AsyncDisposable {
   readonly region: Region
-  /** Write and event ids of the records so far; an event id for each record. */
+  /** IDs read so far. `eventIds` has one entry per record, including duplicates. */
   readonly writeIds = new Set<string>()
   readonly eventIds: string[] = []
-  readonly #kept: Kept<OpenSession>
+  readonly #lazySession: LazySession<OpenSession>
   readonly #events: EventTable
   readonly #topic: string
   readonly #from: TopicEnd
   #next: TopicStart | null = null
   #isClosed = false
 
-  /** @param events is told every record */
+  /** @param events receives every record that is read */
   constructor(world: EntityStores, region: Region, from: TopicEnd, events: EventTable) {
     this.region = region
-    this.#kept = new Kept(() => openRegionKafka(world, region))
+    this.#lazySession = new LazySession(() => openRegionKafka(world, region))
     this.#topic = world.entity.topic
     this.#from = from
     this.#events = events
   }
 
   /** Reads up to the present end of the topic. @throws KafkaError, or Error if the topic was recreated meanwhile */
-  async readOn(): Promise<void> {
-    await this.#kept.use(async ({ session }) => {
+  async readToEnd(): Promise<void> {
+    await this.#lazySession.use(async ({ session }) => {
       const next = await this.#begun(session)
       if (next === null) return
       await readUntil(session, this.#topic, next.offsets, null, (record) => {
-        const { eventId, writeId } = this.#events.saw(this.region, seenIn(record))
+        const { eventId, writeId } = this.#events.add(this.region, toEvent(record))
         if (this.#isClosed) return
-        // The event of an attachment does not stand for that of its order.
+        // An attachment event does not prove that the order's own event arrived.
         if (record.headers[eventHeaders.type] === undefined) this.writeIds.add(writeId)
         this.eventIds.push(eventId)
       })
     })
   }
 
-  /** What is read on after this is told to the events' table only: the ids stay as they are. */
+  /** Freezes `writeIds` and `eventIds`. Later reads update only the event table. */
   closeReads(): this {
     this.#isClosed = true
     return this
   }
 
-  /** Looks for events in what lies before the beginning: one that is sent again, or came right then, is not lacking. */
+  /** Searches before the start offsets, so that resent events and those in flight at the start are not reported missing. */
   async readEarlier(wanted: ReadonlySet<string>): Promise<void> {
     if (this.#next?.topicId !== this.#from.topicId || wanted.size === 0) return
-    await this.#kept.use(async ({ session }) => {
+    await this.#lazySession.use(async ({ session }) => {
       const { offsets } = await offsetsOf(session, this.#topic, 'first')
       await readUntil(session, this.#topic, offsets, this.#from.offsets, (record) => {
-        const event = seenIn(record)
-        if (wanted.has(event.eventId)) this.#events.saw(this.region, event)
+        const event = toEvent(record)
+        if (wanted.has(event.eventId)) this.#events.add(this.region, event)
       })
     })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#kept[Symbol.asyncDispose]()
+    await this.#lazySession[Symbol.asyncDispose]()
   }
 
-  /** Where to read on; null: there is no topic. */
+  /** Returns the offsets to resume from, or null if the topic does not exist. */
   async #begun(session: KafkaSession): Promise<TopicStart | null> {
     if (this.#next === null) {
       const start = await offsetsOf(session, this.#topic, 'first')
@@ -104,18 +104,20 @@ export class KafkaReader implements AsyncDisposable {
     }
     const topicId = (await session.topic(this.#topic))?.id ?? 'none'
     if (topicId !== this.#next.topicId)
-      throw new Error(`expected topic ${this.#next.topicId} in Kafka of ${this.region}, saw ${topicId}`)
+      throw new Error(
+        `the Kafka topic in region ${this.region} changed its ID from ${this.#next.topicId} to ${topicId} while being read`,
+      )
     return this.#next
   }
 }
 
-function seenIn(record: FetchedRecord): { eventId: string; writeId: string; value: Buffer | null } {
+function toEvent(record: FetchedRecord): { eventId: string; writeId: string; value: Buffer | null } {
   return { eventId: record.headers[eventHeaders.id] ?? '', writeId: record.key ?? '', value: record.value }
 }
 
 /**
- * @param next moved on as records are read
- * @param ends exclusive; null: the present ones
+ * @param next the offsets to read from, advanced in place
+ * @param ends exclusive end offsets; null to read to the current end
  */
 async function readUntil(
   session: KafkaSession,

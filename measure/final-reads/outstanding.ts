@@ -1,6 +1,6 @@
-// Which writes a region's store has not shown yet: only those are asked for again.
+// Tracks the writes not yet found in a region's store, so that only those are queried again.
 
-export class Outstanding {
+export class PendingWrites {
   readonly #count: number
   #left: readonly string[]
 
@@ -13,14 +13,14 @@ export class Outstanding {
     return this.#left
   }
 
-  found(isThere: (id: string) => boolean): void {
-    this.#left = this.#left.filter((id) => !isThere(id))
+  found(isPresent: (id: string) => boolean): void {
+    this.#left = this.#left.filter((id) => !isPresent(id))
   }
 
-  /** A sentence; none if all are there. */
+  /** Returns a progress message, or an empty array if all writes were found. */
   missing(store: string): readonly string[] {
     return this.#left.length === 0
       ? []
-      : [`${store}: ${this.#left.length} of ${this.#count} acked writes not there yet`]
+      : [`${store}: ${this.#left.length} of ${this.#count} acked writes have not arrived yet`]
   }
 }

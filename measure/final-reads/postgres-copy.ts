@@ -1,5 +1,5 @@
-// A region's copy of a table as the comparison asks for it, in SQL. Each statement reads one range by the table's own key, so that
-// it is over before a standby would cancel it for the replay's sake.
+// SQL implementation of `TableCopy`. Each statement reads one primary-key range, so that it finishes before a standby
+// would cancel it for a recovery conflict.
 import type { Region } from '#protocol/sites.ts'
 import type { Entity } from './entity.ts'
 import type { Row } from './region-postgres.ts'
@@ -11,17 +11,17 @@ export interface Table {
   readonly type: 'uuid' | 'bigint'
 }
 
-/** Whatever a drill can change. The probe's only row is left out: it changes all the time, and nothing reads it. */
-export const tablesOf = (entity: Entity): readonly Table[] => [
+/** Tables that a drill can change. Excludes the probe table, whose single row changes constantly and is never read. */
+export const comparedTables = (entity: Entity): readonly Table[] => [
   { name: entity.table, key: 'id', type: 'uuid' },
   { name: 'attachments', key: 'order_id', type: 'uuid' },
   { name: 'outbox', key: 'seq', type: 'bigint' },
   { name: 'firedrill.epoch', key: 'epoch', type: 'bigint' },
 ]
 
-type Ask = (text: string, values?: readonly unknown[]) => Promise<readonly Row[]>
+type Query = (text: string, values?: readonly unknown[]) => Promise<readonly Row[]>
 
-export function copyOf({ name, key, type }: Table, region: Region, ask: Ask): TableCopy {
+export function postgresTableCopy({ name, key, type }: Table, region: Region, query: Query): TableCopy {
   const row = `to_jsonb(t)::text AS row`
   const rowsFrom = (rows: readonly Row[]): Rows =>
     new Map(rows.map((each) => [String(each['key']), String(each['row'])]))
@@ -36,13 +36,13 @@ export function copyOf({ name, key, type }: Table, region: Region, ask: Ask): Ta
     mark: async (after, count) => {
       const { where, values } = within({ after, upTo: null })
       const text = `SELECT ${key}::text AS key FROM ${name} WHERE ${where} ORDER BY ${key} OFFSET ${count - 1} LIMIT 1`
-      const [found] = await ask(text, values)
+      const [found] = await query(text, values)
       return found === undefined ? null : String(found['key'])
     },
     summary: async (range) => {
       const { where, values } = within(range)
       const checksum = `coalesce(md5(string_agg(t::text, E'\\n' ORDER BY t.${key})), '') AS checksum`
-      const [found] = await ask(
+      const [found] = await query(
         `SELECT count(*)::integer AS rows, ${checksum} FROM ${name} AS t WHERE ${where}`,
         values,
       )
@@ -50,11 +50,11 @@ export function copyOf({ name, key, type }: Table, region: Region, ask: Ask): Ta
     },
     rows: async (range) => {
       const { where, values } = within(range)
-      return rowsFrom(await ask(`SELECT ${key}::text AS key, ${row} FROM ${name} AS t WHERE ${where}`, values))
+      return rowsFrom(await query(`SELECT ${key}::text AS key, ${row} FROM ${name} AS t WHERE ${where}`, values))
     },
     rowsOf: async (keys) =>
       rowsFrom(
-        await ask(`SELECT ${key}::text AS key, ${row} FROM ${name} AS t WHERE ${key} = ANY($1::${type}[])`, [keys]),
+        await query(`SELECT ${key}::text AS key, ${row} FROM ${name} AS t WHERE ${key} = ANY($1::${type}[])`, [keys]),
       ),
   }
 }

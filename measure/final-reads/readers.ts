@@ -16,7 +16,7 @@ const prepare: Readonly<Record<DerivedStore, PrepareReader>> = {
 
 export type Readers = Readonly<Record<DerivedStore, () => DerivedReader>>
 
-/** Before a drill. @throws Error if a store does not answer */
+/** Records each store's baseline before a drill. @throws Error if a store does not respond */
 export async function prepareReaders(world: EntityStores, primary: Region): Promise<Readers> {
   const prepared = derivedStores.map(
     async (store) => [store, await prepare[store](world, primary, regionsWith(world.topology, store))] as const,

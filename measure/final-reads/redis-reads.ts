@@ -1,25 +1,25 @@
-// Redis at the end of a drill: the projections of all regions, and whether they are what Postgres has.
+// Reads each region's Redis projection after a drill and compares it with Postgres.
 import type { StoreAgreement } from '../record/record.ts'
-import { fullRedises } from '#runbook/room.ts'
-import { until } from '#runtime/wait.ts'
-import { roomOf } from '#world/view/room.ts'
+import { describeFullRedisStores } from '#runbook/capacity.ts'
+import { waitUntil } from '#runtime/wait.ts'
+import { readWorldCapacity } from '#world/view/capacity.ts'
 import { compareRedis } from './compare-redis.ts'
-import type { Comparing } from './comparing.ts'
+import type { ComparisonOptions } from './comparison.ts'
 import {
   type DerivedReader,
-  ofRegion,
+  withRegionInError,
   type PrepareReader,
-  type Read,
+  type StoreReadResult,
   StoreFull,
-  type Wanted,
+  type StoreReadRequest,
 } from './derived-reader.ts'
-import { Kept } from './kept.ts'
-import { Outstanding } from './outstanding.ts'
+import { LazySession } from './lazy-session.ts'
+import { PendingWrites } from './outstanding.ts'
 import { RegionRedis } from './redis.ts'
-import { unstoredWrites } from './unstored.ts'
+import { findOrphanedProjections } from './unstored.ts'
 
 export const prepareRedis: PrepareReader = async (world, primary, regions) => {
-  const unstored = await unstoredWrites(world, primary, regions)
+  const unstored = await findOrphanedProjections(world, primary, regions)
   return () => new RedisFinalReads(unstored)
 }
 
@@ -31,22 +31,22 @@ export class RedisFinalReads implements DerivedReader {
     this.#unstoredBefore = unstoredBefore
   }
 
-  async read(wanted: Wanted, note: (text: string) => void): Promise<Read> {
+  async read(wanted: StoreReadRequest, note: (text: string) => void): Promise<StoreReadResult> {
     const { awaitedIds, live, otherIds, signal, withinMs, world } = wanted
     await using open = new AsyncDisposableStack()
     const redises = live.map((region) => ({
       region,
-      kept: open.use(new Kept(() => RegionRedis.open(world, region))),
+      kept: open.use(new LazySession(() => RegionRedis.open(world, region))),
       writeIds: new Set<string>(),
-      awaited: new Outstanding(awaitedIds),
-      others: new Outstanding(otherIds),
+      awaited: new PendingWrites(awaitedIds),
+      others: new PendingWrites(otherIds),
     }))
-    const look = async (): Promise<readonly string[]> => {
-      const missing = redises.map(async ({ region, kept, writeIds, awaited, others }) => {
+    const poll = async (): Promise<readonly string[]> => {
+      const missing = redises.map(async ({ region, kept: session, writeIds, awaited, others }) => {
         const left = [...awaited.left, ...others.left]
-        const present = await ofRegion(
+        const present = await withRegionInError(
           region,
-          kept.use((redis) => redis.present(left)),
+          session.use((redis) => redis.present(left)),
         )
         for (const id of present) writeIds.add(id)
         for (const each of [awaited, others]) each.found((id) => writeIds.has(id))
@@ -54,24 +54,24 @@ export class RedisFinalReads implements DerivedReader {
       })
       return (await Promise.all(missing)).flat()
     }
-    const missing = await until(look, withinMs, signal, note)
-    const full = missing.length === 0 ? [] : fullRedises(await roomOf(world))
+    const missing = await waitUntil(poll, withinMs, signal, note)
+    const full = missing.length === 0 ? [] : describeFullRedisStores(await readWorldCapacity(world))
     if (full.length > 0) {
-      this.#full = `${full.join('; ')}, and projects nothing more`
+      this.#full = `${full.join('; ')}, so it cannot apply more events`
       throw new StoreFull(this.#full)
     }
-    const seen = redises.map(async ({ region, kept, writeIds }) => {
-      const applied = await ofRegion(
+    const contents = redises.map(async ({ region, kept: session, writeIds }) => {
+      const applied = await withRegionInError(
         region,
-        kept.use((redis) => redis.applied()),
+        session.use((redis) => redis.applied()),
       )
       return [region, { writeIds, applied }] as const
     })
-    return { held: new Map(await Promise.all(seen)), left: redises.flatMap(({ awaited }) => awaited.left) }
+    return { held: new Map(await Promise.all(contents)), left: redises.flatMap(({ awaited }) => awaited.left) }
   }
 
-  /** Asks again, also where the reads failed: its projections are all there still. */
-  compare(comparing: Comparing): Promise<StoreAgreement> {
+  /** Queries Redis again, so the comparison can succeed even if `read` failed. */
+  compare(comparing: ComparisonOptions): Promise<StoreAgreement> {
     return compareRedis({ ...comparing, unstoredBefore: this.#unstoredBefore }, this.#full)
   }
 

@@ -1,10 +1,10 @@
-// A region's Redis, through the gateway: what its projection holds, and how often events were applied.
+// Reads a region's Redis projection and its applied-event counters through the gateway.
 import { Redis } from 'ioredis'
 import { redisKeys } from '#protocol/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Entity, EntityStores } from './entity.ts'
 
-export interface Applied {
+export interface AppliedEventCounts {
   readonly count: number
   readonly distinct: number
 }
@@ -19,7 +19,7 @@ return found`
 const presentScript = eachKey(`redis.call('EXISTS', key)`)
 const projectedScript = eachKey(`redis.call('HGET', key, ARGV[1])`)
 
-/** Every method rejects if Redis can't be asked; another session is opened then. */
+/** Every method rejects if Redis is unreachable. The caller must then open a new session. */
 export class RegionRedis implements AsyncDisposable {
   readonly #redis: Redis
   readonly #projection: Entity['projection']
@@ -43,7 +43,7 @@ export class RegionRedis implements AsyncDisposable {
       commandTimeout: 5000,
       retryStrategy: () => null,
     })
-    // Errors come out of the calls below; without a listener they would be printed as well.
+    // The calls below report errors. Without a listener, ioredis would also print them.
     redis.on('error', () => {})
     const session = new RegionRedis(redis, entity, () => forward.close())
     try {
@@ -55,13 +55,13 @@ export class RegionRedis implements AsyncDisposable {
     }
   }
 
-  /** Those of the writes that have a projection. */
+  /** Returns the IDs that have a projection. */
   async present(ids: readonly string[]): Promise<readonly string[]> {
     const found = await this.#each(ids, presentScript)
     return ids.filter((_, index) => found[index] === 1)
   }
 
-  /** The projected writes, JSON, in the order of the ids; null: there is none. */
+  /** Returns the projected JSON for each ID, or null if it has no projection. */
   async projected(ids: readonly string[]): Promise<readonly (string | null)[]> {
     const texts = await this.#each(ids, projectedScript)
     return texts.map((text) => (typeof text === 'string' ? text : null))
@@ -78,7 +78,7 @@ export class RegionRedis implements AsyncDisposable {
     return answers
   }
 
-  /** Ids of all writes that have a projection, some at a time; one may come twice. */
+  /** Yields the IDs of all projected writes in batches. SCAN may return duplicates. */
   async *everyProjected(): AsyncGenerator<readonly string[]> {
     const { prefix } = this.#projection
     let cursor = '0'
@@ -89,7 +89,7 @@ export class RegionRedis implements AsyncDisposable {
     } while (cursor !== '0')
   }
 
-  async applied(): Promise<Applied> {
+  async applied(): Promise<AppliedEventCounts> {
     const count = Number((await this.#redis.get(redisKeys.applied)) ?? 0)
     return { count, distinct: await this.#redis.scard(redisKeys.seen) }
   }

@@ -1,31 +1,31 @@
-// Questions to one region's Postgres, through the gateway.
+// Queries one region's Postgres through the gateway.
 import type { Region } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { openRegionSession, type RegionSession } from '#world/view/region-session.ts'
-import { Kept } from './kept.ts'
+import { LazySession } from './lazy-session.ts'
 
-/** What the stores of a world are read through. */
-export type StoresOf = Pick<RunningWorld, 'dataSet' | 'gateway' | 'secrets' | 'topology'>
+/** The parts of a world needed to connect to its stores. */
+export type StoreAccess = Pick<RunningWorld, 'dataSet' | 'gateway' | 'secrets' | 'topology'>
 
 export type Row = Readonly<Record<string, unknown>>
 
-const answerWithinMs = 20_000
+const queryTimeoutMs = 20_000
 
 export class RegionPostgres implements AsyncDisposable {
   readonly region: Region
-  readonly #kept: Kept<RegionSession>
+  readonly #lazySession: LazySession<RegionSession>
 
-  constructor(world: StoresOf, region: Region) {
+  constructor(world: StoreAccess, region: Region) {
     this.region = region
-    this.#kept = new Kept(() => openRegionSession(world, region, 'final-reads'))
+    this.#lazySession = new LazySession(() => openRegionSession(world, region, 'final-reads'))
   }
 
-  /** One statement at a time. @throws Error if Postgres can't be asked, or did not answer within 20 s */
-  async ask(text: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
-    return this.#kept.use(async ({ session }) => (await session.query(text, values, answerWithinMs)).rows)
+  /** Calls must not overlap. @throws Error if Postgres is unreachable or does not respond within 20 s */
+  async query(text: string, values: readonly unknown[] = []): Promise<readonly Row[]> {
+    return this.#lazySession.use(async ({ session }) => (await session.query(text, values, queryTimeoutMs)).rows)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#kept[Symbol.asyncDispose]()
+    await this.#lazySession[Symbol.asyncDispose]()
   }
 }

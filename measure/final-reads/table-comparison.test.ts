@@ -1,4 +1,4 @@
-// Planted differences between copies of a table, in memory: each is found once, whatever the size of the ranges.
+// Each difference planted in an in-memory table replica must be found exactly once, for any range size.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import * as fc from 'fast-check'
 import type { Region } from '#protocol/sites.ts'
 import { a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
 import { Differences } from './differences.ts'
-import { settling } from './settling.ts'
+import { createRecheck } from './settling.ts'
 import { compareTable, type KeyRange, type Rows, type TableCopy } from './table-comparison.ts'
 
 const byNumber = (left: string, right: string): number => Number(left) - Number(right)
@@ -14,8 +14,8 @@ const byNumber = (left: string, right: string): number => Number(left) - Number(
 class CopyInMemory implements TableCopy {
   readonly region: Region
   readonly table: Map<string, string>
-  /** The most rows that were asked for at once. */
-  most = 0
+  /** Largest number of rows returned by one call. */
+  maxRows = 0
 
   constructor(region: Region, table: ReadonlyMap<string, string>) {
     this.region = region
@@ -41,7 +41,7 @@ class CopyInMemory implements TableCopy {
 
   async rows(range: KeyRange): Promise<Rows> {
     const keys = this.#keys(range)
-    this.most = Math.max(this.most, keys.length)
+    this.maxRows = Math.max(this.maxRows, keys.length)
     return new Map(keys.map((key) => [key, this.table.get(key) ?? '']))
   }
 
@@ -63,7 +63,7 @@ async function compared(copies: readonly CopyInMemory[], rowsAtATime = 10, catch
     copies,
     rowsAtATime,
     differences,
-    settle: settling(0, new AbortController().signal, () => {}),
+    settle: createRecheck(0, new AbortController().signal, () => {}),
     catchUp: async () => catchUp(),
     note: () => {},
   })
@@ -75,12 +75,12 @@ function copies(count: number): [CopyInMemory, CopyInMemory, CopyInMemory] {
   return [new CopyInMemory(regionA, table), new CopyInMemory(regionB, table), new CopyInMemory(regionC, table)]
 }
 
-void test('copies that agree: nothing differs, every row is counted, and an empty table is none of rows', async () => {
+void test('identical replicas, including empty ones, have no differences and all rows are counted', async () => {
   assert.deepEqual(await compared(copies(95)), { rows: 95, count: 0, sentences: [] })
   assert.deepEqual(await compared(copies(0)), { rows: 0, count: 0, sentences: [] })
 })
 
-void test('one row changed, one missing, one extra: named with their regions and what they hold', async () => {
+void test('changed, missing and extra rows are reported with their regions and values', async () => {
   const [a, b, c] = copies(95)
   c.table.set('17', row(7))
   b.table.delete('41')
@@ -90,25 +90,25 @@ void test('one row changed, one missing, one extra: named with their regions and
     count: 3,
     sentences: [
       'orders 17: quantity is 1 in a, b and 7 in c',
-      'orders 41: missing in b, there in a, c',
-      'orders 96: missing in a, c, there in b',
+      'orders 41: missing in b, present in a, c',
+      'orders 96: missing in a, c, present in b',
     ],
   })
 })
 
-void test('a copy that is empty, or has a whole table more: all rows count, twenty are named, no range is larger than asked', async () => {
+void test('with an empty replica, all rows differ, 20 are described, and ranges stay within the batch size', async () => {
   const [a, b, c] = copies(500)
   c.table.clear()
   const found = await compared([a, b, c])
   assert.deepEqual([found.count, found.sentences.length, found.rows], [500, 20, 500])
-  assert.ok(a.most <= 10, `${a.most} rows at once`)
+  assert.ok(a.maxRows <= 10, `${a.maxRows} rows at once`)
   const primary = new CopyInMemory(regionA, new Map())
   const standby = new CopyInMemory(regionB, tableOf(500))
   assert.equal((await compared([primary, standby])).count, 500)
-  assert.ok(standby.most <= 10, `${standby.most} rows at once`)
+  assert.ok(standby.maxRows <= 10, `${standby.maxRows} rows at once`)
 })
 
-void test('what a copy lacked only since it was read first is no difference once it has caught up', async () => {
+void test('a difference that disappears after replication catches up is not reported', async () => {
   const [a, b, c] = copies(95)
   c.table.delete('50')
   b.table.set('60', row(9))
@@ -119,7 +119,7 @@ void test('what a copy lacked only since it was read first is no difference once
   assert.equal((await compared([a, b, c], 10, catchUp)).count, 0)
 })
 
-void test('whatever is planted where is found, exactly', async () => {
+void test('exactly the planted differences are found', async () => {
   const plant = fc.record({ copy: fc.nat(2), key: fc.integer({ min: 1, max: 60 }), quantity: fc.option(fc.nat(3)) })
   await fc.assert(
     fc.asyncProperty(fc.array(plant, { maxLength: 12 }), fc.integer({ min: 1, max: 70 }), async (plants, atATime) => {

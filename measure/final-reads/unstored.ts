@@ -1,21 +1,21 @@
-// Projections of writes that Postgres does not have: what earlier drills lost with leave (`commit: async`, or disks whose loss an order
-// accepted) stays in every Redis, since nobody takes it back. Known from before a drill, it is told from what that drill loses.
+// Writes that Postgres lost in earlier drills (through `commit: async` or accepted data loss) remain in Redis forever.
+// Listing these orphans before a drill prevents them from being attributed to it.
 import type { Region } from '#protocol/sites.ts'
 import { RegionRedis } from './redis.ts'
 import { RegionPostgres } from './region-postgres.ts'
 import type { EntityStores } from './entity.ts'
 
 /**
- * Their ids, each found in one region at least.
- * @throws Error if a store does not answer
+ * Returns the IDs of writes that are in at least one Redis but not in Postgres.
+ * @throws Error if a store does not respond
  */
-export async function unstoredWrites(
+export async function findOrphanedProjections(
   world: EntityStores,
   primary: Region,
   among: readonly Region[],
 ): Promise<ReadonlySet<string>> {
   await using postgres = new RegionPostgres(world, primary)
-  const rows = await postgres.ask(`SELECT id::text AS id FROM ${world.entity.table}`)
+  const rows = await postgres.query(`SELECT id::text AS id FROM ${world.entity.table}`)
   const stored = new Set(rows.map(({ id }) => String(id)))
   const unstored = new Set<string>()
   await Promise.all(

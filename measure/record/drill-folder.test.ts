@@ -1,4 +1,4 @@
-// The drill's folder: what was written is there, and a full disk is told instead of ending the process.
+// Writing a drill's folder, including error reporting for a full disk.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { lstat, mkdir, mkdtemp, readFile, readlink, rm, symlink, truncate, writeFile } from 'node:fs/promises'
@@ -10,12 +10,12 @@ import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { createDrillFolder, drillName, mendLines, openDrillFolder, writeWorldFiles } from './drill-folder.ts'
+import { createDrillFolder, drillName, restoreLineFiles, openDrillFolder, writeWorldFiles } from './drill-folder.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 
 const event: TimelineEvent = { atNs: '1', source: 'harness', site: 'harness', kind: 'note', reason: 'why' }
 
-void test('lines are in the folder, which is the latest', async () => {
+void test('records are written to the folder, and latest links to it', async () => {
   const drills = await mkdtemp(join(tmpdir(), 'firedrill-drills-'))
   try {
     const name = drillName('a-book', new Date(Date.UTC(2026, 0, 2, 3, 4, 5)))
@@ -29,7 +29,7 @@ void test('lines are in the folder, which is the latest', async () => {
   }
 })
 
-void test('a log that can’t be read or written costs nothing else, and what could not be written is told', async () => {
+void test('a log that cannot be read or written is reported and does not affect the other logs', async () => {
   const drills = await mkdtemp(join(tmpdir(), 'firedrill-drills-'))
   try {
     const folder = await createDrillFolder(drills, 'a-book')
@@ -40,7 +40,7 @@ void test('a log that can’t be read or written costs nothing else, and what co
     await mkdir(join(folder.path, 'logs', 'redis.a.log'), { recursive: true })
     const unwritten = await writeWorldFiles(folder.path, world)
     assert.equal(unwritten.length, 1)
-    assert.match(unwritten[0] ?? '', /^the log of redis\.a could not be kept: EISDIR/)
+    assert.match(unwritten[0] ?? '', /^the log of redis\.a could not be saved: EISDIR/)
     assert.equal(await readFile(join(folder.path, 'logs', 'app.a.log'), 'utf8'), 'no log: Docker said no\n')
     assert.equal(await readFile(join(folder.path, 'logs', 'wan.log'), 'utf8'), 'well\n')
   } finally {
@@ -48,7 +48,7 @@ void test('a log that can’t be read or written costs nothing else, and what co
   }
 })
 
-void test('a file that somebody changes, removes or replaces while the drill runs is named, and written once more', async () => {
+void test('a file that is modified, removed or replaced during the drill is detected and restored', async () => {
   const drills = await mkdtemp(join(tmpdir(), 'firedrill-drills-'))
   const record = { ...goodRecord(), samples: [] }
   const text = (lines: readonly unknown[]): string => lines.map((each) => `${JSON.stringify(each)}\n`).join('')
@@ -63,7 +63,7 @@ void test('a file that somebody changes, removes or replaces while the drill run
   }
   try {
     await writeFile(join(drills, 'elsewhere'), 'kept')
-    for (const [way, spoil] of Object.entries(ways)) {
+    for (const [label, spoil] of Object.entries(ways)) {
       const folder = await createDrillFolder(drills, 'a-book')
       folder.files.timeline(event)
       const half = record.operations.length / 2
@@ -74,10 +74,10 @@ void test('a file that somebody changes, removes or replaces while the drill run
       await spoil(file)
       folder.files.operations(record.operations.slice(half))
       const changed = await folder.close()
-      assert.deepEqual(changed, ['ops.ndjson'], way)
-      await mendLines(folder.path, changed, record)
-      assert.equal(await readFile(file, 'utf8'), text(record.operations), way)
-      assert.ok((await lstat(file)).isFile(), way)
+      assert.deepEqual(changed, ['ops.ndjson'], label)
+      await restoreLineFiles(folder.path, changed, record)
+      assert.equal(await readFile(file, 'utf8'), text(record.operations), label)
+      assert.ok((await lstat(file)).isFile(), label)
     }
     assert.equal(await readFile(join(drills, 'elsewhere'), 'utf8'), 'kept')
   } finally {
@@ -97,7 +97,7 @@ void test('drills that begin in the same second do not share a folder', async ()
   }
 })
 
-void test('a file that can not be written, as on a full disk, breaks the drill with its reason', async () => {
+void test('a write error such as a full disk aborts the drill with the cause', async () => {
   const drills = await mkdtemp(join(tmpdir(), 'firedrill-drills-'))
   try {
     await mkdir(join(drills, 'full'))
@@ -115,26 +115,27 @@ void test('a file that can not be written, as on a full disk, breaks the drill w
   }
 })
 
-void test('a folder in which a file cannot be made is no drill folder', async (context) => {
+void test('opening a drill folder fails if a file cannot be created', async (context) => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-folder-'))
   context.after(() => rm(folder, { recursive: true }))
   await mkdir(join(folder, 'ops.ndjson'))
   await assert.rejects(openDrillFolder(folder), /EISDIR/)
 })
 
-test('a folder that cannot be made is told in one line that says what to do', async (context) => {
+test('the error for an unusable folder is one line and suggests a fix', async (context) => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-folder-'))
   context.after(() => rm(folder, { recursive: true }))
   const drills = join(folder, 'drills')
   await assert.rejects(
     createDrillFolder(drills, 'x', Number.MAX_SAFE_INTEGER),
-    /^EnvironmentError: no drill can be recorded in .*: \d+ MB are free, and 8589934592 MB are needed; make room/,
+    /^EnvironmentError: cannot record the drill in .*: \d+ MB are free, and 8589934592 MB are needed\. Free disk space/,
   )
   await rm(drills, { recursive: true })
   await writeFile(drills, 'in the way')
   await assert.rejects(
     createDrillFolder(drills, 'x'),
     (error) =>
-      error instanceof EnvironmentError && /^no drill can be recorded in .*drills: .*; make room/.test(error.message),
+      error instanceof EnvironmentError &&
+      /^cannot record the drill in .*drills: .*\. Free disk space/.test(error.message),
   )
 })

@@ -1,4 +1,4 @@
-// The folder that a drill leaves: lines are appended while it runs, the rest is written at its end.
+// Writes a drill's result folder. NDJSON files are appended to during the drill, and the other files are written at the end.
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { createWriteStream } from 'node:fs'
@@ -11,15 +11,15 @@ import type { Sample } from '#protocol/sample.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { slugOf } from '#protocol/names.ts'
-import { inMegabytes } from '#protocol/room.ts'
+import { formatMegabytes } from '#protocol/capacity.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { nameOf } from '#chaos/proof/targets.ts'
-import { sumOf } from './drill-manifest.ts'
+import { formatTargetName } from '#chaos/proof/targets.ts'
+import { checksumFile } from './drill-manifest.ts'
 import type { DrillRecord } from './record.ts'
 import { finalReadsText, recordText } from './record-files.ts'
 
-/** Where lines go as they come, so that a killed drill leaves what it saw. */
+/** Appends records as they arrive, so that a killed drill leaves partial results. */
 export interface DrillLines {
   timeline(event: TimelineEvent): void
   operations(batch: readonly Operation[]): void
@@ -29,33 +29,33 @@ export interface DrillLines {
 export interface DrillFolder {
   readonly path: string
   readonly files: DrillLines
-  /** Aborted, with the reason, once lines can't be written any more: the disk is full. */
+  /** Aborted with the error when a write fails, for example because the disk is full. */
   readonly broken: AbortSignal
   /**
-   * Waits until every line is on its way to the disk.
-   * @returns names of files that are not as they were written: somebody has changed them meanwhile
+   * Flushes and closes the files.
+   * @returns the names of files that another process modified during the drill
    * @throws Error if any line could not be written
    */
   close(): Promise<readonly string[]>
 }
 
 /**
- * `2026-11-23T14-03-59Z-region-loss`, from wall time: folders are for people. Whatever the runbook is called, it is a name that
- * begins idempotency keys and ids of the ledger (protocol/names.ts), with room for a number at its end.
+ * Returns a name such as `2026-11-23T14-03-59Z-region-loss`. It is always a valid prefix for idempotency keys and ledger
+ * IDs (protocol/names.ts), even with a numeric suffix.
  */
 export function drillName(runbookName: string, now: Date): string {
-  return `${timeName(now)}-${slugOf(runbookName)}`
+  return `${formatFileTimestamp(now)}-${slugOf(runbookName)}`
 }
 
-/** `2026-12-25T22-20-54Z`: sorts as time does, and every file system takes it. */
-export function timeName(now: Date): string {
+/** Formats a sortable timestamp that is valid in file names, such as `2026-12-25T22-20-54Z`. */
+export function formatFileTimestamp(now: Date): string {
   return now
     .toISOString()
     .replace(/\.\d+Z$/, 'Z')
     .replaceAll(':', '-')
 }
 
-/** Lines that are appended while a drill runs, and remembered by their sum. */
+/** An append-only NDJSON file with a running checksum. */
 class LineFile {
   readonly #name: string
   readonly #path: string
@@ -69,7 +69,7 @@ class LineFile {
     this.#stream.on('error', onError)
   }
 
-  /** @throws Error if the file can't be made */
+  /** @throws Error if the file cannot be created */
   async opened(): Promise<void> {
     if (this.#stream.pending) await once(this.#stream, 'open')
   }
@@ -80,11 +80,11 @@ class LineFile {
     this.#stream.write(text)
   }
 
-  /** @returns its name, if it is not as it was written */
+  /** @returns the file's name if its contents do not match the checksum; otherwise an empty array */
   async end(): Promise<readonly string[]> {
     this.#stream.end()
     await finished(this.#stream)
-    const found = await sumOf(this.#path).catch(() => null)
+    const found = await checksumFile(this.#path).catch(() => null)
     return found?.sha256 === this.#hash.digest('hex') ? [] : [this.#name]
   }
 }
@@ -94,31 +94,31 @@ function textOf(lines: readonly unknown[]): string {
 }
 
 /**
- * Makes `<drillsFolder>/<name>/`, or `<name>-2` and so on if another drill began in the same second, and points `latest` at it.
- * @param neededBytes what will be written into it, by estimate
- * @throws EnvironmentError if that can't be written
+ * Creates `<drillsFolder>/<name>/`, or `<name>-2` and so on if another drill began in the same second, and points `latest` at it.
+ * @param neededBytes estimated size of the results
+ * @throws EnvironmentError if the folder is not writable or has too little free space
  */
 export async function createDrillFolder(drillsFolder: string, name: string, neededBytes = 0): Promise<DrillFolder> {
   try {
     await mkdir(drillsFolder, { recursive: true })
     const { bavail, bsize } = await statfs(drillsFolder)
     if (bavail * bsize < neededBytes)
-      throw new Error(`${inMegabytes(bavail * bsize)} are free, and ${inMegabytes(neededBytes)} are needed`)
-    const drill = await makeNew(drillsFolder, name)
-    // Renamed over the old link: another drill may be doing the same.
+      throw new Error(`${formatMegabytes(bavail * bsize)} are free, and ${formatMegabytes(neededBytes)} are needed`)
+    const drill = await createUniqueFolder(drillsFolder, name)
+    // Replace the link atomically, because another drill may be updating it too.
     const link = join(drillsFolder, 'latest')
     await symlink(drill, `${link}.${drill}`)
     await rename(`${link}.${drill}`, link)
     return await openDrillFolder(join(drillsFolder, drill))
   } catch (error) {
     throw new EnvironmentError(
-      `no drill can be recorded in ${drillsFolder}: ${(error as Error).message}; make room or make it writable (df -h, ls -ld), then run it again`,
+      `cannot record the drill in ${drillsFolder}: ${(error as Error).message}. Free disk space or make the folder writable (check with df -h and ls -ld), then try again`,
       { cause: error },
     )
   }
 }
 
-async function makeNew(drillsFolder: string, name: string): Promise<string> {
+async function createUniqueFolder(drillsFolder: string, name: string): Promise<string> {
   for (let count = 1; ; count += 1) {
     const drill = count === 1 ? name : `${name}-${count}`
     try {
@@ -131,8 +131,8 @@ async function makeNew(drillsFolder: string, name: string): Promise<string> {
 }
 
 /**
- * For a drill that is to be recorded in `path`, which is there.
- * @throws Error if a file can't be made in it
+ * Opens the NDJSON files of a drill in `path`.
+ * @throws Error if a file cannot be created
  */
 export async function openDrillFolder(path: string): Promise<DrillFolder> {
   await mkdir(path, { recursive: true })
@@ -162,15 +162,15 @@ export function journalText(journal: Journal): string {
   return `${JSON.stringify(journal, null, 2)}\n`
 }
 
-/** What was collected, once more: in place of files that somebody has changed while the drill ran. */
-export async function mendLines(folder: string, changed: readonly string[], record: DrillRecord): Promise<void> {
+/** Rewrites, from memory, the NDJSON files that another process modified during the drill. */
+export async function restoreLineFiles(folder: string, changed: readonly string[], record: DrillRecord): Promise<void> {
   const lines: Readonly<Record<string, readonly unknown[]>> = {
     'timeline.ndjson': record.events,
     'ops.ndjson': record.operations,
     'samples.ndjson': record.samples,
   }
   for (const name of changed) {
-    // Whatever it has become: a link must not be followed.
+    // Remove the path first, in case it was replaced by a symbolic link.
     await rm(join(folder, name), { recursive: true, force: true })
     await pipeline(
       batchesOf(lines[name] ?? []).map((each) => textOf(each)),
@@ -179,7 +179,7 @@ export async function mendLines(folder: string, changed: readonly string[], reco
   }
 }
 
-/** A file of a long drill is longer than a string may be. */
+/** Batching is needed because a long drill's file can exceed the maximum string length. */
 function batchesOf(lines: readonly unknown[]): readonly (readonly unknown[])[] {
   const size = 10_000
   return Array.from({ length: Math.ceil(lines.length / size) }, (_, index) =>
@@ -187,7 +187,7 @@ function batchesOf(lines: readonly unknown[]): readonly (readonly unknown[])[] {
   )
 }
 
-/** journal.json, and everything that its figures were computed from and that was not written while the drill ran. */
+/** Writes journal.json and those of its inputs that were not streamed to disk during the drill. */
 export async function writeRecord(folder: string, record: DrillRecord, journal: Journal): Promise<void> {
   await writeFile(join(folder, 'record.json'), recordText(record))
   await writeFile(join(folder, 'final-reads.json'), finalReadsText(record.finalReads))
@@ -198,23 +198,25 @@ export async function writeRecord(folder: string, record: DrillRecord, journal: 
 }
 
 /**
- * Topology and images as they are, and every container's log, one after another: together they may be gigabytes. What can't be had, since
- * Docker may be what broke, gets the reason instead; a log that can't be written costs the drill nothing.
- * @returns what could not be written, in words
+ * Saves the topology, image list and container logs. Logs are fetched one at a time because they can total gigabytes.
+ * If Docker fails, its error is saved in place of the data.
+ * @returns a warning for each log that could not be written
  */
 export async function writeWorldFiles(folder: string, world: RunningWorld): Promise<readonly string[]> {
   await writeFile(join(folder, 'topology.json'), `${JSON.stringify(world.topology, null, 2)}\n`)
   const facts = await world.containers().catch((error: unknown) => messageOf(error))
   const images =
-    typeof facts === 'string' ? { unread: facts } : Object.fromEntries(facts.map((each) => [nameOf(each), each.image]))
+    typeof facts === 'string'
+      ? { unread: facts }
+      : Object.fromEntries(facts.map((each) => [formatTargetName(each), each.image]))
   await writeFile(join(folder, 'images.json'), `${JSON.stringify(images, null, 2)}\n`)
   if (typeof facts === 'string') return []
   const unwritten: string[] = []
   await mkdir(join(folder, 'logs'), { recursive: true })
   for (const each of facts) {
     const text = await world.logs(each).catch((error: unknown) => `no log: ${messageOf(error)}\n`)
-    await writeFile(join(folder, 'logs', `${nameOf(each)}.log`), text).catch((error: unknown) =>
-      unwritten.push(`the log of ${nameOf(each)} could not be kept: ${messageOf(error)}`),
+    await writeFile(join(folder, 'logs', `${formatTargetName(each)}.log`), text).catch((error: unknown) =>
+      unwritten.push(`the log of ${formatTargetName(each)} could not be saved: ${messageOf(error)}`),
     )
   }
   return unwritten

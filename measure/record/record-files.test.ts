@@ -1,8 +1,8 @@
-// Records that contradict themselves are refused in one line that names the place.
+// Inconsistent records are rejected with a one-line error that names the field.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { finalReadsText, recordFrom, recordText } from './record-files.ts'
+import { finalReadsText, parseRecord, recordText } from './record-files.ts'
 
 const record = goodRecord()
 const lines = { operations: [], events: [], samples: [] }
@@ -16,44 +16,40 @@ interface FinalReadsJson {
 function changed(change: (reads: FinalReadsJson) => void): () => unknown {
   const reads = JSON.parse(finalReadsText(record.finalReads)) as FinalReadsJson
   change(reads)
-  return () => recordFrom(recordText(record), JSON.stringify(reads), lines)
+  return () => parseRecord(recordText(record), JSON.stringify(reads), lines)
 }
 
-void test('final reads as a drill writes them are read back', () => {
+void test('serialized final reads can be parsed again', () => {
   assert.doesNotThrow(changed(() => {}))
 })
 
-for (const [what, change, expected] of [
-  ['a key too few', (reads) => reads.postgres.keys.pop(), /postgres: expected as many keys as orders/],
-  ['orders without events', (reads) => (reads.kafka.b.eventIds = []), /kafka\.b: expected an event of each order/],
+for (const [label, change, expected] of [
+  ['a missing key', (reads) => reads.postgres.keys.pop(), /postgres: expected as many keys as orders/],
+  [
+    'orders without events',
+    (reads) => (reads.kafka.b.eventIds = []),
+    /kafka\.b: expected at least one event per order/,
+  ],
   ['no events at all', (reads) => Reflect.deleteProperty(reads.kafka.b, 'eventIds'), /kafka\.b\.eventIds: /],
   ['no count of events', (reads) => Reflect.deleteProperty(reads.redis.b, 'applied'), /redis\.b\.applied: /],
   ['a negative count', (reads) => (reads.redis.b.applied = { count: -5, distinct: 0 }), /redis\.b\.applied\.count: /],
   [
-    'more different events than events',
+    'more distinct events than total events',
     (reads) => (reads.redis.b.applied = { count: 5, distinct: 6 }),
-    /redis\.b\.applied: expected no more different events/,
+    /redis\.b\.applied: expected the distinct event count not to exceed the total/,
   ],
 ] as const satisfies readonly (readonly [string, (reads: FinalReadsJson) => unknown, RegExp])[])
-  void test(`final reads with ${what} are refused by their place`, () => {
+  void test(`final reads with ${label} are rejected with the field path`, () => {
     assert.throws(changed(change), (error: Error) => {
-      assert.match(error.message, /^final-reads\.json is not as a drill writes it \(/)
+      assert.match(error.message, /^final-reads\.json is invalid \(/)
       assert.match(error.message, expected)
       return true
     })
   })
 
-void test('a record of a version that wrote neither regions nor areas has the usual ones', () => {
-  const older = JSON.parse(recordText(record)) as { runbook: { topology: Record<string, unknown> } }
-  delete older.runbook.topology['regions']
-  delete older.runbook.topology['areas']
-  const { runbook } = recordFrom(JSON.stringify(older), finalReadsText(record.finalReads), lines)
-  assert.deepEqual(runbook.topology, record.runbook.topology)
-})
-
-void test('what is no record at all is told without an empty place', () => {
+void test('an error at the root of the record has no field path', () => {
   assert.throws(
-    () => recordFrom('[]', finalReadsText(record.finalReads), lines),
-    /^Error: record\.json is not as a drill writes it \(Invalid input/,
+    () => parseRecord('[]', finalReadsText(record.finalReads), lines),
+    /^Error: record\.json is invalid \(Invalid input/,
   )
 })

@@ -1,23 +1,23 @@
-// A drill's record as files, and back: what `report --recompute` measures again. Lines (operations, timeline, samples) have files of
-// their own; what is written here is all the rest.
+// Serializes and parses record.json and final-reads.json, the inputs of `report --recompute`. Operations, timeline
+// events and samples are stored separately as NDJSON.
 import { z } from 'zod'
 import { exportedTail } from '#protocol/agent.ts'
-import { check, dataSetFigures, environment, faultRecord, stall, stepRecord } from '#protocol/journal.ts'
-import { entriesOf, standardLayout } from '#protocol/layout.ts'
+import { check, dataSetMetrics, environment, faultRecord, stall, stepRecord } from '#protocol/journal.ts'
+import { siteEntries } from '#protocol/layout.ts'
 import { nanoseconds } from '#protocol/nanoseconds.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { areaName, type Region, regionName } from '#protocol/sites.ts'
-import { topology, type Topology } from '#protocol/topology.ts'
-import { longestDrillMs, mostPerSecond } from '#protocol/values.ts'
+import { topology } from '#protocol/topology.ts'
+import { maxDrillMs, maxTotalRate } from '#protocol/values.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
-import { type DerivedStore, derivedStores, eventStores, ofStores, storeNames } from '#protocol/stores.ts'
+import { type DerivedStore, derivedStores, eventStores, mapStores, storeNames } from '#protocol/stores.ts'
 import type { DrillRecord, FinalReads } from './record.ts'
 
-/** Beyond the holds of the longest drill: waits and the rollback. */
+/** Allowance for waits and the rollback, on top of the maximum drill duration. */
 const endsWithinMs = 24 * 3_600_000
 const natural = z.number().int().nonnegative()
 
-/** The runbook after validation (durations in ms), which can't be validated again: only what figures are computed from is looked at. */
+/** A parsed runbook (durations in ms) no longer matches the input schema, so check only the fields that metrics use. */
 const validatedRunbook = z.looseObject({
   title: z.string(),
   topology: z.looseObject({
@@ -28,7 +28,7 @@ const validatedRunbook = z.looseObject({
     stores: topology.shape.stores,
   }),
   objectives: z.record(z.string(), z.unknown()),
-  load: z.looseObject({ from: z.array(z.string()), rate: z.number().positive().max(mostPerSecond) }),
+  load: z.looseObject({ from: z.array(z.string()), rate: z.number().positive().max(maxTotalRate) }),
   'steady-state-hypothesis': z.looseObject({ 'success-rate': z.number(), p99: z.number() }),
   method: z.array(z.looseObject({})),
 })
@@ -60,7 +60,7 @@ const recordFile = z.object({
       ),
     })
     .refine(
-      ({ fromNs, toNs }) => BigInt(toNs) - BigInt(fromNs) <= BigInt(longestDrillMs + endsWithinMs) * 1_000_000n,
+      ({ fromNs, toNs }) => BigInt(toNs) - BigInt(fromNs) <= BigInt(maxDrillMs + endsWithinMs) * 1_000_000n,
       'expected a load of two days at most',
     )
     .nullable(),
@@ -82,8 +82,7 @@ const recordFile = z.object({
   stalls: z.array(stall),
   unheard: z.array(z.string()),
   wanBytes: z.number().nullable(),
-  /** Older versions knew of one. */
-  dataSets: z.record(z.string(), dataSetFigures).default({}),
+  dataSets: z.record(z.string(), dataSetMetrics).default({}),
   checks: z.array(check),
   interruption: z.string().nullable(),
 })
@@ -94,15 +93,15 @@ const rowsRead = z
   .refine((read) => read.ids.length === read.keys.length, 'expected as many keys as orders')
 const applied = z
   .object({ count: natural, distinct: natural })
-  .refine(({ count, distinct }) => distinct <= count, 'expected no more different events than events')
+  .refine(({ count, distinct }) => distinct <= count, 'expected the distinct event count not to exceed the total')
 const eventsHeld = z
   .object({ orderIds: ids, eventIds: ids })
-  .refine((read) => new Set(read.eventIds).size >= read.orderIds.length, 'expected an event of each order at least')
+  .refine((read) => new Set(read.eventIds).size >= read.orderIds.length, 'expected at least one event per order')
 const effectsHeld = z.object({ orderIds: ids, applied: applied.nullable() })
-/** final-reads.json: ids of orders and events, in the order in which they were read. Older drills lack a store that came later. */
+/** final-reads.json: order and event IDs in read order. An omitted store counts as not read. */
 const finalReadsFile = z.object({
   postgres: rowsRead.nullable(),
-  ...ofStores(derivedStores, (store) =>
+  ...mapStores(derivedStores, (store) =>
     z
       .record(regionName, eventStores.includes(store) ? eventsHeld : effectsHeld)
       .nullable()
@@ -110,7 +109,7 @@ const finalReadsFile = z.object({
   ),
 })
 
-export type Lines = Pick<DrillRecord, 'operations' | 'events' | 'samples'>
+export type RecordLines = Pick<DrillRecord, 'operations' | 'events' | 'samples'>
 
 export function recordText(record: DrillRecord): string {
   const { operations: _operations, events: _events, samples: _samples, finalReads: _finalReads, ...rest } = record
@@ -131,57 +130,47 @@ export function finalReadsText({ postgres, ...derived }: FinalReads): string {
         )
   const file = {
     postgres: postgres === null ? null : { ids: [...postgres.ids], keys: [...postgres.keys] },
-    ...ofStores(derivedStores, (store) => regionsOf(derived[store])),
+    ...mapStores(derivedStores, (store) => regionsOf(derived[store])),
   }
   return `${JSON.stringify(file)}\n`
 }
 
-/** Older versions wrote none: theirs are the usual ones. */
-function sitesStated({
-  regions = [...standardLayout.regions],
-  areas = standardLayout.areas,
-  witness = null,
-}: Partial<Topology>): Pick<Topology, 'regions' | 'areas' | 'witness'> {
-  return { regions, areas, witness }
-}
-
-/** Regions in the order of the file. */
-function mapOf<Value extends object, Made>(
+/** Preserves the file's region order. */
+function mapOf<Value extends object, Result>(
   byRegion: Readonly<Record<Region, Value>> | null,
-  make: (value: Value) => Made,
-): ReadonlyMap<Region, Made> | null {
+  make: (value: Value) => Result,
+): ReadonlyMap<Region, Result> | null {
   if (byRegion === null) return null
-  return new Map(entriesOf(byRegion).map(([region, value]) => [region, make(value)]))
+  return new Map(siteEntries(byRegion).map(([region, value]) => [region, make(value)]))
 }
 
-/** @throws Error in one line that names the file, and what in it is not as a drill writes it */
+/** @throws Error with a one-line message that names the file and its first problem */
 function parse<Shape extends z.ZodType>(name: string, text: string, shape: Shape): z.infer<Shape> {
   let json: unknown
   try {
     json = JSON.parse(text)
   } catch (error) {
-    throw new Error(`${name} is no JSON (${(error as Error).message})`, { cause: error })
+    throw new Error(`${name} is not valid JSON (${(error as Error).message})`, { cause: error })
   }
   const parsed = shape.safeParse(json)
   if (parsed.success) return parsed.data
-  throw new Error(`${name} is not as a drill writes it (${firstIssue(parsed.error)})`)
+  throw new Error(`${name} is invalid (${firstIssue(parsed.error)})`)
 }
 
-/** @throws Error in one line if either text is no such file */
-export function recordFrom(recordJson: string, finalReadsJson: string, lines: Lines): DrillRecord {
+/** @throws Error with a one-line message if either file is invalid */
+export function parseRecord(recordJson: string, finalReadsJson: string, lines: RecordLines): DrillRecord {
   const { schemaVersion: _, ...record } = parse('record.json', recordJson, recordFile)
   const reads = parse('final-reads.json', finalReadsJson, finalReadsFile)
-  const { load, runbook } = record
+  const { load } = record
   return {
     ...record,
-    runbook: { ...runbook, topology: { ...runbook.topology, ...sitesStated(runbook.topology) } },
     originNs: BigInt(record.originNs),
     endNs: BigInt(record.endNs),
     load: load === null ? null : { ...load, fromNs: BigInt(load.fromNs), toNs: BigInt(load.toNs) },
     finalReads: {
       postgres:
         reads.postgres === null ? null : { ids: new Set(reads.postgres.ids), keys: new Set(reads.postgres.keys) },
-      ...ofStores(derivedStores, (store) =>
+      ...mapStores(derivedStores, (store) =>
         mapOf(reads[store], ({ orderIds, ...each }) => ({ ...each, writeIds: new Set(orderIds) })),
       ),
     },

@@ -1,6 +1,6 @@
-// What a drill leaves for measuring: everything that figures are computed from, and nothing else. It can be read back from files.
+// The record of a drill: all raw data from which its metrics are computed.
 import type { ExportedTail } from '#protocol/agent.ts'
-import type { Check, DataSetFigures, Environment, FaultRecord, Stall, StepRecord } from '#protocol/journal.ts'
+import type { Check, DataSetMetrics, Environment, FaultRecord, Stall, StepRecord } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Sample } from '#protocol/sample.ts'
@@ -8,47 +8,47 @@ import type { Area, Region } from '#protocol/sites.ts'
 import type { DerivedStore, StoreName } from '#protocol/stores.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 
-/** A step with what its action was, if it was one. */
-export interface StepTaken extends StepRecord {
+/** An executed step. `action` is null unless the step sent an operator command. */
+export interface ExecutedStep extends StepRecord {
   readonly action: 'switchover' | 'failover' | 'failback' | null
 }
 
-/** What one region's copy of a derived store held after the drill. */
-export interface Held {
+/** Contents of a derived store in one region after the drill. */
+export interface StoreContents {
   readonly writeIds: ReadonlySet<string>
-  /** Of a store that keeps the events: the id of each record since the drill began, as read. */
+  /** For stores that keep events: the ID of each record since the drill started, including duplicates. */
   readonly eventIds?: readonly string[] | undefined
-  /** Of a store that applies them: the value of its counter of events, and the size of its set of their ids; null: not read. */
+  /** For stores that apply events: the total and distinct number applied; null if not read. */
   readonly applied?: { readonly count: number; readonly distinct: number } | null | undefined
 }
 
-/** What the stores held in the end. Null: could not be read. */
+/** Final contents of each store; null if it could not be read. */
 export type FinalReads = {
   readonly postgres: { readonly ids: ReadonlySet<string>; readonly keys: ReadonlySet<string> } | null
-} & Readonly<Record<DerivedStore, ReadonlyMap<Region, Held> | null>>
+} & Readonly<Record<DerivedStore, ReadonlyMap<Region, StoreContents> | null>>
 
-/** What the load of an area was to be, and what its client said of it in the end. */
+/** Planned and actual load of a client area. */
 export interface AreaLoad {
-  /** Arrivals intended before the end of the load, numbered from 0: drawn from the seed, not asked of the client. */
+  /** Number of operations scheduled before the load ended. Computed from the seed, independently of the client. */
   readonly planned: number
-  /** As the client said at last; null: it did not. */
+  /** The client's final count; null if it reported none. */
   readonly sent: number | null
-  /** Why its operations could not all be had; null: they could. */
+  /** The reason why collection was incomplete; null if it was complete. */
   readonly reason: string | null
 }
 
-/** What comparing one store of all regions with each other came to. */
+/** Result of comparing one store across regions. */
 export interface StoreAgreement {
   readonly store: StoreName
   readonly regions: readonly Region[]
   /** Rows (events, projections) that were compared. */
   readonly rows: number
-  /** How many of them differ or are missing somewhere, and the first of them, a sentence each. */
+  /** Number of rows that differ or are missing in some region. `differences` describes the first few. */
   readonly differing: number
   readonly differences: readonly string[]
-  /** Ids of all orders that events or projections differ about. Null: an older version did not note them. */
+  /** IDs of all orders whose events or projections differ; null if not recorded. */
   readonly orders: readonly string[] | null
-  /** Why it could not be compared; null: it was. */
+  /** The reason why the comparison was incomplete; null if it was complete. */
   readonly unread: string | null
 }
 
@@ -57,7 +57,7 @@ export interface DrillRecord {
   readonly runbookName: string
   readonly runbook: Runbook
   readonly seed: number
-  /** What to type to get the same drill; null: it was not begun by a command. */
+  /** Command line that reproduces the drill; null if it was not started from the CLI. */
   readonly command: string | null
   readonly environment: Environment | null
   readonly world: string
@@ -73,24 +73,24 @@ export interface DrillRecord {
   } | null
   readonly epochBefore: { readonly epoch: number; readonly region: string | null } | null
   readonly operations: readonly Operation[]
-  /** In order of time. */
+  /** In chronological order. */
   readonly events: readonly TimelineEvent[]
-  /** In order of time, about one a second. */
+  /** In chronological order, about one per second. */
   readonly samples: readonly Sample[]
-  /** What rewinds threw away during the drill. */
+  /** Transactions that rewinds discarded during the drill. */
   readonly exports: readonly ExportedTail[]
   readonly faults: readonly FaultRecord[]
-  /** In the order in which they began, the rollback's last; fewer if the drill ended early. */
-  readonly steps: readonly StepTaken[]
+  /** Executed steps in start order, including the rollback. */
+  readonly steps: readonly ExecutedStep[]
   readonly finalReads: FinalReads
   readonly agreement: readonly StoreAgreement[]
   readonly stalls: readonly Stall[]
-  /** Controllers whose events could not be read to the end, and why. */
+  /** One message for each controller whose events were not fully collected. */
   readonly unheard: readonly string[]
   readonly wanBytes: number | null
-  /** What came of the world's further data sets, each measured by itself. */
-  readonly dataSets: Readonly<Record<string, DataSetFigures>>
-  /** Checks that only the running drill can make: steady state at first, the world as a fresh one at last. */
+  /** Results of the additional data sets, each measured separately. */
+  readonly dataSets: Readonly<Record<string, DataSetMetrics>>
+  /** Checks that need a running world, such as the initial steady state and the final cleanup. */
   readonly checks: readonly Check[]
   readonly interruption: string | null
 }

@@ -1,4 +1,4 @@
-// What a read of a counter may see, and what it can't have seen. Every history here has one counter, `c`.
+// Valid and impossible results of counter reads. Every history here has one counter, `c`.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { recordOf, write } from '#test/fixtures/histories.ts'
@@ -14,7 +14,7 @@ const endedAs = (outcome: 'failed' | 'unknown', each: ClientOperation): ClientOp
   writeId: null,
   epoch: null,
 })
-/** @param latest the order that it names */
+/** @param latest ID of the latest increment included in the total */
 const read = (sentMs: number, total: number, latest: string | null): ClientOperation => ({
   ...write(sentMs, sentMs + 50, 1),
   kind: 'read',
@@ -30,7 +30,7 @@ const judged = (record: DrillRecord): string | undefined =>
 
 const three = [add('one', 1000, 1100), add('two', 2000, 2100), add('three', 3000, 3100)]
 
-void test('a read may see all that was added, or what a replica had that is behind', () => {
+void test('a read may return the current total or a stale one', () => {
   for (const [total, latest] of [
     [3, 'three'],
     [2, 'two'],
@@ -40,26 +40,26 @@ void test('a read may see all that was added, or what a replica had that is behi
     assert.equal(judged(recorded(...three, read(5000, total, latest))), 'pass', `${total}`)
 })
 
-void test('more than was sent by then is found, and so is an add that is missing before one that was counted', () => {
+void test('a total fails if it exceeds the increments sent or omits an earlier increment', () => {
   assert.equal(judged(recorded(...three, read(5000, 4, 'three'))), 'fail')
   assert.equal(judged(recorded(...three, read(2500, 3, 'two'))), 'fail')
   assert.equal(judged(recorded(...three, read(5000, 2, 'three'))), 'fail')
 })
 
-void test('an add whose end nobody knows may have been counted or not; one that was refused may not', () => {
+void test('an increment with an unknown outcome may be counted, but a rejected one may not', () => {
   const [one, two, last] = three as [ClientOperation, ClientOperation, ClientOperation]
   for (const total of [2, 3])
     assert.equal(judged(recorded(one, endedAs('unknown', two), last, read(5000, total, 'three'))), 'pass')
   assert.equal(judged(recorded(one, endedAs('failed', two), last, read(5000, 3, 'three'))), 'fail')
 })
 
-void test('of two adds that were under way together, a read may have either without the other', () => {
+void test('a read may include either of two concurrent increments', () => {
   const both = [add('one', 1000, 1100), add('two', 1050, 1150)]
   assert.equal(judged(recorded(...both, read(5000, 1, 'one'))), 'pass')
   assert.equal(judged(recorded(...both, read(5000, 1, 'two'))), 'pass')
 })
 
-void test('what commit: async may lose, or an operator gave up with lost disks, need not be counted', () => {
+void test('increments lost through async commit or accepted data loss need not be counted', () => {
   const lost = recorded(add('one', 1000, 1100, 1), add('two', 2000, 2100, 2), read(5000, 1, 'two'))
   assert.equal(judged(lost), 'fail')
   const { runbook } = lost
@@ -68,7 +68,7 @@ void test('what commit: async may lose, or an operator gave up with lost disks, 
   assert.equal(judged({ ...lost, events: [{ ...accepted, detail: { way: 'loss-accepted' } }] }), 'pass')
 })
 
-void test('while an operation is missing, only too few adds are found', () => {
+void test('only the lower bound is checked if operations are missing', () => {
   const without = (seq: number, record: DrillRecord): DrillRecord => ({
     ...record,
     operations: record.operations.filter((each) => each.seq !== seq),

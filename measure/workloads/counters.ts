@@ -1,20 +1,20 @@
-// The workload `counter`: whether what reads saw can have been. A replica may be behind, so a total may be old. But every region has the
-// orders in the order of their commits: who counts one counts all that were acked before it was sent.
+// Checks the totals read by the `counter` workload. A replica may lag, but it applies increments in commit order, so a
+// total that includes one increment must include all increments acknowledged before that one was sent.
 import type { Check } from '#protocol/journal.ts'
-import { mustBeNone } from '#runbook/objectives.ts'
-import { givenUpBelow } from '../causes.ts'
-import { countedWith, type Figures } from '../figures.ts'
+import { checkZeroCount } from '#runbook/objectives.ts'
+import { lastAcceptedLossEpoch } from '../causes.ts'
+import { countOrLowerBound, type DrillMetrics } from '../metrics.ts'
 import type { AckedWrite, ClientOperation } from '../history.ts'
 import type { DrillRecord } from '../record/record.ts'
 import { firstAbove, firstAtOrAbove } from '../sorted.ts'
 
-/** Acks that nothing may take back: with `commit: quorum` all but those of epochs that an operator gave up with their disks. */
+/** Acks that must be durable: none with async commit, otherwise all since the last accepted data loss. */
 function lastingAcks(record: DrillRecord, acks: readonly AckedWrite[]): readonly AckedWrite[] {
-  const below = givenUpBelow(record)
+  const below = lastAcceptedLossEpoch(record)
   return record.runbook.topology.commit === 'quorum' ? acks.filter(({ epoch }) => epoch >= below) : []
 }
 
-/** Sorted times by counter, with which the keys of adds begin. */
+/** Groups sorted times by counter name, which is the prefix of each increment's key. */
 function timesOf<Add extends ClientOperation>(
   adds: readonly Add[],
   timeOf: (add: Add) => number,
@@ -24,7 +24,10 @@ function timesOf<Add extends ClientOperation>(
   return new Map([...byCounter].map(([counter, all]) => [counter, sorted(all)]))
 }
 
-export function countersAddUp(record: DrillRecord, { acks, missing, operations, scene }: Figures): Check {
+export function checkCounterTotals(
+  record: DrillRecord,
+  { acks, missing, operations, context: scene }: DrillMetrics,
+): Check {
   const lasting = lastingAcks(record, acks)
   const ackedMs = timesOf(lasting, ({ doneMs }) => doneMs)
   const sentMsOf = new Map(lasting.map(({ writeId, sentMs }) => [writeId, sentMs]))
@@ -32,17 +35,17 @@ export function countersAddUp(record: DrillRecord, { acks, missing, operations, 
   const maybeDoneMs = timesOf(maybeDone, ({ sentMs }) => sentMs)
 
   const impossible = operations.filter(({ key, doneMs, writeId, total }) => {
-    // What a client sent after the load's end is not in the record, and may have been counted.
+    // A later read may include increments sent after the load ended, which are not recorded.
     if (total === undefined || doneMs > scene.load.toMs) return false
     const latestMs = sentMsOf.get(writeId ?? '')
-    const least = latestMs === undefined ? 0 : firstAtOrAbove(ackedMs.get(key) ?? [], latestMs) + 1
-    // An operation that nobody collected may have been an add.
-    const most = missing === null ? firstAbove(maybeDoneMs.get(key) ?? [], doneMs) : Number.POSITIVE_INFINITY
-    return total < least || total > most
+    const min = latestMs === undefined ? 0 : firstAtOrAbove(ackedMs.get(key) ?? [], latestMs) + 1
+    // Uncollected operations may have been increments, so there is no upper bound if any are missing.
+    const max = missing === null ? firstAbove(maybeDoneMs.get(key) ?? [], doneMs) : Number.POSITIVE_INFINITY
+    return total < min || total > max
   })
-  return mustBeNone(
+  return checkZeroCount(
     'counters add up',
-    countedWith(missing, impossible.length),
-    'reads that saw fewer or more adds than there can have been',
+    countOrLowerBound(missing, impossible.length),
+    'reads that returned an impossible total',
   )
 }

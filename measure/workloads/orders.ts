@@ -1,4 +1,4 @@
-// Orders: where the stores keep them, and which of a drill's the final primary holds.
+// Describes where the stores keep orders, and reads a drill's orders from the final primary.
 import { order, ordersTopic, redisKeys } from '#protocol/order.ts'
 import type { Entity } from '../final-reads/entity.ts'
 import type { FinalRead } from '../final-reads/final-reads.ts'
@@ -24,7 +24,7 @@ export const readOrders: FinalRead = async (postgres, drill) => {
     const where = after === null ? '' : 'AND id > $2::uuid'
     const text: string = `SELECT id::text AS id, idempotency_key AS key FROM orders
       WHERE starts_with(idempotency_key, $1) ${where} ORDER BY id LIMIT ${rowsAtATime}`
-    const rows: readonly Row[] = await postgres.ask(text, after === null ? [prefix] : [prefix, after])
+    const rows: readonly Row[] = await postgres.query(text, after === null ? [prefix] : [prefix, after])
     for (const { id, key } of rows) {
       ids.add(String(id))
       keys.add(String(key))

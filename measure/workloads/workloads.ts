@@ -1,25 +1,24 @@
-// How each workload is read after a drill, and what must hold for it alone. What holds for each is in measure.ts: every acked write has an
-// id of its own, none is lost, and none that was refused is done.
+// The final read and the additional checks of each workload. Checks common to all workloads are in measure.ts.
 import type { Check } from '#protocol/journal.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
-import type { Figures } from '../figures.ts'
+import type { DrillMetrics } from '../metrics.ts'
 import type { Entity } from '../final-reads/entity.ts'
 import type { FinalRead } from '../final-reads/final-reads.ts'
 import type { DrillRecord } from '../record/record.ts'
-import { countersAddUp } from './counters.ts'
+import { checkCounterTotals } from './counters.ts'
 import { orderEntity, readOrders } from './orders.ts'
 
-interface Measured {
+interface WorkloadVerification {
   readonly entity: Entity
   readonly finalRead: FinalRead
-  readonly checks: (record: DrillRecord, figures: Figures) => readonly Check[]
+  readonly checks: (record: DrillRecord, metrics: DrillMetrics) => readonly Check[]
 }
 
-export const workloads: Readonly<Record<WorkloadName, Measured>> = {
+export const workloads: Readonly<Record<WorkloadName, WorkloadVerification>> = {
   set: { entity: orderEntity, finalRead: readOrders, checks: () => [] },
   counter: {
     entity: orderEntity,
     finalRead: readOrders,
-    checks: (record, figures) => [countersAddUp(record, figures)],
+    checks: (record, metrics) => [checkCounterTotals(record, metrics)],
   },
 }

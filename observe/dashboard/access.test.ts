@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { judgeAccess, type Access, type Asked } from './access.ts'
+import { checkAccess, type Access, type AccessRequest } from './access.ts'
 
-const own = {
+const policy = {
   port: 4711,
   token: 'right-token',
   pages: new Set(['/', '/client/style.css']),
@@ -11,8 +11,8 @@ const own = {
 const host = '127.0.0.1:4711'
 const authorization = 'Bearer right-token'
 
-function ask(headers: Asked['headers'], method = 'GET', url = '/api/state'): Access {
-  return judgeAccess({ method, url, headers: { host, ...headers } }, own)
+function request(headers: AccessRequest['headers'], method = 'GET', url = '/api/state'): Access {
+  return checkAccess({ method, url, headers: { host, ...headers } }, policy)
 }
 
 function reasonOf(access: Access): string {
@@ -20,38 +20,42 @@ function reasonOf(access: Access): string {
   return access.reason
 }
 
-void test('a request without the token, or with another, is refused whatever it asks for', () => {
+void test('a missing or wrong token is refused for every non-static path', () => {
   for (const url of ['//', '/x', '/client/../api/state', '/api/live', '/api/state', '/metrics', '/report.html']) {
-    assert.match(reasonOf(ask({}, 'GET', url)), /saw none/)
-    assert.match(reasonOf(ask({ authorization: 'Bearer wrong' }, 'GET', url)), /saw another/)
+    assert.match(reasonOf(request({}, 'GET', url)), /token is missing/)
+    assert.match(reasonOf(request({ authorization: 'Bearer wrong' }, 'GET', url)), /token is invalid/)
   }
 })
 
-void test('the token is good in its header only: a cookie goes to every port, and an address is kept', () => {
-  assert.deepEqual(ask({ authorization }), { allowed: true })
-  assert.deepEqual(ask({ authorization, host: 'localhost:4711' }), { allowed: true })
-  for (const name of ['firedrill-4711', 'token']) assert.match(reasonOf(ask({ cookie: `${name}=right-token` })), /none/)
-  assert.match(reasonOf(ask({}, 'GET', '/api/state?token=right-token')), /saw none/)
+void test('the token is accepted only in the Authorization header, not in a cookie or the URL', () => {
+  assert.deepEqual(request({ authorization }), { allowed: true })
+  assert.deepEqual(request({ authorization, host: 'localhost:4711' }), { allowed: true })
+  for (const name of ['firedrill-4711', 'token'])
+    assert.match(reasonOf(request({ cookie: `${name}=right-token` })), /token is missing/)
+  assert.match(reasonOf(request({}, 'GET', '/api/state?token=right-token')), /token is missing/)
 })
 
-void test('the page’s own files are for all who ask this host, and nothing is done by them', () => {
+void test('static files can be read without a token, but only with the right host and origin', () => {
   for (const url of ['/', '/client/style.css', '/?theme=dark'])
-    for (const method of ['GET', 'HEAD']) assert.deepEqual(ask({}, method, url), { allowed: true })
-  assert.match(reasonOf(ask({ origin: `http://${host}` }, 'POST', '/')), /saw none/)
-  assert.match(reasonOf(ask({ host: 'evil.example' }, 'GET', '/')), /expected host/)
-  assert.match(reasonOf(ask({ origin: 'http://evil.example' }, 'GET', '/')), /expected origin/)
+    for (const method of ['GET', 'HEAD']) assert.deepEqual(request({}, method, url), { allowed: true })
+  assert.match(reasonOf(request({ origin: `http://${host}` }, 'POST', '/')), /token is missing/)
+  assert.match(reasonOf(request({ host: 'evil.example' }, 'GET', '/')), /host .* is not allowed/)
+  assert.match(reasonOf(request({ origin: 'http://evil.example' }, 'GET', '/')), /Origin header must be/)
 })
 
 void test('a ticket opens the report, and nothing else', () => {
-  assert.deepEqual(ask({}, 'GET', '/report.html?ticket=right-ticket'), { allowed: true })
-  assert.match(reasonOf(ask({}, 'GET', '/report.html?ticket=another')), /saw none/)
-  assert.match(reasonOf(ask({}, 'GET', '/api/state?ticket=right-ticket')), /saw none/)
-  assert.match(reasonOf(ask({ origin: `http://${host}` }, 'POST', '/report.html?ticket=right-ticket')), /saw none/)
+  assert.deepEqual(request({}, 'GET', '/report.html?ticket=right-ticket'), { allowed: true })
+  assert.match(reasonOf(request({}, 'GET', '/report.html?ticket=another')), /token is missing/)
+  assert.match(reasonOf(request({}, 'GET', '/api/state?ticket=right-ticket')), /token is missing/)
+  assert.match(
+    reasonOf(request({ origin: `http://${host}` }, 'POST', '/report.html?ticket=right-ticket')),
+    /token is missing/,
+  )
 })
 
-void test('a change needs the own origin, also with the right token', () => {
+void test('a mutating request must be same-origin, even with a valid token', () => {
   for (const method of ['POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS']) {
-    assert.match(reasonOf(ask({ authorization }, method, '/api/heal')), /expected origin .* saw none/)
+    assert.match(reasonOf(request({ authorization }, method, '/api/heal')), /Origin header must be .* is missing/)
     for (const origin of [
       'null',
       'http://evil.example',
@@ -59,18 +63,21 @@ void test('a change needs the own origin, also with the right token', () => {
       'https://127.0.0.1:4711',
       `http://${host}.evil`,
     ])
-      assert.match(reasonOf(ask({ authorization, origin }, method, '/api/heal')), /expected origin/, origin)
-    assert.deepEqual(ask({ authorization, origin: `http://${host}` }, method, '/api/heal'), { allowed: true })
+      assert.match(reasonOf(request({ authorization, origin }, method, '/api/heal')), /Origin header must be/, origin)
+    assert.deepEqual(request({ authorization, origin: `http://${host}` }, method, '/api/heal'), { allowed: true })
   }
   const other = { authorization, origin: 'http://localhost:4711' }
-  assert.match(reasonOf(ask(other, 'POST', '/api/heal')), /expected origin/)
+  assert.match(reasonOf(request(other, 'POST', '/api/heal')), /Origin header must be/)
 })
 
-void test('a read that another page makes with an origin is refused as well', () => {
-  assert.match(reasonOf(ask({ authorization, origin: 'http://evil.example' })), /expected origin/)
+void test('a cross-origin read is refused', () => {
+  assert.match(reasonOf(request({ authorization, origin: 'http://evil.example' })), /Origin header must be/)
 })
 
-void test('a name that was made to resolve to this machine is refused before the token is looked at', () => {
+void test('a foreign Host header is refused even with a valid token (DNS rebinding)', () => {
   for (const foreign of ['evil.example', 'evil.example:4711', '127.0.0.1', '127.0.0.1:80', ''])
-    assert.match(reasonOf(ask({ authorization, host: foreign, origin: `http://${foreign}` })), /expected host/)
+    assert.match(
+      reasonOf(request({ authorization, host: foreign, origin: `http://${foreign}` })),
+      /host .* is not allowed/,
+    )
 })

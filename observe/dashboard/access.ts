@@ -1,19 +1,19 @@
-// Who may ask the dashboard for what: pure. It can break regions, so nothing but its own page, and whoever has its token, may.
+// Access control for the dashboard. It can inject faults, so requests need its token and must not come from another origin.
 import { createHash, timingSafeEqual } from 'node:crypto'
 
-export interface Asked {
+export interface AccessRequest {
   readonly method: string
   /** Path and query. */
   readonly url: string
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
 }
 
-export interface Own {
+export interface AccessPolicy {
   readonly port: number
   readonly token: string
-  /** Paths of the page's own files: they say nothing of a world, so whoever reaches this port may read them. */
+  /** Paths of static assets. They contain no world data, so they need no token. */
   readonly pages: ReadonlySet<string>
-  /** Whether this is a ticket for the report; each is good once. */
+  /** Redeems a single-use report ticket. Returns false if it is invalid. */
   readonly takeTicket: (ticket: string) => boolean
 }
 
@@ -21,14 +21,14 @@ export type Access = { readonly allowed: true } | { readonly allowed: false; rea
 
 export const reportPath = '/report.html'
 
-/** In constant time, also for tokens of another length. */
-function isToken(seen: string, token: string): boolean {
+/** Compares digests, so that the comparison takes constant time even if the lengths differ. */
+function isToken(candidate: string, token: string): boolean {
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest()
-  return timingSafeEqual(digest(seen), digest(token))
+  return timingSafeEqual(digest(candidate), digest(token))
 }
 
-function header(asked: Asked, name: string): string {
-  const value = asked.headers[name]
+function header(request: AccessRequest, name: string): string {
+  const value = request.headers[name]
   return typeof value === 'string' ? value : ''
 }
 
@@ -37,23 +37,25 @@ function refuse(reason: string): Access {
 }
 
 /**
- * The token comes in a header, which no other page and no other port of this machine gets: a cookie would be sent to all ports. The
- * report is opened by an address, in which a ticket stands for the token.
+ * The token is sent in a header, because a cookie would leak to every other port on this host. The report opens by URL,
+ * which cannot carry a header, so it uses a single-use ticket instead.
  */
-export function judgeAccess(asked: Asked, { port, token, pages, takeTicket }: Own): Access {
-  const host = header(asked, 'host')
+export function checkAccess(request: AccessRequest, { port, token, pages, takeTicket }: AccessPolicy): Access {
+  const host = header(request, 'host')
   const hosts = [`127.0.0.1:${port}`, `localhost:${port}`]
-  // A foreign name that resolves to this machine (DNS rebinding) would make a foreign page this server's own.
-  if (!hosts.includes(host)) return refuse(`expected host ${hosts.join(' or ')}, saw ${JSON.stringify(host)}`)
-  const reads = asked.method === 'GET' || asked.method === 'HEAD'
-  const origin = header(asked, 'origin')
+  // Checking the Host header prevents DNS rebinding attacks.
+  if (!hosts.includes(host)) return refuse(`host ${JSON.stringify(host)} is not allowed. Use ${hosts.join(' or ')}`)
+  const reads = request.method === 'GET' || request.method === 'HEAD'
+  const origin = header(request, 'origin')
   if ((!reads || origin !== '') && origin !== `http://${host}`)
-    return refuse(`expected origin http://${host}, saw ${origin === '' ? 'none' : JSON.stringify(origin)}`)
-  const [path = '', query = ''] = asked.url.split('?', 2)
+    return refuse(
+      `the Origin header must be http://${host}, but is ${origin === '' ? 'missing' : JSON.stringify(origin)}`,
+    )
+  const [path = '', query = ''] = request.url.split('?', 2)
   if (reads && pages.has(path)) return { allowed: true }
   const ticket = new URLSearchParams(query).get('ticket')
   if (reads && path === reportPath && ticket !== null && takeTicket(ticket)) return { allowed: true }
-  const bearer = /^Bearer (.+)$/.exec(header(asked, 'authorization'))?.[1]
-  if (bearer === undefined) return refuse('expected the token of this dashboard, saw none')
-  return isToken(bearer, token) ? { allowed: true } : refuse('expected the token of this dashboard, saw another')
+  const bearer = /^Bearer (.+)$/.exec(header(request, 'authorization'))?.[1]
+  if (bearer === undefined) return refuse('the dashboard token is missing')
+  return isToken(bearer, token) ? { allowed: true } : refuse('the dashboard token is invalid')
 }

@@ -1,4 +1,4 @@
-// The page's files as browsers take them: types are stripped from its modules here, so there is no build step.
+// Loads the dashboard's static assets. TypeScript types are stripped on load, so there is no build step.
 import { readdir, readFile } from 'node:fs/promises'
 import { stripTypeScriptTypes } from 'node:module'
 import { extname, join } from 'node:path'
@@ -16,10 +16,10 @@ const types: Readonly<Record<string, string>> = {
   '.ts': 'text/javascript; charset=utf-8',
 }
 
-/** Browsers know no packages, and the page's policy allows no import map. */
+/** Imports of `preact` are rewritten to this path, because the content security policy forbids an import map. */
 const preactPath = '/preact.mjs'
 
-/** By path: `/`, Preact, and all files of client/ and model/ but tests. Nothing else of the checkout can be asked for. */
+/** Returns the only files that the server exposes, by URL path: Preact and the non-test files in client/ and model/. */
 export async function loadAssets(): Promise<ReadonlyMap<string, Asset>> {
   const assets = new Map<string, Asset>()
   for (const folder of ['client', 'model'])

@@ -1,4 +1,4 @@
-// The shipped runbooks as the page offers them: what each is, what can be set, and what this world lacks for it.
+// Lists the built-in runbooks for the dashboard, with their parameters and their differences from this world's topology.
 import { readFile } from 'node:fs/promises'
 import { parse } from 'yaml'
 import { z } from 'zod'
@@ -8,14 +8,14 @@ import {
   type LoadedRunbook,
   RunbookInvalid,
   shippedRunbooks,
-  sitesFor,
+  inheritedTopology,
   type ValidateOptions,
 } from '#runbook/validate.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
-import type { RunbookEntry, RunbookParameter } from './model/offers.ts'
+import type { RunbookEntry, RunbookParameter } from './model/catalogue.ts'
 
 const parameterValue = z.union([z.string(), z.number(), z.boolean()])
-/** Only as far as it is shown: what is wrong with it is told when the runbook is checked. */
+/** Parses only the fields that the dashboard shows. `loadRunbook` does the full validation. */
 const declared = z.object({
   parameters: z
     .record(
@@ -38,28 +38,28 @@ export async function runbookCatalogue(topology: Topology): Promise<readonly Run
   return entries.filter((each) => each !== null)
 }
 
-/** Null: it makes no sense in a world with these sites. */
-function whyInvalid(error: unknown): null {
+/** Omits runbooks that are invalid for this world's sites. */
+function ignoreInvalid(error: unknown): null {
   if (error instanceof RunbookInvalid) return null
   throw error
 }
 
 async function entryOf(name: string, world: Topology): Promise<RunbookEntry | null> {
-  const topology = await sitesFor(name, world)
-  const loaded = await loadRunbook(name, { topology, set: [], canApprove: true }).catch(whyInvalid)
+  const topology = await inheritedTopology(name, world)
+  const loaded = await loadRunbook(name, { topology, set: [], canApprove: true }).catch(ignoreInvalid)
   if (loaded === null) return null
   return {
     name,
     title: loaded.runbook.title,
     steps: loaded.runbook.method.length,
-    asksForApproval: await asksForApproval(name, { topology, set: [] }),
+    asksForApproval: await requiresApproval(name, { topology, set: [] }),
     parameters: await parametersOf(loaded.file),
-    otherTopology: otherTopology(loaded, world),
+    otherTopology: describeTopologyMismatch(loaded, world),
   }
 }
 
-/** Whether there is a step that a person has to answer. */
-export async function asksForApproval(name: string, options: Omit<ValidateOptions, 'canApprove'>): Promise<boolean> {
+/** Whether the runbook has a step that waits for a person's approval. */
+export async function requiresApproval(name: string, options: Omit<ValidateOptions, 'canApprove'>): Promise<boolean> {
   try {
     await loadRunbook(name, { ...options, canApprove: false })
     return false
@@ -82,8 +82,8 @@ async function parametersOf(file: string): Promise<readonly RunbookParameter[]> 
   })
 }
 
-export function otherTopology({ runbook }: LoadedRunbook, topology: Topology): readonly string[] {
+export function describeTopologyMismatch({ runbook }: LoadedRunbook, topology: Topology): readonly string[] {
   return topologyDifferences(runbook.topology, topology).map(
-    ({ name, seen, wanted }) => `${name} is ${seen}, it needs ${wanted}`,
+    ({ name, actual, wanted }) => `${name} is ${actual}, it needs ${wanted}`,
   )
 }

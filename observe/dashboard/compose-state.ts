@@ -1,57 +1,62 @@
-// From what was seen to what is shown: pure.
+// Converts raw observations of a world into the state that the dashboard displays.
 import type { AgentStatus } from '#protocol/agent.ts'
 import { dataSetsOf } from '#protocol/data-set.ts'
 import { lsnToBigInt } from '#protocol/epoch.ts'
-import { namesOf, tableOf } from '#protocol/layout.ts'
+import { siteKeys, mapSites } from '#protocol/layout.ts'
 import type { LinksReply } from '#protocol/wan.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
-import { levelWords } from '#protocol/patterns/patterns.ts'
-import { isAmong } from '#world/view/sizes.ts'
+import { describeRecoveryLevel } from '#protocol/patterns/patterns.ts'
+import { includesTarget } from '#world/view/sizes.ts'
 import { currentEpoch } from '#world/view/conditions.ts'
 import { headlineOf } from './headline.ts'
 import { linkKey } from './model/state.ts'
 import type { AreaState, DashboardState, LinkState, RegionState, TimelineEntry } from './model/state.ts'
-import { answerIn, dataSetShownFor, type Observed } from './observed.ts'
+import { probeValue, dataSetShownFor, type WorldObservations } from './observed.ts'
 
 const shownEvents = 150
 
-export function composeState(seen: Observed, nowMs: number): DashboardState {
-  const epoch = epochOf(seen)
+export function composeState(observed: WorldObservations, nowMs: number): DashboardState {
+  const epoch = epochOf(observed)
   const primary = epoch?.state === 'active' ? epoch.primary : null
-  const primaryAgent = primary === null ? null : answerIn(seen.agents[primary])
+  const primaryAgent = primary === null ? null : probeValue(observed.agents[primary])
   const state: Omit<DashboardState, 'headline'> = {
-    world: seen.world,
+    world: observed.world,
     topology: {
-      pattern: seen.topology.pattern,
-      level: levelWords(seen.topology),
-      commit: seen.topology.commit,
-      steering: seen.topology.steering,
-      home: seen.topology.home,
+      pattern: observed.topology.pattern,
+      level: describeRecoveryLevel(observed.topology),
+      commit: observed.topology.commit,
+      steering: observed.topology.steering,
+      home: observed.topology.home,
     },
-    unreachable: seen.unreachable,
+    unreachable: observed.unreachable,
     epoch,
-    witness: witnessOf(seen),
-    regions: tableOf(namesOf(seen.agents), (region) => regionOf(seen, region, epoch?.primary ?? null, primaryAgent)),
-    dataSets: seen.dataSets,
-    areas: tableOf(namesOf(seen.loads), (area) => areaOf(seen, area, nowMs)),
-    links: linksOf(seen),
-    fenceDevice: answerIn(seen.fence)?.broken ?? 'works',
-    faults: faultsOf(seen),
-    timeline: timelineOf(seen),
-    drill: seen.drill === null ? null : { ...seen.drill, hasReport: seen.drillHasReport, isAlive: seen.drillIsAlive },
-    launch: seen.launch,
-    guard: seen.guard,
-    busyWith: seen.busyWith,
+    witness: witnessOf(observed),
+    regions: mapSites(siteKeys(observed.agents), (region) =>
+      regionOf(observed, region, epoch?.primary ?? null, primaryAgent),
+    ),
+    dataSets: observed.dataSets,
+    areas: mapSites(siteKeys(observed.loads), (area) => areaOf(observed, area, nowMs)),
+    links: linksOf(observed),
+    fenceDevice: probeValue(observed.fence)?.broken ?? 'works',
+    faults: faultsOf(observed),
+    timeline: timelineOf(observed),
+    drill:
+      observed.drill === null
+        ? null
+        : { ...observed.drill, hasReport: observed.drillHasReport, isAlive: observed.drillIsAlive },
+    launch: observed.launch,
+    watchdog: observed.watchdog,
+    busyWith: observed.busyWith,
   }
   return { ...state, headline: headlineOf(state) }
 }
 
-function epochOf(seen: Observed): DashboardState['epoch'] {
-  const regions = namesOf(seen.controllers)
-  const controllers = tableOf(regions, (region) => answerIn(seen.controllers[region]))
+function epochOf(observed: WorldObservations): DashboardState['epoch'] {
+  const regions = siteKeys(observed.controllers)
+  const controllers = mapSites(regions, (region) => probeValue(observed.controllers[region]))
   const current = currentEpoch({ controllers })
   if (current === null) return null
-  const holder = regions.find(
+  const leader = regions.find(
     (region) => controllers[region]?.holdsEpoch === true && controllers[region].epoch?.epoch === current.epoch,
   )
   return {
@@ -59,36 +64,36 @@ function epochOf(seen: Observed): DashboardState['epoch'] {
     state: current.state,
     primary: current.primary,
     owner: current.owner,
-    holder: holder ?? null,
+    holder: leader ?? null,
   }
 }
 
-function containersOf(seen: Observed, site: Site): RegionState['containers'] {
-  return seen.containers
+function containersOf(observed: WorldObservations, site: Site): RegionState['containers'] {
+  return observed.containers
     .filter((each) => each.site === site)
     .map((each) => ({
       service: each.service,
-      state: each.state === 'exited' && isAmong(seen.dormant, each) ? 'dormant' : each.state,
+      state: each.state === 'exited' && includesTarget(observed.dormant, each) ? 'dormant' : each.state,
     }))
 }
 
 function regionOf(
-  seen: Observed,
+  observed: WorldObservations,
   region: Region,
   primary: Region | null,
   primaryAgent: AgentStatus | null,
 ): RegionState {
-  const app = answerIn(seen.apps[region])
+  const app = probeValue(observed.apps[region])
   const why =
     app === null ? null : region === primary && app.writes.status !== 200 ? app.writes.reason : app.reads.reason
   const ready = { 200: 'ready', 203: 'stale' } as const
   return {
     designedRole:
-      seen.containers.find((each) => each.site === region && each.service === 'postgres')?.failoverRole ?? null,
+      observed.containers.find((each) => each.site === region && each.service === 'postgres')?.failoverRole ?? null,
     role: primary === null ? 'unknown' : region === primary ? 'primary' : 'standby',
-    containers: containersOf(seen, region),
-    controller: controllerOf(seen, region),
-    postgres: postgresOf(seen, region, primary, primaryAgent),
+    containers: containersOf(observed, region),
+    controller: controllerOf(observed, region),
+    postgres: postgresOf(observed, region, primary, primaryAgent),
     app: {
       reads: app === null ? 'unknown' : (ready[app.reads.status as 200 | 203] ?? 'not-ready'),
       writes: app === null ? 'unknown' : app.writes.status === 200 ? 'ready' : 'not-ready',
@@ -96,20 +101,22 @@ function regionOf(
       permit: app === null ? 'unknown' : app.isPermitted ? 'valid' : 'none',
     },
     relayBehindMs: app?.relayBehindMs ?? null,
-    ...(seen.topology.attachments ? { objectsBehindMs: answerIn(seen.objects[region]) } : {}),
-    fenced: answerIn(seen.links)?.fenced.includes(region) ?? false,
+    ...(observed.topology.attachments ? { objectsBehindMs: probeValue(observed.objects[region]) } : {}),
+    fenced: probeValue(observed.links)?.fenced.includes(region) ?? false,
   }
 }
 
-function witnessOf(seen: Observed): DashboardState['witness'] {
-  const { witness: name } = seen.topology
-  return name === null ? null : { name, containers: containersOf(seen, name), controller: controllerOf(seen, name) }
+function witnessOf(observed: WorldObservations): DashboardState['witness'] {
+  const { witness: name } = observed.topology
+  return name === null
+    ? null
+    : { name, containers: containersOf(observed, name), controller: controllerOf(observed, name) }
 }
 
-function controllerOf(seen: Observed, region: Region): RegionState['controller'] {
-  const status = answerIn(seen.controllers[region])
-  const leader = Object.values(seen.controllers)
-    .map((each) => answerIn(each)?.etcd.leader ?? null)
+function controllerOf(observed: WorldObservations, region: Region): RegionState['controller'] {
+  const status = probeValue(observed.controllers[region])
+  const leader = Object.values(observed.controllers)
+    .map((each) => probeValue(each)?.etcd.leader ?? null)
     .find((each) => each !== null)
   const etcd =
     status === null ? 'unknown' : !status.etcd.reachable ? 'unreachable' : leader === region ? 'leader' : 'member'
@@ -123,12 +130,12 @@ function controllerOf(seen: Observed, region: Region): RegionState['controller']
 }
 
 function postgresOf(
-  seen: Observed,
+  observed: WorldObservations,
   region: Region,
   primary: Region | null,
   primaryAgent: AgentStatus | null,
 ): RegionState['postgres'] {
-  const agent = answerIn(seen.agents[region])
+  const agent = probeValue(observed.agents[region])
   return {
     answers: agent !== null,
     state:
@@ -147,49 +154,49 @@ function postgresOf(
   }
 }
 
-/** What the primary sees of the standby; else what the standby itself says that it has. */
+/** Returns the lag in bytes. Prefers the standby's position as reported by the primary over the standby's own report. */
 function lagOf(region: Region, primary: AgentStatus | null, standby: AgentStatus | null): number | null {
   const end = primary?.position?.lsn ?? null
   const flushed = primary?.followers.find((each) => each.region === region)?.flushLsn ?? standby?.position?.lsn ?? null
   if (end === null || flushed === null) return null
   const lag = Number(lsnToBigInt(end) - lsnToBigInt(flushed))
-  // The two were asked one after the other.
+  // The positions are read at different times, so the difference can be negative.
   return Math.max(0, lag)
 }
 
-function areaOf(seen: Observed, area: Area, nowMs: number): AreaState {
-  const steering = answerIn(seen.steering[area])
-  const series = seen.loads[area]
-  const offsetMs = seen.clockOffsetMs
-  const dataSet = dataSetsOf(seen.topology).length === 1 ? null : dataSetShownFor(seen.topology, area).name
+function areaOf(observed: WorldObservations, area: Area, nowMs: number): AreaState {
+  const steering = probeValue(observed.steering[area])
+  const series = observed.loads[area]
+  const offsetMs = observed.clockOffsetMs
+  const dataSet = dataSetsOf(observed.topology).length === 1 ? null : dataSetShownFor(observed.topology, area).name
   if (offsetMs === null || series === undefined)
-    return { dataSet, containers: containersOf(seen, area), writesTo: null, readsTo: null, load: null }
+    return { dataSet, containers: containersOf(observed, area), writesTo: null, readsTo: null, load: null }
   const view = series.view(BigInt(Math.round((nowMs - offsetMs) * 1e6)))
-  const { endSecond, ackedNs, ...figures } = view
+  const { endSecond, ackedNs, ...metrics } = view
   return {
     dataSet,
-    containers: containersOf(seen, area),
+    containers: containersOf(observed, area),
     writesTo: steering?.writes ?? null,
     readsTo: steering?.reads ?? null,
     load: {
       running: series.running,
       inFlight: series.inFlight,
       endSecond: Math.round(endSecond + offsetMs / 1000),
-      ...figures,
+      ...metrics,
       ackedAtMs: ackedNs === null ? null : Math.round(Number(ackedNs / 1000n) / 1000 + offsetMs),
     },
   }
 }
 
-function linksOf(seen: Observed): DashboardState['links'] {
-  const reply = answerIn(seen.links)
+function linksOf(observed: WorldObservations): DashboardState['links'] {
+  const reply = probeValue(observed.links)
   if (reply === null) return {}
-  const sites: readonly Site[] = [...namesOf(seen.controllers), ...namesOf(seen.loads)]
+  const sites: readonly Site[] = [...siteKeys(observed.controllers), ...siteKeys(observed.loads)]
   const links: Record<string, LinkState> = {}
   for (const from of sites)
     for (const to of sites) {
       if (from === to) continue
-      // What the base itself sets, or its own changes, is what the world is meant to be.
+      // The base layer's delay is the normal state, not a degradation.
       const isDelayed = reply.layers.some(
         (each) =>
           each.id !== 'base' && each.set.delayMs !== undefined && each.from.includes(from) && each.to.includes(to),
@@ -198,13 +205,13 @@ function linksOf(seen: Observed): DashboardState['links'] {
       const isFenced = reply.fenced.some((site) => site === from || site === to)
       links[linkKey(from, to)] = {
         ...conditionOf(classes, isDelayed, isFenced),
-        bitsPerSecond: seen.traffic.size === 0 ? null : roughly(seen.traffic.get(linkKey(from, to)) ?? 0),
+        bitsPerSecond: observed.traffic.size === 0 ? null : roughly(observed.traffic.get(linkKey(from, to)) ?? 0),
       }
     }
   return links
 }
 
-/** Two digits: what changes in the third is noise, and would be sent every second. */
+/** Rounds to two significant digits, so that noise does not cause an update every second. */
 function roughly(value: number): number {
   return value === 0 ? 0 : Number(value.toPrecision(2))
 }
@@ -223,9 +230,9 @@ function conditionOf(
   const notes = [
     ...(down.length > 0 ? [`cut for ${down.map((each) => each.class).join(', ')}`] : []),
     ...(isDelayed ? [`delay ${delayMs} ms`] : []),
-    ...share('loss', classes, (each) => each.loss),
-    ...share('jitter', classes, (each) => each.jitter),
-    ...share('reorder', classes, (each) => each.reorder),
+    ...percentNote('loss', classes, (each) => each.loss),
+    ...percentNote('jitter', classes, (each) => each.jitter),
+    ...percentNote('reorder', classes, (each) => each.reorder),
     ...slowest(classes),
   ]
   return notes.length === 0
@@ -233,13 +240,13 @@ function conditionOf(
     : { condition: 'degraded', delayMs, note: notes.join(', ') }
 }
 
-function share(
+function percentNote(
   word: string,
   classes: readonly EffectiveLink[],
   value: (each: EffectiveLink) => number,
 ): readonly string[] {
-  const most = Math.max(0, ...classes.map(value))
-  return most === 0 ? [] : [`${word} ${Math.round(most * 100)} %`]
+  const max = Math.max(0, ...classes.map(value))
+  return max === 0 ? [] : [`${word} ${Math.round(max * 100)} %`]
 }
 
 function slowest(classes: readonly EffectiveLink[]): readonly string[] {
@@ -252,36 +259,36 @@ function formatBits(bits: number): string {
   return bits >= 1e3 ? `${bits / 1e3} kbit/s` : `${bits} bit/s`
 }
 
-function wallMs(seen: Observed, ns: string): number {
-  return Math.round(Number(BigInt(ns) / 1000n) / 1000 + (seen.clockOffsetMs ?? 0))
+function wallMs(observed: WorldObservations, ns: string): number {
+  return Math.round(Number(BigInt(ns) / 1000n) / 1000 + (observed.clockOffsetMs ?? 0))
 }
 
-function faultsOf(seen: Observed): DashboardState['faults'] {
+function faultsOf(observed: WorldObservations): DashboardState['faults'] {
   return Object.fromEntries(
-    [...seen.faults].map(([id, { entry, healedMs }]) => [
+    [...observed.faults].map(([id, { entry, healedMs }]) => [
       id,
       {
         kind: entry.kind,
         target: entry.target,
         drill: entry.drill,
-        sinceMs: wallMs(seen, entry.injectedNs),
-        untilMs: wallMs(seen, entry.expiresNs),
+        sinceMs: wallMs(observed, entry.injectedNs),
+        untilMs: wallMs(observed, entry.expiresNs),
         healedMs,
       },
     ]),
   )
 }
 
-function timelineOf(seen: Observed): DashboardState['timeline'] {
-  const latest = [...seen.events]
+function timelineOf(observed: WorldObservations): DashboardState['timeline'] {
+  const latest = [...observed.events]
     .toSorted(([, left], [, right]) => (BigInt(left.atNs) < BigInt(right.atNs) ? -1 : 1))
     .slice(-shownEvents)
-  const hasSeveral = dataSetsOf(seen.topology).length > 1
+  const hasSeveral = dataSetsOf(observed.topology).length > 1
   return Object.fromEntries(
     latest.map(([key, event]): [string, TimelineEntry] => [
       key,
       {
-        atMs: wallMs(seen, event.atNs),
+        atMs: wallMs(observed, event.atNs),
         source: event.source,
         site: event.site,
         kind: event.kind,

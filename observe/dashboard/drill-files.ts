@@ -1,40 +1,40 @@
-// What a world's drill and its guard leave in files for others to see: followed while somebody watches.
+// Tails the files that a world's drill and watchdog write, while the dashboard has viewers.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { timelineEvent, type TimelineEvent } from '#protocol/timeline.ts'
-import { guardLogFile } from '#world/host/world-files.ts'
+import { watchdogLogFile } from '#world/host/world-files.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
-import { FollowedFile } from './followed-file.ts'
-import type { Observed } from './observed.ts'
+import { FileFollower } from './followed-file.ts'
+import type { WorldObservations } from './observed.ts'
 
-const shownGuardLines = 6
+const shownWatchdogLines = 6
 
 export class DrillFiles {
-  readonly #observed: Observed
-  readonly #guard: FollowedFile
-  #timeline: FollowedFile | null = null
+  readonly #observed: WorldObservations
+  readonly #watchdogLog: FileFollower
+  #timeline: FileFollower | null = null
 
-  constructor(observed: Observed) {
+  constructor(observed: WorldObservations) {
     this.#observed = observed
-    this.#guard = new FollowedFile(guardLogFile(observed.world))
+    this.#watchdogLog = new FileFollower(watchdogLogFile(observed.world))
   }
 
-  /** @param keep is given what the drill's harness noted */
+  /** @param keep called with each new timeline event from the harness */
   async read(keep: (event: TimelineEvent) => void): Promise<void> {
     const observed = this.#observed
     const drill = await readLiveDrill(observed.world)
     observed.drill = drill
     observed.drillIsAlive = drill !== null && isAlive(drill.pid)
     observed.drillHasReport = drill !== null && existsSync(join(drill.folder, 'report.html'))
-    const guard = await this.#guard.read()
-    observed.guard = [...observed.guard, ...guard].slice(-shownGuardLines)
+    const newLines = await this.#watchdogLog.read()
+    observed.watchdog = [...observed.watchdog, ...newLines].slice(-shownWatchdogLines)
     if (drill === null) return
     const path = join(drill.folder, 'timeline.ndjson')
-    if (this.#timeline?.path !== path) this.#timeline = new FollowedFile(path)
+    if (this.#timeline?.path !== path) this.#timeline = new FileFollower(path)
     for (const line of await this.#timeline.read()) {
       const event = timelineEvent.safeParse(JSON.parse(line))
-      // The others come from controllers and agents themselves.
+      // Other events are fetched directly from the controllers and agents.
       if (event.success && event.data.source === 'harness') keep(event.data)
     }
   }

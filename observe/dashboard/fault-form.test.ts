@@ -7,9 +7,9 @@ import { faultForms, readForm } from './fault-form.ts'
 const layout = { ...standardLayout, backups: true }
 const forms = new Map(faultForms(layout).map((form) => [form.kind, form]))
 
-void test('every kind of fault has a form with a summary, and its first suggestions are a fault that the schema takes', () => {
+void test('every fault kind has a form with a summary and valid initial values', () => {
   assert.deepEqual([...forms.keys()], [...faultKinds])
-  // What the schema demands and has no default of.
+  // Required fields that have no default.
   const needed: Readonly<Record<string, Record<string, string>>> = {
     'process-crash': { process: 'node' },
     'clock-skew': { by: '+90s' },
@@ -23,10 +23,10 @@ void test('every kind of fault has a form with a summary, and its first suggesti
   }
 })
 
-void test('a field tells what the schema expects, and offers only what it takes', () => {
+void test('a field shows the hint from the schema and suggests only valid values', () => {
   const target = forms.get('power-loss')?.fields[0]
   assert.deepEqual(target?.suggestions, ['region a', 'region b', 'region c'])
-  assert.equal(target.hint, '"region X" with X one of a, b, c')
+  assert.equal(target.hint, '"region X" where X is one of a, b, c')
   assert.equal(target.required, true)
   const skewed = forms.get('clock-skew')?.fields[0]?.suggestions ?? []
   assert.ok(skewed.includes('controller.*') && !skewed.includes('glb.na'))
@@ -46,7 +46,7 @@ void test('a field tells what the schema expects, and offers only what it takes'
   )
 })
 
-void test('fields of an inner mapping become that mapping, and empty ones take the defaults', () => {
+void test('dotted fields become nested objects, and empty fields use their defaults', () => {
   const read = readForm(standardLayout, {
     kind: 'partition',
     target: 'region a',
@@ -69,7 +69,7 @@ void test('fields of an inner mapping become that mapping, and empty ones take t
   })
 })
 
-void test('what is not taken is told at its field', () => {
+void test('each validation error names its field', () => {
   const problemsOf = (values: Record<string, string>): unknown => {
     const read = readForm(standardLayout, values)
     return 'problems' in read ? read.problems.map((each) => each.field) : read

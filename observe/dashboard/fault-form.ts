@@ -1,10 +1,10 @@
-// The form of each fault kind, made from the schema that runbooks are checked by; and what was filled in, checked by the same.
+// Generates a form for each fault kind from the runbook schema, and validates submitted values against that schema.
 import type { FaultKind } from '#protocol/faults.ts'
 import { areasOf, type Layout } from '#protocol/layout.ts'
 import { areaHosts, regionHosts, witnessHosts } from '#protocol/sites.ts'
-import { describeFaults, lasting, type FaultParameter } from '#runbook/fault-words.ts'
+import { describeFaults, faultDurationParameter, type FaultParameter } from '#runbook/fault-descriptions.ts'
 import { readFault } from '#runbook/manual-fault.ts'
-import type { FaultForm, FormField } from './model/offers.ts'
+import type { FaultForm, FormField } from './model/catalogue.ts'
 
 function targetsIn(layout: Layout): readonly string[] {
   const { regions, witness } = layout
@@ -33,7 +33,7 @@ const durationExample = '30s'
 
 export function faultForms(layout: Layout): readonly FaultForm[] {
   const targets = targetsIn(layout)
-  const time: FormField = { ...fieldOf(lasting()), initial: durationExample }
+  const time: FormField = { ...fieldOf(faultDurationParameter()), initial: durationExample }
   return describeFaults(layout).map(({ kind, summary, target, parameters }) => {
     const suggestions = targets.filter((each) => takesTarget(layout, kind, each))
     const aim: FormField = {
@@ -45,7 +45,6 @@ export function faultForms(layout: Layout): readonly FaultForm[] {
       suggestions,
       initial: suggestions[0] ?? '',
     }
-    // What is broken, for how long, and only then how.
     return { kind, summary, fields: [aim, time, ...parameters.map(fieldOf)] }
   })
 }
@@ -60,7 +59,7 @@ function takesTarget(layout: Layout, kind: FaultKind, target: string): boolean {
   return 'spec' in read || !read.problems.some((each) => each.field === 'target')
 }
 
-/** As a runbook has them; empty values are left out, so that the schema's defaults are taken. @param values by the names of the form's fields */
+/** Validates form values as a fault. Empty values are omitted, so that the schema's defaults apply. */
 export function readForm(layout: Layout, values: Readonly<Record<string, string>>): ReturnType<typeof readFault> {
   const raw: Record<string, unknown> = {}
   for (const [name, text] of Object.entries(values)) {
@@ -72,7 +71,7 @@ export function readForm(layout: Layout, values: Readonly<Record<string, string>
   return readFault(layout, raw)
 }
 
-/** Numbers and yes-no as a runbook has them; a target is text though it may look like anything. */
+/** Converts numeric and boolean text to its type. `target` and `process` always remain strings. */
 function valueOf(name: string, text: string): unknown {
   const trimmed = text.trim()
   if (name === 'target' || name === 'process') return trimmed

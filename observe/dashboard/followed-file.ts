@@ -1,7 +1,7 @@
-// A file of lines that grows while it is read: each read gives what came since the last.
+// Reads a growing text file incrementally, like `tail -F`.
 import { open } from 'node:fs/promises'
 
-export class FollowedFile {
+export class FileFollower {
   readonly path: string
   #offset = 0
   #rest = ''
@@ -10,7 +10,7 @@ export class FollowedFile {
     this.path = path
   }
 
-  /** Whole lines that came since the last read; none while there is no such file. One that was recreated is read from its beginning. */
+  /** Returns the complete lines added since the last read, or none if the file is missing. Starts over if the file shrinks. */
   async read(): Promise<readonly string[]> {
     const file = await open(this.path).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return null

@@ -5,14 +5,14 @@ import { checkTopology } from '#runbook/topology-file.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { composeState } from './compose-state.ts'
 import type { DashboardState } from './model/state.ts'
-import { nothingSeen, type Observed } from './observed.ts'
-import { rememberFaults } from './watch.ts'
+import { emptyObservations, type WorldObservations } from './observed.ts'
+import { trackFaults } from './watch.ts'
 
-function observed(): Observed {
-  return { ...nothingSeen('w'), clockOffsetMs: 1_000_000 }
+function observed(): WorldObservations {
+  return { ...emptyObservations('w'), clockOffsetMs: 1_000_000 }
 }
 
-function holder(busy: string | null): Observed['controllers'][Region] {
+function leaderStatus(busy: string | null): WorldObservations['controllers'][Region] {
   return {
     value: {
       region: b,
@@ -36,41 +36,46 @@ function holder(busy: string | null): Observed['controllers'][Region] {
   }
 }
 
-const headline = (seen: Observed): DashboardState['headline'] => composeState(seen, 2_000_000).headline
+const headline = (observations: WorldObservations): DashboardState['headline'] =>
+  composeState(observations, 2_000_000).headline
 
-void test('the headline says who is primary, where that is not home, and that a move is under way', () => {
-  const seen = observed()
-  assert.equal(headline(seen).tone, 'unknown')
-  seen.controllers[b] = holder(null)
-  assert.equal(headline(seen).text, 'Region B is primary, away from home')
-  seen.controllers[b] = holder('failover')
-  assert.deepEqual([headline(seen).tone, headline(seen).text], ['moving', 'A failover is under way'])
-  seen.unreachable = 'the WAN is exited'
-  assert.deepEqual(headline(seen), { tone: 'trouble', text: 'The WAN does not answer', detail: 'the WAN is exited' })
+void test('the headline reports the primary, whether it is away from home, and a failover in progress', () => {
+  const observations = observed()
+  assert.equal(headline(observations).tone, 'unknown')
+  observations.controllers[b] = leaderStatus(null)
+  assert.equal(headline(observations).text, 'Region B is primary, away from home')
+  observations.controllers[b] = leaderStatus('failover')
+  assert.deepEqual([headline(observations).tone, headline(observations).text], ['moving', 'A failover is under way'])
+  observations.unreachable = 'the WAN is exited'
+  assert.deepEqual(headline(observations), {
+    tone: 'trouble',
+    text: 'The WAN is not responding',
+    detail: 'the WAN is exited',
+  })
 })
 
 void test('in active-active the headline names every primary, and an area is shown with its own data set', () => {
-  const seen = nothingSeen('w', checkTopology({ pattern: 'active-active' }).topology)
-  seen.controllers[b] = holder(null)
+  const observations = emptyObservations('w', checkTopology({ pattern: 'active-active' }).topology)
+  observations.controllers[b] = leaderStatus(null)
   const primaries = (...regions: readonly (Region | null)[]): string => {
     const states = [a, b, c].map((home, place) => {
       const state = { home, primary: regions[place] ?? null, epoch: 1, state: 'active', takesWrites: true } as const
       return [['orders', 'orders2', 'orders3'][place], state]
     })
-    seen.dataSets = Object.fromEntries(states)
-    return headline(seen).text
+    observations.dataSets = Object.fromEntries(states)
+    return headline(observations).text
   }
   assert.equal(primaries(a, b, c), 'Regions A, B and C are primary')
   assert.equal(primaries(b, b, c), 'Regions B and C are primary, orders away from home')
   assert.equal(primaries(b, b, null), 'Region B is primary, orders away from home')
-  const shownFor = (each: Observed) => Object.values(composeState(each, 0).areas).map(({ dataSet }) => dataSet)
-  assert.deepEqual(shownFor(seen), ['orders', 'orders2', 'orders3'])
+  const shownFor = (each: WorldObservations) => Object.values(composeState(each, 0).areas).map(({ dataSet }) => dataSet)
+  assert.deepEqual(shownFor(observations), ['orders', 'orders2', 'orders3'])
   assert.deepEqual(shownFor(observed()), [null, null, null])
 })
 
-void test('a fault is trouble as long as it is in the ledger, and is shown a while longer as healed', () => {
-  const seen = observed()
-  seen.controllers[b] = holder(null)
+void test('an active fault sets the trouble tone, and stays visible for a while after it is healed', () => {
+  const observations = observed()
+  observations.controllers[b] = leaderStatus(null)
   const entry = {
     id: 'manual.x',
     drill: 'manual',
@@ -80,18 +85,21 @@ void test('a fault is trouble as long as it is in the ledger, and is shown a whi
     injectedNs: '1000000000',
     expiresNs: '31000000000',
   }
-  rememberFaults(seen, [entry], 0)
-  assert.deepEqual([headline(seen).tone, headline(seen).detail], ['trouble', 'container-pause of redis.a'])
-  assert.equal(composeState(seen, 0).faults['manual.x']?.untilMs, 1_031_000)
-  rememberFaults(seen, [], 5000)
-  assert.equal(headline(seen).tone, 'calm')
-  assert.equal(composeState(seen, 0).faults['manual.x']?.healedMs, 5000)
-  rememberFaults(seen, [], 60_000)
-  assert.deepEqual(composeState(seen, 0).faults, {})
+  trackFaults(observations, [entry], 0)
+  assert.deepEqual(
+    [headline(observations).tone, headline(observations).detail],
+    ['trouble', 'container-pause of redis.a'],
+  )
+  assert.equal(composeState(observations, 0).faults['manual.x']?.untilMs, 1_031_000)
+  trackFaults(observations, [], 5000)
+  assert.equal(headline(observations).tone, 'calm')
+  assert.equal(composeState(observations, 0).faults['manual.x']?.healedMs, 5000)
+  trackFaults(observations, [], 60_000)
+  assert.deepEqual(composeState(observations, 0).faults, {})
 })
 
-void test('the delay of the base is no degradation; a cut of one class is, and of all is a cut', () => {
-  const seen = observed()
+void test('a link is up with its base delay, degraded if one class is cut, and down if all are', () => {
+  const observations = observed()
   const classes = ['control', 'postgres', 'kafka', 'app', 'dns'] as const
   const effective = (up: (name: string) => boolean) =>
     classes.map((name) => ({
@@ -105,8 +113,8 @@ void test('the delay of the base is no degradation; a cut of one class is, and o
       reorder: 0,
       bandwidthBps: 0,
     }))
-  const look = (up: (name: string) => boolean) => {
-    seen.links = {
+  const linkStatus = (up: (name: string) => boolean) => {
+    observations.links = {
       value: {
         atNs: '0',
         layers: [
@@ -119,20 +127,20 @@ void test('the delay of the base is no degradation; a cut of one class is, and o
         effective: effective(up),
       },
     }
-    const link = composeState(seen, 0).links['a>b']
+    const link = composeState(observations, 0).links['a>b']
     return [link?.condition, link?.note]
   }
   assert.deepEqual(
-    look(() => true),
+    linkStatus(() => true),
     ['up', null],
   )
   assert.deepEqual(
-    look((name) => name !== 'control'),
+    linkStatus((name) => name !== 'control'),
     ['degraded', 'cut for control'],
   )
   assert.deepEqual(
-    look(() => false),
+    linkStatus(() => false),
     ['down', 'cut'],
   )
-  assert.equal(composeState(seen, 0).links['a>b']?.bitsPerSecond, null, 'traffic needs two looks')
+  assert.equal(composeState(observations, 0).links['a>b']?.bitsPerSecond, null, 'the traffic rate needs two polls')
 })

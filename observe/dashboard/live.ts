@@ -1,15 +1,15 @@
-// Server-sent events: each page gets the whole state first, then what changed. All pages see the same sequence.
+// Broadcasts server-sent events. Each client receives a full snapshot and then the same sequence of changes.
 import type { ServerResponse } from 'node:http'
-import { difference, type Json } from './model/patch.ts'
+import { diffJson, type Json } from './model/patch.ts'
 import type { DashboardState } from './model/state.ts'
 
 const pingMs = 10_000
-/** A page that takes nothing any more is let go of: it comes back for the whole state. */
-const mostWaitingBytes = 4 * 1024 * 1024
+/** A client with a larger backlog is disconnected. It receives a full snapshot when it reconnects. */
+const maxBacklogBytes = 4 * 1024 * 1024
 
 type Plain = Readonly<Record<string, Json>>
 
-export class Live {
+export class StateBroadcaster {
   readonly #pages = new Set<ServerResponse>()
   readonly #ping: NodeJS.Timeout
   #last: Plain | null = null
@@ -20,7 +20,7 @@ export class Live {
     this.#ping.unref()
   }
 
-  /** Its header has been sent. */
+  /** Subscribes a client. The caller must already have set the response headers. */
   add(page: ServerResponse, onGone: () => void): void {
     this.#pages.add(page)
     page.once('close', () => {
@@ -31,20 +31,20 @@ export class Live {
     if (this.#last !== null) page.write(message('state', { number: this.#number, state: this.#last }))
   }
 
-  /** Tells the pages what changed since the last call, if anything has. */
+  /** Sends any changes since the last call to all clients. */
   publish(state: DashboardState): void {
-    // Its types promise that it is plain; this makes it so.
+    // The round trip makes a deep copy and drops values that JSON cannot represent.
     const next = JSON.parse(JSON.stringify(state)) as Plain
     const before = this.#last
     this.#last = next
     if (before === null) return this.#send(message('state', { number: this.#number, state: next }))
-    const changes = difference(before, next)
+    const changes = diffJson(before, next)
     if (changes.length === 0) return
     this.#number += 1
     this.#send(message('change', { number: this.#number, changes }))
   }
 
-  /** The world has gone, or the server ends. */
+  /** Closes all connections, when the world is removed or the server stops. */
   end(reason: string): void {
     clearInterval(this.#ping)
     this.#send(message('end', { reason }))
@@ -53,7 +53,7 @@ export class Live {
 
   #send(text: string): void {
     for (const page of this.#pages) {
-      if (page.writableLength > mostWaitingBytes) page.destroy()
+      if (page.writableLength > maxBacklogBytes) page.destroy()
       else page.write(text)
     }
   }

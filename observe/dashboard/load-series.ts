@@ -1,10 +1,10 @@
-// The load of one client area, second by second, from what became of each operation. Time is the world's monotonic clock.
+// Aggregates a client area's operations into one-second buckets, using the world's monotonic clock.
 import type { Operation } from '#protocol/operation.ts'
 import { percentile } from '#measure/service.ts'
 import type { LoadState } from './model/state.ts'
 
-export const shownSeconds = 90
-/** What ended in a second is known for sure a little later: operations are fetched now and then. */
+export const chartWindowSeconds = 90
+/** The most recent seconds are hidden, because polling may not have fetched all their operations yet. */
 const settleSeconds = 2
 const rateSeconds = 5
 
@@ -18,7 +18,7 @@ export interface SeriesView extends Omit<LoadState, 'running' | 'inFlight' | 'ac
   readonly ackedNs: bigint | null
 }
 
-function wholePercentile(values: readonly number[], share: number): number | null {
+function roundedPercentile(values: readonly number[], share: number): number | null {
   const value = percentile(values, share)
   return value === null ? null : Math.round(value)
 }
@@ -30,12 +30,12 @@ export class LoadSeries {
   running = false
   inFlight = 0
 
-  /** Seconds before it are not known, rather than empty. */
+  /** Marks the start of observation. Earlier seconds are reported as unknown instead of zero. */
   watchFrom(nowNs: bigint): void {
     this.#sinceSecond ??= Number(nowNs / 1_000_000_000n)
   }
 
-  /** Nobody has looked for a while: what was missed is not known. */
+  /** Discards all buckets after a pause in polling, so that the gap is reported as unknown. */
   forget(): void {
     this.#seconds.clear()
     this.#sinceSecond = null
@@ -59,9 +59,9 @@ export class LoadSeries {
 
   view(nowNs: bigint): SeriesView {
     const end = Number(nowNs / 1_000_000_000n) - settleSeconds
-    for (const second of this.#seconds.keys()) if (second <= end - shownSeconds) this.#seconds.delete(second)
+    for (const second of this.#seconds.keys()) if (second <= end - chartWindowSeconds) this.#seconds.delete(second)
     const since = this.#sinceSecond ?? end + 1
-    const seconds = Array.from({ length: shownSeconds }, (_, index) => end - shownSeconds + 1 + index)
+    const seconds = Array.from({ length: chartWindowSeconds }, (_, index) => end - chartWindowSeconds + 1 + index)
     const at = (second: number): Second | null =>
       second < since ? null : (this.#seconds.get(second) ?? { ok: 0, bad: 0, latenciesMs: [] })
     const recent = seconds.slice(-rateSeconds).flatMap((second) => at(second) ?? [])
@@ -71,10 +71,10 @@ export class LoadSeries {
       endSecond: end,
       ok: seconds.map((second) => at(second)?.ok ?? null),
       bad: seconds.map((second) => at(second)?.bad ?? null),
-      p99Ms: seconds.map((second) => wholePercentile(at(second)?.latenciesMs ?? [], 0.99)),
+      p99Ms: seconds.map((second) => roundedPercentile(at(second)?.latenciesMs ?? [], 0.99)),
       perSecond: recent.length === 0 ? 0 : Math.round(((ok + bad) / recent.length) * 10) / 10,
       successShare: ok + bad === 0 ? null : ok / (ok + bad),
-      latencyMs: wholePercentile(
+      latencyMs: roundedPercentile(
         recent.flatMap((each) => each.latenciesMs),
         0.5,
       ),

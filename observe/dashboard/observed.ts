@@ -1,8 +1,8 @@
-// What the dashboard's looks have seen last, before anything is made of it.
+// The latest raw results of the dashboard's probes.
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { ControllerStatus } from '#protocol/controller.ts'
-import { type DataSet, dataSetsOf, firstOf, homesOf } from '#protocol/data-set.ts'
-import { areasOf, electorateOf, tableOf } from '#protocol/layout.ts'
+import { type DataSet, dataSetsOf, builtInDataSet, homesOf } from '#protocol/data-set.ts'
+import { areasOf, electorateOf, mapSites } from '#protocol/layout.ts'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
@@ -13,15 +13,15 @@ import type { ContainerFacts, Target } from '#world/running-world.ts'
 import { LoadSeries } from './load-series.ts'
 import type { DataSetState, LaunchState } from './model/state.ts'
 
-/** The last answer, or why there is none; null before the first look has ended. */
-export type Seen<Value> = { readonly value: Value } | { readonly reason: string } | null
+/** The last response or the reason for the last failure; null until the first probe completes. */
+export type ProbeResult<Value> = { readonly value: Value } | { readonly reason: string } | null
 
-/** @param seen undefined: of a site that is not looked at */
-export function answerIn<Value>(seen: Seen<Value> | undefined): Value | null {
-  return seen != null && 'value' in seen ? seen.value : null
+/** Returns the value of a successful probe, or null. */
+export function probeValue<Value>(result: ProbeResult<Value> | undefined): Value | null {
+  return result != null && 'value' in result ? result.value : null
 }
 
-export interface AppSeen {
+export interface AppObservation {
   readonly reads: { readonly status: number; readonly reason: string }
   readonly writes: { readonly status: number; readonly reason: string }
   readonly isPermitted: boolean
@@ -36,52 +36,52 @@ export interface Steering {
 /** Load and steering of an area are shown for the first data set that it uses. */
 export function dataSetShownFor(topology: Topology, area: Area): DataSet {
   const used = dataSetsOf(topology).find(({ home }) => areasUsing(topology, home, homesOf(topology)).includes(area))
-  return used ?? firstOf(topology)
+  return used ?? builtInDataSet(topology)
 }
 
-/** A fault of the ledger, kept for a while after it has gone. */
-export interface FaultSeen {
+/** A ledger entry. It is kept for a while after the fault is healed. */
+export interface TrackedFault {
   readonly entry: LedgerEntry
   readonly healedMs: number | null
 }
 
-export interface Observed {
+export interface WorldObservations {
   readonly world: string
   topology: Topology
   unreachable: string | null
   busyWith: string | null
   containers: readonly ContainerFacts[]
-  /** Of the regions and areas that the world had at first: one with others needs a dashboard of its own. */
-  readonly controllers: Record<Region, Seen<ControllerStatus>>
-  /** From here on of the regions alone: a witness has no more than a controller. */
-  readonly agents: Record<Region, Seen<AgentStatus>>
-  readonly apps: Record<Region, Seen<AppSeen>>
-  /** As `objectsBehindMs`; never seen in a world without attachments. */
-  readonly objects: Record<Region, Seen<number>>
-  readonly steering: Record<Area, Seen<Steering>>
+  /** The sites in these tables are fixed at startup. A world recreated with different sites needs a new dashboard. */
+  readonly controllers: Record<Region, ProbeResult<ControllerStatus>>
+  /** Unlike `controllers`, the following tables exclude the witness. */
+  readonly agents: Record<Region, ProbeResult<AgentStatus>>
+  readonly apps: Record<Region, ProbeResult<AppObservation>>
+  /** Attachment replication lag in ms. Not probed in a world without attachments. */
+  readonly objects: Record<Region, ProbeResult<number>>
+  readonly steering: Record<Area, ProbeResult<Steering>>
   readonly loads: Record<Area, LoadSeries>
-  /** By name; empty where there is one. */
+  /** Data sets by name. Empty in a world with a single data set. */
   dataSets: Readonly<Record<string, DataSetState>>
-  links: Seen<LinksReply>
-  fence: Seen<FenceState>
+  links: ProbeResult<LinksReply>
+  fence: ProbeResult<FenceState>
   /** Containers that are stopped on purpose. */
   dormant: readonly Target[]
-  /** Bits per second by directed link; empty before the second look. */
+  /** Bits per second by directed link; empty before the second poll. */
   traffic: ReadonlyMap<string, number>
-  readonly faults: Map<string, FaultSeen>
+  readonly faults: Map<string, TrackedFault>
   readonly events: Map<string, TimelineEvent>
   drill: LiveDrill | null
   drillHasReport: boolean
   drillIsAlive: boolean
   launch: LaunchState | null
-  guard: readonly string[]
+  watchdog: readonly string[]
   /** Wall time of this host minus the world's monotonic clock, ms. Null before the clock was read. */
   clockOffsetMs: number | null
 }
 
-/** Before the first look. @param given null: nothing says it, and it is taken for the usual one */
-export function nothingSeen(world: string, given: Topology | null = null): Observed {
-  const topology = given ?? topologyShape.parse({})
+/** @param worldTopology the world's topology, or null to use the default */
+export function emptyObservations(world: string, worldTopology: Topology | null = null): WorldObservations {
+  const topology = worldTopology ?? topologyShape.parse({})
   const { regions } = topology
   const areas = areasOf(topology)
   return {
@@ -90,12 +90,12 @@ export function nothingSeen(world: string, given: Topology | null = null): Obser
     unreachable: null,
     busyWith: null,
     containers: [],
-    controllers: tableOf(electorateOf(topology), () => null),
-    agents: tableOf(regions, () => null),
-    apps: tableOf(regions, () => null),
-    objects: tableOf(regions, () => null),
-    steering: tableOf(areas, () => null),
-    loads: tableOf(areas, () => new LoadSeries()),
+    controllers: mapSites(electorateOf(topology), () => null),
+    agents: mapSites(regions, () => null),
+    apps: mapSites(regions, () => null),
+    objects: mapSites(regions, () => null),
+    steering: mapSites(areas, () => null),
+    loads: mapSites(areas, () => new LoadSeries()),
     dataSets: {},
     links: null,
     fence: null,
@@ -107,7 +107,7 @@ export function nothingSeen(world: string, given: Topology | null = null): Obser
     drillHasReport: false,
     drillIsAlive: false,
     launch: null,
-    guard: [],
+    watchdog: [],
     clockOffsetMs: null,
   }
 }

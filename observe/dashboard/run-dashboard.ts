@@ -1,72 +1,70 @@
-// The dashboard's process: one for each world. It ends by itself when its world has gone.
+// The dashboard server process. There is one per world, and it exits when its world is removed.
 import { randomBytes } from 'node:crypto'
 import { rmSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
-import { join } from 'node:path'
-import { checkout } from '#world/host/checkout.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { dashboardFile, dashboardLockFile } from '#world/host/world-files.ts'
 import { tryLock } from '#world/host/process-lock.ts'
-import { findContainer, lookAtContainers } from '#world/docker/world-containers.ts'
-import { Acts, type ActsContext } from './acts.ts'
+import { findContainer, readInventory } from '#world/docker/world-containers.ts'
+import { DashboardActions, type ActionsContext } from './actions.ts'
 import type { DashboardAddress } from './address.ts'
 import { composeState } from './compose-state.ts'
-import { Live } from './live.ts'
-import { nothingSeen } from './observed.ts'
+import { StateBroadcaster } from './live.ts'
+import { emptyObservations } from './observed.ts'
 import { createDashboardServer } from './server.ts'
-import { Watch } from './watch.ts'
+import { WorldWatcher } from './watch.ts'
 
-/** What is seen within this time is told together. */
+/** Changes within this interval are batched into one update. */
 const publishMs = 200
 
-export interface DashboardOptions extends ActsContext {
+export interface DashboardOptions extends ActionsContext {
   readonly world: string
   readonly say: (line: string) => void
   readonly signal: AbortSignal
 }
 
 /**
- * Resolves when the world has gone, at `signal`, or at once if the world has a dashboard already.
+ * Resolves when the world is removed or `signal` aborts, or immediately if the world already has a dashboard.
  * @throws EnvironmentError if there is no such world
  */
 export async function runDashboard(options: DashboardOptions): Promise<void> {
   const { docker, world, say, signal } = options
   await findContainer(docker, world, { site: null, service: 'wan' })
   const attempt = await tryLock(dashboardLockFile(world), 'dashboard')
-  if (!attempt.taken) return say(`world ${world} has a dashboard already: process ${attempt.holder.pid}`)
+  if (!attempt.taken) return say(`world ${world} already has a dashboard: process ${attempt.holder.pid}`)
   await using _lock = attempt.lock
-  const live = new Live()
+  const live = new StateBroadcaster()
   const publishing = debounced(publishMs, () => live.publish(composeState(watch.observed, Date.now())))
-  const { topology } = await lookAtContainers(docker, world)
-  const watch = new Watch(docker, nothingSeen(world, topology), publishing)
+  const { topology } = await readInventory(docker, world)
+  const watch = new WorldWatcher(docker, emptyObservations(world, topology), publishing)
   const token = randomBytes(24).toString('base64url')
   let port = 0
   const server = await createDashboardServer({
     watch,
     live,
-    acts: new Acts(watch, options),
+    actions: new DashboardActions(watch, options),
     state: () => composeState(watch.observed, Date.now()),
     metrics: async () => {
-      // Most dashboards are never scraped.
+      // Imported lazily, because most dashboards are never scraped.
       const { renderWorldMetrics } = await import('../metrics/world-metrics.ts')
       await using opened = await openWorldOn(docker, world)
-      return await renderWorldMetrics(opened, join(checkout, 'drills'))
+      return await renderWorldMetrics(opened, 'drills')
     },
-    own: () => ({ port, token }),
+    credentials: () => ({ port, token }),
   })
   await server.listen({ host: '127.0.0.1', port: 0 })
   port = (server.server.address() as AddressInfo).port
   const address: DashboardAddress = { pid: process.pid, port, token }
-  // Whoever may read it may break regions.
+  // Readable only by the owner, because the token allows injecting faults.
   writeFileSync(dashboardFile(world), JSON.stringify(address), { mode: 0o600 })
   say(`listening on 127.0.0.1:${port}`)
   signal.addEventListener('abort', () => watch.stop())
   if (signal.aborted) watch.stop()
   await watch.run()
-  live.end(signal.aborted ? 'the dashboard was ended' : `world ${world} has gone`)
+  live.end(signal.aborted ? 'the dashboard was stopped' : `world ${world} was removed`)
   await server.close()
   rmSync(dashboardFile(world), { force: true })
-  say(signal.aborted ? 'ended' : `world ${world} has gone`)
+  say(signal.aborted ? 'stopped' : `world ${world} was removed`)
 }
 
 /** Calls `work` once for all calls within `waitMs`. */

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Live } from './live.ts'
-import { createDashboardServer, type ServerParts } from './server.ts'
-import type { Watch } from './watch.ts'
+import type { StateBroadcaster } from './live.ts'
+import { createDashboardServer, type ServerDependencies } from './server.ts'
+import type { WorldWatcher } from './watch.ts'
 
-void test('every answer, also a refusal and the live stream, says that it is for no other page and not to be kept', async () => {
+void test('every response has the security and no-store headers, including errors and the event stream', async () => {
   const host = 'localhost:7'
   const parts = {
-    own: () => ({ port: 7, token: 'secret' }),
-    watch: { addViewer: () => undefined } as Partial<Watch>,
-    live: { add: (page) => page.end() } as Partial<Live>,
-  } as Partial<ServerParts> as ServerParts
+    credentials: () => ({ port: 7, token: 'secret' }),
+    watch: { addViewer: () => undefined } as Partial<WorldWatcher>,
+    live: { add: (page) => page.end() } as Partial<StateBroadcaster>,
+  } as Partial<ServerDependencies> as ServerDependencies
   await using server = await createDashboardServer(parts)
   for (const [url, authorization, status] of [
     ['/', '', 200],

@@ -1,78 +1,84 @@
-// The dashboard's HTTP server: its pages, its live state, and its acts. Every request passes `judgeAccess` first.
+// The dashboard's HTTP server: static pages, live state and actions. Every request must pass `checkAccess`.
 import helmet, { type FastifyHelmetOptions } from '@fastify/helmet'
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply } from 'fastify'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { readLiveDrill } from '#drill/live-drill.ts'
-import { judgeAccess, type Own, reportPath } from './access.ts'
-import { ActRefused, approvalRequest, drillRequest, moveRequest, type Acts } from './acts.ts'
+import { checkAccess, type AccessPolicy, reportPath } from './access.ts'
+import { ActionRefused, approvalRequest, drillRequest, moveRequest, type DashboardActions } from './actions.ts'
 import { type Asset, loadAssets } from './assets.ts'
 import { runbookCatalogue } from './catalogue.ts'
 import { faultForms } from './fault-form.ts'
-import type { Live } from './live.ts'
+import type { StateBroadcaster } from './live.ts'
 import type { DashboardState } from './model/state.ts'
 import { Tickets } from './tickets.ts'
-import type { Watch } from './watch.ts'
+import type { WorldWatcher } from './watch.ts'
 
 const bodyLimitBytes = 64 * 1024
-const onlyOwn = ["'self'"]
+const selfOnly = ["'self'"]
 const nothing = ["'none'"]
-const shut = { defaultSrc: nothing, baseUri: nothing, formAction: nothing, frameAncestors: nothing }
-const onEach: FastifyHelmetOptions = {
+const denyAll = { defaultSrc: nothing, baseUri: nothing, formAction: nothing, frameAncestors: nothing }
+const defaultHeaders: FastifyHelmetOptions = {
   contentSecurityPolicy: {
     useDefaults: false,
-    directives: { ...shut, scriptSrc: onlyOwn, styleSrc: onlyOwn, imgSrc: [...onlyOwn, 'data:'], connectSrc: onlyOwn },
+    directives: {
+      ...denyAll,
+      scriptSrc: selfOnly,
+      styleSrc: selfOnly,
+      imgSrc: [...selfOnly, 'data:'],
+      connectSrc: selfOnly,
+    },
   },
   xFrameOptions: { action: 'deny' },
-  // There is no TLS on this machine's own address.
+  // The server uses plain HTTP on the loopback address.
   strictTransportSecurity: false,
 }
-const inside = ["'unsafe-inline'"]
-/** A report has its style inside; in a sandbox it is nobody's origin, so that it can ask this server for nothing. */
-const onReport: FastifyHelmetOptions = {
+const inline = ["'unsafe-inline'"]
+/** Reports need inline styles and scripts. The sandbox gives them an opaque origin, so they cannot call this server. */
+const reportHeaders: FastifyHelmetOptions = {
   contentSecurityPolicy: {
     useDefaults: false,
-    directives: { ...shut, scriptSrc: inside, styleSrc: inside, imgSrc: ['data:'], sandbox: ['allow-scripts'] },
+    directives: { ...denyAll, scriptSrc: inline, styleSrc: inline, imgSrc: ['data:'], sandbox: ['allow-scripts'] },
   },
 }
 
-export interface ServerParts {
-  readonly watch: Watch
-  readonly acts: Acts
-  readonly live: Live
+export interface ServerDependencies {
+  readonly watch: WorldWatcher
+  readonly actions: DashboardActions
+  readonly live: StateBroadcaster
   readonly state: () => DashboardState
-  /** The world for Prometheus. */
+  /** Renders the world's metrics in the Prometheus text format. */
   readonly metrics: () => Promise<string>
-  /** Known once it listens. */
-  readonly own: () => Pick<Own, 'port' | 'token'>
+  /** A function, because the port is unknown until the server listens. */
+  readonly credentials: () => Pick<AccessPolicy, 'port' | 'token'>
 }
 
-export async function createDashboardServer(parts: ServerParts): Promise<FastifyInstance> {
+export async function createDashboardServer(parts: ServerDependencies): Promise<FastifyInstance> {
   const server = fastify({ logger: false, bodyLimit: bodyLimitBytes, forceCloseConnections: true })
   const assets = await loadAssets()
   const tickets = new Tickets(() => performance.now())
   const pages = new Set(assets.keys())
-  // Before the guard: what is refused has its headers too.
-  await server.register(helmet, onEach)
-  guardAll(server, () => ({ ...parts.own(), pages, takeTicket: (ticket) => tickets.take(ticket) }))
+  // Registered before the access check, so that rejected requests also get the security headers.
+  await server.register(helmet, defaultHeaders)
+  addAccessCheck(server, () => ({ ...parts.credentials(), pages, takeTicket: (ticket) => tickets.redeem(ticket) }))
   addPages(server, assets, parts)
   addReport(server, tickets, parts.watch)
-  addActs(server, parts.acts)
+  addActions(server, parts.actions)
   server.setNotFoundHandler((incoming, reply) =>
-    reply.code(404).send({ reason: `nothing is at ${incoming.method} ${incoming.url}` }),
+    reply.code(404).send({ reason: `no route for ${incoming.method} ${incoming.url}` }),
   )
-  server.setErrorHandler<FastifyError>((error, _incoming, reply) => answerError(error, reply))
+  server.setErrorHandler<FastifyError>((error, _incoming, reply) => sendError(error, reply))
   return server
 }
 
-function guardAll(server: FastifyInstance, own: () => Own): void {
+function addAccessCheck(server: FastifyInstance, policy: () => AccessPolicy): void {
   server.addHook('onRequest', async (incoming, reply) => {
-    // On the raw reply, as helmet's are: the live stream goes by no other.
+    // Set on the raw response, because the event stream bypasses Fastify's reply object.
     reply.raw.setHeader('cache-control', 'no-store')
-    const access = judgeAccess({ method: incoming.method, url: incoming.url, headers: incoming.headers }, own())
+    const access = checkAccess({ method: incoming.method, url: incoming.url, headers: incoming.headers }, policy())
     if (access.allowed) return
-    const hint = 'open the address that ./firedrill dashboard prints, typed or pasted, not followed from another page'
+    const hint = 'paste the URL that ./firedrill dashboard prints into the address bar'
     await reply.code(403).type('text/plain; charset=utf-8').send(`403: ${access.reason}; ${hint}\n`)
   })
 }
@@ -80,7 +86,7 @@ function guardAll(server: FastifyInstance, own: () => Own): void {
 function addPages(
   server: FastifyInstance,
   assets: ReadonlyMap<string, Asset>,
-  { watch, live, state, metrics }: ServerParts,
+  { watch, live, state, metrics }: ServerDependencies,
 ): void {
   for (const [path, { type, body }] of assets) server.get(path, (_incoming, reply) => reply.type(type).send(body))
   server.get('/api/state', () => state())
@@ -100,9 +106,9 @@ function addPages(
   })
 }
 
-function addReport(server: FastifyInstance, tickets: Tickets, watch: Watch): void {
-  server.post('/api/report-ticket', () => ({ done: `${reportPath}?ticket=${tickets.draw()}` }))
-  server.get(reportPath, { helmet: onReport }, async (_incoming, reply) => {
+function addReport(server: FastifyInstance, tickets: Tickets, watch: WorldWatcher): void {
+  server.post('/api/report-ticket', () => ({ done: `${reportPath}?ticket=${tickets.issue()}` }))
+  server.get(reportPath, { helmet: reportHeaders }, async (_incoming, reply) => {
     const drill = await readLiveDrill(watch.observed.world)
     const report = drill === null ? null : await readFile(join(drill.folder, 'report.html')).catch(() => null)
     if (report === null) return reply.code(404).type('text/plain').send('the last drill has no report yet\n')
@@ -110,30 +116,30 @@ function addReport(server: FastifyInstance, tickets: Tickets, watch: Watch): voi
   })
 }
 
-function addActs(server: FastifyInstance, acts: Acts): void {
+function addActions(server: FastifyInstance, actions: DashboardActions): void {
   const faultValues = z.record(z.string(), z.string())
   const did = async (work: Promise<string>): Promise<{ readonly done: string }> => ({ done: await work })
-  server.post('/api/faults', (incoming) => did(acts.inject(take(faultValues, incoming.body))))
-  server.delete<{ Params: { id: string } }>('/api/faults/:id', (incoming) => did(acts.heal(incoming.params.id)))
-  server.post('/api/heal', () => did(acts.healAll()))
-  server.post('/api/moves', (incoming) => did(acts.move(take(moveRequest, incoming.body))))
-  server.post('/api/drills', (incoming) => did(acts.startDrill(take(drillRequest, incoming.body))))
-  server.post('/api/approval', (incoming) => did(acts.approve(take(approvalRequest, incoming.body))))
+  server.post('/api/faults', (incoming) => did(actions.inject(parseBody(faultValues, incoming.body))))
+  server.delete<{ Params: { id: string } }>('/api/faults/:id', (incoming) => did(actions.heal(incoming.params.id)))
+  server.post('/api/heal', () => did(actions.healAll()))
+  server.post('/api/moves', (incoming) => did(actions.move(parseBody(moveRequest, incoming.body))))
+  server.post('/api/drills', (incoming) => did(actions.startDrill(parseBody(drillRequest, incoming.body))))
+  server.post('/api/approval', (incoming) => did(actions.approve(parseBody(approvalRequest, incoming.body))))
 }
 
-/** @throws ActRefused that names the fields */
-function take<Shape extends z.ZodType>(shape: Shape, body: unknown): z.infer<Shape> {
+/** @throws ActionRefused listing the invalid fields */
+function parseBody<Shape extends z.ZodType>(shape: Shape, body: unknown): z.infer<Shape> {
   const parsed = shape.safeParse(body)
   if (parsed.success) return parsed.data
-  throw new ActRefused(
+  throw new ActionRefused(
     'the request is malformed',
     parsed.error.issues.map((issue) => ({ field: issue.path.join('.'), message: issue.message })),
   )
 }
 
-/** 422: fields have to change; 409: the world, or somebody at work on it, said no. */
-function answerError(error: FastifyError | Error, reply: FastifyReply): FastifyReply {
-  const problems = error instanceof ActRefused ? error.problems : []
+/** Responds with 422 for invalid fields, and with 409 if the world's state or lock prevents the action. */
+function sendError(error: FastifyError | Error, reply: FastifyReply): FastifyReply {
+  const problems = error instanceof ActionRefused ? error.problems : []
   const own = 'statusCode' in error && error.statusCode !== undefined ? error.statusCode : null
   const status = own ?? (problems.length > 0 ? 422 : 409)
   return reply.code(status).send({ reason: error.message, problems })

@@ -1,4 +1,4 @@
-// Where a client area's writes and reads go: what its point of presence has chosen, or what its resolver answers.
+// Finds the regions that a client area's writes and reads are routed to, by querying its load balancer or DNS resolver.
 import { decode, encode, type Answer } from 'dns-packet'
 import { firstDataSet } from '#protocol/data-set.ts'
 import { dnsNamesOf } from '#protocol/dns.ts'
@@ -11,7 +11,7 @@ import type { Steering } from './observed.ts'
 const timeoutMs = 2000
 
 /** @param text output of HAProxy's `show map` for the routes that services/glb/steering.lua maintains */
-export function steeringOfHaproxy({ regions }: Layout, text: string, dataSet = firstDataSet): Steering {
+export function parseHaproxySteering({ regions }: Layout, text: string, dataSet = firstDataSet): Steering {
   const route = (use: keyof Steering): Region | null =>
     regions.find((region) => text.includes(` ${dataSet}.${use} ${region}\n`)) ?? null
   return { writes: route('writes'), reads: route('reads') }
@@ -23,11 +23,11 @@ export function regionOfAddress(layout: Layout, address: string): Region | null 
   return site !== undefined && isRegion(layout, site) ? site : null
 }
 
-const looks: Readonly<Record<SteeringName, (world: RunningWorld, area: Area) => Promise<Steering>>> = {
+const probes: Readonly<Record<SteeringName, (world: RunningWorld, area: Area) => Promise<Steering>>> = {
   async glb(world, area) {
     const script = 'exec 3<>/dev/tcp/127.0.0.1/9999; echo "show map /tmp/routes.map" >&3; cat <&3'
     const { stdout } = await world.exec({ site: area, service: 'glb' }, ['bash', '-c', script])
-    return steeringOfHaproxy(world.topology, stdout, world.dataSet.name)
+    return parseHaproxySteering(world.topology, stdout, world.dataSet.name)
   },
 
   async dns(world, area) {
@@ -37,12 +37,12 @@ const looks: Readonly<Record<SteeringName, (world: RunningWorld, area: Area) => 
   },
 }
 
-/** @throws Error if nobody answers */
-export async function lookAtSteering(world: RunningWorld, area: Area): Promise<Steering> {
-  return await looks[world.topology.steering](world, area)
+/** @throws Error if the load balancer or resolver does not respond */
+export async function probeSteering(world: RunningWorld, area: Area): Promise<Steering> {
+  return await probes[world.topology.steering](world, area)
 }
 
-/** Over TCP, since the gateway carries streams: a message has its length before it. */
+/** Uses DNS over TCP, with length-prefixed messages, because the gateway forwards only streams. */
 async function resolve(world: RunningWorld, area: Area, name: string): Promise<Region | null> {
   const stream = await world.gateway.connect(`resolver.${area}`, ports.dns, timeoutMs)
   try {
@@ -51,7 +51,7 @@ async function resolve(world: RunningWorld, area: Area, name: string): Promise<R
     length.writeUInt16BE(question.length)
     stream.write(Buffer.concat([length, question]))
     let received = Buffer.alloc(0)
-    const late = setTimeout(() => stream.destroy(new Error(`the resolver of ${area} gave no answer`)), timeoutMs)
+    const late = setTimeout(() => stream.destroy(new Error(`the resolver of ${area} did not respond`)), timeoutMs)
     try {
       for await (const chunk of stream) {
         received = Buffer.concat([received, chunk as Buffer])

@@ -1,7 +1,7 @@
-// Tickets: each opens the report once, soon after it was asked for. An address is kept by browsers, so the token has no place there.
+// Short-lived, single-use tickets for opening the report. They keep the dashboard token out of the browser's history.
 import { randomBytes } from 'node:crypto'
 
-const goodForMs = 30_000
+const validForMs = 30_000
 
 export class Tickets {
   readonly #nowMs: () => number
@@ -11,16 +11,16 @@ export class Tickets {
     this.#nowMs = nowMs
   }
 
-  draw(): string {
+  issue(): string {
     const now = this.#nowMs()
     for (const [ticket, endMs] of this.#endsMs) if (endMs <= now) this.#endsMs.delete(ticket)
-    const drawn = randomBytes(24).toString('base64url')
-    this.#endsMs.set(drawn, now + goodForMs)
-    return drawn
+    const issued = randomBytes(24).toString('base64url')
+    this.#endsMs.set(issued, now + validForMs)
+    return issued
   }
 
-  /** Whether it is good; it is no more from then on. */
-  take(ticket: string): boolean {
+  /** Consumes a ticket and returns whether it was valid. */
+  redeem(ticket: string): boolean {
     const endMs = this.#endsMs.get(ticket)
     this.#endsMs.delete(ticket)
     return endMs !== undefined && this.#nowMs() < endMs

@@ -1,71 +1,71 @@
 // Polls a world while the dashboard has viewers. Without viewers it only waits for the WAN container to exit, which leaves the CPU
 // to the drill.
-import { withoutDockerMs } from '#chaos/guard/guard.ts'
-import { namesOf, tableOf, valueOf } from '#protocol/layout.ts'
+import { maxDockerOutageMs } from '#chaos/watchdog/watchdog.ts'
+import { siteKeys, mapSites, valueForSite } from '#protocol/layout.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Area, Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
-import { lookAtDriver } from '#world/holds/holds.ts'
+import { inspectWorldLock } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { containersOf, partsOf } from '#world/docker/world-containers.ts'
+import { containersOf, toContainerFacts } from '#world/docker/world-containers.ts'
 import { hasSameSites } from '#world/topology-difference.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { DrillFiles } from './drill-files.ts'
-import { askAgent, askController } from '#world/view/ask.ts'
-import { byDataSet, heldBy } from '#world/view/by-data-set.ts'
-import { objectsBehindMs } from '#world/view/object-stores.ts'
+import { queryAgent, queryController } from '#world/view/query-status.ts'
+import { dataSetViews, dataSetViewsAt } from '#world/view/by-data-set.ts'
+import { objectReplicationLagMs } from '#world/view/object-stores.ts'
 import {
-  FollowedEvents,
-  FollowedOperations,
-  lookAtApp,
-  lookAtDataSets,
-  lookAtLoad,
-  lookAtWan,
-  timeoutMs,
-  type WanSeen,
-} from './look.ts'
-import { dataSetShownFor, type Observed, type Seen } from './observed.ts'
-import { lookAtSteering } from './steering.ts'
+  EventFollower,
+  OperationFollower,
+  probeApp,
+  probeDataSets,
+  probeLoad,
+  probeWan,
+  probeTimeoutMs,
+  type WanObservation,
+} from './probes.ts'
+import { dataSetShownFor, type WorldObservations, type ProbeResult } from './observed.ts'
+import { probeSteering } from './steering.ts'
 
 const presenceMs = 2000
-const lookMs = 700
-const slowLookMs = 3000
-/** Docker is asked so often whether the world is still there before it counts as gone. */
-const goneLooks = 2
-/** A healed fault is shown so much longer. */
+const pollMs = 700
+const slowPollMs = 3000
+/** The world counts as removed after this many consecutive polls that do not find it. */
+const maxAbsentPolls = 2
+/** How long a healed fault remains visible. */
 const healedShownMs = 30_000
-const keptEvents = 600
+const maxEvents = 600
 
-export class Watch {
-  readonly observed: Observed
+export class WorldWatcher {
+  readonly observed: WorldObservations
   readonly #docker: Engine['docker']
-  readonly #onSeen: () => void
+  readonly #onChange: () => void
   readonly #drillFiles: DrillFiles
   readonly #stopping = new AbortController()
-  readonly #operations: Readonly<Record<Area, FollowedOperations>>
+  readonly #operations: Readonly<Record<Area, OperationFollower>>
   #world: DockerWorld | null = null
   #wanId = ''
   #mustReopen = false
   #viewers = 0
   #idling = new AbortController()
   #wake: () => void = () => {}
-  #lastBytes: { readonly bytes: WanSeen['bytes']; readonly nowNs: bigint } | null = null
+  #lastBytes: { readonly bytes: WanObservation['bytes']; readonly nowNs: bigint } | null = null
 
-  constructor(docker: Engine['docker'], observed: Observed, onSeen: () => void) {
+  constructor(docker: Engine['docker'], observed: WorldObservations, onChange: () => void) {
     this.#docker = docker
-    this.#onSeen = onSeen
+    this.#onChange = onChange
     this.observed = observed
-    this.#operations = tableOf(namesOf(observed.loads), () => new FollowedOperations())
+    this.#operations = mapSites(siteKeys(observed.loads), () => new OperationFollower())
     this.#drillFiles = new DrillFiles(this.observed)
   }
 
-  /** The world as it is open now. @throws Error that says why it is not */
+  /** @throws Error with the reason if there is no connection to the world */
   get world(): RunningWorld {
     if (this.#world === null)
-      throw new Error(this.observed.unreachable ?? `world ${this.observed.world} was not seen yet`)
+      throw new Error(this.observed.unreachable ?? `world ${this.observed.world} is not connected yet`)
     return this.#world
   }
 
@@ -83,35 +83,35 @@ export class Watch {
     this.#lastBytes = null
   }
 
-  /** What the dashboard itself did, beside the world's own events. */
+  /** Adds a dashboard action to the timeline. */
   note(kind: string, reason: string): void {
-    // Its place in time is known once anybody has looked at the world.
+    // The event cannot be timestamped until the world's clock has been read.
     if (this.observed.clockOffsetMs === null) return
     const nowNs = BigInt(Math.round((Date.now() - this.observed.clockOffsetMs) * 1e6))
     this.#keep({ atNs: nowNs.toString(), source: 'harness', site: 'dashboard', kind, reason })
-    this.#onSeen()
+    this.#onChange()
   }
 
   changed(): void {
-    this.#onSeen()
+    this.#onChange()
   }
 
-  /** Resolves when the world has gone, or at `stop`. */
+  /** Resolves when the world is removed or `stop` is called. */
   async run(): Promise<void> {
     const { signal } = this.#stopping
     const { controllers, agents, loads } = this.observed
-    const looks = [
-      this.#repeat(lookMs, (world) => this.#lookAtWan(world)),
-      this.#repeat(lookMs, async (world) => {
-        this.observed.dataSets = await lookAtDataSets(world)
+    const pollers = [
+      this.#repeat(pollMs, (world) => this.#pollWan(world)),
+      this.#repeat(pollMs, async (world) => {
+        this.observed.dataSets = await probeDataSets(world)
       }),
-      this.#repeat(lookMs, () => this.#drillFiles.read((event) => this.#keep(event))),
-      ...namesOf(controllers).flatMap((region) => this.#controllerLooks(region)),
-      ...namesOf(agents).flatMap((region) => this.#regionLooks(region)),
-      ...namesOf(loads).flatMap((area) => this.#areaLooks(area)),
+      this.#repeat(pollMs, () => this.#drillFiles.read((event) => this.#keep(event))),
+      ...siteKeys(controllers).flatMap((region) => this.#pollController(region)),
+      ...siteKeys(agents).flatMap((region) => this.#pollRegion(region)),
+      ...siteKeys(loads).flatMap((area) => this.#pollArea(area)),
     ]
     let absent = 0
-    while (!signal.aborted && absent < goneLooks) {
+    while (!signal.aborted && absent < maxAbsentPolls) {
       absent = (await this.#isThere()) ? 0 : absent + 1
       await sleep(this.#viewers > 0 ? presenceMs / 2 : presenceMs, undefined, { signal }).catch(() => {})
       if (this.#viewers === 0 && this.#world !== null && !this.#mustReopen && !signal.aborted) await this.#idle()
@@ -119,7 +119,7 @@ export class Watch {
     this.#stopping.abort()
     this.#wake()
     this.#world?.gateway.close()
-    await Promise.all(looks)
+    await Promise.all(pollers)
   }
 
   stop(): void {
@@ -135,28 +135,28 @@ export class Watch {
     await Promise.race([exited.catch(() => {}), once(signal, 'abort')])
   }
 
-  /** Also there while somebody works on it: `up` and `run` may be recreating it. */
+  /** A locked world counts as existing even without containers, because `up` or `run` may be recreating it. */
   async #isThere(): Promise<boolean> {
     const { observed } = this
     try {
-      observed.containers = partsOf(observed.topology, await containersOf(this.#docker, observed.world))
+      observed.containers = toContainerFacts(observed.topology, await containersOf(this.#docker, observed.world))
       await this.#openIfNeeded()
-      const doing = await this.#whatIsDone()
+      const doing = await this.#lockingCommand()
       observed.busyWith = doing
-      this.#onSeen()
+      this.#onChange()
       this.#receivedAtMs = performance.now()
       return observed.containers.length > 0 || (doing !== null && !doing.startsWith('down'))
     } catch (error) {
-      // Docker that does not answer has not lost the world, but it may never answer again.
+      // A Docker outage does not mean that the world is gone, but give up eventually.
       this.#unreachable(error)
-      return performance.now() - this.#receivedAtMs < withoutDockerMs
+      return performance.now() - this.#receivedAtMs < maxDockerOutageMs
     }
   }
 
-  /** What whoever drives the world does; null: nobody does, or nobody says it. */
-  async #whatIsDone(): Promise<string | null> {
+  /** Returns the command that has the world locked, or null if there is none or the lock cannot be read. */
+  async #lockingCommand(): Promise<string | null> {
     try {
-      const { state, holder } = await lookAtDriver(this.#docker, this.observed.world, this.#world)
+      const { state, holder } = await inspectWorldLock(this.#docker, this.observed.world, this.#world)
       return state === 'held' || state === 'away' ? holder.doing : null
     } catch {
       return null
@@ -175,7 +175,7 @@ export class Watch {
     }
     try {
       this.#world = await openWorldOn(this.#docker, this.observed.world)
-      // One that was recreated with other sites: the next command starts a dashboard that looks at those.
+      // Exit if the world was recreated with different sites. The next command starts a new dashboard for them.
       if (!hasSameSites(this.#world.topology, this.observed.topology)) return this.stop()
       this.#wanId = wan.id
       this.#mustReopen = false
@@ -189,19 +189,19 @@ export class Watch {
 
   #unreachable(error: unknown): void {
     this.observed.unreachable = messageOf(error)
-    this.#onSeen()
+    this.#onChange()
   }
 
-  /** Runs `look` again and again while anybody watches and the world is open; one that fails is no trouble of the others. */
-  async #repeat(everyMs: number, look: (world: RunningWorld) => Promise<void>): Promise<void> {
+  /** Repeats `poll` while there are viewers and the world is connected. Errors are ignored. */
+  async #repeat(everyMs: number, poll: (world: RunningWorld) => Promise<void>): Promise<void> {
     const { signal } = this.#stopping
     while (!signal.aborted) {
       if (this.#viewers === 0 || this.#world === null) {
         await this.#untilAwake()
         continue
       }
-      await look(this.#world).catch(() => {})
-      this.#onSeen()
+      await poll(this.#world).catch(() => {})
+      this.#onChange()
       await sleep(everyMs, undefined, { signal }).catch(() => {})
     }
   }
@@ -218,72 +218,73 @@ export class Watch {
     return this.#awake
   }
 
-  async #keepEvents(followed: FollowedEvents, views: readonly RunningWorld[]): Promise<void> {
+  async #keepEvents(followed: EventFollower, views: readonly RunningWorld[]): Promise<void> {
     for (const event of await followed.fetch(views)) this.#keep(event)
   }
 
-  #controllerLooks(region: Region): readonly Promise<void>[] {
-    const followed = new FollowedEvents(`controller.${region}`)
+  #pollController(region: Region): readonly Promise<void>[] {
+    const followed = new EventFollower(`controller.${region}`)
     return [
-      this.#repeat(lookMs, async (world) => {
-        this.observed.controllers[region] = await seen(askController(world, region, timeoutMs))
+      this.#repeat(pollMs, async (world) => {
+        this.observed.controllers[region] = await toProbeResult(queryController(world, region, probeTimeoutMs))
       }),
-      this.#repeat(lookMs, (world) => this.#keepEvents(followed, byDataSet(world))),
+      this.#repeat(pollMs, (world) => this.#keepEvents(followed, dataSetViews(world))),
     ]
   }
 
-  #regionLooks(region: Region): readonly Promise<void>[] {
+  #pollRegion(region: Region): readonly Promise<void>[] {
     const { observed } = this
-    const followed = new FollowedEvents(`postgres.${region}`)
+    const followed = new EventFollower(`postgres.${region}`)
     return [
-      this.#repeat(lookMs, async (world) => {
-        observed.agents[region] = await seen(askAgent(world, region, timeoutMs))
+      this.#repeat(pollMs, async (world) => {
+        observed.agents[region] = await toProbeResult(queryAgent(world, region, probeTimeoutMs))
       }),
-      this.#repeat(lookMs, async (world) => {
-        observed.apps[region] = await seen(lookAtApp(world, region))
+      this.#repeat(pollMs, async (world) => {
+        observed.apps[region] = await toProbeResult(probeApp(world, region))
       }),
-      this.#repeat(lookMs, async (world) => {
-        if (world.topology.attachments) observed.objects[region] = await seen(objectsBehindMs(world, region, timeoutMs))
+      this.#repeat(pollMs, async (world) => {
+        if (world.topology.attachments)
+          observed.objects[region] = await toProbeResult(objectReplicationLagMs(world, region, probeTimeoutMs))
       }),
-      this.#repeat(lookMs, (world) => this.#keepEvents(followed, heldBy(world, region))),
+      this.#repeat(pollMs, (world) => this.#keepEvents(followed, dataSetViewsAt(world, region))),
     ]
   }
 
-  #areaLooks(area: Area): readonly Promise<void>[] {
+  #pollArea(area: Area): readonly Promise<void>[] {
     const { observed } = this
-    const series = valueOf(observed.loads, area)
-    const operations = valueOf(this.#operations, area)
+    const series = valueForSite(observed.loads, area)
+    const operations = valueForSite(this.#operations, area)
     const own = (world: RunningWorld): RunningWorld =>
-      byDataSet(world)[dataSetShownFor(world.topology, area).place] ?? world
+      dataSetViews(world)[dataSetShownFor(world.topology, area).place] ?? world
     return [
-      this.#repeat(lookMs, async (world) => {
-        const status = await lookAtLoad(own(world), area)
+      this.#repeat(pollMs, async (world) => {
+        const status = await probeLoad(own(world), area)
         series.running = status.running
         series.inFlight = status.inFlight
         if (observed.clockOffsetMs !== null)
           series.watchFrom(BigInt(Math.round((Date.now() - observed.clockOffsetMs) * 1e6)))
         series.add(await operations.operations(own(world), area, status.done))
       }),
-      this.#repeat(slowLookMs, async (world) => {
-        observed.steering[area] = await seen(lookAtSteering(own(world), area))
+      this.#repeat(slowPollMs, async (world) => {
+        observed.steering[area] = await toProbeResult(probeSteering(own(world), area))
       }),
     ]
   }
 
-  async #lookAtWan(world: RunningWorld): Promise<void> {
+  async #pollWan(world: RunningWorld): Promise<void> {
     try {
-      const { links, fence, dormant, ledger, bytes, nowNs, clockOffsetMs } = await lookAtWan(world)
+      const { links, fence, dormant, ledger, bytes, nowNs, clockOffsetMs } = await probeWan(world)
       const { observed } = this
       observed.links = { value: links }
       observed.fence = { value: fence }
       observed.dormant = dormant
-      // Within a millisecond or two it is the reading that differs, not the clock.
+      // Ignore small changes in the offset, which are measurement noise.
       if (observed.clockOffsetMs === null || Math.abs(observed.clockOffsetMs - clockOffsetMs) > 50)
         observed.clockOffsetMs = clockOffsetMs
       observed.traffic = traffic(this.#lastBytes, { bytes, nowNs })
       this.#lastBytes = { bytes, nowNs }
       observed.unreachable = null
-      rememberFaults(observed, ledger, Date.now())
+      trackFaults(observed, ledger, Date.now())
     } catch (error) {
       this.#mustReopen = true
       this.#unreachable(error)
@@ -294,25 +295,25 @@ export class Watch {
     const { events } = this.observed
     const key = `${event.atNs} ${event.source} ${event.site} ${event.kind}`
     events.set(key, event)
-    if (events.size <= keptEvents) return
+    if (events.size <= maxEvents) return
     const oldest = [...events.keys()].sort((left, right) =>
       Number(BigInt(left.split(' ')[0] ?? 0) - BigInt(right.split(' ')[0] ?? 0)),
     )
-    for (const each of oldest.slice(0, events.size - keptEvents)) events.delete(each)
+    for (const each of oldest.slice(0, events.size - maxEvents)) events.delete(each)
   }
 }
 
-async function seen<Value>(look: Promise<Value>): Promise<Seen<Value>> {
+async function toProbeResult<Value>(poll: Promise<Value>): Promise<ProbeResult<Value>> {
   try {
-    return { value: await look }
+    return { value: await poll }
   } catch (error) {
     return { reason: messageOf(error) }
   }
 }
 
 function traffic(
-  before: { readonly bytes: WanSeen['bytes']; readonly nowNs: bigint } | null,
-  now: { readonly bytes: WanSeen['bytes']; readonly nowNs: bigint },
+  before: { readonly bytes: WanObservation['bytes']; readonly nowNs: bigint } | null,
+  now: { readonly bytes: WanObservation['bytes']; readonly nowNs: bigint },
 ): ReadonlyMap<string, number> {
   if (before === null) return new Map()
   const seconds = Number(now.nowNs - before.nowNs) / 1e9
@@ -324,8 +325,12 @@ function traffic(
   )
 }
 
-/** Faults that have left the ledger are kept for a while, so that one sees them go. */
-export function rememberFaults(observed: Pick<Observed, 'faults'>, ledger: WanSeen['ledger'], nowMs: number): void {
+/** Updates the tracked faults from the ledger. Healed faults are kept briefly, so that the user notices the heal. */
+export function trackFaults(
+  observed: Pick<WorldObservations, 'faults'>,
+  ledger: WanObservation['ledger'],
+  nowMs: number,
+): void {
   const { faults } = observed
   for (const [id, { entry, healedMs }] of faults) {
     if (ledger.some((each) => each.id === id)) continue

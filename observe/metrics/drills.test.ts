@@ -1,4 +1,4 @@
-// What the harness tells of drills: those in a folder, the last one's figures, and the one that runs.
+// Prometheus metrics for stored drills, the last drill's results, and the running drill.
 import assert from 'node:assert/strict'
 import { mkdir, mkdtemp, rm, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { measure } from '#measure/measure.ts'
-import { withMissing } from '#test/fixtures/planted-journals.ts'
+import { journalWithMissingOperations } from '#test/fixtures/planted-journals.ts'
 import { createDrillMetrics, readPastDrills } from './drills.ts'
 
 const journal = measure(goodRecord())
@@ -25,7 +25,7 @@ async function write(folder: string, name: string, text: string, endedS: number)
   await utimes(file, endedS, endedS)
 }
 
-test('drills are counted by verdict, and the figures are those of the last one; unmeasured ones are absent', async (context) => {
+test('drills are counted by verdict, results come from the last drill, and unmeasured results are omitted', async (context) => {
   const folder = await newFolder(context)
   await write(folder, 'late', JSON.stringify({ ...journal, rto: { ...journal.rto, restoredMs: 2500 } }), 2000)
   await write(folder, 'early', JSON.stringify({ ...journal, verdict: 'fail' }), 1000)
@@ -49,9 +49,9 @@ test('a journal that was rewritten is read again', async (context) => {
   assert.equal((await readPastDrills(folder))[0]?.journal.verdict, 'unknown')
 })
 
-test('each incident has its figures, and what is unknown is absent and counted', async (context) => {
+test('each incident has its own metrics, and unknown values are omitted and counted', async (context) => {
   const folder = await newFolder(context)
-  await write(folder, 'one', JSON.stringify(withMissing()), 1000)
+  await write(folder, 'one', JSON.stringify(journalWithMissingOperations()), 1000)
   const page = await createDrillMetrics(await readPastDrills(folder), null).metrics()
   assert.match(page, /^firedrill_drill_last_incident_rto_seconds\{incident="one",cause="fault"\} 1$/m)
   assert.doesNotMatch(page, /^firedrill_drill_last_incident_rto_seconds\{incident="two"/m)
@@ -62,13 +62,13 @@ test('each incident has its figures, and what is unknown is absent and counted',
   assert.match(page, /^firedrill_drill_last_operations\{area="na",state="missing"\} 160$/m)
 })
 
-test('without drills there are counts and no figures', async (context) => {
+test('without drills, the counts are zero and there are no results', async (context) => {
   const page = await createDrillMetrics(await readPastDrills(join(await newFolder(context), 'none')), null).metrics()
   assert.match(page, /^firedrill_drills\{verdict="pass"\} 0$/m)
-  assert.doesNotMatch(page, /_last_\w+(\{.*\})? \d/)
+  assert.doesNotMatch(page, /^\w+_last_\w+(\{.*\})? \d/m)
 })
 
-test('a drill that runs is told with its step, one that has ended is not', async () => {
+test('a running drill is reported with its current step, and a finished one is not', async () => {
   const step = { title: 'x', kind: 'hold', state: 'done', note: null, startedMs: 0, endedMs: 1 } as const
   const live: LiveDrill = {
     drill: 'd',

@@ -1,11 +1,11 @@
-// What the harness itself has to tell: the drill under way, and the drills that lie in the folder of drills.
+// Prometheus metrics about the running drill and the stored drills.
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Registry } from 'prom-client'
 import { firstDataSet } from '#protocol/data-set.ts'
 import { type Incident, incidentCauses, type Journal, verdicts } from '#protocol/journal.ts'
 import type { LiveDrill } from '#protocol/live-drill.ts'
-import { gauge, gauges } from '#runtime/metrics.ts'
+import { registerGauge, registerGauges } from '#runtime/metrics.ts'
 import { readJournal } from '#report/past-drill.ts'
 
 export interface PastDrill {
@@ -13,13 +13,13 @@ export interface PastDrill {
   readonly endedMs: number
 }
 
-/** More would be a label's values without end. */
-const mostIncidents = 50
+/** Bounds the cardinality of the `incident` label. */
+const maxIncidents = 50
 const operationStates = ['planned', 'collected', 'missing', 'repeated', 'late', 'shed'] as const
 
 const known = new Map<string, PastDrill>()
 
-/** Drills with a journal of this version, the oldest first. A journal never changes but as a whole, so each is read once. */
+/** Returns the drills with a readable journal, oldest first. Journals are cached by modification time. */
 export async function readPastDrills(drillsFolder: string): Promise<readonly PastDrill[]> {
   const names = await readdir(drillsFolder).catch(() => [])
   const found: PastDrill[] = []
@@ -33,13 +33,13 @@ export async function readPastDrills(drillsFolder: string): Promise<readonly Pas
 async function readPastDrill(folder: string): Promise<PastDrill | null> {
   try {
     const { mtimeMs } = await stat(join(folder, 'journal.json'))
-    const seen = known.get(folder)
-    if (seen?.endedMs === mtimeMs) return seen
+    const cached = known.get(folder)
+    if (cached?.endedMs === mtimeMs) return cached
     const drill = { journal: await readJournal(folder), endedMs: mtimeMs }
     known.set(folder, drill)
     return drill
   } catch {
-    // No drill, or one of another version.
+    // Not a drill folder, or its journal is unreadable.
     return null
   }
 }
@@ -48,22 +48,22 @@ export function createDrillMetrics(drills: readonly PastDrill[], live: LiveDrill
   const registry = new Registry()
   const last = drills.at(-1) ?? null
   describeLive(registry, live)
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drills',
-    help: 'Drills in the folder of drills, by verdict.',
+    help: 'Stored drills, by verdict.',
     labels: ['verdict'],
     values: () =>
       verdicts.map((verdict) => [{ verdict }, drills.filter(({ journal }) => journal.verdict === verdict).length]),
   })
-  gauge(
+  registerGauge(
     registry,
     'firedrill_drill_last_ended_timestamp_seconds',
     'When the last drill ended.',
     () => last && last.endedMs / 1000,
   )
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drill_last_verdict',
-    help: 'Verdict of the last drill: 1 for the one it has, with the name of its runbook.',
+    help: '1 for the verdict of the last drill and 0 for the others, labelled with its runbook.',
     labels: ['runbook', 'verdict'],
     values: () =>
       last === null
@@ -74,38 +74,38 @@ export function createDrillMetrics(drills: readonly PastDrill[], live: LiveDrill
           ]),
   })
   if (last !== null) {
-    describeFigures(registry, last.journal)
+    describeResults(registry, last.journal)
     describeIncidents(registry, last.journal)
     describeCollection(registry, last.journal)
   }
   return registry
 }
 
-/** A figure that is unknown is absent, never zero. */
+/** Converts ms to seconds. Unknown values are omitted instead of being reported as zero. */
 function seconds(
   labelled: Readonly<Record<string, number | null | undefined>>,
 ): readonly (readonly [string, number])[] {
   return Object.entries(labelled).flatMap(([label, ms]) => (ms == null ? [] : [[label, ms / 1000] as const]))
 }
 
-function describeFigures(registry: Registry, journal: Journal): void {
+function describeResults(registry: Registry, journal: Journal): void {
   const { rto, outage, rpo } = journal
   const one = (name: string, help: string, ms: number | null): void =>
-    gauge(registry, name, help, () => (ms === null ? null : ms / 1000))
+    registerGauge(registry, name, help, () => (ms === null ? null : ms / 1000))
   one('firedrill_drill_last_rto_seconds', 'RTO of the last drill: until service was restored.', rto.restoredMs)
   one('firedrill_drill_last_first_write_seconds', 'RTO of the last drill: until the first write.', rto.firstWriteMs)
   one('firedrill_drill_last_outage_seconds', 'Longest gap without an ack in the last drill.', outage.longestMs)
   one(
     'firedrill_drill_last_rto_resolution_seconds',
-    'How far the RTO of the last drill may be from the truth either way.',
+    'Maximum measurement error of the RTO of the last drill, in either direction.',
     rto.resolutionMs,
   )
   one(
     'firedrill_drill_last_still_out_seconds',
-    'So long after t0 the load of the last drill ended, with service not back; absent if it was.',
+    'Time from t0 to the end of the load if the last drill never restored service; absent otherwise.',
     rto.stillOutMs,
   )
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drill_last_area_rto_seconds',
     help: 'RTO of the last drill by client area: until service was restored there.',
     labels: ['area'],
@@ -114,14 +114,14 @@ function describeFigures(registry: Registry, journal: Journal): void {
         ([area, value]) => [{ area }, value],
       ),
   })
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drill_last_phase_seconds',
     help: 'Phases of the last drill: detect, decide, fence, promote, steer, recover; together they are the RTO.',
     labels: ['phase'],
     values: () => seconds(rto.phases).map(([phase, value]) => [{ phase: phase.replace(/Ms$/, '') }, value]),
   })
   const stores = Object.entries(rpo)
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drill_last_rpo_seconds',
     help: 'RPO of the last drill: the largest window of lost writes of any incident, by store.',
     labels: ['store'],
@@ -131,9 +131,9 @@ function describeFigures(registry: Registry, journal: Journal): void {
         value,
       ]),
   })
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drill_last_lost_items',
-    help: 'Acked writes that were gone after the last drill, by store and data set.',
+    help: 'Acknowledged writes lost in the last drill, by store and data set.',
     labels: ['store', 'data_set'],
     values: () =>
       Object.entries<Pick<Journal, 'rpo'>>(journal.dataSets ?? { [firstDataSet]: journal }).flatMap(([name, own]) =>
@@ -144,29 +144,28 @@ function describeFigures(registry: Registry, journal: Journal): void {
   })
 }
 
-/** The worst one is the RTO of the drill. */
 function describeIncidents(registry: Registry, { incidents }: Journal): void {
   const labels = ['incident', 'cause'] as const
   const each = (
     of: (incident: Incident) => number | null,
   ): readonly (readonly [Readonly<Record<(typeof labels)[number], string>>, number])[] =>
-    incidents.slice(0, mostIncidents).flatMap((incident) => {
+    incidents.slice(0, maxIncidents).flatMap((incident) => {
       const ms = of(incident)
       return ms === null ? [] : [[{ incident: incident.id, cause: incident.cause }, ms / 1000] as const]
     })
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drill_last_incidents',
     help: 'Incidents of the last drill, by cause.',
     labels: ['cause'],
     values: () => incidentCauses.map((cause) => [{ cause }, incidents.filter((one) => one.cause === cause).length]),
   })
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drill_last_incident_rto_seconds',
     help: 'RTO of each incident of the last drill: until service was restored; the first 50.',
     labels,
     values: () => each(({ restoredMs }) => restoredMs),
   })
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drill_last_incident_outage_seconds',
     help: 'Longest gap without an ack in each incident of the last drill; the first 50.',
     labels,
@@ -175,13 +174,13 @@ function describeIncidents(registry: Registry, { incidents }: Journal): void {
 }
 
 function describeCollection(registry: Registry, { collection, unknown }: Journal): void {
-  gauge(
+  registerGauge(
     registry,
     'firedrill_drill_last_unknown_figures',
-    'Figures of the last drill that are unknown, each with a reason in its journal.',
+    'Number of unknown results in the last drill. Its journal gives the reasons.',
     () => Object.keys(unknown).length,
   )
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_drill_last_operations',
     help: 'Operations of the last drill by client area: planned, collected, missing, collected twice, started late or shed by the client.',
     labels: ['area', 'state'],
@@ -195,9 +194,16 @@ function describeCollection(registry: Registry, { collection, unknown }: Journal
 function describeLive(registry: Registry, live: LiveDrill | null): void {
   const running = live !== null && live.state !== 'ended' ? live : null
   const at = running?.steps.findIndex((each) => each.state === 'running') ?? -1
-  gauge(registry, 'firedrill_drill_running', '1 while a drill runs in this world.', () => Number(running !== null))
-  gauge(registry, 'firedrill_drill_steps', 'Steps of the drill that runs.', () => running?.steps.length ?? null)
-  gauges(registry, {
+  registerGauge(registry, 'firedrill_drill_running', '1 while a drill runs in this world.', () =>
+    Number(running !== null),
+  )
+  registerGauge(
+    registry,
+    'firedrill_drill_steps',
+    'Number of steps in the running drill.',
+    () => running?.steps.length ?? null,
+  )
+  registerGauges(registry, {
     name: 'firedrill_drill_step',
     help: 'Number of the step under way, from 1, with its kind; absent between steps.',
     labels: ['kind'],

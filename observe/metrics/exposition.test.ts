@@ -1,4 +1,4 @@
-// Several expositions put together: families whole, labels added, values as they were.
+// Merging Prometheus text output from several sources.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { mergeExpositions } from './exposition.ts'
@@ -17,7 +17,7 @@ const other = `# HELP up Whether.
 up{} 0
 `
 
-test('samples of one family stay together under one head, each with the labels of its source first', () => {
+test('samples of one family are grouped under one header, with their source labels first', () => {
   const merged = mergeExpositions([
     { labels: { site: 'a' }, text: one },
     { labels: { site: 'b', service: 'x"y\\z' }, text: other },

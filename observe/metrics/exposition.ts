@@ -1,7 +1,7 @@
-// Prometheus' text format of many processes put together: each sample gets labels that say whose it is, families stay together.
+// Merges Prometheus text output from several processes. Adds source labels to each sample and groups samples by family.
 
-export interface Source {
-  /** Put before the sample's own labels. */
+export interface ExpositionSource {
+  /** Prepended to each sample's labels. */
   readonly labels: Readonly<Record<string, string>>
   readonly text: string
 }
@@ -11,8 +11,8 @@ interface Family {
   readonly samples: string[]
 }
 
-/** One text of them all; of a family that several have, the first one's help and type. */
-export function mergeExpositions(sources: readonly Source[]): string {
+/** If several sources have the same metric family, the HELP and TYPE lines of the first are used. */
+export function mergeExpositions(sources: readonly ExpositionSource[]): string {
   const families = new Map<string, Family>()
   for (const { labels, text } of sources) {
     const prefix = Object.entries(labels)

@@ -1,4 +1,4 @@
-// Who is asked for metrics, and who is told to be down.
+// Selection of scrape targets, and reporting of targets that are down.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { topology } from '#protocol/topology.ts'
@@ -6,7 +6,7 @@ import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { renderWorldMetrics } from './world-metrics.ts'
 
-/** No gate of a fake world answers. */
+/** Gates in a fake world never respond, so every scraped gate is reported as down. */
 function withDormantB(): FakeWorld {
   const world = { ...createFakeWorld(), topology: topology.parse({ pattern: 'pilot-light' }) }
   world.orders.push({ id: 1, region: b, size: 'standby', epoch: 1, orderedNs: '0', doneNs: '1' })
@@ -19,22 +19,22 @@ async function downOf(world: FakeWorld, service: string): Promise<readonly (stri
   return [...page.matchAll(down)].map(([, site]) => site)
 }
 
-void test('a dormant container is not told to be down; the others of its region are', async () => {
+void test('a dormant container is not reported as down, but other containers in its region are', async () => {
   assert.deepEqual(await downOf(withDormantB(), 'gate'), ['a', 'c'])
   assert.deepEqual(await downOf(withDormantB(), 'postgres'), ['a', 'b', 'c'])
 })
 
-void test('without the WAN nothing is known to be dormant, and there is a page all the same', async () => {
+void test('all services are scraped if the WAN is down', async () => {
   const world = withDormantB()
   world.wan.isDead = true
   assert.deepEqual(await downOf(world, 'gate'), ['a', 'b', 'c'])
 })
 
-void test('a WAN that never says what is dormant does not hold the page up', { timeout: 30_000 }, async () => {
+void test('a hanging WAN does not block the scrape', { timeout: 30_000 }, async () => {
   const world = withDormantB()
   const wan: FakeWorld['gateway']['wan'] = (call) =>
     call.path === '/provisioner' ? new Promise(() => {}) : world.gateway.wan(call)
-  // As an open socket does, it keeps the process alive.
+  // Keeps the process alive, as a real open socket would.
   using _socket = setInterval(() => {}, 1000)
   assert.deepEqual(await downOf({ ...world, gateway: { ...world.gateway, wan } }, 'gate'), ['a', 'b', 'c'])
 })

@@ -1,8 +1,8 @@
-// The trace of one drill: its steps, its faults and its incidents are the children.
+// Builds a drill's trace, with a child span for each step, fault and incident.
 import type { FaultRecord, Incident, Journal, StepRecord } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { reasonOf } from '#report/figures.ts'
-import { endedEarlyText, overNs } from '#report/harness-words.ts'
+import { unknownReason } from '#report/format-metrics.ts'
+import { describeEarlyEnd, faultEndNs } from '#report/measurement-warnings.ts'
 import { storeNames } from '#protocol/stores.ts'
 import type { SpanPlan } from './span-plan.ts'
 
@@ -41,7 +41,7 @@ export function drillSpan(journal: Journal, events: readonly TimelineEvent[], or
   }
 }
 
-/** What is unknown is absent. */
+/** Omits the attribute if the value is unknown. */
 function secondsAttribute(name: string, ms: number | null): Readonly<Record<string, number>> {
   return ms === null ? {} : { [name]: ms / 1000 }
 }
@@ -58,9 +58,9 @@ function stepSpan(step: StepRecord): SpanPlan {
   }
 }
 
-/** From its first effect until it was over; one that never was lasts to the drill's end. */
+/** Spans the time that the fault was active, or until the end of the drill if it never ended. */
 function faultSpan(fault: FaultRecord, endNs: bigint): SpanPlan {
-  const toNs = overNs(fault)
+  const toNs = faultEndNs(fault)
   const unhealed = fault.healedNs === null && !fault.momentary ? 'not proven healed' : null
   return {
     name: `fault ${fault.kind}`,
@@ -75,17 +75,17 @@ function faultSpan(fault: FaultRecord, endNs: bigint): SpanPlan {
       'firedrill.fault.heal_proof': fault.healProof ?? '',
     },
     events: [],
-    error: endedEarlyText(fault) ?? unhealed,
+    error: describeEarlyEnd(fault) ?? unhealed,
     children: [],
   }
 }
 
-/** From t0 until service was restored; where that was not seen, or is unknown, to the end of the incident's own span. */
+/** Spans from t0 until service was restored, or until observation ended if no recovery was measured. */
 function incidentSpan(journal: Journal, incident: Incident, index: number): SpanPlan {
   const { id, cause, title, t0, restoredMs, stillOutMs } = incident
   const fromNs = BigInt(t0.ns)
   const lastedMs = restoredMs ?? stillOutMs
-  const why = reasonOf(journal, `incidents[${index}].restoredMs`) ?? 'not seen restored'
+  const why = unknownReason(journal, `incidents[${index}].restoredMs`) ?? 'no recovery was observed'
   return {
     name: `incident ${cause}`,
     fromNs,
@@ -107,7 +107,7 @@ function incidentSpan(journal: Journal, incident: Incident, index: number): Span
       ),
     },
     events: [],
-    error: stillOutMs !== null ? 'still out when the load ended' : restoredMs === null ? why : null,
+    error: stillOutMs !== null ? 'not recovered when the load ended' : restoredMs === null ? why : null,
     children: [],
   }
 }

@@ -1,4 +1,4 @@
-// Makes OpenTelemetry's spans of the plans and sends them over OTLP/HTTP, by the official packages.
+// Converts span plans to OpenTelemetry spans and exports them over OTLP/HTTP.
 import {
   type Attributes as OtelAttributes,
   type HrTime,
@@ -14,27 +14,27 @@ import { type ReadableSpan, TracerProvider } from '@opentelemetry/sdk-trace'
 import type { Attributes, SpanPlan } from './span-plan.ts'
 
 const timeoutMs = 5000
-const most = 100_000
+const maxPerSpan = 100_000
 /** ExportResultCode.SUCCESS of the SDK. */
 const success = 0
 
 export interface ExportOptions {
-  /** As in OTEL_EXPORTER_OTLP_ENDPOINT: `http://localhost:4318`; the signal's own path is added. */
+  /** Base URL as in OTEL_EXPORTER_OTLP_ENDPOINT, such as `http://localhost:4318`. `/v1/traces` is appended if missing. */
   readonly endpoint: string
-  /** Wall time minus the world's monotonic clock, in ns: one offset for all, so that lengths and order stay exact. */
+  /** Wall time minus the world's monotonic time, in ns. Using one offset for all spans preserves durations and order. */
   readonly offsetNs: bigint
 }
 
 /**
- * Each plan becomes a trace of its own.
+ * Exports each plan as a separate trace.
  * @returns how many spans were sent
- * @throws Error if the receiver did not take them all
+ * @throws Error if the export fails
  */
 export async function exportSpans(plans: readonly SpanPlan[], options: ExportOptions): Promise<number> {
   const ended: ReadableSpan[] = []
   const provider = new TracerProvider({
     resource: resourceFromAttributes({ 'service.name': 'firedrill' }),
-    spanLimits: { eventCountLimit: most, attributeCountLimit: most },
+    spanLimits: { eventCountLimit: maxPerSpan, attributeCountLimit: maxPerSpan },
     spanProcessors: [
       {
         onStart: () => undefined,
@@ -51,7 +51,7 @@ export async function exportSpans(plans: readonly SpanPlan[], options: ExportOpt
     await new Promise<void>((resolve, reject) => {
       exporter.export(ended, ({ code, error }: { readonly code: number; readonly error?: Error }) => {
         if (code === success) resolve()
-        else reject(error ?? new Error('the receiver did not take the spans'))
+        else reject(error ?? new Error('the receiver rejected the spans'))
       })
     })
   } finally {

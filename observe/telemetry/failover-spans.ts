@@ -1,22 +1,22 @@
-// One trace for each move of the primary role in a drill: its phases are the children, what was decided and why are the events.
-import type { EpochSeen, Journal, Phases } from '#protocol/journal.ts'
+// Builds one trace per failover or switchover. Its phases are child spans, and control plane decisions are span events.
+import type { ObservedEpoch, Journal, Phases } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { overNs } from '#report/harness-words.ts'
+import { faultEndNs } from '#report/measurement-warnings.ts'
 import { type SpanPlan, withEvents } from './span-plan.ts'
 
 export const phaseNames = ['detect', 'decide', 'fence', 'promote', 'steer', 'recover'] as const
 type PhaseName = (typeof phaseNames)[number]
 type Marks = readonly (readonly [PhaseName, bigint | null])[]
 
-/** @param events in order of time */
+/** @param events sorted by time */
 export function failoverSpans(journal: Journal, events: readonly TimelineEvent[]): readonly SpanPlan[] {
-  const decided = events.filter((event) => event.source === 'controller')
-  const promotions = decided.filter((event) => event.kind === 'promoted' && event.epoch !== undefined)
+  const controllerEvents = events.filter((event) => event.source === 'controller')
+  const promotions = controllerEvents.filter((event) => event.kind === 'promoted' && event.epoch !== undefined)
   const measured = measuredMoves(journal, promotions)
   return promotions.flatMap((promoted, index) => {
     const epoch = promoted.epoch ?? 0
     const before = promotions.slice(0, index).at(-1) ?? null
-    const move = { journal, decided, promoted, epoch, before }
+    const move = { journal, controllerEvents, promoted, epoch, before }
     const outage = measured.get(epoch)
     const span = outage === undefined ? observedSpan(move) : measuredSpan(move, outage)
     return span === null ? [] : [withEvents(span, events.filter(isOfControlPlane))]
@@ -27,10 +27,10 @@ function isOfControlPlane(event: TimelineEvent): boolean {
   return event.source === 'controller' || event.source === 'agent'
 }
 
-interface MoveSeen {
+interface MoveContext {
   readonly journal: Journal
-  /** Controllers' events of the whole drill. */
-  readonly decided: readonly TimelineEvent[]
+  /** All controller events of the drill. */
+  readonly controllerEvents: readonly TimelineEvent[]
   readonly promoted: TimelineEvent
   readonly epoch: number
   /** The promotion before this one. */
@@ -42,18 +42,14 @@ interface Outage {
   readonly phases: Phases
 }
 
-/** What the journal has phases of: its incidents, or the one outage that older versions knew. */
-function outagesOf({ incidents, t0, rto }: Journal): readonly Outage[] {
-  const all =
-    incidents.length > 0
-      ? incidents.map((each) => ({ t0: each.t0, phases: each.phases }))
-      : [{ t0, phases: rto.phases }]
-  return all.flatMap(({ t0: begun, phases }) =>
-    begun === null || Object.values(phases).every((ms) => ms === null) ? [] : [{ fromNs: BigInt(begun.ns), phases }],
+/** Returns the incidents that have at least one measured phase. */
+function outagesOf({ incidents }: Journal): readonly Outage[] {
+  return incidents.flatMap(({ t0, phases }) =>
+    Object.values(phases).every((ms) => ms === null) ? [] : [{ fromNs: BigInt(t0.ns), phases }],
   )
 }
 
-/** Each outage by its epoch: the first one that was promoted after its t0. Of two of one epoch, the one that began first. */
+/** Maps each outage to the first epoch promoted after its t0. If two outages share an epoch, the earlier one is used. */
 function measuredMoves(journal: Journal, promotions: readonly TimelineEvent[]): ReadonlyMap<number, Outage> {
   const found = new Map<number, Outage>()
   for (const outage of outagesOf(journal)) {
@@ -63,8 +59,8 @@ function measuredMoves(journal: Journal, promotions: readonly TimelineEvent[]): 
   return found
 }
 
-/** From t0, with the very phases that the journal states: they end with *restored*. */
-function measuredSpan(move: MoveSeen, { fromNs, phases }: Outage): SpanPlan {
+/** Builds a span from t0 until service was restored, using the journal's phase durations. */
+function measuredSpan(move: MoveContext, { fromNs, phases }: Outage): SpanPlan {
   let sumMs = 0
   const marks = phaseNames.map((name): Marks[number] => {
     const lengthMs = phases[`${name}Ms`]
@@ -75,17 +71,17 @@ function measuredSpan(move: MoveSeen, { fromNs, phases }: Outage): SpanPlan {
   return planOf(move, fromNs, marks)
 }
 
-/** A move that the journal has no phases of, such as a failback: from the order or the first suspicion until clients were steered. */
-function observedSpan(move: MoveSeen): SpanPlan | null {
-  const { decided, epoch, promoted, before } = move
-  const ofEpoch = decided.filter((event) => event.epoch === epoch && event.site === promoted.site)
+/** Builds a span from controller events, for a move without measured phases such as a failback. It ends with steering. */
+function observedSpan(move: MoveContext): SpanPlan | null {
+  const { controllerEvents, epoch, promoted, before } = move
+  const ofEpoch = controllerEvents.filter((event) => event.epoch === epoch && event.site === promoted.site)
   const at = (kind: string): bigint | null => {
     const event = ofEpoch.find((each) => each.kind === kind)
     return event === undefined ? null : BigInt(event.atNs)
   }
-  const begun = beginning(move)
+  const startEvent = beginning(move)
   const taken = at('epoch-taken')
-  const fromNs = begun === null ? taken : BigInt(begun.atNs)
+  const fromNs = startEvent === null ? taken : BigInt(startEvent.atNs)
   if (fromNs === null || (before !== null && fromNs < BigInt(before.atNs))) return null
   return planOf(move, fromNs, [
     ['decide', taken],
@@ -95,52 +91,52 @@ function observedSpan(move: MoveSeen): SpanPlan | null {
   ])
 }
 
-/** The winner's order to switch over or its first suspicion, since the promotion before. */
-function beginning({ decided, promoted, before }: MoveSeen): TimelineEvent | null {
+/** Finds the event that started the move: the promoting controller's switchover command or first suspicion. */
+function beginning({ controllerEvents, promoted, before }: MoveContext): TimelineEvent | null {
   const sinceNs = before === null ? 0n : BigInt(before.atNs)
-  const candidates = decided.filter(
+  const candidates = controllerEvents.filter(
     (event) =>
       event.site === promoted.site &&
       (event.kind === 'switchover' || event.kind === 'suspect') &&
       BigInt(event.atNs) > sinceNs &&
       BigInt(event.atNs) <= BigInt(promoted.atNs),
   )
-  // What came to nothing before belongs to no move.
-  const ended = decided.findLast(
+  // Ignore suspicions that ended without a failover.
+  const ended = controllerEvents.findLast(
     (event) =>
       event.kind === 'suspicion-ended' && event.site === promoted.site && BigInt(event.atNs) <= BigInt(promoted.atNs),
   )
   return candidates.find((event) => ended === undefined || BigInt(event.atNs) > BigInt(ended.atNs)) ?? null
 }
 
-/** Contiguous: each phase begins where the one before ended; a mark that nobody reported gives its time to the next. */
-function planOf(move: MoveSeen, fromNs: bigint, marks: Marks): SpanPlan {
+/** Makes the phases contiguous. The time of a phase without an end mark is attributed to the next phase. */
+function planOf(move: MoveContext, fromNs: bigint, marks: Marks): SpanPlan {
   const { journal, epoch, promoted, before } = move
-  const seen = journal.epochs.find((each) => each.epoch === epoch)
+  const epochEntry = journal.epochs.find((each) => each.epoch === epoch)
   const isPlanned = beginning(move)?.kind === 'switchover'
   const attributes = {
     'firedrill.drill': journal.drill,
     'firedrill.runbook': journal.runbook,
     'firedrill.world': journal.world,
     'firedrill.epoch': epoch,
-    'firedrill.cause': seen?.cause ?? 'unknown',
+    'firedrill.cause': epochEntry?.cause ?? 'unknown',
     'firedrill.region.from': regionBefore(journal.epochs, epoch) ?? regionOf(before) ?? '',
-    'firedrill.region.to': regionOf(promoted) ?? seen?.region ?? '',
+    'firedrill.region.to': regionOf(promoted) ?? epochEntry?.region ?? '',
     'firedrill.controller': promoted.site,
     'firedrill.faults': journal.faults
-      .filter((fault) => BigInt(fault.firstNs) <= BigInt(promoted.atNs) && isUnhealedAt(overNs(fault), fromNs))
+      .filter((fault) => BigInt(fault.firstNs) <= BigInt(promoted.atNs) && isUnhealedAt(faultEndNs(fault), fromNs))
       .map((fault) => `${fault.kind} of ${fault.target}`),
   }
   let previousNs = fromNs
   const children = marks.flatMap(([name, markNs]): readonly SpanPlan[] => {
     if (markNs === null) return []
-    const begunNs = previousNs
-    previousNs = markNs > begunNs ? markNs : begunNs
+    const phaseStartNs = previousNs
+    previousNs = markNs > phaseStartNs ? markNs : phaseStartNs
     const own = { 'firedrill.epoch': epoch, 'firedrill.phase': name }
-    return [{ name, fromNs: begunNs, toNs: previousNs, attributes: own, events: [], error: null, children: [] }]
+    return [{ name, fromNs: phaseStartNs, toNs: previousNs, attributes: own, events: [], error: null, children: [] }]
   })
   const name = isPlanned ? 'switchover' : 'failover'
-  const error = seen?.cause === 'false' ? 'neither a fault nor an order explains it' : null
+  const error = epochEntry?.cause === 'false' ? 'no fault or operator command explains this failover' : null
   return { name, fromNs, toNs: previousNs, attributes, events: [], error, children }
 }
 
@@ -153,6 +149,6 @@ function regionOf(promoted: TimelineEvent | null): string | null {
   return typeof region === 'string' ? region : null
 }
 
-function regionBefore(epochs: readonly EpochSeen[], epoch: number): string | null {
+function regionBefore(epochs: readonly ObservedEpoch[], epoch: number): string | null {
   return epochs.filter((each) => each.epoch < epoch && each.region !== null).at(-1)?.region ?? null
 }

@@ -1,4 +1,4 @@
-// The traces of a drill, made from the files that it left, when it has ended.
+// Builds and sends the traces of a finished drill from its files.
 import { join } from 'node:path'
 import type { Journal } from '#protocol/journal.ts'
 import { type TimelineEvent, timelineEvent } from '#protocol/timeline.ts'
@@ -9,13 +9,13 @@ import { exportSpans } from './export-spans.ts'
 import { failoverSpans } from './failover-spans.ts'
 import type { SpanPlan } from './span-plan.ts'
 
-/** One trace of the drill, and one of each move of the primary role. @throws Error for a journal without the clock's origin */
+/** Returns one trace for the drill and one per failover or switchover. @throws Error if the journal has no `originNs` */
 export function tracesOf(
   journal: Journal,
   events: readonly TimelineEvent[],
 ): { readonly plans: readonly SpanPlan[]; readonly offsetNs: bigint } {
   if (journal.originNs === undefined)
-    throw new Error('its journal does not say when it began on the clock of the world: it is of an older version')
+    throw new Error('the journal has no originNs, so its times cannot be converted to wall time')
   const originNs = BigInt(journal.originNs)
   const inOrder = events.toSorted((left, right) => Number(BigInt(left.atNs) - BigInt(right.atNs)))
   return {
@@ -25,9 +25,9 @@ export function tracesOf(
 }
 
 /**
- * Never rejects: a receiver that is not there must not fail a drill.
- * @param folder of the drill
- * @returns one line that says what was sent, or why nothing was
+ * Never rejects, because an unavailable receiver must not fail a drill.
+ * @param folder the drill's folder
+ * @returns a one-line status message
  */
 export async function sendTraces(folder: string, endpoint: string): Promise<string> {
   const shown = withoutPassword(endpoint)
@@ -39,11 +39,11 @@ export async function sendTraces(folder: string, endpoint: string): Promise<stri
     return `traces: ${count} spans in ${plans.length} traces sent to ${shown}`
   } catch (error) {
     const [why] = (error instanceof Error ? reasonOf(error) : String(error)).split('\n')
-    return `traces: not sent to ${shown}: ${why}; the drill's files are whole: ./firedrill report --otlp ${shown} sends them later`
+    return `traces: not sent to ${shown}: ${why}. Send them later with ./firedrill report --otlp ${shown}`
   }
 }
 
-/** Logs of CI are read by many. */
+/** Strips credentials from a URL, so that they do not appear in CI logs. */
 function withoutPassword(address: string): string {
   const url = new URL(address)
   if (url.username === '' && url.password === '') return address
@@ -52,7 +52,7 @@ function withoutPassword(address: string): string {
   return url.href
 }
 
-/** What Node's connections fail with may have a code and no message. */
+/** Node's connection errors can have a code but an empty message. */
 function reasonOf(error: NodeJS.ErrnoException): string {
   return error.message === '' ? (error.code ?? error.name) : error.message
 }

@@ -1,4 +1,4 @@
-// A span before it is one: times on the world's monotonic clock, so that plans can be made and tested without any SDK.
+// A plain description of a span, timed on the world's monotonic clock, that can be built and tested without the SDK.
 import type { TimelineEvent } from '#protocol/timeline.ts'
 
 export type Attributes = Readonly<Record<string, string | number | boolean | readonly string[]>>
@@ -9,12 +9,12 @@ export interface SpanPlan {
   readonly toNs: bigint
   readonly attributes: Attributes
   readonly events: readonly TimelineEvent[]
-  /** Why it failed; null: it did not. */
+  /** The error message, or null on success. */
   readonly error: string | null
   readonly children: readonly SpanPlan[]
 }
 
-/** Gives each event to the child in whose time it lies, the last of them first; the rest are the parent's own. */
+/** Attaches each event to the last child span that covers its time, or else to the parent. Drops events outside the parent. */
 export function withEvents(parent: SpanPlan, events: readonly TimelineEvent[]): SpanPlan {
   const own: TimelineEvent[] = []
   const byChild = new Map<SpanPlan, TimelineEvent[]>(parent.children.map((child) => [child, []]))

@@ -1,4 +1,4 @@
-// A synthetic drill's files sent to a real receiver: one trace of the drill, one of each move, phases contiguous, times mapped once.
+// Sends a synthetic drill's traces to a real OTLP receiver, and checks their structure and timestamps.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,7 +8,12 @@ import { noPhases, type Journal } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { goodRecord, ns, t0Ms } from '#test/fixtures/histories.ts'
 import { measure } from '#measure/measure.ts'
-import { incidentOf, stillOut, threeIncidents, withMissing } from '#test/fixtures/planted-journals.ts'
+import {
+  incidentOf,
+  unrecoveredJournal,
+  threeIncidents,
+  journalWithMissingOperations,
+} from '#test/fixtures/planted-journals.ts'
 import { type ReceivedSpan, startReceiver } from '#test/fixtures/otlp-receiver.ts'
 import { sendTraces, tracesOf } from './send-traces.ts'
 
@@ -107,8 +112,8 @@ test('a failover is one trace from t0 to restored, its phases contiguous, with a
   assert.deepEqual(root.attributes['firedrill.faults'], ['power-loss of region a'])
   assert.equal(root.attributes['firedrill.drill'], 'drill-1')
   assert.equal(root.attributes['firedrill.cause'], 'fault')
-  const told = children.flatMap((child) => child.events.map((event) => `${child.name}: ${event.name}`))
-  assert.deepEqual(told, [
+  const eventsByPhase = children.flatMap((child) => child.events.map((event) => `${child.name}: ${event.name}`))
+  assert.deepEqual(eventsByPhase, [
     'decide: suspect',
     'fence: epoch-taken',
     'fence: agent-promised',
@@ -119,7 +124,7 @@ test('a failover is one trace from t0 to restored, its phases contiguous, with a
   assert.equal(children[2]?.events[1]?.timeUnixNano, wallNs(t0Ms + 550))
 })
 
-test('a failback is a trace of its own, from the order on', async (context) => {
+test('a failback is a separate trace that starts with the operator command', async (context) => {
   const { journal, events } = drill()
   await using receiver = await startReceiver()
   await sendTraces(await folderOf(context, journal, events), receiver.endpoint)
@@ -153,30 +158,36 @@ test('a drill is a trace with its steps and faults', async (context) => {
   for (const span of receiver.spans) assert.deepEqual([span.droppedEventsCount, span.droppedAttributesCount], [0, 0])
 })
 
-test('each incident is a span of the drill, from t0 until restored, still out or not known', () => {
+test('each incident is a span from t0 until recovery or the end of observation', () => {
   const spansOf = (journal: Journal) => {
     const { plans } = tracesOf(journal, [])
     return (plans[0]?.children ?? []).filter(({ name }) => name.startsWith('incident '))
   }
-  const told = (journal: Journal) =>
+  const summarize = (journal: Journal) =>
     spansOf(journal).map(({ attributes, fromNs, toNs, error }) => [
       attributes['firedrill.incident.id'],
       Number(toNs - fromNs) / 1e6,
       error,
     ])
-  assert.deepEqual(told(threeIncidents()), [
+  assert.deepEqual(summarize(threeIncidents()), [
     ['one', 1000, null],
     ['two', 1900, null],
     ['failback', 0, null],
   ])
-  assert.deepEqual(told(withMissing())[1], ['two', 18_000, 'operations of na are missing from 7.00 s on'])
-  assert.deepEqual(told(stillOut())[1], ['unexplained-1', 5000, 'still out when the load ended'])
-  const [, unknown] = spansOf(withMissing())
+  assert.deepEqual(summarize(journalWithMissingOperations())[1], [
+    'two',
+    18_000,
+    'operations of na are missing from 7.00 s on',
+  ])
+  assert.deepEqual(summarize(unrecoveredJournal())[1], ['unexplained-1', 5000, 'not recovered when the load ended'])
+  const [, unknown] = spansOf(journalWithMissingOperations())
   assert.ok(!('firedrill.incident.restored_seconds' in (unknown?.attributes ?? {})))
 })
 
-test('a fault that ended early is told as a span of that length, with why', () => {
-  const fault = tracesOf(withMissing(), []).plans[0]?.children.find(({ name }) => name === 'fault power-loss')
+test('the span of a fault that ended early has its actual duration and the reason', () => {
+  const fault = tracesOf(journalWithMissingOperations(), []).plans[0]?.children.find(
+    ({ name }) => name === 'fault power-loss',
+  )
   assert.equal(Number((fault?.toNs ?? 0n) - (fault?.fromNs ?? 0n)) / 1e9, 10)
   assert.match(fault?.error ?? '', /its link changes expired/)
 })
@@ -201,7 +212,7 @@ test('each failover has the phases of its own incident', () => {
   )
 })
 
-test('where nobody was promoted there is the trace of the drill alone', () => {
+test('a drill without a promotion has only the drill trace', () => {
   const { journal, events } = drill()
   const { plans } = tracesOf(
     journal,
@@ -213,7 +224,7 @@ test('where nobody was promoted there is the trace of the drill alone', () => {
   )
 })
 
-test('a phase that nobody reported gives its time to the next, and the sum stays', () => {
+test('the time of a missing phase goes to the next phase, so the total is unchanged', () => {
   const { journal, events } = drill()
   const phases = { ...journal.rto.phases, fenceMs: null, promoteMs: (journal.rto.phases.promoteMs ?? 0) + 200 }
   const incidents = journal.incidents.map((each, index) => (index === 0 ? { ...each, phases } : each))
@@ -226,24 +237,24 @@ test('a phase that nobody reported gives its time to the next, and the sum stays
   assert.equal((failover?.toNs ?? 0n) - (failover?.fromNs ?? 0n), BigInt(Math.round(restoredMs * 1e6)))
 })
 
-test('the password in an address is not told: logs of CI are read by many', async (context) => {
+test('credentials in the endpoint URL are not printed', async (context) => {
   const { journal, events } = drill()
   const line = await sendTraces(await folderOf(context, journal, events), 'http://user:secret@127.0.0.1:1/otlp')
   assert.match(line, /not sent to http:\/\/127\.0\.0\.1:1\/otlp: /)
   assert.doesNotMatch(line, /secret/)
 })
 
-test('a receiver that is not there, refuses, or a drill of an older version is one line and no failure', async (context) => {
+test('an unavailable receiver or an unusable journal gives a one-line message instead of an error', async (context) => {
   const { journal, events } = drill()
   const folder = await folderOf(context, journal, events)
   const gone = await startReceiver()
   await gone[Symbol.asyncDispose]()
   await using refusing = await startReceiver(400)
-  const { originNs: _, ...older } = journal
+  const { originNs: _, ...withoutOrigin } = journal
   for (const [from, endpoint, expected] of [
     [folder, gone.endpoint, /^traces: not sent to .*(ECONNREFUSED|connect)/],
     [folder, refusing.endpoint, /^traces: not sent to .*Bad Request/],
-    [await folderOf(context, older, events), refusing.endpoint, /of an older version/],
+    [await folderOf(context, withoutOrigin, events), refusing.endpoint, /originNs/],
     ['/nonexistent', refusing.endpoint, /ENOENT/],
   ] as const) {
     const line = await sendTraces(from, endpoint)

@@ -1,8 +1,8 @@
-// The agent of one data set's Postgres in one region: runs it, obeys controllers' orders, tells of itself.
+// The agent for one data set in one region. Runs Postgres, executes controller commands and reports the node's status.
 import { execFileSync } from 'node:child_process'
 import { effectiveHistory } from './core/history.ts'
 import { followerRegion } from './core/decisions.ts'
-import { paceOf } from './core/pacing.ts'
+import { chooseIntervals } from './core/pacing.ts'
 import type { AgentStatus } from '#protocol/agent.ts'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import { otherRegions } from '#protocol/layout.ts'
@@ -12,7 +12,7 @@ import type { Secrets, SiteConfig } from '#runtime/config.ts'
 import { EventLog } from '#runtime/event-log.ts'
 import type { HeartbeatSender } from '#runtime/heartbeat.ts'
 import type { Log } from '#runtime/log.ts'
-import type { Reign } from './archive.ts'
+import type { PrimaryTerm } from './archive.ts'
 import { Backups } from './backups.ts'
 import { Heartbeats } from './heartbeats.ts'
 import { createAgentMetrics } from './metrics.ts'
@@ -23,11 +23,11 @@ import { postgresAccount } from './postgres-server.ts'
 import { openProbeSession, Probe } from './probe.ts'
 import { killPostgres } from './processes.ts'
 import { ReplicationLink } from './replication-link.ts'
-import { diskRoomOf, type Room } from './room.ts'
+import { readDiskSpace, type DiskSpaceMonitor } from './disk-space.ts'
 import { createRoutes } from './routes.ts'
 import { writeClusterConfig, writeHostRules } from './settings.ts'
 import { prepareVolume } from './volume.ts'
-import { within } from './waits.ts'
+import { awaitWithTimeout } from './waits.ts'
 
 /** How long GET /status waits for a new sample before it answers with the last one. */
 const freshSampleMs = 50
@@ -36,22 +36,22 @@ export type AgentOptions = {
   config: SiteConfig<Region>
   dataSet: DataSet
   secrets: Secrets
-  /** Of this run of the process. */
+  /** Identifies this run of the process. */
   incarnation: string
-  /** On the disk that all data sets share. */
-  room: Pick<Room, 'isShort'>
+  /** Free space on the disk that all data sets share. */
+  diskSpace: Pick<DiskSpaceMonitor, 'isFull'>
   sender: HeartbeatSender
   log: Log
 }
 
 export type Agent = {
-  /** To be called after each change of `room`. */
-  roomChanged: () => void
-  /** Ends Postgres cleanly, and all that was begun. */
+  /** Call whenever the disk becomes full or has free space again. */
+  diskSpaceChanged: () => void
+  /** Shuts down Postgres cleanly and stops all background work. */
   end: () => Promise<void>
 }
 
-/** Every node begins as a copy of the image's empty cluster. */
+/** All nodes have the same identifier, because each starts as a copy of the image's template cluster. */
 function readSystemIdentifier(): string {
   const output = execFileSync(`${paths.programs}/pg_controldata`, [paths.template], {
     encoding: 'utf8',
@@ -60,16 +60,16 @@ function readSystemIdentifier(): string {
   return /Database system identifier:\s+(\d+)/.exec(output)?.[1] ?? ''
 }
 
-/** Begins to take orders. @throws Error if the node's volume or one of its ports can't be used */
+/** Starts the node and its control API. @throws Error if the node's volume or one of its ports cannot be used */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
-  const { config, dataSet, secrets, room, log } = options
+  const { config, dataSet, secrets, diskSpace, log } = options
   const { site: region } = config
   const ports = portsOf(dataSet)
   const cluster = clusterOf(region, dataSet)
   const account = postgresAccount()
-  // Whatever an earlier agent has left behind, a promotion under way included, ends here.
+  // Kill Postgres processes left by a previous agent, even in the middle of a promotion.
   await killPostgres(cluster, 10_000)
-  const kept = await prepareVolume(cluster, account, log)
+  const persisted = await prepareVolume(cluster, account, log)
   await writeClusterConfig(cluster, config.backups ? dataSet.name : null)
   const regions = dataSet.replicas
   await writeHostRules(cluster, region, regions, config)
@@ -78,11 +78,11 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   let heartbeats: Heartbeats | null = null
   const peers = new Peers(otherRegions({ regions }, region), dataSet, secrets.control, log)
   const system = readSystemIdentifier()
-  const reign = (): Reign | null => {
-    const { duty, kept: now, epochCommitted } = node.view()
+  const primaryTerm = (): PrimaryTerm | null => {
+    const { role: duty, persisted: now, epochCommitted } = node.view()
     return duty.kind === 'primary' && epochCommitted ? { epoch: duty.epoch, history: now.history } : null
   }
-  const backups = new Backups({ region, dataSet: dataSet.name, cluster, secrets, account, events, system, reign })
+  const backups = new Backups({ region, dataSet: dataSet.name, cluster, secrets, account, events, system, primaryTerm })
   const node: Node = new Node({
     cluster,
     regions,
@@ -90,23 +90,23 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     commit: config.commit,
     appPassword: secrets.postgres,
     wallClock: config.clock,
-    timelineLookMs: config.timelineLookMs,
-    kept,
+    timelineWaitMs: config.timelineWaitMs,
+    persisted,
     log,
     events,
     link,
     restoreBackup: (signal) => backups.restoreCluster(signal),
     changed: () => heartbeats?.now(),
-    // Whoever does not ask ahead has no use for it.
-    tell: (notice) => (config.streamAhead ? peers.tell(notice) : undefined),
+    // Timeline notices are only useful with `streamAhead`.
+    announceTimeline: (notice) => (config.streamAhead ? peers.announceTimeline(notice) : undefined),
   })
-  const status = statusTeller(options, node, system)
+  const status = createStatusReader(options, node, system)
   const probe = new Probe(
     () => openProbeSession(cluster),
     node.server,
     (sample, beganMs) => node.observe(sample, beganMs),
   )
-  const metrics = createAgentMetrics(status, () => diskRoomOf(paths.volume))
+  const metrics = createAgentMetrics(status, () => readDiskSpace(paths.volume))
   const server = createRoutes({
     token: secrets.control,
     dataSet: dataSet.name,
@@ -114,8 +114,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     cluster,
     node,
     events,
-    // Replication lag is computed from these answers, and the periodic sample of a standby is too old for that.
-    status: () => within(probe.run(), freshSampleMs).then(status),
+    // Replication lag is computed from these responses, and the periodic sample of a standby is too old for that.
+    status: () => awaitWithTimeout(probe.run(), freshSampleMs).then(status),
     metrics,
     log,
   })
@@ -128,18 +128,18 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   await server.listen({ host: '0.0.0.0', port: ports.control })
   heartbeats = new Heartbeats(options.sender, dataSet.name, status)
   const stopBeats = onBeat((beat) => {
-    const { heartbeatMs, probeMs } = paceOf(status(), regions, config.commit)
+    const { heartbeatMs, probeMs } = chooseIntervals(status(), regions, config.commit)
     heartbeats?.beat(beat, heartbeatMs)
     if (beat.isDue(probeMs)) void probe.run()
   })
   peers.start()
-  log.info({ kept }, 'the agent waits for orders')
+  log.info({ persisted }, 'the agent is ready for commands')
   return {
-    roomChanged: () => {
-      const { promised } = node.view().kept
-      if (room.isShort)
-        events.add('agent-disk-full', promised, 'no room for another segment of WAL: Postgres can not go on')
-      else events.add('agent-disk-room', promised, 'the disk has room again')
+    diskSpaceChanged: () => {
+      const { promised } = node.view().persisted
+      if (diskSpace.isFull)
+        events.add('agent-disk-full', promised, 'no disk space for another WAL segment; Postgres cannot continue')
+      else events.add('agent-disk-room', promised, 'the disk has free space again')
       heartbeats?.now()
     },
     end: async () => {
@@ -155,40 +155,40 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   }
 }
 
-function statusTeller(
-  { config, dataSet, incarnation, room }: AgentOptions,
+function createStatusReader(
+  { config, dataSet, incarnation, diskSpace }: AgentOptions,
   node: Node,
   systemIdentifier: string,
 ): () => AgentStatus {
   const { site: region } = config
   const regions = dataSet.replicas
   return () => {
-    const { kept, duty, sample, state, epochCommitted } = node.view()
+    const { persisted, role, sample, state, epochCommitted } = node.view()
     const { position } = node
-    const streaming = duty.kind === 'follower' && sample?.streaming === true
+    const streaming = role.kind === 'follower' && sample?.streaming === true
     const followers =
-      duty.kind !== 'primary'
+      role.kind !== 'primary'
         ? []
         : (sample?.followers ?? []).flatMap(({ name, flushLsn }) => {
-            const follower = followerRegion(regions, name, duty.epoch)
-            // One of two nodes may confirm its own commits.
+            const follower = followerRegion(regions, name, role.epoch)
+            // The primary of a two-node cluster may be its own synchronous standby. Do not list it as a follower.
             return follower === null || follower === region ? [] : [{ region: follower, flushLsn }]
           })
     return {
       region,
       incarnation,
       state,
-      promised: kept.promised,
-      consistent: kept.incomplete === null,
-      disk: kept.disk,
-      empty: kept.empty,
+      promised: persisted.promised,
+      consistent: persisted.incomplete === null,
+      disk: persisted.disk,
+      empty: persisted.empty,
       position,
-      history: position === null ? kept.history : effectiveHistory(kept.history, position.lsn),
-      following: streaming ? duty.primary : null,
+      history: position === null ? persisted.history : effectiveHistory(persisted.history, position.lsn),
+      following: streaming ? role.primary : null,
       streaming,
       epochCommitted,
       followers,
-      responsive: sample !== null && !room.isShort,
+      responsive: sample !== null && !diskSpace.isFull,
       systemIdentifier,
     }
   }

@@ -1,132 +1,143 @@
-// What a primary puts into its region's object store: a full backup at the beginning of its epoch, incremental ones, and all its WAL
-// (docs/decisions/015).
+// Archives a primary to its region's object store: a full backup at the start of each epoch, incremental backups, and
+// all WAL (docs/decisions/015).
 import { readdir } from 'node:fs/promises'
-import { type BackupReply, fullWords, longestArchiveLagMs } from '#protocol/backups.ts'
+import { type BackupReply, describeFullStore, maxArchiveLagMs } from '#protocol/backups.ts'
 import type { History } from '#protocol/epoch.ts'
-import { entriesOf } from '#protocol/layout.ts'
+import { siteEntries } from '#protocol/layout.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { Session } from '#runtime/postgres.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { Refused } from './core/refused.ts'
-import type { OwnStore } from './own-store.ts'
+import type { BackupStore } from './backup-store.ts'
 import { type Cluster, paths } from './paths.ts'
 import { localTarget } from './postgres-server.ts'
 
-const lookEveryMs = 500
+const pollIntervalMs = 500
 const backupEveryMs = 300_000
-/** So many incremental backups follow a full one. */
-const incrementals = 11
-const againAfterMs = 2000
+const incrementalsPerFullBackup = 11
+const retryDelayMs = 2000
 
-/** The epoch in which a node is primary, once its first commit is made. */
-export interface Reign {
+/** The epoch in which this node is primary. Exists only after the epoch's first commit. */
+export interface PrimaryTerm {
   readonly epoch: number
   readonly history: History
 }
 
-interface Archiving extends Reign {
+interface Archiving extends PrimaryTerm {
   readonly stop: AbortController
-  /** The end of the backup that is under way. */
-  turn: Promise<unknown>
+  /** Settles when all queued backups have finished. */
+  queue: Promise<unknown>
   hasRepository: boolean
   taken: number
   dueMs: number
-  /** Why the last backup failed; null: it did not. */
+  /** Error message of the last backup; null if it succeeded. */
   trouble: string | null
-  /** When the first one was in the own store. */
+  /** When the epoch's first backup reached the local object store. */
   firstMs: number | null
 }
 
 export class Archive {
   readonly #cluster: Cluster
-  readonly #store: OwnStore
+  readonly #store: BackupStore
   readonly #events: EventLog
-  readonly #reign: () => Reign | null
+  readonly #primaryTerm: () => PrimaryTerm | null
   #archiving: Archiving | null = null
-  /** When each segment that waits for the archive was first seen. */
+  /** When each unarchived WAL segment was first observed. */
   #waitingSinceMs = new Map<string, number>()
-  #looked: { readonly epoch: number; readonly missing: readonly string[] } | null = null
+  #lastCheck: { readonly epoch: number; readonly missing: readonly string[] } | null = null
   #isBehind = false
   #stop: () => void = () => {}
 
-  constructor(cluster: Cluster, store: OwnStore, events: EventLog, reign: () => Reign | null) {
+  constructor(cluster: Cluster, store: BackupStore, events: EventLog, primaryTerm: () => PrimaryTerm | null) {
     this.#cluster = cluster
     this.#store = store
     this.#events = events
-    this.#reign = reign
+    this.#primaryTerm = primaryTerm
   }
 
   start(): void {
-    this.#stop = repeat(() => this.#round(), lookEveryMs)
+    this.#stop = repeat(() => this.#round(), pollIntervalMs)
   }
 
   stop(): void {
     this.#stop()
-    this.#archiving?.stop.abort(new Error('the agent ends'))
+    this.#archiving?.stop.abort(new Error('the agent is shutting down'))
   }
 
-  /** What keeps the data from being safe in every region's store, a sentence each. */
+  /** Reasons why the archive is not yet complete in every region. Empty if it is complete. */
   missing(): readonly string[] {
-    const looked = this.#looked
-    return looked !== null && looked.epoch === this.#reign()?.epoch ? looked.missing : ['nothing is archived yet']
+    const lastCheck = this.#lastCheck
+    return lastCheck !== null && lastCheck.epoch === this.#primaryTerm()?.epoch
+      ? lastCheck.missing
+      : ['nothing is archived yet']
   }
 
-  /** After the one that is under way. @throws Refused by a node that is no primary; Error with pgBackRest's words */
+  /** Queues a backup. @throws Refused if the node is not a primary; Error with pgBackRest's message */
   async take(type: 'full' | 'incr'): Promise<BackupReply> {
-    const archiving = this.#present()
-    if (archiving === null) throw new Refused(0, 'expected a primary to take a backup of, saw none in this region')
-    const taken = archiving.turn.then(() => this.#backUp(archiving, type))
-    archiving.turn = taken.catch(() => {})
+    const archiving = this.#current()
+    if (archiving === null) throw new Refused(0, 'cannot take a backup: this region is not the primary')
+    const taken = archiving.queue.then(() => this.#backUp(archiving, type))
+    archiving.queue = taken.catch(() => {})
     return taken
   }
 
-  /** Returns once all WAL that is written by now is in the own store, if this node archives. @throws Error with pgBackRest's words */
+  /**
+   * Waits until all WAL written so far is archived locally. No-op on a standby.
+   * @throws Error with pgBackRest's message
+   */
   async flush(): Promise<void> {
-    const archiving = this.#present()
+    const archiving = this.#current()
     if (archiving !== null) await this.#onCluster(archiving, ['check', '--archive-timeout=20'])
   }
 
-  #present(): Archiving | null {
-    const reign = this.#reign()
-    if (reign?.epoch === this.#archiving?.epoch) return this.#archiving
+  #current(): Archiving | null {
+    const term = this.#primaryTerm()
+    if (term?.epoch === this.#archiving?.epoch) return this.#archiving
     this.#archiving?.stop.abort(new Error('the epoch has ended'))
-    const begun = { turn: Promise.resolve(), hasRepository: false, taken: 0, dueMs: 0, trouble: null, firstMs: null }
-    this.#archiving = reign === null ? null : { ...reign, ...begun, stop: new AbortController() }
+    const initialState = {
+      queue: Promise.resolve(),
+      hasRepository: false,
+      taken: 0,
+      dueMs: 0,
+      trouble: null,
+      firstMs: null,
+    }
+    this.#archiving = term === null ? null : { ...term, ...initialState, stop: new AbortController() }
     return this.#archiving
   }
 
   async #round(): Promise<void> {
-    const archiving = this.#present()
+    const archiving = this.#current()
     if (archiving === null) return
     if (performance.now() >= archiving.dueMs) {
       archiving.dueMs = Number.POSITIVE_INFINITY
-      // It is told as `trouble`.
-      this.take(archiving.taken % (incrementals + 1) === 0 ? 'full' : 'incr').catch(() => {})
+      // A failure is reported through `archiving.trouble`.
+      this.take(archiving.taken % (incrementalsPerFullBackup + 1) === 0 ? 'full' : 'incr').catch(() => {})
     }
-    const { behind, lacking } = await this.#look(archiving)
+    const { behind, lacking } = await this.#checkLag(archiving)
     const { epoch, trouble } = archiving
-    this.#looked = { epoch, missing: [...behind, ...lacking, ...(trouble === null ? [] : [trouble])] }
+    this.#lastCheck = { epoch, missing: [...behind, ...lacking, ...(trouble === null ? [] : [trouble])] }
     if (behind.length > 0 === this.#isBehind) return
     this.#isBehind = behind.length > 0
     if (this.#isBehind) this.#events.add('agent-archive-behind', epoch, `the RPO is growing: ${behind.join('; ')}`)
     else this.#events.add('agent-archive-caught-up', epoch, "every region's object store is up to date again")
   }
 
-  async #look({ epoch, firstMs }: Archiving): Promise<{ behind: string[]; lacking: string[] }> {
+  async #checkLag({ epoch, firstMs }: Archiving): Promise<{ behind: string[]; lacking: string[] }> {
     const { host } = this.#store
     const nowMs = performance.now()
     const names = await readdir(`${this.#cluster.data}/pg_wal/archive_status`).catch(() => [])
     const waiting = names.filter((name) => name.endsWith('.ready'))
     this.#waitingSinceMs = new Map(waiting.map((name) => [name, this.#waitingSinceMs.get(name) ?? nowMs]))
     const status = await this.#store.status().catch(() => null)
-    const others = entriesOf(status?.behindMs ?? {}).map(([region, ms]) => ({ store: `objects.${region}`, ms }))
+    const others = siteEntries(status?.behindMs ?? {}).map(([region, ms]) => ({ store: `objects.${region}`, ms }))
     const own = { store: host, ms: nowMs - Math.min(nowMs, ...this.#waitingSinceMs.values()) }
     const behind = [own, ...others]
-      .filter(({ ms }) => ms > longestArchiveLagMs)
-      .map(({ store, ms }) => `${store} lacks the WAL of the last ${Math.round(ms / 1000)} s`)
-    if (status === null) return { behind, lacking: [`${host} does not answer`] }
-    if (status.isFull) return { behind, lacking: [fullWords(host)] }
+      .filter(({ ms }) => ms > maxArchiveLagMs)
+      .map(({ store, ms }) => `${store} is missing the last ${Math.round(ms / 1000)} s of WAL`)
+    if (status === null) return { behind, lacking: [`${host} is not responding`] }
+    if (status.isFull) return { behind, lacking: [describeFullStore(host)] }
     const without = firstMs === null ? [own] : others.filter(({ ms }) => ms >= nowMs - firstMs)
     return { behind, lacking: without.map(({ store }) => `${store} has no backup of epoch ${epoch} yet`) }
   }
@@ -136,37 +147,37 @@ export class Archive {
     try {
       const { host } = this.#store
       const { isFull } = await this.#store.status().catch((error: unknown) => {
-        throw new Error(`expected an answer of ${host}, saw none (${messageOf(error)})`, { cause: error })
+        throw new Error(`${host} is not responding (${messageOf(error)})`, { cause: error })
       })
-      if (isFull) throw new Error(fullWords(host))
-      if (!archiving.hasRepository) await this.#makeRepository(archiving)
-      if (this.#reign()?.epoch !== epoch) throw new Error('the epoch has ended')
+      if (isFull) throw new Error(describeFullStore(host))
+      if (!archiving.hasRepository) await this.#createRepository(archiving)
+      if (this.#primaryTerm()?.epoch !== epoch) throw new Error('the epoch has ended')
       this.#store.archiveInto(epoch)
-      const how = ['--start-fast', '--repo1-bundle', '--repo1-retention-full=2', '--no-resume']
-      const said = await this.#onCluster(archiving, [
+      const flags = ['--start-fast', '--repo1-bundle', '--repo1-retention-full=2', '--no-resume']
+      const output = await this.#onCluster(archiving, [
         'backup',
         `--type=${type}`,
         `--annotation=history=${JSON.stringify(history)}`,
         '--log-level-console=info',
-        ...how,
+        ...flags,
       ])
-      const label = /new backup label = (\S+)/.exec(said)?.[1] ?? ''
+      const label = /new backup label = (\S+)/.exec(output)?.[1] ?? ''
       const nowMs = performance.now()
       Object.assign(archiving, { taken: archiving.taken + 1, dueMs: nowMs + backupEveryMs, trouble: null })
       archiving.firstMs ??= nowMs
-      this.#events.add('agent-backup', epoch, `backup ${label} is in ${host}`, { label })
+      this.#events.add('agent-backup', epoch, `backup ${label} stored in ${host}`, { label })
       return { epoch, label }
     } catch (error) {
-      const trouble = `no backup can be taken: ${messageOf(error)}`
+      const errorMessage = `backup failed: ${messageOf(error)}`
       if (archiving.trouble === null && !archiving.stop.signal.aborted)
-        this.#events.add('agent-backup-failed', epoch, trouble)
-      Object.assign(archiving, { dueMs: performance.now() + againAfterMs, trouble })
+        this.#events.add('agent-backup-failed', epoch, errorMessage)
+      Object.assign(archiving, { dueMs: performance.now() + retryDelayMs, trouble: errorMessage })
       throw error
     }
   }
 
-  async #makeRepository(archiving: Archiving): Promise<void> {
-    // Until the first one after a promotion, pgBackRest finds the old timeline in the control file and refuses.
+  async #createRepository(archiving: Archiving): Promise<void> {
+    // Until the first checkpoint after a promotion, the control file has the old timeline, which pgBackRest rejects.
     const session = await Session.open(localTarget(this.#cluster, 'agent-archive'))
     await session.query('CHECKPOINT').finally(() => session.close())
     await this.#onCluster(archiving, ['stanza-create'])

@@ -1,38 +1,38 @@
-// All that an agent does with its region's object store, in a world with backups.
+// The agent's backup features: archiving, restoring the node, and point-in-time instances.
 import type { FastifyInstance } from 'fastify'
-import { type Backup, backupRequest, besideRequest } from '#protocol/backups.ts'
+import { type Backup, backupRequest, pointInTimeRestoreRequest } from '#protocol/backups.ts'
 import type { History } from '#protocol/epoch.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import { expectShape } from '#runtime/malformed.ts'
-import { Archive, type Reign } from './archive.ts'
-import { Beside } from './beside.ts'
-import { OwnStore, type OwnStoreOptions } from './own-store.ts'
+import { Archive, type PrimaryTerm } from './archive.ts'
+import { PointInTimeInstance } from './point-in-time-instance.ts'
+import { BackupStore, type BackupStoreOptions } from './backup-store.ts'
 import { replaceCluster } from './rebuild.ts'
-import { type Restored, restoreNewest, type RestoreOptions } from './restore.ts'
+import { type RestoreResult, restoreNewest, type RestoreOptions } from './restore.ts'
 
-export interface BackupsOptions extends OwnStoreOptions {
+export interface BackupsOptions extends BackupStoreOptions {
   readonly events: EventLog
-  /** The system identifier that every node has. */
+  /** The Postgres system identifier, which all nodes share. */
   readonly system: string
-  readonly reign: () => Reign | null
+  readonly primaryTerm: () => PrimaryTerm | null
 }
 
 export class Backups {
   readonly #options: BackupsOptions
-  readonly #store: OwnStore
+  readonly #store: BackupStore
   readonly #archive: Archive
-  readonly #beside: Beside
-  readonly #ending = new AbortController()
+  readonly #pointInTime: PointInTimeInstance
+  readonly #shutdown = new AbortController()
 
   constructor(options: BackupsOptions) {
-    const { cluster, account, events, reign } = options
+    const { cluster, account, events, primaryTerm: reign } = options
     this.#options = options
-    this.#store = new OwnStore(options)
+    this.#store = new BackupStore(options)
     this.#archive = new Archive(cluster, this.#store, events, reign)
-    this.#beside = new Beside(cluster, account, async (into, beforeMs) => {
-      // What the archive has may be enough: the restore tells.
+    this.#pointInTime = new PointInTimeInstance(cluster, account, async (into, beforeMs) => {
+      // Ignore a failed flush: the archived WAL may suffice, and the restore fails if it does not.
       await this.#archive.flush().catch(() => {})
-      return this.#restore({ into, beforeMs, signal: this.#ending.signal })
+      return this.#restore({ into, beforeMs, signal: this.#shutdown.signal })
     })
   }
 
@@ -42,11 +42,11 @@ export class Backups {
 
   async stop(): Promise<void> {
     this.#archive.stop()
-    this.#ending.abort(new Error('the agent ends'))
-    await this.#beside.close()
+    this.#shutdown.abort(new Error('the agent is shutting down'))
+    await this.#pointInTime.close()
   }
 
-  /** The node's cluster becomes the newest backup that is whole. @returns its history @throws as `restoreNewest` */
+  /** Replaces the node's data with the newest intact backup. @returns the backup's history @throws see `restoreNewest` */
   async restoreCluster(signal: AbortSignal): Promise<History> {
     const { cluster } = this.#options
     const { backup } = await this.#restore({ into: cluster.dataNext, signal })
@@ -54,7 +54,7 @@ export class Backups {
     return backup.history
   }
 
-  async #restore(wanted: Pick<RestoreOptions, 'into' | 'beforeMs' | 'signal'>): Promise<Restored> {
+  async #restore(wanted: Pick<RestoreOptions, 'into' | 'beforeMs' | 'signal'>): Promise<RestoreResult> {
     const { events, system } = this.#options
     const { host } = this.#store
     const refused = ({ label }: Backup, why: string): void =>
@@ -63,7 +63,7 @@ export class Backups {
     const restored = await restoreNewest({ ...wanted, store: this.#store, system, refused })
     const { backup, segments } = restored
     const detail = { label: backup.label, bytes: backup.bytes, segments, tookMs: performance.now() - beganMs }
-    const reason = `backup ${backup.label} (${Math.round(backup.bytes / 1e6)} MB) and ${segments} segments of WAL are fetched from ${host}`
+    const reason = `fetched backup ${backup.label} (${Math.round(backup.bytes / 1e6)} MB) and ${segments} WAL segments from ${host}`
     events.add('agent-backup-fetched', undefined, reason, detail)
     return restored
   }
@@ -71,9 +71,11 @@ export class Backups {
   addRoutes(server: FastifyInstance): void {
     server.get('/archive', () => ({ missing: this.#archive.missing() }))
     server.post('/backup', async ({ body }) => this.#archive.take(expectShape(backupRequest, body).type))
-    server.post('/beside', async ({ body }) => this.#beside.open(expectShape(besideRequest, body).beforeMs))
+    server.post('/beside', async ({ body }) =>
+      this.#pointInTime.open(expectShape(pointInTimeRestoreRequest, body).beforeMs),
+    )
     server.delete('/beside', async () => {
-      await this.#beside.close()
+      await this.#pointInTime.close()
       return {}
     })
   }

@@ -1,10 +1,10 @@
-// The cut of a standby from its source, by answers as Postgres gives them.
+// Tests waiting for the walreceiver to exit, with scripted Postgres responses.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Session } from '#runtime/postgres.ts'
 import { awaitNoReceiver } from './cut.ts'
 
-/** Gives one answer after the other; an Error is thrown. */
+/** A session that returns the given rows in order, and throws any entry that is an Error. */
 function sessionOf(answers: readonly (Error | Readonly<Record<string, unknown>>)[]): Session {
   const left = [...answers]
   const query = async () => {
@@ -18,10 +18,10 @@ function sessionOf(answers: readonly (Error | Readonly<Record<string, unknown>>)
 const bare = { standby: true, replay: '0/1000000', startup: 7, waits: null, receiver: null }
 const conflict = Object.assign(new Error('canceling statement due to conflict with recovery'), { code: '40001' })
 
-void test('a look that a standby cancels for its replay is had again', async () => {
+void test('a query cancelled by a recovery conflict is retried', async () => {
   await awaitNoReceiver(sessionOf([conflict, conflict, bare]), 1000)
 })
 
-void test('what else goes wrong in a look ends it', async () => {
+void test('other query errors are thrown', async () => {
   await assert.rejects(awaitNoReceiver(sessionOf([new Error('terminating connection'), bare]), 1000), /terminating/)
 })

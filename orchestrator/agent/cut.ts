@@ -1,5 +1,5 @@
-// Rule 1's hard part: to be sure that no WAL arrives any more, and where it ends.
-import { endOfReplay, type ReplayLook, withRest } from './core/decisions.ts'
+// Verifies that a standby receives no more WAL and finds where its WAL ends (rule 1 of docs/explanation/safety.md).
+import { endOfReplay, type ReplaySample, appendRetryWait } from './core/decisions.ts'
 import { compareLsns } from '#protocol/epoch.ts'
 import type { Session } from '#runtime/postgres.ts'
 import { countSleeps, sendSignal } from './processes.ts'
@@ -10,24 +10,24 @@ const pollMs = 1
 
 const processes = ['startup', 'walreceiver'] as const
 
-// What the startup process waits for is seen before its position is read: so that is not of a moment before the rest. The function and not the
-// view on it, prepared: a promotion waits for several looks.
-const lookQuery = `SELECT pg_is_in_recovery() AS standby, pg_last_wal_replay_lsn()::text AS replay,
+// The wait event is read before the replay LSN, so the LSN cannot predate the wait. A promotion waits for several
+// samples, so the query is prepared and calls pg_stat_get_activity() instead of using the slower view.
+const sampleQuery = `SELECT pg_is_in_recovery() AS standby, pg_last_wal_replay_lsn()::text AS replay,
   max(pid) FILTER (WHERE backend_type = $1) AS startup,
   max(wait_event) FILTER (WHERE backend_type = $1) AS waits,
   max(pid) FILTER (WHERE backend_type = $2) AS receiver
   FROM pg_stat_get_activity(NULL)`
 
-type Look = ReplayLook & { startup: number | null; receiver: number | null }
+type StandbySample = ReplaySample & { startup: number | null; receiver: number | null }
 
-/** A standby may cancel any statement for a record that it is about to replay (SQLSTATE 40001), and answers the next one. */
+/** A standby may cancel any statement because of a recovery conflict (SQLSTATE 40001). It is safe to retry. */
 const isConflict = (error: unknown): boolean => (error as { readonly code?: unknown }).code === '40001'
 
-async function ask(session: Session): Promise<Readonly<Record<string, unknown>>> {
+async function queryWithRetry(session: Session): Promise<Readonly<Record<string, unknown>>> {
   const deadline = performance.now() + queryTimeoutMs
   for (;;) {
     try {
-      return (await session.query(lookQuery, processes, queryTimeoutMs)).rows[0] ?? {}
+      return (await session.query(sampleQuery, processes, queryTimeoutMs)).rows[0] ?? {}
     } catch (error) {
       if (!isConflict(error) || performance.now() > deadline) throw error
       await pause(pollMs)
@@ -35,11 +35,11 @@ async function ask(session: Session): Promise<Readonly<Record<string, unknown>>>
   }
 }
 
-/** Sleeps are counted before the rest is seen: what is waited for then belongs to that sleep or a later one. */
-async function look(session: Session, startup: number | null): Promise<Look> {
+/** Counts sleeps before querying, so that the wait event belongs to the counted sleep or a later one. */
+async function sampleStandby(session: Session, startup: number | null): Promise<StandbySample> {
   const sleeps = startup === null ? 0 : countSleeps(startup)
-  const row = await ask(session)
-  if (row['standby'] !== true) throw new Error('expected a standby, saw a primary')
+  const row = await queryWithRetry(session)
+  if (row['standby'] !== true) throw new Error('cannot check WAL replay: Postgres is a primary')
   return {
     sleeps,
     waitEvent: row['waits'] as string | null,
@@ -50,17 +50,17 @@ async function look(session: Session, startup: number | null): Promise<Look> {
 }
 
 /**
- * Returns once no walreceiver is left. Settings without a source must have been written: none that starts later can connect.
- * @throws Error if one is left after `timeoutMs`, or Postgres does not answer
+ * Waits until no walreceiver is running. Remove the source from the settings first, so that a new one cannot connect.
+ * @throws Error if one is still running after `timeoutMs`, or Postgres does not respond
  */
 export async function awaitNoReceiver(session: Session, timeoutMs: number): Promise<void> {
   const deadline = performance.now() + timeoutMs
   for (;;) {
-    const { receiver } = await look(session, null)
+    const { receiver } = await sampleStandby(session, null)
     if (receiver === null) return
     if (performance.now() > deadline)
-      throw new Error(`expected no walreceiver after ${timeoutMs} ms, saw process ${receiver}`)
-    // The startup process ends its walreceiver only between two records.
+      throw new Error(`walreceiver process ${receiver} is still running after ${timeoutMs} ms`)
+    // Signal it directly: the startup process only stops the walreceiver between two records.
     sendSignal(receiver, 'SIGTERM')
     await pause(pollMs)
   }
@@ -71,26 +71,26 @@ export async function awaitNoReceiver(session: Session, timeoutMs: number): Prom
  * @throws Error if `signal` is aborted or Postgres ends
  */
 export async function awaitEndOfReplay(session: Session, signal: AbortSignal): Promise<string> {
-  const { startup } = await look(session, null)
-  let rests: readonly ReplayLook[] = [await look(session, startup)]
+  const { startup } = await sampleStandby(session, null)
+  let waits: readonly ReplaySample[] = [await sampleStandby(session, startup)]
   for (;;) {
     signal.throwIfAborted()
-    // Woken, it tries at once to read on.
+    // SIGHUP wakes the startup process, which then retries reading WAL immediately.
     if (startup !== null) sendSignal(startup, 'SIGHUP')
     await pause(pollMs)
-    const now = await look(session, startup)
-    if (now.startup !== startup) throw new Error('expected one startup process, saw another')
-    rests = withRest(rests, now)
-    const end = endOfReplay(rests)
+    const now = await sampleStandby(session, startup)
+    if (now.startup !== startup) throw new Error('the startup process was replaced during WAL replay')
+    waits = appendRetryWait(waits, now)
+    const end = endOfReplay(waits)
     if (end !== null) return end
   }
 }
 
-/** False if replay has not come to `lsn` after `withinMs`. */
+/** False if replay has not reached `lsn` after `withinMs`. */
 export async function awaitReplayOf(session: Session, lsn: string, withinMs: number): Promise<boolean> {
   const deadline = performance.now() + withinMs
   for (;;) {
-    const { replayLsn } = await look(session, null)
+    const { replayLsn } = await sampleStandby(session, null)
     if (replayLsn !== null && compareLsns(replayLsn, lsn) >= 0) return true
     if (performance.now() > deadline) return false
     await pause(pollMs)

@@ -1,8 +1,8 @@
-// What the agent must never forget: its promise, its history, the incomplete marker. On disk before anybody is told.
+// Persists the agent's promise, history and incomplete marker. They must be durable before the agent responds.
 import { open, readFile, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { z } from 'zod'
-import type { Kept } from './core/decisions.ts'
+import type { PersistedState } from './core/decisions.ts'
 import { history } from '#protocol/epoch.ts'
 import { regionName } from '#protocol/sites.ts'
 
@@ -16,7 +16,7 @@ const shape = z.strictObject({
   ahead: z.strictObject({ epoch: z.number().int().positive(), timeline: z.number().int().positive() }).nullable(),
 })
 
-/** Writes the whole file or nothing, and returns once both file and name are on disk. */
+/** Replaces a file atomically and fsyncs both the file and its directory. */
 export async function writeDurably(path: string, text: string): Promise<void> {
   const next = `${path}.next`
   const file = await open(next, 'w', 0o644)
@@ -39,15 +39,15 @@ export async function syncFolder(path: string): Promise<void> {
   }
 }
 
-export async function saveState(path: string, kept: Kept): Promise<void> {
-  await writeDurably(path, `${JSON.stringify(kept)}\n`)
+export async function saveState(path: string, state: PersistedState): Promise<void> {
+  await writeDurably(path, `${JSON.stringify(state)}\n`)
 }
 
 /**
  * @returns null if there is no such file
- * @throws Error if the file can't be understood: a node that forgot its promise must not serve
+ * @throws Error if the file is invalid, because a node that has lost its promise must not run
  */
-export async function loadState(path: string): Promise<Kept | null> {
+export async function loadState(path: string): Promise<PersistedState | null> {
   let text: string
   try {
     text = await readFile(path, 'utf8')
@@ -59,7 +59,7 @@ export async function loadState(path: string): Promise<Kept | null> {
     return shape.parse(JSON.parse(text))
   } catch (error) {
     throw new Error(
-      `${path}: expected the node's promise and history, saw ${JSON.stringify(text)}; restore it, or give the node a new volume`,
+      `${path} is not a valid node state file (found ${JSON.stringify(text)}); restore it, or give the node a new volume`,
       {
         cause: error,
       },

@@ -1,4 +1,4 @@
-// The first commit of an epoch: it writes the epoch's number, and says that the epoch's quorum stands.
+// The first commit of an epoch records the epoch number and proves that a quorum follows the new primary.
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
 import type { Region } from '#protocol/sites.ts'
 import { Session } from '#runtime/postgres.ts'
@@ -7,9 +7,9 @@ import { localTarget } from './postgres-server.ts'
 import { pause } from './waits.ts'
 
 /**
- * Returns once the commit has its quorum (without synchronous standbys: once it is on the local disk). A commit that ended
- * without being confirmed, or whose session broke, is made again: only an answer without warning counts.
- * @throws the reason of `signal` once it is aborted; otherwise it tries for ever
+ * Retries until a quorum confirms the commit or, without synchronous standbys, until it is on the local disk.
+ * A commit that returns with a warning may be unreplicated and does not count.
+ * @throws the abort reason of `signal`
  */
 export async function commitEpoch(
   cluster: Cluster,
@@ -40,10 +40,10 @@ async function tryOnce(
   signal.addEventListener('abort', close)
   try {
     const known = await session.query(`SELECT rolpassword FROM pg_authid WHERE rolname = 'firedrill'`)
-    // The world's secrets may have been lost and recreated, and the cluster not.
+    // The world's secrets may have been regenerated since the cluster was created.
     const isSet = isVerifierOf(known.rows[0]?.['rolpassword'], appPassword)
     const password = isSet ? '' : `ALTER ROLE firedrill PASSWORD ${literal(appPassword)};`
-    // One message, hence one transaction. A second try writes, too, and so makes a commit of its own.
+    // A single query message runs as one transaction. DO UPDATE ensures that a retry also writes and waits for a quorum.
     const answer = await session.query(
       `SET synchronous_commit = on; INSERT INTO firedrill.epoch (epoch, region) VALUES (${epoch}, ${literal(region)})
        ON CONFLICT (epoch) DO UPDATE SET taken_at = now(); ${password}`,
@@ -55,7 +55,7 @@ async function tryOnce(
   }
 }
 
-/** As Postgres keeps a password: `SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey` (RFC 5802, 3). */
+/** Postgres stores passwords as `SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey` (RFC 5802, 3). */
 function isVerifierOf(verifier: unknown, password: string): boolean {
   const parts = /^SCRAM-SHA-256\$(\d+):([^$]+)\$([^:]+):/.exec(String(verifier))
   if (parts === null) return false

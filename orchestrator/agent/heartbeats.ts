@@ -1,13 +1,13 @@
-// Sends the agent's heartbeats: periodically, and at once when something changed that others decide by.
+// Sends the agent's heartbeats periodically, and immediately after a status change.
 import { lookup } from 'node:dns/promises'
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Beat } from '#runtime/beat.ts'
 import type { HeartbeatSender } from '#runtime/heartbeat.ts'
 import type { Log } from '#runtime/log.ts'
-import { Lateness } from '../controller/core/lateness.ts'
+import { LatenessTracker } from '../controller/core/lateness.ts'
 
-/** A heartbeat carries the last epochs only; proofs are made from what an agent answers itself. */
+/** Heartbeats carry only the latest epochs. Safety decisions use the full history from the agent's responses. */
 const historyEntries = 4
 
 /** Resolves the controllers' IPv4 addresses. A name that does not resolve is logged and skipped. */
@@ -15,7 +15,7 @@ export async function findControllers(electorate: readonly Region[], log: Log): 
   const found = await Promise.allSettled(electorate.map((region) => lookup(`controller.${region}`, 4)))
   const addresses = found.flatMap((each) => (each.status === 'fulfilled' ? [each.value.address] : []))
   if (addresses.length < electorate.length)
-    log.warn({ addresses }, 'expected an address for each controller.<region>, saw fewer')
+    log.warn({ addresses }, 'some controller.<region> names did not resolve and will receive no heartbeats')
   return addresses
 }
 
@@ -23,7 +23,7 @@ export class Heartbeats {
   readonly #sender: HeartbeatSender
   readonly #dataSet: string
   readonly #status: () => AgentStatus
-  readonly #lateness = new Lateness()
+  readonly #lateness = new LatenessTracker()
   #lateMs = 0
   #isPending = false
 
@@ -39,7 +39,7 @@ export class Heartbeats {
     if (isDue(periodMs)) this.#send()
   }
 
-  /** One heartbeat for all changes of this turn of the loop. */
+  /** Sends one heartbeat for all changes in the current event loop iteration. */
   now(): void {
     if (this.#isPending) return
     this.#isPending = true

@@ -1,78 +1,77 @@
-// One walreceiver and its source, joined: bytes go from one to the other as far as the anticipation lets them, and each side's
-// end is the other's. Nothing piles up: who can't get rid of what it has reads no more.
+// Proxies one walreceiver connection to its source, with handshake pipelining and backpressure.
+// When either side closes, the other is closed too.
 import type { Socket } from 'node:net'
 import {
-  anticipation,
-  begin,
-  fromSource,
-  fromWalreceiver,
-  isAhead,
+  createPipeline,
+  startHandshake,
+  handleSourceBytes,
+  handleWalreceiverMessage,
+  hasPredictedRequests,
   isHeld,
   isWaiting,
-  learnNext,
-  learnStart,
-  type Anticipation,
-  type Known,
+  setNextTimeline,
+  setStreamStart,
+  type PipelineState,
+  type PipelineOptions,
   type NextTimeline,
   type StreamStart,
-} from './core/replication-anticipation.ts'
-import { join, takeMessages, textOf } from './core/replication-framing.ts'
+} from './core/replication-pipelining.ts'
+import { concatBytes, takeMessages, describeMessage } from './core/replication-framing.ts'
 import { StatusCoalescer } from './status-coalescer.ts'
 
 /**
- * Room for the WAL that comes ahead of the question: a segment, from whose beginning it always comes, and then some. Left in the
- * socket, only a receive window of it would be on this side of the WAN by the time it is asked for.
+ * Buffer limit for WAL that arrives before the walreceiver requests it. Streams start at a segment boundary, so this
+ * exceeds one segment. Without the buffer, only one TCP receive window could be prefetched.
  */
 const heldBytesLimit = 2 * 1_048_576
 
 const nothing = new Uint8Array()
 
-/** What is told of a connection. */
-export type Outcome = {
-  /** The walreceiver asked for a stream that had been asked for ahead. */
-  taken: (question: string) => void
-  /** It asked something else than had been sent ahead: the connection is closed. */
-  missed: (expected: string, seen: string) => void
-  /** The source left before the walreceiver had asked all that had been sent ahead. */
-  left: () => void
-  /** A stream has begun to bring data. */
-  streams: () => void
-  /** The source has not answered in time; `closed` follows. */
-  unanswered: () => void
-  /** `turnedAway`: the source had answered and given no data; `removed`: it said that it has removed the WAL. */
-  closed: (turnedAway: 'removed' | 'otherwise' | null) => void
+export type ConnectionCallbacks = {
+  /** The walreceiver sent the predicted START_REPLICATION. */
+  onPredicted: (request: string) => void
+  /** The walreceiver's request differed from the prediction. The connection is closed. */
+  onMispredicted: (expected: string, actual: string) => void
+  /** The source disconnected while predicted requests were outstanding. */
+  onEarlyDisconnect: () => void
+  /** A stream delivered its first data. */
+  onStreaming: () => void
+  /** The source did not respond in time. `onClosed` follows. */
+  onTimeout: () => void
+  /** `rejection` is set if the source responded but sent no data. `removed`: it no longer has the WAL. */
+  onClosed: (rejection: 'removed' | 'otherwise' | null) => void
 }
 
 export class LinkedConnection {
   #local: Socket | null = null
   readonly #source: Socket
-  readonly #outcome: Outcome
-  #state: Anticipation
-  /** Of the source, not let through yet. */
+  readonly #callbacks: ConnectionCallbacks
+  #state: PipelineState
+  /** Bytes from the source that have not been forwarded yet. */
   #held: Uint8Array[] = []
   #heldBytes = 0
-  /** Of the walreceiver: the beginning of a message. */
-  #begun: Uint8Array = nothing
+  /** A partial message from the walreceiver. */
+  #partial: Uint8Array = nothing
   #isFull = false
-  /** One side has left, and the other gets the last of what that had said. */
+  /** One side has closed, and its remaining data is being flushed to the other. */
   #isEnding = false
   #isClosed = false
-  readonly #answerWithinMs: number
+  readonly #responseTimeoutMs: number
   readonly #toSource = new StatusCoalescer((message) => {
     if (!this.#source.write(message)) this.#local?.pause()
   })
 
   /** @param source may still be connecting */
-  constructor(source: Socket, known: Known, outcome: Outcome, answerWithinMs: number) {
-    this.#answerWithinMs = answerWithinMs
+  constructor(source: Socket, options: PipelineOptions, callbacks: ConnectionCallbacks, responseTimeoutMs: number) {
+    this.#responseTimeoutMs = responseTimeoutMs
     this.#source = source
-    this.#outcome = outcome
-    this.#state = anticipation(known)
-    source.on('data', (chunk) => this.#do(() => this.#fromSource(chunk)))
+    this.#callbacks = callbacks
+    this.#state = createPipeline(options)
+    source.on('data', (chunk) => this.#do(() => this.#handleSourceBytes(chunk)))
     source.on('drain', () => this.#local?.resume())
     source.once('end', () => this.#sourceEnded())
     source.once('timeout', () => {
-      this.#outcome.unanswered()
+      this.#callbacks.onTimeout()
       this.close()
     })
     // 'close' follows.
@@ -85,32 +84,32 @@ export class LinkedConnection {
     return this.#isClosed
   }
 
-  /** Asks before the walreceiver is there, which will send `startup`. */
+  /** Starts the handshake before the walreceiver connects. `startup` is its predicted startup packet. */
   begin(startup: Uint8Array): void {
-    this.#send(begin(this.#state, startup))
+    this.#send(startHandshake(this.#state, startup))
   }
 
-  /** What the walreceiver will ask for is certain. */
+  /** Call once the walreceiver's start position is known. */
   learnStart(start: StreamStart): void {
-    this.#send(learnStart(this.#state, start))
+    this.#send(setStreamStart(this.#state, start))
   }
 
-  /** The history of the timeline that comes next is in its place. */
+  /** Call once the next timeline's history file is installed. */
   learnNext(next: NextTimeline): void {
-    this.#send(learnNext(this.#state, next))
+    this.#send(setNextTimeline(this.#state, next))
   }
 
-  /** The walreceiver is there. */
+  /** Attaches the walreceiver's socket. */
   join(local: Socket): void {
     this.#local = local
-    local.on('data', (chunk) => this.#do(() => this.#fromWalreceiver(chunk)))
+    local.on('data', (chunk) => this.#do(() => this.#handleWalreceiverMessage(chunk)))
     local.on('drain', () => this.#do(() => this.#drained()))
     local.once('end', () => this.#end(this.#source))
     local.on('error', () => undefined)
     local.once('close', () => this.#lost(false))
   }
 
-  /** Both sides, at once. */
+  /** Closes both sockets immediately. */
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
@@ -118,9 +117,9 @@ export class LinkedConnection {
     this.#toSource.discard()
     this.#local?.destroy()
     this.#source.destroy()
-    const { brought } = this.#state
-    const isTurnedAway = this.#local !== null && this.#source.bytesRead > 0 && brought !== 'data'
-    this.#outcome.closed(!isTurnedAway ? null : brought === 'removed' ? 'removed' : 'otherwise')
+    const { received: brought } = this.#state
+    const isRejected = this.#local !== null && this.#source.bytesRead > 0 && brought !== 'data'
+    this.#callbacks.onClosed(!isRejected ? null : brought === 'removed' ? 'removed' : 'otherwise')
   }
 
   #do(work: () => void): void {
@@ -129,36 +128,37 @@ export class LinkedConnection {
       work()
       this.#settle()
     } catch {
-      // Not what the protocol allows.
+      // Protocol violation.
       this.close()
     }
   }
 
-  #send({ state, toSource }: { state: Anticipation; toSource: readonly Uint8Array[] }): void {
+  #send({ state, toSource }: { state: PipelineState; toSource: readonly Uint8Array[] }): void {
     this.#do(() => {
       this.#state = state
-      this.#ask(toSource)
+      this.#writeToSource(toSource)
     })
   }
 
-  #fromWalreceiver(chunk: Uint8Array): void {
-    const { messages, rest } = takeMessages(join(this.#begun, chunk), this.#state.hasBegun)
-    // A copy: what is left over must not keep the whole chunk.
-    this.#begun = new Uint8Array(rest)
+  #handleWalreceiverMessage(chunk: Uint8Array): void {
+    const { messages, rest } = takeMessages(concatBytes(this.#partial, chunk), this.#state.hasBegun)
+    // Copy the remainder, so that it does not keep the whole chunk in memory.
+    this.#partial = new Uint8Array(rest)
     for (const message of messages) {
-      const { state, toSource, kind, expected } = fromWalreceiver(this.#state, message)
+      const { state, toSource, kind, expected } = handleWalreceiverMessage(this.#state, message)
       if (kind === 'wrong') {
-        this.#outcome.missed(expected ?? '', textOf(message))
+        this.#callbacks.onMispredicted(expected ?? '', describeMessage(message))
         return this.close()
       }
       this.#state = state
-      this.#ask(toSource)
-      if (kind === 'ahead' && textOf(message).startsWith('START_REPLICATION')) this.#outcome.taken(textOf(message))
+      this.#writeToSource(toSource)
+      if (kind === 'ahead' && describeMessage(message).startsWith('START_REPLICATION'))
+        this.#callbacks.onPredicted(describeMessage(message))
       this.#release()
     }
   }
 
-  #fromSource(chunk: Uint8Array): void {
+  #handleSourceBytes(chunk: Uint8Array): void {
     this.#held.push(chunk)
     this.#heldBytes += chunk.length
     this.#release()
@@ -169,35 +169,35 @@ export class LinkedConnection {
     this.#release()
   }
 
-  /** Lets through what may go. */
+  /** Forwards the buffered responses that the walreceiver has requested. */
   #release(): void {
     if (this.#local === null || this.#isFull || this.#heldBytes === 0 || isHeld(this.#state)) return
     const bytes = this.#held.length === 1 ? (this.#held[0] ?? nothing) : Buffer.concat(this.#held)
-    const { brought } = this.#state
-    const { state, passed, toSource } = fromSource(this.#state, bytes)
+    const { received: brought } = this.#state
+    const { state, passed, toSource } = handleSourceBytes(this.#state, bytes)
     this.#state = state
-    if (state.brought !== brought && state.brought === 'data') this.#outcome.streams()
+    if (state.received !== brought && state.received === 'data') this.#callbacks.onStreaming()
     if (passed > 0) this.#isFull = !this.#local.write(bytes.subarray(0, passed))
     this.#heldBytes = bytes.length - passed
     this.#held = this.#heldBytes === 0 ? [] : [bytes.subarray(passed)]
-    this.#ask(toSource)
+    this.#writeToSource(toSource)
   }
 
-  #ask(messages: readonly Uint8Array[]): void {
+  #writeToSource(messages: readonly Uint8Array[]): void {
     const [first, ...more] = messages
     if (first === undefined) return
-    this.#toSource.push(more.reduce(join, first))
+    this.#toSource.push(more.reduce(concatBytes, first))
   }
 
   #settle(): void {
     if (this.#isClosed) return
     if (this.#isFull || this.#heldBytes > heldBytesLimit) this.#source.pause()
     else this.#source.resume()
-    this.#source.setTimeout(isWaiting(this.#state) || this.#source.connecting ? this.#answerWithinMs : 0)
+    this.#source.setTimeout(isWaiting(this.#state) || this.#source.connecting ? this.#responseTimeoutMs : 0)
   }
 
   #sourceEnded(): void {
-    if (this.#heldBytes > 0 || isAhead(this.#state)) this.#lost(true)
+    if (this.#heldBytes > 0 || hasPredictedRequests(this.#state)) this.#lost(true)
     else this.#end(this.#local)
   }
 
@@ -209,8 +209,8 @@ export class LinkedConnection {
 
   #lost(isSource: boolean): void {
     if (this.#isClosed || (this.#isEnding && !(this.#local?.closed !== false && this.#source.closed))) return
-    // Without what had been sent ahead the source might have stayed.
-    if (isSource && !this.#isEnding && isAhead(this.#state)) this.#outcome.left()
+    // The predicted requests may have caused the disconnect.
+    if (isSource && !this.#isEnding && hasPredictedRequests(this.#state)) this.#callbacks.onEarlyDisconnect()
     this.close()
   }
 }

@@ -1,9 +1,9 @@
-// What a rewind is about to throw away, written to a file that a report can name.
+// Exports the transactions that a rewind will discard to a file, so that reports can refer to them.
 import { mkdir, readdir, readFile } from 'node:fs/promises'
 import type { Region } from '#protocol/sites.ts'
 import { exportedTail, type ExportedTail } from '#protocol/agent.ts'
 import type { Session } from '#runtime/postgres.ts'
-import { keptFrom, walRemoved } from './core/wal-files.ts'
+import { oldestContiguousLsn, walRemovedSqlState } from './core/wal-files.ts'
 import { writeDurably } from './durable-state.ts'
 import type { Cluster } from './paths.ts'
 
@@ -20,19 +20,19 @@ async function committed(session: Session, fromLsn: string, toLsn: string): Prom
   try {
     return (await session.query(transactionsQuery, [fromLsn, toLsn])).rows.map((row) => String(row['xid']))
   } catch (error) {
-    if ((error as { code?: string }).code === walRemoved) return null
+    if ((error as { code?: string }).code === walRemovedSqlState) return null
     throw error
   }
 }
 
-/** A node that wrote alone for long has removed the beginning of that; what is left is better than a node that never comes back. */
-async function committedInRest(session: Session, toLsn: string): Promise<string[]> {
+/** Fallback if the start of the divergent WAL has been removed: a partial export is better than never rejoining. */
+async function committedInRemainingWal(session: Session, toLsn: string): Promise<string[]> {
   const files = (await session.query(walFilesQuery)).rows.map((row) => String(row['name']))
-  return (await committed(session, keptFrom(files, toLsn), toLsn)) ?? []
+  return (await committed(session, oldestContiguousLsn(files, toLsn), toLsn)) ?? []
 }
 
 /**
- * Writes the transactions between two LSNs, with the orders that they wrote, as they stand on this node.
+ * Exports the number of transactions between two LSNs and this node's version of the `orders` rows that they wrote.
  * @returns null if there are none
  */
 export async function exportTail(
@@ -44,7 +44,7 @@ export async function exportTail(
   toLsn: string,
 ): Promise<ExportedTail | null> {
   const all = await committed(session, fromLsn, toLsn)
-  const ids = all ?? (await committedInRest(session, toLsn))
+  const ids = all ?? (await committedInRemainingWal(session, toLsn))
   if (all?.length === 0) return null
   const orders = await session.query(ordersQuery, [ids])
   const tail: ExportedTail = {

@@ -1,6 +1,6 @@
-// The process beside the Postgres of a region: an agent for each data set that the region holds.
+// Entry point of a region's Postgres container. Starts one agent per data set.
 import { randomUUID } from 'node:crypto'
-import { type DataSet, heldIn } from '#protocol/data-set.ts'
+import { type DataSet, dataSetsInRegion } from '#protocol/data-set.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
@@ -8,16 +8,16 @@ import { HeartbeatSender } from '#runtime/heartbeat.ts'
 import { createLog } from '#runtime/log.ts'
 import { type Agent, startAgent } from './agent.ts'
 import { findControllers } from './heartbeats.ts'
-import { widenFirstWindow } from './network.ts'
+import { raiseInitialTcpWindow } from './network.ts'
 import { paths } from './paths.ts'
-import { Room } from './room.ts'
+import { DiskSpaceMonitor } from './disk-space.ts'
 
 async function main(): Promise<void> {
   const config = loadRegionConfig()
   const log = createLog('agent', config.logLevel, { site: config.site })
   const secrets = await loadSecrets(config)
   const incarnation = randomUUID()
-  await widenFirstWindow(log)
+  await raiseInitialTcpWindow(log)
   const sender = new HeartbeatSender({
     sender: { from: 'agent', region: config.site, incarnation },
     addresses: await findControllers(electorateOf(config), log),
@@ -25,29 +25,29 @@ async function main(): Promise<void> {
     key: secrets.control,
   })
   const agents: Agent[] = []
-  const dataSets = heldIn(config.dataSets, config.site)
-  const room = new Room(paths.volume, dataSets.length, () => {
-    for (const agent of agents) agent.roomChanged()
+  const dataSets = dataSetsInRegion(config.dataSets, config.site)
+  const diskSpace = new DiskSpaceMonitor(paths.volume, dataSets.length, () => {
+    for (const agent of agents) agent.diskSpaceChanged()
   })
   const end = async (): Promise<void> => {
-    room.stop()
+    diskSpace.stop()
     await Promise.all(agents.map((agent) => agent.end()))
     process.exit(0)
   }
   process.once('SIGTERM', () => void end())
   process.once('SIGINT', () => void end())
-  room.start()
+  diskSpace.start()
 
   const start = async (dataSet: DataSet): Promise<void> => {
     const own = log.child({ dataSet: dataSet.name })
     try {
-      agents.push(await startAgent({ config, dataSet, secrets, incarnation, room, sender, log: own }))
+      agents.push(await startAgent({ config, dataSet, secrets, incarnation, diskSpace, sender, log: own }))
     } catch (error) {
       own.fatal({ err: error }, (error as Error).message)
     }
   }
   await Promise.all(dataSets.map(start))
-  // One that can't start takes no other with it.
+  // Keep running as long as at least one agent started.
   if (agents.length === 0) process.exit(1)
 }
 

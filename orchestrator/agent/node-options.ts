@@ -1,5 +1,5 @@
-// What a node under orders is given, and whom it tells.
-import type { Kept } from './core/decisions.ts'
+// Configuration and callbacks of a `Node`.
+import type { PersistedState } from './core/decisions.ts'
 import type { TimelineNotice } from '#protocol/agent.ts'
 import type { History } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -17,17 +17,17 @@ export type NodeOptions = {
   commit: CommitMode
   appPassword: string
   wallClock: Readonly<Record<string, string>>
-  kept: Kept
+  persisted: PersistedState
   log: Log
   events: EventLog
-  /** Postgres's way to its source. */
+  /** Proxy between the walreceiver and its source. */
   link: ReplicationLink
-  /** As the command of this name (core/node-commands.ts). */
+  /** See `NodeCommands.restoreBackup`. */
   restoreBackup: (signal: AbortSignal) => Promise<History>
-  /** Called after every change that others decide by. */
+  /** Called after each status change that controllers need to know about. */
   changed: () => void
-  /** So long Postgres is given to see a new timeline, before it finds out by itself. */
-  timelineLookMs: number
-  /** Called after a promotion, so that the others learn of the new timeline at once. */
-  tell: (notice: TimelineNotice) => void
+  /** Maximum wait for Postgres to notice an installed timeline file before attaching without a predicted start. */
+  timelineWaitMs: number
+  /** Called after a promotion to notify the other agents. */
+  announceTimeline: (notice: TimelineNotice) => void
 }

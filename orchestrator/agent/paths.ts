@@ -1,4 +1,4 @@
-// Where things lie in the container. The volume is /var/lib/firedrill/postgres; all else comes with the image.
+// Paths in the Postgres container. Everything outside `volume` is part of the image.
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 
@@ -9,29 +9,29 @@ export const paths = {
   settings: '/etc/firedrill/postgresql.conf',
   programs: '/usr/lib/postgresql/17/bin',
   sockets: '/var/run/postgresql',
-  /** Where walreceivers find the way to their sources. */
+  /** Socket directory of the replication proxy. */
   link: '/var/run/firedrill-link',
 } as const
 
-/** The Postgres cluster of one data set, and all that its agent keeps beside it. */
+/** Name, port and paths of one data set's Postgres cluster. */
 export type Cluster = Readonly<{
-  /** In the titles of its processes. */
+  /** The `cluster_name`, which appears in process titles. */
   name: string
   port: number
-  /** Everything below lies in it. */
+  /** Parent directory of all paths below. */
   folder: string
   data: string
-  /** A copy or base backup that isn't complete yet, and what it replaces. */
+  /** A new copy is built in `dataNext`. The old data moves to `dataPrevious` during the swap. */
   dataNext: string
   dataPrevious: string
   agent: string
   state: string
-  /** Read first, and names the others. */
+  /** Main configuration file, which includes the others. */
   config: string
   settings: string
   services: string
   hostRules: string
-  /** Says into which repository Postgres archives; it is there only while that is the one of its epoch. */
+  /** Selects the archive repository. Removed on promotion, until the new epoch's repository exists. */
   archiveConfig: string
   storeCertificate: string
   exports: string

@@ -1,5 +1,5 @@
-// The agents of the other regions, who are told of a promotion's new timeline at once.
-import { agentStatus, orderFor, timelineReply, type TimelineNotice } from '#protocol/agent.ts'
+// Announces the new timeline to the other regions' agents after a promotion.
+import { agentStatus, agentCommandBody, timelineReply, type TimelineNotice } from '#protocol/agent.ts'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 import { onBeat } from '#runtime/beat.ts'
@@ -23,14 +23,14 @@ export class Peers {
     this.#log = log
   }
 
-  /** Connections are kept open, so that the word of a promotion takes one way over the WAN and not three. */
+  /** Keeps connections open, which saves an announcement the TCP handshake. */
   start(): void {
     const warm = async (): Promise<void> =>
       this.#connections.warm(async (connections) => {
-        const asked = this.#others.map(async (peer) =>
+        const requests = this.#others.map(async (peer) =>
           call({ ...this.#to(peer, '/status'), method: 'GET', reply: agentStatus, connections }),
         )
-        await Promise.allSettled(asked)
+        await Promise.allSettled(requests)
       })
     void warm()
     this.#stop = onBeat(({ isDue }) => {
@@ -42,17 +42,17 @@ export class Peers {
     this.#stop()
   }
 
-  /** Only saves time: who doesn't learn of it asks Postgres. */
-  tell(notice: TimelineNotice): void {
+  /** Best effort: a follower that misses the notice fetches the timeline through replication. */
+  announceTimeline(notice: TimelineNotice): void {
     const connections = this.#connections.ready
     for (const peer of this.#others) {
-      const word = {
+      const request = {
         ...this.#to(peer, '/timeline'),
         method: 'POST',
-        body: orderFor(this.#dataSet.name, notice),
+        body: agentCommandBody(this.#dataSet.name, notice),
       } as const
-      call({ ...word, reply: timelineReply, connections }).catch((error: Error) =>
-        this.#log.info({ peer, reason: error.message }, 'was not told of the new timeline'),
+      call({ ...request, reply: timelineReply, connections }).catch((error: Error) =>
+        this.#log.info({ peer, reason: error.message }, 'could not announce the new timeline to a peer'),
       )
     }
   }

@@ -1,8 +1,8 @@
-// The Postgres process under the agent: starts it, always as a standby; stops it; tells at once when it ends.
+// Supervises the Postgres process. Always starts it as a standby, and reports state changes immediately.
 import { spawn, execFileSync, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { rm, writeFile } from 'node:fs/promises'
-import { Session, type Target } from '#runtime/postgres.ts'
+import { Session, type ConnectionTarget } from '#runtime/postgres.ts'
 import type { Log } from '#runtime/log.ts'
 import type { ServerState } from './core/node-commands.ts'
 import { type Cluster, paths } from './paths.ts'
@@ -11,20 +11,20 @@ import { pause } from './waits.ts'
 
 export type Account = { uid: number; gid: number }
 
-/** The numeric ids of user postgres, who runs whatever belongs to Postgres. */
+/** The UID and GID of the `postgres` user. */
 export function postgresAccount(): Account {
   const id = (flag: string): number => Number(execFileSync('id', [flag, 'postgres'], { encoding: 'utf8' }))
   return { uid: id('-u'), gid: id('-g') }
 }
 
 /** Access over the Unix socket. */
-export function localTarget({ port }: Cluster, applicationName: string): Target {
+export function localTarget({ port }: Cluster, applicationName: string): ConnectionTarget {
   return { host: paths.sockets, port, user: 'agent', database: 'firedrill', connectTimeoutMs: 2000, applicationName }
 }
 
 /**
- * Postgres tells its processes once to end. One that takes a connection after that, over which nothing was said yet (peers open some
- * ahead), would keep it from ending for seconds: so all that is left is told again.
+ * Repeats SIGQUIT to all remaining processes. Postgres signals its children only once, so a backend started afterwards for
+ * an idle, pre-opened peer connection would delay the shutdown by seconds.
  */
 async function quit(cluster: Cluster, hasEnded: (withinMs: number) => Promise<boolean>): Promise<boolean> {
   const deadline = performance.now() + 500
@@ -63,12 +63,12 @@ export class PostgresServer {
     this.#changed()
   }
 
-  /** Starts Postgres as a standby. Settings must have been written. Returns once the process runs; `ready` waits for more. */
+  /** Starts Postgres as a standby. Write the settings first. Use `ready` to wait until it accepts connections. */
   async start(): Promise<void> {
-    if (this.#child !== null) throw new Error('expected Postgres to be stopped, saw it running')
+    if (this.#child !== null) throw new Error('cannot start Postgres: it is already running')
     const { data, config, port, services } = this.#cluster
     await killPostgres(this.#cluster, 10_000)
-    // After a restart of the host its number may be that of another cluster's process, and Postgres would not start.
+    // After a host restart, the PID in a stale lock file may belong to another cluster, and Postgres would refuse to start.
     await rm(`${paths.sockets}/.s.PGSQL.${port}.lock`, { force: true })
     await rm(`${data}/postmaster.pid`, { force: true })
     await rm(`${data}/recovery.signal`, { force: true })
@@ -82,13 +82,13 @@ export class PostgresServer {
     this.#child = child
     this.#stopping = false
     this.#become('starting')
-    const ended = (what: string): void => {
+    const ended = (reason: string): void => {
       if (this.#child !== child) return
       this.#child = null
       if (this.#stopping) return this.#become('stopped')
       this.#log.error(
-        { what },
-        'Postgres ended without having been told to; it stays down until a controller gives an order',
+        { what: reason },
+        'Postgres exited unexpectedly; it stays down until a controller sends a command',
       )
       this.#become('crashed')
     }
@@ -97,15 +97,16 @@ export class PostgresServer {
   }
 
   /**
-   * A session, as soon as Postgres gives one: a standby does once it has reached consistency.
-   * @param isHopeless whether WAL that it needs for that is gone
-   * @throws Error if Postgres ends meanwhile, `signal` is aborted, or it is hopeless
+   * Opens a session as soon as Postgres accepts one, which for a standby is when it reaches consistency.
+   * @param shouldGiveUp whether the WAL required for consistency is permanently unavailable
+   * @throws Error if Postgres exits, `signal` is aborted, or `shouldGiveUp` returns true
    */
-  async ready(isHopeless: () => boolean, signal: AbortSignal): Promise<Session> {
+  async ready(shouldGiveUp: () => boolean, signal: AbortSignal): Promise<Session> {
     for (;;) {
       signal.throwIfAborted()
-      if (isHopeless()) throw new Error('expected Postgres to get consistent, saw its source without the WAL for it')
-      if (this.#child === null) throw new Error('expected Postgres to come up, saw it end; its log has the reason')
+      if (shouldGiveUp())
+        throw new Error('Postgres cannot reach consistency: its source no longer has the required WAL')
+      if (this.#child === null) throw new Error('Postgres exited during startup; see its log for the cause')
       try {
         const session = await Session.open(localTarget(this.#cluster, 'agent'))
         if (this.#child !== null) this.#become('up')
@@ -116,22 +117,22 @@ export class PostgresServer {
     }
   }
 
-  /** Makes Postgres read its settings again. It returns early: who needs the effect must see it. */
+  /** Requests a configuration reload without waiting for it to take effect. */
   reload(): void {
     if (this.#child?.pid !== undefined) sendSignal(this.#child.pid, 'SIGHUP')
   }
 
-  /** `immediate`: no goodbye to anybody, as a fence must be; `fast`: a clean end. Returns once nothing of it lives. */
-  async stop(how: 'immediate' | 'fast'): Promise<void> {
+  /** Use `immediate` for fencing and `fast` for a clean shutdown. Returns once all processes have exited. */
+  async stop(mode: 'immediate' | 'fast'): Promise<void> {
     const child = this.#child
     if (child !== null && child.pid !== undefined) {
       this.#stopping = true
       const exit = once(child, 'exit')
-      sendSignal(child.pid, how === 'immediate' ? 'SIGQUIT' : 'SIGINT')
+      sendSignal(child.pid, mode === 'immediate' ? 'SIGQUIT' : 'SIGINT')
       const hasEnded = (withinMs: number): Promise<boolean> =>
         Promise.race([exit.then(() => true), pause(withinMs).then(() => false)])
-      if (!(how === 'immediate' ? await quit(this.#cluster, hasEnded) : await hasEnded(10_000))) {
-        this.#log.warn({ how }, 'Postgres did not end in time and is killed')
+      if (!(mode === 'immediate' ? await quit(this.#cluster, hasEnded) : await hasEnded(10_000))) {
+        this.#log.warn({ mode }, 'Postgres did not shut down in time; killing it')
         await killPostgres(this.#cluster, 10_000)
         await exit
       }

@@ -3,7 +3,7 @@ import { Session } from '#runtime/postgres.ts'
 import type { Cluster } from './paths.ts'
 import { localTarget, type PostgresServer } from './postgres-server.ts'
 
-/** Postgres that has not answered for so long does not answer. */
+/** Postgres counts as unresponsive if a probe takes longer than this. */
 const deadlineMs = 500
 /**
  * The session outlives the deadline, because starting a backend is the slowest thing to ask of a starved Postgres. It is replaced after
@@ -13,7 +13,7 @@ const abandonMs = 2000
 
 export type Sample = {
   standby: boolean
-  /** Standby: the end of what it replayed; primary: the end of what it flushed. */
+  /** Replay position on a standby, flush position on a primary. */
   lsn: string | null
   streaming: boolean
   followers: { name: string; flushLsn: string | null }[]
@@ -24,7 +24,9 @@ const query = `SELECT pg_is_in_recovery() AS standby,
   coalesce((SELECT status = 'streaming' FROM pg_stat_wal_receiver), false) AS streaming,
   coalesce((SELECT json_agg(json_build_object('name', application_name, 'flushLsn', flush_lsn))
     FROM pg_stat_replication WHERE state = ANY($1)), '[]') AS followers`
-/** As a value, so that the statement is prepared: planning it ten times a second costs more than running it. */
+/**
+ * Passed as a parameter, so that the statement is prepared: planning it ten times a second costs more than running it.
+ */
 const followerStates = ['catchup', 'streaming']
 
 type ProbeSession = Pick<Session, 'isOpen' | 'query' | 'close'>
@@ -36,19 +38,19 @@ export function openProbeSession(cluster: Cluster): Promise<ProbeSession> {
 export class Probe {
   readonly #open: () => Promise<ProbeSession>
   readonly #server: Pick<PostgresServer, 'state'>
-  readonly #seen: (sample: Sample | null, beganMs: number) => void
+  readonly #onSample: (sample: Sample | null, beganMs: number) => void
   #session: ProbeSession | null = null
   #running: Promise<void> | null = null
 
-  /** @param seen receives each sample, or null when a probe fails or misses its deadline */
+  /** @param onSample receives each sample, or null when a probe fails or misses its deadline */
   constructor(
     open: () => Promise<ProbeSession>,
     server: Pick<PostgresServer, 'state'>,
-    seen: (sample: Sample | null, beganMs: number) => void,
+    onSample: (sample: Sample | null, beganMs: number) => void,
   ) {
     this.#open = open
     this.#server = server
-    this.#seen = seen
+    this.#onSample = onSample
   }
 
   /** Probes once, or joins the probe in progress. Never rejects. */
@@ -68,7 +70,7 @@ export class Probe {
     let isReported = false
     // A late answer is discarded: a Postgres that is always slow must stay unresponsive.
     const report = (sample: Sample | null): void => {
-      if (!isReported) this.#seen(sample, beganMs)
+      if (!isReported) this.#onSample(sample, beganMs)
       isReported = true
     }
     const deadline = setTimeout(report, deadlineMs, null)

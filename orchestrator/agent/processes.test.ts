@@ -1,10 +1,10 @@
-// Which processes belong to a cluster: an agent kills what is left of its own Postgres, and never another data set's.
+// An agent must kill only its own Postgres processes, never those of another data set.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { dataSetsOf } from '#protocol/data-set.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { clusterOf } from './paths.ts'
-import { isOfCluster } from './processes.ts'
+import { belongsToCluster } from './processes.ts'
 
 const [orders, stock] = dataSetsOf({ regions: [a, b], home: a, 'more-data-sets': { stock: b } }).map((dataSet) =>
   clusterOf(b, dataSet),
@@ -15,7 +15,7 @@ for (const [own, other] of [
   [orders, stock],
   [stock, orders],
 ] as const)
-  void test(`what works on the cluster ${own.name} is known by its command line, and is none of ${other.name}`, () => {
+  void test(`command lines of cluster ${own.name} match it and not ${other.name}`, () => {
     for (const line of [
       `/usr/lib/postgresql/17/bin/postgres\0--config-file=${own.config}\0`,
       `postgres: ${own.name}: startup recovering 000000010000000000000001`,
@@ -24,7 +24,7 @@ for (const [own, other] of [
       `/usr/lib/postgresql/17/bin/pg_basebackup\0--pgdata=${own.dataNext}\0`,
       `/usr/lib/postgresql/17/bin/postgres\0--single\0-F\0-D\0${own.data}\0template1`,
     ]) {
-      assert.equal(isOfCluster(line, own), true, line)
-      assert.equal(isOfCluster(line, other), false, line)
+      assert.equal(belongsToCluster(line, own), true, line)
+      assert.equal(belongsToCluster(line, other), false, line)
     }
   })

@@ -1,7 +1,7 @@
-// Promotes Postgres, and proves that its new timeline begins where the epoch was said to begin.
+// Promotes Postgres and verifies that the new timeline starts at the epoch's recorded start LSN.
 import type { Session } from '#runtime/postgres.ts'
 import type { Cluster } from './paths.ts'
-import { forkOf, readTimeline } from './timelines.ts'
+import { parseForkLsn, readTimeline } from './timelines.ts'
 import { pause } from './waits.ts'
 
 const timeoutMs = 10_000
@@ -10,7 +10,7 @@ const timeoutMs = 10_000
 export type Timeline = { timeline: number; text: string }
 
 /**
- * Returns the new timeline once Postgres takes writes.
+ * Returns the new timeline once Postgres accepts writes.
  * @throws Error if that takes more than ten seconds, if `signal` is aborted, or if the timeline begins elsewhere
  */
 export async function promotePostgres(
@@ -24,14 +24,13 @@ export async function promotePostgres(
   const role = 'SELECT pg_is_in_recovery() AS standby'
   while ((await session.query(role, [], 2000)).rows[0]?.['standby'] !== false) {
     signal.throwIfAborted()
-    if (performance.now() > deadline)
-      throw new Error(`expected Postgres to be primary after ${timeoutMs} ms, saw a standby`)
+    if (performance.now() > deadline) throw new Error(`Postgres is still a standby ${timeoutMs} ms after pg_promote()`)
     await pause(2)
   }
   const name = await session.query('SELECT pg_walfile_name(pg_current_wal_lsn()) AS name', [], 2000)
   const timeline = Number.parseInt(String(name.rows[0]?.['name']).slice(0, 8), 16)
   const text = await readTimeline(cluster, timeline)
-  if (forkOf(text) !== startLsn)
-    throw new Error(`expected timeline ${timeline} to begin at ${startLsn}, saw ${forkOf(text)}`)
+  if (parseForkLsn(text) !== startLsn)
+    throw new Error(`timeline ${timeline} starts at ${parseForkLsn(text)} instead of ${startLsn}`)
   return { timeline, text }
 }

@@ -1,4 +1,4 @@
-// Postgres's programs that make this node's cluster a copy of the primary's.
+// Rebuilds this node from the primary with pg_rewind or pg_basebackup.
 import { spawn } from 'node:child_process'
 import { rename, rm } from 'node:fs/promises'
 import type { Region } from '#protocol/sites.ts'
@@ -8,19 +8,19 @@ import { syncFolder } from './durable-state.ts'
 import type { Cluster } from './paths.ts'
 import type { Account } from './postgres-server.ts'
 import { niceArguments } from './processes.ts'
-import { connection } from './settings.ts'
-import { within } from './waits.ts'
+import { peerConnectionParameters } from './settings.ts'
+import { awaitWithTimeout } from './waits.ts'
 
-type Ended = { code: number | null; output: string }
+type ExitResult = { code: number | null; output: string }
 
-/** Runs one of Postgres's programs as its user; ends it by SIGKILL when `signal` is aborted, and returns after its end. */
+/** Runs a Postgres program as `account` and waits for it to exit. Sends SIGKILL when `signal` is aborted. */
 async function run(
   program: string,
   options: readonly string[],
   { folder }: Cluster,
   account: Account,
   signal: AbortSignal,
-): Promise<Ended> {
+): Promise<ExitResult> {
   signal.throwIfAborted()
   const child = spawn('nice', niceArguments('bulk', program, options), {
     ...account,
@@ -46,14 +46,14 @@ async function run(
 }
 
 function conninfo(region: Region, cluster: Cluster): string {
-  return Object.entries(connection(region, cluster))
+  return Object.entries(peerConnectionParameters(region, cluster))
     .map(([key, value]) => `${key}=${value}`)
     .join(' ')
 }
 
-/** A thousand files synced one by one hold up the commits of every Postgres whose disk is the same machine's. */
+/** Syncing a thousand files individually would delay the commits of every Postgres on the same disk. */
 const syncOnce = '--sync-method=syncfs'
-const primaryAnswersMs = 2000
+const primaryTimeoutMs = 2000
 
 /** Whether a node accepts sessions and is a primary. */
 async function isPrimary(region: Region, { port }: Cluster): Promise<boolean> {
@@ -63,12 +63,12 @@ async function isPrimary(region: Region, { port }: Cluster): Promise<boolean> {
     user: 'agent',
     database: 'firedrill',
     applicationName: 'agent',
-    connectTimeoutMs: primaryAnswersMs,
+    connectTimeoutMs: primaryTimeoutMs,
   }).catch(() => null)
   if (session === null) return false
   try {
     return (
-      (await session.query('SELECT pg_is_in_recovery() AS standby', [], primaryAnswersMs)).rows[0]?.['standby'] ===
+      (await session.query('SELECT pg_is_in_recovery() AS standby', [], primaryTimeoutMs)).rows[0]?.['standby'] ===
       false
     )
   } catch {
@@ -78,12 +78,15 @@ async function isPrimary(region: Region, { port }: Cluster): Promise<boolean> {
   }
 }
 
-/** Whether it does within two seconds. @throws the reason of `signal` once it is aborted: one that is gone may take long not to answer */
-export async function seesPrimary(region: Region, cluster: Cluster, signal: AbortSignal): Promise<boolean> {
-  return (await within(isPrimary(region, cluster), primaryAnswersMs, signal)) === true
+/** Whether the region's node responds as a primary within two seconds. @throws the abort reason of `signal` */
+export async function isReachablePrimary(region: Region, cluster: Cluster, signal: AbortSignal): Promise<boolean> {
+  return (await awaitWithTimeout(isPrimary(region, cluster), primaryTimeoutMs, signal)) === true
 }
 
-/** @returns the LSN to which the cluster went back; null if pg_rewind failed, or saw nothing to do: it goes by timeline ids, which may be equal */
+/**
+ * @returns the LSN rewound to; null if pg_rewind failed or found nothing to do, which it also does for equal timeline
+ * IDs
+ */
 export async function rewind(
   source: Region,
   cluster: Cluster,
@@ -103,7 +106,7 @@ export async function rewind(
   return code === 0 && !output.includes('no rewind required') ? rewoundTo : null
 }
 
-/** @throws Error with pg_basebackup's words if it fails */
+/** @throws Error with pg_basebackup's output if it fails */
 export async function baseBackup(
   source: Region,
   cluster: Cluster,
@@ -120,11 +123,11 @@ export async function baseBackup(
     syncOnce,
   ]
   const { code, output } = await run('pg_basebackup', options, cluster, account, signal)
-  if (code !== 0) throw new Error(`expected a base backup of ${source}, saw: ${output.trim()}`)
+  if (code !== 0) throw new Error(`pg_basebackup from ${source} failed: ${output.trim()}`)
   await replaceCluster(cluster)
 }
 
-/** `dataNext` is complete, and becomes the cluster. */
+/** Replaces the data directory with `dataNext`, which must be complete. */
 export async function replaceCluster({ folder, data, dataNext, dataPrevious }: Cluster): Promise<void> {
   await rm(dataPrevious, { recursive: true, force: true })
   await rename(data, dataPrevious).catch((error: NodeJS.ErrnoException) => {

@@ -1,4 +1,4 @@
-// The link between sockets: what is behind it is a server of the test's that writes down what it receives.
+// Tests the replication proxy over real sockets, with a fake source.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -7,15 +7,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { b } from '#test/fixtures/layouts.ts'
-import { query } from './core/replication-framing.ts'
+import { encodeQuery } from './core/replication-framing.ts'
 import { ReplicationLink } from './replication-link.ts'
 import { replicationStartup } from './settings.ts'
 
 const account = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 }
 const source = { epoch: 7, primary: b, applicationName: 'c-7' } as const
 const startup = Buffer.from([0, 0, 0, 9, 0, 3, 0, 0, 0])
-const identify = Buffer.from(query('IDENTIFY_SYSTEM'))
-const start = Buffer.from(query('START_REPLICATION 0/300000 TIMELINE 2'))
+const identify = Buffer.from(encodeQuery('IDENTIFY_SYSTEM'))
+const start = Buffer.from(encodeQuery('START_REPLICATION 0/300000 TIMELINE 2'))
 const welcome = Buffer.from('R\0\0\0\x08\0\0\0\0Z\0\0\0\x05I')
 const identified = Buffer.from('T\0\0\0\x04Z\0\0\0\x05I')
 const copying = Buffer.from('W\0\0\0\x04d\0\0\0\x07wal')
@@ -34,8 +34,8 @@ class Rig implements AsyncDisposable {
     this.#server = server
   }
 
-  /** @param answerWithinMs as of `ReplicationLink.listen`; absent: as in the agent */
-  static async open(asksAhead = true, answerWithinMs?: number): Promise<Rig> {
+  /** @param responseTimeoutMs see `ReplicationLink.listen` */
+  static async open(isPipelined = true, responseTimeoutMs?: number): Promise<Rig> {
     const folder = await mkdtemp(join(tmpdir(), 'firedrill-link-'))
     const server = createServer()
     server.listen(`${folder}/source`)
@@ -46,9 +46,9 @@ class Rig implements AsyncDisposable {
       5432,
       account,
       { add: (kind) => events.push(kind) },
-      asksAhead,
+      isPipelined,
       () => connect(`${folder}/source`),
-      answerWithinMs,
+      responseTimeoutMs,
     )
     return new Rig(folder, server, link, events)
   }
@@ -59,7 +59,7 @@ class Rig implements AsyncDisposable {
     return { walreceiver, walsender }
   }
 
-  /** The source's end of the connection that `open` brings about. */
+  /** The source's end of the connection that `open` creates. */
   async accepts<Opened>(open: () => Opened): Promise<[Socket, Opened]> {
     const accepted = once(this.#server, 'connection') as Promise<[Socket]>
     const opened = open()
@@ -95,11 +95,11 @@ async function reads(socket: Socket, expected: Buffer): Promise<void> {
   }
   assert.ok(
     Buffer.concat(chunks).equals(expected),
-    `expected ${String(expected)}, saw ${String(Buffer.concat(chunks))}`,
+    `expected ${String(expected)}, but read ${String(Buffer.concat(chunks))}`,
   )
 }
 
-/** Sends `bytes` little by little, then ends. Returns how many were taken once no more are. */
+/** Writes `bytes` in chunks, then ends. Returns the number of bytes accepted before backpressure stops the writes. */
 async function offers(socket: Socket, bytes: Buffer): Promise<number> {
   let taken = 0
   const next = (): void => {
@@ -112,7 +112,7 @@ async function offers(socket: Socket, bytes: Buffer): Promise<number> {
       })
   }
   next()
-  // Everything runs in this process: what can go on does so within a few turns of its loop.
+  // Everything runs in this process, so any possible progress happens within a few event loop iterations.
   for (let idleTurns = 0, before = 0; idleTurns < 100; idleTurns += 1) {
     await new Promise((resolve) => setImmediate(resolve))
     if (taken > before) idleTurns = 0
@@ -122,13 +122,13 @@ async function offers(socket: Socket, bytes: Buffer): Promise<number> {
 }
 
 async function closes(socket: Socket): Promise<void> {
-  // A broken pipe is an end, too.
+  // A broken pipe also counts as closed.
   socket.on('error', () => undefined)
   socket.resume()
   if (!socket.closed) await new Promise((resolve) => socket.once('close', resolve))
 }
 
-/** The walreceiver says who it is, and everything that it will ask is asked and answered; it gets its first answer only. */
+/** Sends the startup packet. The source responds to all predicted requests, but only the first response is forwarded. */
 async function begins({ walreceiver, walsender }: { walreceiver: Socket; walsender: Socket }): Promise<void> {
   walreceiver.write(startup)
   await reads(walsender, Buffer.concat([startup, identify, start]))
@@ -136,7 +136,7 @@ async function begins({ walreceiver, walsender }: { walreceiver: Socket; walsend
   await reads(walreceiver, welcome)
 }
 
-void test('all questions are at the source before the walreceiver has asked them, and each answer waits for its own', async () => {
+void test('requests are sent early, and each response is buffered until the walreceiver requests it', async () => {
   await using rig = await Rig.open()
   rig.link.setSource(source, { lsn: '0/300000', timeline: 2 })
   const { walreceiver, walsender } = await rig.connect()
@@ -152,61 +152,61 @@ void test('all questions are at the source before the walreceiver has asked them
   await reads(walsender, reply)
 })
 
-void test('a link that may not ask ahead passes on what Postgres asks, and nothing before', async () => {
+void test('without pipelining, the link only forwards requests', async () => {
   await using rig = await Rig.open(false)
   rig.link.openAhead([b])
   rig.link.prepare(source)
   rig.link.setSource(source, { lsn: '0/300000', timeline: 2 })
   const { walreceiver, walsender } = await rig.connect()
-  for (const [asked, answer] of [
+  for (const [request, response] of [
     [startup, welcome],
     [identify, identified],
     [start, copying],
   ] as const) {
-    walreceiver.write(asked)
-    await reads(walsender, asked)
+    walreceiver.write(request)
+    await reads(walsender, request)
     assert.equal(walsender.readableLength, 0)
-    walsender.write(answer)
-    await reads(walreceiver, answer)
+    walsender.write(response)
+    await reads(walreceiver, response)
   }
   assert.deepEqual(rig.events, [])
 })
 
-void test('a source that answers and gives no WAL is told, until a stream brings data or there is another source', async () => {
+void test('a stream rejection is reported until data arrives or the source changes', async () => {
   await using rig = await Rig.open()
   const removed = Buffer.from('W\0\0\0\x04E\0\0\0\x13SERROR\0C58P01\0\0')
-  const answers = async (answer: Buffer): Promise<void> => {
+  const answers = async (response: Buffer): Promise<void> => {
     const { walreceiver, walsender } = await rig.connect()
-    const asked = Buffer.concat([startup, identify, start])
-    walreceiver.write(asked)
-    await reads(walsender, asked)
-    const answered = Buffer.concat([welcome, identified, answer])
+    const request = Buffer.concat([startup, identify, start])
+    walreceiver.write(request)
+    await reads(walsender, request)
+    const answered = Buffer.concat([welcome, identified, response])
     walsender.end(answered)
     await reads(walreceiver, answered)
     await Promise.all([closes(walreceiver), closes(walsender)])
   }
   rig.link.setSource(source, null)
   await answers(Buffer.alloc(0))
-  const first = rig.link.turnedAway
+  const first = rig.link.rejection
   assert.equal(first?.isRemoved, false)
   await answers(removed)
-  assert.deepEqual(rig.link.turnedAway, { ...first, isRemoved: true })
+  assert.deepEqual(rig.link.rejection, { ...first, isRemoved: true })
   await answers(copying)
-  assert.equal(rig.link.turnedAway, null)
+  assert.equal(rig.link.rejection, null)
   await answers(removed)
-  assert.notEqual(rig.link.turnedAway, null)
+  assert.notEqual(rig.link.rejection, null)
   const { walreceiver } = await rig.connect()
   rig.link.setSource({ ...source, epoch: 8 }, null)
   await closes(walreceiver)
-  assert.equal(rig.link.turnedAway, null)
+  assert.equal(rig.link.rejection, null)
 })
 
-void test('a source that is slow to answer gets more time with each attempt, until it has answered', async () => {
+void test('the response timeout grows with each attempt until a slow source responds', async () => {
   await using rig = await Rig.open(false, 20)
   rig.link.setSource(source, null)
   const answerAfterMs = 200
   for (let attempt = 1; ; attempt += 1) {
-    assert.ok(attempt <= 10, 'expected it to be waited for in the end')
+    assert.ok(attempt <= 10, 'the timeout never grew long enough')
     const { walreceiver, walsender } = await rig.connect()
     walreceiver.write(startup)
     const timer = setTimeout(() => walsender.write(welcome), answerAfterMs)
@@ -216,12 +216,12 @@ void test('a source that is slow to answer gets more time with each attempt, unt
   }
 })
 
-void test('a walreceiver that asks otherwise is closed, and the next is let through as it is', async () => {
+void test('a misprediction closes the connection and disables pipelining for the next one', async () => {
   await using rig = await Rig.open()
   rig.link.setSource(source, { lsn: '0/300000', timeline: 2 })
   const first = await rig.connect()
   await begins(first)
-  first.walreceiver.write(query('TIMELINE_HISTORY 2'))
+  first.walreceiver.write(encodeQuery('TIMELINE_HISTORY 2'))
   await Promise.all([closes(first.walreceiver), closes(first.walsender)])
   assert.deepEqual(rig.events, ['agent-anticipated-wrongly'])
 
@@ -234,7 +234,7 @@ void test('a walreceiver that asks otherwise is closed, and the next is let thro
   await reads(second.walsender, identify)
 })
 
-void test('a source that leaves at what was asked ahead is asked plainly the next time', async () => {
+void test('a disconnect after predicted requests disables pipelining for the next connection', async () => {
   await using rig = await Rig.open()
   rig.link.setSource(source, null)
   const first = await rig.connect()
@@ -247,14 +247,14 @@ void test('a source that leaves at what was asked ahead is asked plainly the nex
   await reads(second.walsender, startup)
 })
 
-void test('a cut ends both sides at once, and nobody gets through any more', async () => {
+void test('a cut closes both sides immediately and rejects new connections', async () => {
   await using rig = await Rig.open()
   rig.link.setSource(source, { lsn: '0/300000', timeline: 2 })
   const { walreceiver, walsender } = await rig.connect()
   await begins({ walreceiver, walsender })
   const closed = Promise.all([closes(walreceiver), closes(walsender)])
   rig.link.cut()
-  // Its answer is there already.
+  // The response to this request is already buffered.
   walreceiver.write(identify)
   await closed
   assert.equal(walreceiver.bytesRead, welcome.length)
@@ -262,20 +262,20 @@ void test('a cut ends both sides at once, and nobody gets through any more', asy
   assert.deepEqual(rig.events, [])
 })
 
-void test('a connection that was opened ahead is used for that source, or closed if nobody comes', async (test) => {
+void test('a pre-opened connection is used for its source, or closed if it stays unused', async (test) => {
   test.mock.timers.enable({ apis: ['setTimeout'] })
   await using rig = await Rig.open()
   const [walsender] = await rig.accepts(() => rig.link.openAhead([b]))
   rig.link.setSource(source, null)
-  const asked = Buffer.concat([startup, identify])
+  const request = Buffer.concat([startup, identify])
   rig.walreceiver().write(startup)
-  await reads(walsender, asked)
+  await reads(walsender, request)
   const [unused] = await rig.accepts(() => rig.link.openAhead([b]))
   test.mock.timers.tick(3000)
   await closes(unused)
 })
 
-void test('the source is asked before the walreceiver is there, which finds its answers', async () => {
+void test('the handshake completes before the walreceiver connects', async () => {
   await using rig = await Rig.open()
   const hello = Buffer.from(replicationStartup(source))
   const [walsender] = await rig.accepts(() => rig.link.prepare(source))
@@ -284,19 +284,19 @@ void test('the source is asked before the walreceiver is there, which finds its 
   await reads(walsender, start)
   walsender.write(Buffer.concat([welcome, identified, copying]))
   const walreceiver = rig.walreceiver()
-  for (const [asked, answer] of [
+  for (const [request, response] of [
     [hello, welcome],
     [identify, identified],
     [start, copying],
   ] as const) {
     assert.equal(walreceiver.read(), null)
-    walreceiver.write(asked)
-    await reads(walreceiver, answer)
+    walreceiver.write(request)
+    await reads(walreceiver, response)
   }
   assert.deepEqual(rig.events, ['agent-anticipated'])
 })
 
-void test('a node that is behind the fork, asked for ahead of its walreceiver, goes on to the timeline that it was told of', async () => {
+void test('a prepared connection that starts before the fork continues to the announced timeline', async () => {
   await using rig = await Rig.open()
   const hello = Buffer.from(replicationStartup(source))
   const [walsender] = await rig.accepts(() => rig.link.prepare(source))
@@ -310,10 +310,10 @@ void test('a node that is behind the fork, asked for ahead of its walreceiver, g
   const done = Buffer.from('c\0\0\0\x04')
   walsender.write(done)
   await reads(walreceiver, done)
-  await reads(walsender, Buffer.concat([done, identify, query('START_REPLICATION 0/400000 TIMELINE 3')]))
+  await reads(walsender, Buffer.concat([done, identify, encodeQuery('START_REPLICATION 0/400000 TIMELINE 3')]))
 })
 
-void test('a walreceiver that says something else of itself than was said ahead is closed', async () => {
+void test('a walreceiver with a mispredicted startup packet is disconnected', async () => {
   await using rig = await Rig.open()
   const [walsender] = await rig.accepts(() => rig.link.prepare(source))
   rig.link.setSource(source, null)
@@ -325,7 +325,7 @@ void test('a walreceiver that says something else of itself than was said ahead 
   assert.deepEqual(rig.events, ['agent-anticipated-wrongly'])
 })
 
-void test('what was asked ahead ends by a cut, and by its time if nobody comes', async (test) => {
+void test('a prepared connection is closed by a cut or a timeout', async (test) => {
   test.mock.timers.enable({ apis: ['setTimeout'] })
   await using rig = await Rig.open()
   const [first] = await rig.accepts(() => rig.link.prepare(source))
@@ -336,7 +336,7 @@ void test('what was asked ahead ends by a cut, and by its time if nobody comes',
   await closes(second)
 })
 
-void test('each side ends with the other', async () => {
+void test('closing either side closes the other', async () => {
   await using rig = await Rig.open()
   rig.link.setSource(source, null)
   const first = await rig.connect()
@@ -347,7 +347,7 @@ void test('each side ends with the other', async () => {
   await closes(second.walreceiver)
 })
 
-void test('a source that sends more than the walreceiver takes is not read on, and its last word comes through', async () => {
+void test('a slow walreceiver applies backpressure and still receives all data', async () => {
   await using rig = await Rig.open()
   rig.link.setSource(source, { lsn: '0/300000', timeline: 2 })
   const { walreceiver, walsender } = await rig.connect()
@@ -364,7 +364,7 @@ void test('a source that sends more than the walreceiver takes is not read on, a
   await reads(walreceiver, wal)
 })
 
-void test('WAL that comes before it was asked for is kept, but only so much of it', async () => {
+void test('prefetched WAL is buffered up to a limit', async () => {
   await using rig = await Rig.open()
   rig.link.setSource(source, { lsn: '0/300000', timeline: 2 })
   const { walreceiver, walsender } = await rig.connect()
@@ -379,11 +379,11 @@ void test('WAL that comes before it was asked for is kept, but only so much of i
   await reads(walreceiver, Buffer.concat([welcome, identified, copying, wal]))
 })
 
-void test('a folder that cannot be had is told in one line', async () => {
+void test('an unusable socket directory gives a one-line error', async () => {
   await using rig = await Rig.open()
   await writeFile(`${rig.folder}/file`, '')
   await assert.rejects(
     ReplicationLink.listen(`${rig.folder}/file`, 5432, account, { add: () => undefined }, true),
-    /expected to listen on .*\/file\/\.s\.PGSQL\.5432 for Postgres's walreceiver, saw: .*; make .* writable/,
+    /cannot listen on .*\/file\/\.s\.PGSQL\.5432 for the walreceiver: .*; make .* writable/,
   )
 })

@@ -1,75 +1,74 @@
-// The way from Postgres's walreceiver to its source: a Unix socket of the agent's, and behind it the source over the WAN.
+// Proxy between the walreceiver, which connects to a Unix socket, and its replication source across the WAN.
 //
-// Rule 1 holds as without it. A cut closes every connection first of all, in the same turn of the loop, so that nothing that was
-// sent ahead, and nothing else either, is handed to Postgres any more; and since the walreceiver may still be at what it got
-// before, its end is awaited all the same before the node says where its WAL ends (cut.ts). A walreceiver that is started late
-// finds the service file empty, and if it has read that before, nobody behind the socket.
+// The proxy preserves rule 1. `cut` closes all connections synchronously, so no buffered data reaches Postgres afterwards.
+// The walreceiver may still be writing earlier data, so the node waits for it to exit before reporting a position (cut.ts).
+// A walreceiver that starts late either finds an empty service file or is disconnected by the proxy.
 import { chown, mkdir, rm } from 'node:fs/promises'
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
-import { nextTimeline, type NextTimeline, type StreamStart } from './core/replication-anticipation.ts'
-import type { TurnedAway } from './core/decisions.ts'
+import { nextTimeline, type NextTimeline, type StreamStart } from './core/replication-pipelining.ts'
+import type { StreamRejection } from './core/decisions.ts'
 import type { TimelineNotice } from '#protocol/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import { LinkedConnection } from './linked-connection.ts'
 import type { Account } from './postgres-server.ts'
-import { replicationStartup, type Source } from './settings.ts'
+import { replicationStartup, type ReplicationSource } from './settings.ts'
 
-/** A connection that was opened ahead is closed if nobody comes for it. */
+/** A pre-opened connection is closed if it stays unused for this long. */
 const unusedMs = 3000
 /**
- * A walreceiver waits without end for an answer (libpqrcv_PQexec); only once it streams it has a time limit of its own. A source that is
- * short of processors may need longer: each attempt that ended so gives the next one twice the time.
+ * The walreceiver has no timeout until it streams (libpqrcv_PQexec), so the proxy applies one. The timeout doubles each
+ * time it expires, because a CPU-starved source may need longer.
  */
-const answerTimeoutMs = 3000
-const mostDoublings = 4
+const initialResponseTimeoutMs = 3000
+const maxDoublings = 4
 const keepAliveDelayMs = 2000
 
-/** Nothing was asked on it yet. */
-type Opened = { socket: Socket; timer: NodeJS.Timeout }
+/** A pre-opened socket on which nothing has been sent. */
+type IdleSocket = { socket: Socket; timer: NodeJS.Timeout }
 
-/** The walreceiver has not come for it yet. */
-type Prepared = { connection: LinkedConnection; epoch: number; timer: NodeJS.Timeout }
+/** A connection whose handshake has started before the walreceiver connected. */
+type PreparedConnection = { connection: LinkedConnection; epoch: number; timer: NodeJS.Timeout }
 
-/** What is told of the link; `add` as of `EventLog`. */
+/** The subset of `EventLog` that the link uses. */
 export type LinkEvents = {
   add: (kind: string, epoch: number, reason: string, detail?: Readonly<Record<string, unknown>>) => void
 }
 
-/** Makes connections, each under way at once, to what listens at `port` of the Postgres hosts. */
+/** Returns a function that starts connecting to `port` on a region's Postgres host. */
 function connectTo(port: number): (region: Region) => Socket {
   return (region) =>
     connect({ host: `postgres.${region}`, port, family: 4, noDelay: true }).setKeepAlive(true, keepAliveDelayMs)
 }
 
 export class ReplicationLink {
-  /** False: all that Postgres asks is passed on as it comes, and nothing before. */
-  readonly asksAhead: boolean
+  /** If false, requests are only forwarded, never predicted. */
+  readonly isPipelined: boolean
   readonly #server: Server
   readonly #events: LinkEvents
   readonly #connect: (region: Region) => Socket
   readonly #connections = new Set<LinkedConnection>()
-  #source: Source | null = null
+  #source: ReplicationSource | null = null
   #start: StreamStart | null = null
   #next: { epoch: number; next: NextTimeline } | null = null
-  readonly #opened = new Map<Region, Opened>()
-  #prepared: Prepared | null = null
-  /** What was sent ahead on the last connection was not what the walreceiver asked. */
+  readonly #opened = new Map<Region, IdleSocket>()
+  #prepared: PreparedConnection | null = null
+  /** Disables pipelining for the next connection, after a misprediction. */
   #isPlainNext = false
-  #turnedAway: TurnedAway | null = null
-  readonly #answerWithinMs: number
-  /** Attempts in a row that the source had not answered in time. */
-  #unanswered = 0
+  #rejection: StreamRejection | null = null
+  readonly #responseTimeoutMs: number
+  /** Number of consecutive attempts that timed out. */
+  #timeouts = 0
 
   private constructor(
     server: Server,
     events: LinkEvents,
-    asksAhead: boolean,
+    isPipelined: boolean,
     connectBy: (region: Region) => Socket,
-    answerWithinMs: number,
+    responseTimeoutMs: number,
   ) {
-    this.asksAhead = asksAhead
-    this.#answerWithinMs = answerWithinMs
+    this.isPipelined = isPipelined
+    this.#responseTimeoutMs = responseTimeoutMs
     this.#server = server
     this.#events = events
     this.#connect = connectBy
@@ -77,21 +76,21 @@ export class ReplicationLink {
   }
 
   /**
-   * Listens in `folder`, which is made if need be, for whoever runs as `account`.
-   * @param port of the Postgres that is joined with its sources, and of these
-   * @param answerWithinMs of the first attempt
-   * @throws Error if that can't be had: Postgres would have no way to its source
+   * Listens on a Unix socket owned by `account`. Creates `folder` if necessary.
+   * @param port Postgres port, the same on this node and on its sources
+   * @param responseTimeoutMs response timeout of the first attempt
+   * @throws Error if the socket cannot be created
    */
   static async listen(
     folder: string,
     port: number,
     account: Account,
     events: LinkEvents,
-    asksAhead: boolean,
+    isPipelined: boolean,
     connectBy: (region: Region) => Socket = connectTo(port),
-    answerWithinMs: number = answerTimeoutMs,
+    responseTimeoutMs: number = initialResponseTimeoutMs,
   ): Promise<ReplicationLink> {
-    // Named as libpq looks for it, given the folder as host and the port.
+    // libpq derives this socket name from the host directory and the port.
     const path = `${folder}/.s.PGSQL.${port}`
     const server = createServer()
     try {
@@ -103,71 +102,70 @@ export class ReplicationLink {
       await chown(path, account.uid, account.gid)
     } catch (error) {
       const reason = (error as Error).message
-      throw new Error(
-        `expected to listen on ${path} for Postgres's walreceiver, saw: ${reason}; make ${folder} writable`,
-        { cause: error },
-      )
+      throw new Error(`cannot listen on ${path} for the walreceiver: ${reason}; make ${folder} writable`, {
+        cause: error,
+      })
     }
-    return new ReplicationLink(server, events, asksAhead, connectBy, answerWithinMs)
+    return new ReplicationLink(server, events, isPipelined, connectBy, responseTimeoutMs)
   }
 
-  /** How the present source treats walreceivers, in the time of `performance.now()`. */
-  get turnedAway(): TurnedAway | null {
-    return this.#turnedAway
+  /** Set while the current source rejects streaming attempts. Times are from `performance.now()`. */
+  get rejection(): StreamRejection | null {
+    return this.#rejection
   }
 
-  /** Opens connections to whoever may become the source. Nothing is asked on them, so that nothing can come by them. */
+  /** Pre-opens connections to possible sources. No request is sent on them, so they cannot deliver WAL. */
   openAhead(targets: readonly Region[]): void {
-    if (!this.asksAhead) return
+    if (!this.isPipelined) return
     for (const region of targets) {
       this.#dropOpened(region)
       const socket = this.#connect(region)
       socket.on('error', () => undefined)
-      // Who reads learns of the other's end, and then this one is not used.
+      // Read from the socket to detect a remote close, so that a dead connection is not used.
       socket.resume()
       this.#opened.set(region, { socket, timer: setTimeout(() => this.#dropOpened(region), unusedMs) })
     }
   }
 
-  /** Asks `source` ahead of the walreceiver, which is told of it in a moment. */
-  prepare(source: Source): void {
+  /** Starts the handshake with `source` shortly before the walreceiver is configured to use it. */
+  prepare(source: ReplicationSource): void {
     this.#closeConnections()
-    if (!this.asksAhead) return
+    if (!this.isPipelined) return
     const connection = this.#connection(source, null, true)
     connection.begin(replicationStartup(source))
     this.#prepared = { connection, epoch: source.epoch, timer: setTimeout(() => connection.close(), unusedMs) }
   }
 
   /**
-   * From now on walreceivers are joined with `source`, or with nobody; connections to an earlier source end at once.
-   * @param start what the first walreceiver will ask for, null if that isn't certain
+   * Routes new walreceivers to `source`, or rejects them if it is null. Closes connections to the previous source.
+   * @param start the first walreceiver's start position; null if it cannot be predicted
    */
-  setSource(source: Source | null, start: StreamStart | null): void {
+  setSource(source: ReplicationSource | null, start: StreamStart | null): void {
     if (source === null) return this.cut()
     if (this.#prepared?.epoch !== source.epoch) this.#closeConnections()
     if (start !== null) this.#prepared?.connection.learnStart(start)
     this.#source = source
     this.#start = start
     this.#isPlainNext = false
-    this.#turnedAway = null
-    this.#unanswered = 0
+    this.#rejection = null
+    this.#timeouts = 0
   }
 
-  /** The history file of a new timeline is in its place. */
+  /** Call once a new timeline's history file is installed. */
   learn({ epoch, timeline, text }: TimelineNotice): void {
     const next = nextTimeline(timeline, text)
     if (next === null) return
     this.#next = { epoch, next }
-    // A prepared connection is of this epoch before the source is set.
+    // A prepared connection can belong to this epoch before `setSource` is called.
     if (this.#source?.epoch === epoch || this.#prepared?.epoch === epoch)
       for (const connection of this.#connections) connection.learnNext(next)
   }
 
-  /** Takes the source away: every connection on which anything was asked ends at once. */
+  /** Removes the source and immediately closes all connections except idle, pre-opened ones. */
   cut(): void {
     this.#source = null
     this.#closeConnections()
-    this.#turnedAway = null
+    this.#rejection = null
   }
 
   close(): void {
@@ -205,46 +203,55 @@ export class ReplicationLink {
     const prepared = this.#prepared?.connection
     clearTimeout(this.#prepared?.timer)
     this.#prepared = null
-    // Certain of the first attempt only: later ones start where the WAL ends then.
+    // The prediction only applies to the first attempt. Later ones start from the new end of the WAL.
     const start = this.#start
     this.#start = null
     const isReady = prepared !== undefined && !prepared.isClosed
-    const connection = isReady ? prepared : this.#connection(source, start, this.asksAhead && !this.#isPlainNext)
+    const connection = isReady ? prepared : this.#connection(source, start, this.isPipelined && !this.#isPlainNext)
     this.#isPlainNext = false
     connection.join(local)
   }
 
-  #connection({ primary, epoch }: Source, start: StreamStart | null, mayAnticipate: boolean): LinkedConnection {
+  #connection(
+    { primary, epoch }: ReplicationSource,
+    start: StreamStart | null,
+    mayAnticipate: boolean,
+  ): LinkedConnection {
     const next = this.#next?.epoch === epoch ? this.#next.next : null
     const connection: LinkedConnection = new LinkedConnection(
       this.#socketTo(primary),
       { mayAnticipate, start, next },
       {
-        taken: (question) =>
-          this.#events.add('agent-anticipated', epoch, `asked of ${primary} ahead of Postgres: ${question}`, {
-            question,
-          }),
-        missed: (expected, seen) => {
+        onPredicted: (question) =>
+          this.#events.add(
+            'agent-anticipated',
+            epoch,
+            `correctly predicted a replication request to ${primary}: ${question}`,
+            {
+              question,
+            },
+          ),
+        onMispredicted: (expected, actual) => {
           this.#isPlainNext = true
-          const reason = `${primary} had been asked for something else than Postgres wanted: the connection is closed`
-          this.#events.add('agent-anticipated-wrongly', epoch, reason, { expected, seen })
+          const reason = `mispredicted a replication request to ${primary}; closing the connection`
+          this.#events.add('agent-anticipated-wrongly', epoch, reason, { expected, seen: actual })
         },
-        left: () => (this.#isPlainNext = true),
-        streams: () => {
-          this.#turnedAway = null
-          this.#unanswered = 0
+        onEarlyDisconnect: () => (this.#isPlainNext = true),
+        onStreaming: () => {
+          this.#rejection = null
+          this.#timeouts = 0
         },
-        unanswered: () => (this.#unanswered = Math.min(mostDoublings, this.#unanswered + 1)),
-        closed: (turnedAway) => {
+        onTimeout: () => (this.#timeouts = Math.min(maxDoublings, this.#timeouts + 1)),
+        onClosed: (rejection) => {
           this.#connections.delete(connection)
-          if (turnedAway !== null)
-            this.#turnedAway = {
-              sinceMs: this.#turnedAway?.sinceMs ?? performance.now(),
-              isRemoved: turnedAway === 'removed',
+          if (rejection !== null)
+            this.#rejection = {
+              sinceMs: this.#rejection?.sinceMs ?? performance.now(),
+              isRemoved: rejection === 'removed',
             }
         },
       },
-      this.#answerWithinMs * 2 ** this.#unanswered,
+      this.#responseTimeoutMs * 2 ** this.#timeouts,
     )
     this.#connections.add(connection)
     return connection

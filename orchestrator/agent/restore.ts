@@ -1,35 +1,35 @@
-// Makes a cluster from the region's object store: a backup, and all WAL that the archive has after it.
+// Restores a data directory from the region's object store: a backup plus all WAL archived after it.
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { type Backup, hasEndedBy } from '#protocol/backups.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { PgbackrestFailed } from '#runtime/pgbackrest.ts'
 import { segmentAfter } from './core/wal-files.ts'
-import type { OwnStore } from './own-store.ts'
+import type { BackupStore } from './backup-store.ts'
 
 const segmentsAtOnce = 4
-/** pgBackRest's exit codes: the archive has no such file; the file is not in the form that its name says. */
+/** pgBackRest exit codes that mark the end of the usable archive: file not found (1) and invalid format (29). */
 const archiveEnds: ReadonlySet<number | null> = new Set([1, 29])
 
-export interface Restored {
+export interface RestoreResult {
   readonly backup: Backup
   readonly segments: number
 }
 
 export interface RestoreOptions {
-  readonly store: OwnStore
-  /** Removed first, and also when it fails. */
+  readonly store: BackupStore
+  /** Target directory. Deleted before the restore and after a failure. */
   readonly into: string
   /** The system identifier that every node of the data set has. */
   readonly system: string
-  /** Only a backup that had ended by then, ms since 1970. */
+  /** Use only backups that finished by this time (Unix time in ms). */
   readonly beforeMs?: number
-  /** Of each backup that can't be used; the one before it is tried. */
+  /** Called for each unusable backup, before the next older one is tried. */
   readonly refused: (backup: Backup, why: string) => void
   readonly signal: AbortSignal
 }
 
 /** @throws Error that says why no backup could be used; the reason of `signal` */
-export async function restoreNewest(options: RestoreOptions): Promise<Restored> {
+export async function restoreNewest(options: RestoreOptions): Promise<RestoreResult> {
   const { store, into, beforeMs = Number.POSITIVE_INFINITY, signal } = options
   const { backups, troubles } = await store.backups()
   const reasons = [...troubles]
@@ -43,15 +43,16 @@ export async function restoreNewest(options: RestoreOptions): Promise<Restored> 
       reasons.push(`${backup.label}: ${messageOf(error)}`)
     }
   const oldest = backups.at(-1)
-  const none = oldest === undefined ? 'none' : `that the oldest ended at ${new Date(oldest.endedMs).toISOString()}`
+  const none =
+    oldest === undefined ? 'the store has none' : `the oldest ended at ${new Date(oldest.endedMs).toISOString()}`
   const wanted = Number.isFinite(beforeMs) ? `from before ${new Date(beforeMs).toISOString()}` : 'that can be restored'
-  throw new Error(`expected a backup ${wanted} in ${store.host}, saw ${reasons.slice(0, 3).join('; ') || none}`)
+  throw new Error(`found no backup ${wanted} in ${store.host}: ${reasons.slice(0, 3).join('; ') || none}`)
 }
 
-/** @returns how many segments of WAL it has got */
+/** @returns the number of WAL segments fetched */
 async function restoreOne({ store, into, system, signal }: RestoreOptions, backup: Backup): Promise<number> {
   const { epoch, label, walFrom, walTo } = backup
-  if (backup.system !== Number(system)) throw new Error('it is of another system')
+  if (backup.system !== Number(system)) throw new Error('it has a different system identifier')
   const run = (...argv: readonly string[]): Promise<string> =>
     store.run(epoch, [...argv, `--pg1-path=${into}`], { signal, isUrgent: true })
   const fetch = (name: string): Promise<boolean> =>
@@ -72,7 +73,7 @@ async function restoreOne({ store, into, system, signal }: RestoreOptions, backu
   return names.length
 }
 
-/** Up to the first that is missing. */
+/** Fetches consecutive segments until one is missing. */
 async function fetchInOrder(first: string, fetch: (name: string) => Promise<boolean>): Promise<readonly string[]> {
   const names: string[] = []
   for (;;) {
@@ -83,10 +84,10 @@ async function fetchInOrder(first: string, fetch: (name: string) => Promise<bool
   }
 }
 
-/** What lies behind a gap is of no use. The rest is marked as archived: a promoted node would else push all of it once more. */
+/** Deletes segments beyond a gap. Marks the rest as archived, so that they are not uploaded again after a promotion. */
 async function keepOnly(folder: string, names: readonly string[]): Promise<void> {
-  const kept = new Set(names)
+  const namesToKeep = new Set(names)
   for (const entry of await readdir(folder, { withFileTypes: true }))
-    if (entry.isFile() && !kept.has(entry.name)) await rm(`${folder}/${entry.name}`)
+    if (entry.isFile() && !namesToKeep.has(entry.name)) await rm(`${folder}/${entry.name}`)
   for (const name of names) await writeFile(`${folder}/archive_status/${name}.done`, '', { mode: 0o644 })
 }

@@ -1,14 +1,14 @@
-// The agent's control calls, in the shapes of protocol/agent.ts.
+// The agent's control API. The schemas are in protocol/agent.ts.
 import type { FastifyInstance } from 'fastify'
 import type { z } from 'zod'
 import {
-  anyOrder,
+  anyAgentCommand,
   confirmRequest,
   followRequest,
-  originalRequest,
+  markOriginalRequest,
   promiseRequest,
   promoteRequest,
-  reachRequest,
+  awaitLsnRequest,
   timelineNotice,
   type AgentStatus,
 } from '#protocol/agent.ts'
@@ -24,7 +24,7 @@ import type { AgentMetrics } from './metrics.ts'
 import type { Node } from './node.ts'
 import { type Cluster, paths } from './paths.ts'
 import { Refused, Superseded } from './core/refused.ts'
-import { diskRoomOf } from './room.ts'
+import { readDiskSpace } from './disk-space.ts'
 
 export type RouteOptions = {
   token: string
@@ -41,22 +41,22 @@ export type RouteOptions = {
 export function createRoutes(options: RouteOptions): FastifyInstance {
   const { cluster, node, events, status, metrics, log } = options
   const server = createControlListener(options.token, {
-    failed: (error) => log.error({ err: error }, 'an order failed'),
+    onError: (error) => log.error({ err: error }, 'a command failed'),
   })
 
-  const order = <Shape extends z.ZodType>(
+  const addCommand = <Shape extends z.ZodType>(
     path: string,
     shape: Shape,
     success: number,
-    obey: (request: z.infer<Shape>) => Promise<object>,
+    execute: (request: z.infer<Shape>) => Promise<object>,
   ): void => {
     server.post(path, async (incoming, reply) => {
-      const { dataSet, ...said } = expectShape(anyOrder, incoming.body)
+      const { dataSet, ...fields } = expectShape(anyAgentCommand, incoming.body)
       expectDataSet(options.dataSet, dataSet)
-      const request = expectShape(shape, said)
-      const ended = metrics.order(path.slice(1))
+      const request = expectShape(shape, fields)
+      const ended = metrics.timeCommand(path.slice(1))
       try {
-        const answer = await obey(request)
+        const answer = await execute(request)
         ended('obeyed')
         return await reply.code(success).send(answer)
       } catch (error) {
@@ -64,24 +64,26 @@ export function createRoutes(options: RouteOptions): FastifyInstance {
         ended(isRefused ? 'refused' : 'failed')
         if (!isRefused) throw error
         log.info({ path, body: request, reason: error.message }, 'refused')
-        return reply.code(409).send({ refused: true, promised: node.view().kept.promised, reason: error.message })
+        return reply.code(409).send({ refused: true, promised: node.view().persisted.promised, reason: error.message })
       }
     })
   }
-  order('/promise', promiseRequest, 200, async ({ epoch }) => node.promise(epoch))
-  order('/original', originalRequest, 200, async ({ disk }) => node.beOriginal(disk))
-  order('/promote', promoteRequest, 200, async ({ commit, ...request }) => node.promote(request, commit))
-  order('/confirm', confirmRequest, 200, async (request) => node.confirm(request))
-  order('/follow', followRequest, 202, async (request) => {
+  addCommand('/promise', promiseRequest, 200, async ({ epoch }) => node.promise(epoch))
+  addCommand('/original', markOriginalRequest, 200, async ({ disk }) => node.markOriginal(disk))
+  addCommand('/promote', promoteRequest, 200, async ({ commit, ...request }) => node.promote(request, commit))
+  addCommand('/confirm', confirmRequest, 200, async (request) => node.confirm(request))
+  addCommand('/follow', followRequest, 202, async (request) => {
     expectSite(options.regions, 'primary', request.primary)
     return node.follow({ ...request, ahead: request.ahead === true })
   })
-  order('/restore', restoreRequest, 202, async (request) => node.restore(request))
-  order('/reach', reachRequest, 200, async ({ lsn, withinMs }) => ({ reached: await node.reach(lsn, withinMs) }))
-  order('/timeline', timelineNotice, 200, async (notice) => node.timelines.receive(notice))
+  addCommand('/restore', restoreRequest, 202, async (request) => node.restore(request))
+  addCommand('/reach', awaitLsnRequest, 200, async ({ lsn, withinMs }) => ({
+    reached: await node.reach(lsn, withinMs),
+  }))
+  addCommand('/timeline', timelineNotice, 200, async (notice) => node.timelines.receive(notice))
 
   server.get('/status', () => status())
-  server.get('/disk', async () => await diskRoomOf(paths.volume))
+  server.get('/disk', async () => await readDiskSpace(paths.volume))
   addMetricsRoute(server, metrics.registry)
   addEventsRoute(server, events)
   server.get('/exports', async () => ({ exports: await listTails(cluster) }))

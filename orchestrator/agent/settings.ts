@@ -8,20 +8,19 @@ import { regionHosts, type Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import { type Cluster, paths } from './paths.ts'
 
-/** From whom to take WAL, and in which epoch. */
-export type Source = { epoch: number; primary: Region; applicationName: string }
+/** A replication source and the epoch in which it is followed. */
+export type ReplicationSource = { epoch: number; primary: Region; applicationName: string }
 
-/** The source of a node of `region` that follows `order.primary`. */
-export function sourceOf(region: Region, order: { epoch: number; primary: Region }): Source {
-  return { epoch: order.epoch, primary: order.primary, applicationName: followerName(region, order.epoch) }
+export function sourceOf(region: Region, command: { epoch: number; primary: Region }): ReplicationSource {
+  return { epoch: command.epoch, primary: command.primary, applicationName: followerName(region, command.epoch) }
 }
 
-/** `standbys`: as `synchronous_standby_names` takes them. */
+/** `standbys` is the value of `synchronous_standby_names`. */
 export type Settings = {
   region: Region
   commit: CommitMode
   standbys: string
-  source: Source | null
+  source: ReplicationSource | null
 }
 
 // Readers see the old file or the new one. It needn't survive a crash: it is written again before each start.
@@ -30,8 +29,10 @@ async function replaceFile(path: string, text: string): Promise<void> {
   await rename(`${path}.next`, path)
 }
 
-/** How Postgres's programs reach the same data set's node of another region. Encryption is not tried: each attempt would cost a round trip. */
-export function connection(region: Region, { port }: Cluster): Readonly<Record<string, string>> {
+/**
+ * libpq parameters for the same data set's node in another region. Negotiating encryption would cost extra round trips.
+ */
+export function peerConnectionParameters(region: Region, { port }: Cluster): Readonly<Record<string, string>> {
   return {
     host: `postgres.${region}`,
     port: String(port),
@@ -46,11 +47,13 @@ export function connection(region: Region, { port }: Cluster): Readonly<Record<s
   }
 }
 
-/** How the walreceiver reaches its source: through the agent's link. Encryption is never tried on a Unix socket. */
 const linkUser = 'agent'
 
-/** As libpq writes it for a physical walreceiver of `source` (libpqrcv_connect and build_startup_packet of Postgres 17). */
-export function replicationStartup(source: Source): Uint8Array {
+/**
+ * The startup packet that libpq sends for a physical walreceiver of `source` (libpqrcv_connect and build_startup_packet
+ * of Postgres 17).
+ */
+export function replicationStartup(source: ReplicationSource): Uint8Array {
   return startupPacket({
     user: linkUser,
     database: 'replication',
@@ -62,8 +65,8 @@ export function replicationStartup(source: Source): Uint8Array {
 const serviceName = (epoch: number): string => `epoch-${epoch}`
 
 /**
- * The source stands in two places. `primary_conninfo` names an entry of the services file, and a walreceiver reads that file
- * only when it connects: so one that is started late, by a startup process which has not seen the reload yet, finds no source.
+ * `primary_conninfo` refers to an entry in the service file, which a walreceiver reads when it connects. Removing the
+ * entry therefore takes effect even if the startup process has not reloaded its configuration yet.
  */
 export async function writeSettings(cluster: Cluster, settings: Settings): Promise<void> {
   const { source } = settings
@@ -79,7 +82,7 @@ export async function writeSettings(cluster: Cluster, settings: Settings): Promi
         ]
   await replaceFile(cluster.services, `${entry.join('\n')}\n`)
   const lines = [
-    // What firedrill.begin_write() asks (services/postgres/schema.sql).
+    // Read by firedrill.begin_write() (services/postgres/schema.sql).
     `firedrill.region = '${settings.region}'`,
     `firedrill.commit = '${settings.commit}'`,
     `synchronous_standby_names = '${settings.standbys}'`,
@@ -89,8 +92,8 @@ export async function writeSettings(cluster: Cluster, settings: Settings): Promi
 }
 
 /**
- * What tells this cluster from others on the same host. Written before each start of the agent's Postgres, and the same each time.
- * @param stanza as pgBackRest calls the data set; null: the world has no backups
+ * Writes the fixed settings that distinguish this cluster from others on the same host.
+ * @param stanza pgBackRest's name for the data set; null if backups are disabled
  */
 export async function writeClusterConfig(cluster: Cluster, stanza: string | null): Promise<void> {
   const archiving = [
@@ -112,9 +115,9 @@ export async function writeClusterConfig(cluster: Cluster, stanza: string | null
 }
 
 /**
- * Who may log in. Only the Postgres hosts of its replicas may as `agent`, by address and without a password: SCRAM would add
- * two round trips over the WAN to each reattachment, on the way of every failover. So may the region's app as `app`: it may be anybody's
- * program, which is told no secret of the world. The gate needs its password.
+ * Writes pg_hba.conf. Replicas log in as `agent` by address, because SCRAM would add two WAN round trips to every failover.
+ * The region's app logs in as `app` by address, because it may be a third-party program that receives no secrets.
+ * The gate uses a password.
  */
 export async function writeHostRules(
   cluster: Cluster,

@@ -17,7 +17,10 @@ export class StatusCoalescer {
     this.#send = send
   }
 
-  /** Sends a message at once, unless it is a status update with an unchanged flush position. Messages are never reordered. */
+  /**
+   * Sends a message at once, unless it is a status update with an unchanged flush position. Messages are never
+   * reordered.
+   */
   push(message: Uint8Array): void {
     const flushed = flushPositionIn(message)
     this.#updates = flushed === null ? 0 : this.#updates + 1

@@ -1,10 +1,10 @@
-// The node's volume: made ready at the first start from the image's empty cluster, found again at every later one.
+// Initializes the node's volume from the image's template cluster on first start, and reopens it on later starts.
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { chown, mkdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
-import { type Kept, newDisk } from './core/decisions.ts'
+import { type PersistedState, newDisk } from './core/decisions.ts'
 import type { Log } from '#runtime/log.ts'
 import { loadState, saveState, syncFolder } from './durable-state.ts'
 import { type Cluster, paths } from './paths.ts'
@@ -19,32 +19,32 @@ const exists = async (path: string): Promise<boolean> =>
   )
 
 /**
- * What the node has kept.
- * @throws Error if there is a cluster but no state beside it: its promise would be forgotten
+ * Returns the node's persisted state.
+ * @throws Error if the data directory exists without a state file, because the node's promise would be lost
  */
-export async function prepareVolume(cluster: Cluster, account: Account, log: Log): Promise<Kept> {
+export async function prepareVolume(cluster: Cluster, account: Account, log: Log): Promise<PersistedState> {
   const { folder, data, dataNext, agent, exports, state } = cluster
   await mkdir(agent, { recursive: true })
   await mkdir(exports, { recursive: true })
   await chown(folder, account.uid, account.gid)
   await mkdir(paths.sockets, { recursive: true })
   await chown(paths.sockets, account.uid, account.gid)
-  const kept = await loadState(state)
-  if (kept !== null) {
-    // Killed between the two: what was to become the cluster was complete.
+  const persisted = await loadState(state)
+  if (persisted !== null) {
+    // Finish a directory swap that a crash interrupted. `dataNext` is complete at this point.
     if (!(await exists(data)) && (await exists(dataNext))) await rename(dataNext, data)
-    return kept
+    return persisted
   }
   if (await exists(data))
-    throw new Error(`expected ${state} beside the cluster, saw none; restore it, or give the node a new volume`)
-  log.info({ template: paths.template }, 'first start: the empty cluster is copied')
+    throw new Error(`the data directory exists but ${state} is missing; restore it, or give the node a new volume`)
+  log.info({ template: paths.template }, 'first start: copying the template cluster')
   await rm(dataNext, { recursive: true, force: true })
   await run('cp', ['--archive', paths.template, dataNext])
-  // Not synced: there is nothing in it yet that anybody relies on, and a thousand files would hold up a world's start.
+  // Skip fsync: the copy has no user data yet, and syncing a thousand files would slow down startup.
   const fresh = newDisk(randomBytes(8).toString('hex'))
   await saveState(state, fresh)
   await rename(dataNext, data)
-  // Of a further data set the folders above it are new as well.
+  // For an additional data set, the parent directories are new too.
   for (let each = folder; each.startsWith(paths.volume); each = dirname(each)) await syncFolder(each)
   return fresh
 }

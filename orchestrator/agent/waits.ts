@@ -1,9 +1,11 @@
-// Waiting: for a while, or for something but not too long.
-
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
-/** What `promise` settles on within `ms`, else null; null too if it fails, which whoever began it has logged. */
-export async function within<Value>(promise: Promise<Value>, ms: number, signal?: AbortSignal): Promise<Value | null> {
+/** The value of `promise`, or null if it rejects or takes longer than `ms`. @throws the abort reason of `signal` */
+export async function awaitWithTimeout<Value>(
+  promise: Promise<Value>,
+  ms: number,
+  signal?: AbortSignal,
+): Promise<Value | null> {
   signal?.throwIfAborted()
   const { promise: expired, resolve, reject } = Promise.withResolvers<null>()
   const timer = setTimeout(() => resolve(null), ms)

@@ -1,34 +1,34 @@
 // Calls to agents, to the drained app, to the fence device and to the provisioner; failures become plain values for the core.
 import {
-  type Confirm,
+  type ConfirmRequest,
   confirmReply,
-  type Follow,
+  type FollowRequest,
   followReply,
   type FollowReply,
-  orderFor,
-  originalReply,
+  agentCommandBody,
+  markOriginalReply,
   promiseReply,
   type PromiseReply,
   promoteReply,
-  reachReply,
+  awaitLsnReply,
   refusal,
 } from '#protocol/agent.ts'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import type { History } from '#protocol/epoch.ts'
 import { drainReply, type Permit, permitRequest, type PermitRequest } from '#protocol/permit.ts'
-import { provisionOrder } from '#protocol/provisioner.ts'
+import { provisionJob } from '#protocol/provisioner.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
-import { type RestoreOrder, restoreReply, type RestoreReply } from '#protocol/backups.ts'
+import { type RestoreRequest, restoreReply, type RestoreReply } from '#protocol/backups.ts'
 import { fenceReply } from '#protocol/wan.ts'
-import { CallRefused, reasonGiven } from '#runtime/call-refused.ts'
+import { CallRefused, refusalReason } from '#runtime/call-refused.ts'
 import { type Call, call, type WarmConnections } from '#runtime/http.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { z } from 'zod'
 import type { Failure, ProvisionOutcome } from './core/inputs.ts'
-import { callLimits, timings } from './core/settings.ts'
+import { callTimeouts, timings } from './core/settings.ts'
 
-/** An answer that takes longer comes over a connection that is broken. */
+/** A connection that takes longer than this to respond is considered broken. */
 const warmTimeoutMs = 1000
 
 export interface CallOptions {
@@ -41,8 +41,8 @@ export interface CallOptions {
   readonly connections: WarmConnections
 }
 
-/** What went wrong; `promised` is the node's word if it refused because of a promise. */
-export function failure(error: unknown): Failure {
+/** If an agent refused the command, `promised` is its promised epoch. Otherwise it is null. */
+export function toFailure(error: unknown): Failure {
   if (error instanceof CallRefused) {
     const refused = refusal.safeParse(error.body)
     if (refused.success) return { promised: refused.data.promised, reason: refused.data.reason }
@@ -50,9 +50,9 @@ export function failure(error: unknown): Failure {
   return { promised: null, reason: messageOf(error) }
 }
 
-export class Calls {
+export class RemoteCalls {
   readonly #options: CallOptions
-  /** Of the data set's agents and apps. */
+  /** Control port of the data set's agents and gates. */
   readonly #port: number
 
   constructor(options: CallOptions) {
@@ -60,10 +60,10 @@ export class Calls {
     this.#port = portsOf(options.dataSet).control
   }
 
-  /** Connections to all agents and gates are kept open: a new one would cost an order a round trip over the WAN. */
+  /** Keeps connections to all agents and gates open, which saves each command a WAN round trip. */
   async warm(): Promise<void> {
     await this.#options.connections.warm(async (connections) => {
-      const ask = (authority: string, path: string): Promise<unknown> =>
+      const ping = (authority: string, path: string): Promise<unknown> =>
         call({
           method: 'GET',
           authority: `${authority}:${this.#port}`,
@@ -75,36 +75,36 @@ export class Calls {
         })
       await Promise.allSettled(
         this.#options.regions.flatMap((region) => [
-          ask(`postgres.${region}`, '/status'),
-          ask(`gate.${region}`, '/events?from=999999999'),
+          ping(`postgres.${region}`, '/status'),
+          ping(`gate.${region}`, '/events?from=999999999'),
         ]),
       )
     })
   }
 
   async promise(region: Region, epoch: number): Promise<PromiseReply | Failure> {
-    return this.#agent(region, '/promise', { epoch }, promiseReply, callLimits.promiseMs)
+    return this.#agent(region, '/promise', { epoch }, promiseReply, callTimeouts.promiseMs)
   }
 
   async original(region: Region, disk: string): Promise<void> {
-    await this.#agent(region, '/original', { disk }, originalReply, callLimits.originalMs)
+    await this.#agent(region, '/original', { disk }, markOriginalReply, callTimeouts.originalMs)
   }
 
   async promote(region: Region, epoch: number, disk: string): Promise<{ history: History } | Failure> {
     const request = { epoch, disk, commit: this.#options.commit }
-    return this.#agent(region, '/promote', request, promoteReply, callLimits.promoteMs)
+    return this.#agent(region, '/promote', request, promoteReply, callTimeouts.promoteMs)
   }
 
-  async follow(region: Region, order: Follow): Promise<FollowReply | Failure> {
-    return this.#agent(region, '/follow', order, followReply, callLimits.followMs)
+  async follow(region: Region, command: FollowRequest): Promise<FollowReply | Failure> {
+    return this.#agent(region, '/follow', command, followReply, callTimeouts.followMs)
   }
 
-  async restore(region: Region, order: RestoreOrder): Promise<RestoreReply | Failure> {
-    return this.#agent(region, '/restore', order, restoreReply, callLimits.restoreMs)
+  async restore(region: Region, command: RestoreRequest): Promise<RestoreReply | Failure> {
+    return this.#agent(region, '/restore', command, restoreReply, callTimeouts.restoreMs)
   }
 
-  async confirm(region: Region, order: Confirm): Promise<boolean> {
-    return 'confirmed' in (await this.#agent(region, '/confirm', order, confirmReply, callLimits.confirmMs))
+  async confirm(region: Region, command: ConfirmRequest): Promise<boolean> {
+    return 'confirmed' in (await this.#agent(region, '/confirm', command, confirmReply, callTimeouts.confirmMs))
   }
 
   /** Resolves true as soon as the node's position covers `lsn`, false after `withinMs`. */
@@ -113,8 +113,8 @@ export class Calls {
       region,
       '/reach',
       { lsn, withinMs },
-      reachReply,
-      withinMs + callLimits.reachGraceMs,
+      awaitLsnReply,
+      withinMs + callTimeouts.reachGraceMs,
     )
     return 'reached' in outcome && outcome.reached
   }
@@ -130,22 +130,27 @@ export class Calls {
       })
       return reply.drained ? { lsn: reply.lsn } : { reason: `${reply.inFlight} writes are still in flight` }
     } catch (error) {
-      return { reason: failure(error).reason }
+      return { reason: toFailure(error).reason }
     }
   }
 
   async undrain(region: Region): Promise<void> {
-    await this.#gate(region, { method: 'DELETE', path: '/drain', reply: z.unknown(), timeoutMs: callLimits.undrainMs })
+    await this.#gate(region, {
+      method: 'DELETE',
+      path: '/drain',
+      reply: z.unknown(),
+      timeoutMs: callTimeouts.undrainMs,
+    })
   }
 
   async requestPermit(region: Region): Promise<PermitRequest> {
-    const timeoutMs = callLimits.permitMs
+    const timeoutMs = callTimeouts.permitMs
     return await this.#gate(region, { method: 'POST', path: '/permit-request', reply: permitRequest, timeoutMs })
   }
 
   async givePermit(permit: Omit<Permit, 'dataSet'>): Promise<PermitRequest> {
     const body: Permit = { dataSet: this.#options.dataSet.name, ...permit }
-    const timeoutMs = callLimits.permitMs
+    const timeoutMs = callTimeouts.permitMs
     return await this.#gate(permit.region, { method: 'PUT', path: '/permit', body, reply: permitRequest, timeoutMs })
   }
 
@@ -159,12 +164,12 @@ export class Calls {
         token: fenceToken,
         body: { site, epoch, dataSet: dataSet.name },
         reply: fenceReply,
-        timeoutMs: callLimits.fenceMs,
+        timeoutMs: callTimeouts.fenceMs,
       })
       const reason = reply.fenced ? `The fence device has cut ${site} off` : `The fence device did not cut ${site} off`
       return { fenced: reply.fenced, reason }
     } catch (error) {
-      return { fenced: false, reason: `The fence device failed: ${failure(error).reason}` }
+      return { fenced: false, reason: `The fence device failed: ${toFailure(error).reason}` }
     }
   }
 
@@ -176,21 +181,21 @@ export class Calls {
         path: '/provision',
         token: this.#options.provisionerToken,
         body: { region, size: 'full', epoch },
-        reply: provisionOrder,
-        timeoutMs: callLimits.provisionMs,
+        reply: provisionJob,
+        timeoutMs: callTimeouts.provisionMs,
       })
       return doneNs === null ? { stage: 'taken' } : { stage: 'done' }
     } catch (error) {
-      return { stage: 'refused', reason: reasonGiven(error) }
+      return { stage: 'refused', reason: refusalReason(error) }
     }
   }
 
   async #gate<Shape extends z.ZodType>(
     region: Region,
-    asked: Pick<Call<Shape>, 'method' | 'path' | 'body' | 'reply' | 'timeoutMs'>,
+    request: Pick<Call<Shape>, 'method' | 'path' | 'body' | 'reply' | 'timeoutMs'>,
   ): Promise<z.infer<Shape>> {
     const { controlToken: token, connections } = this.#options
-    return await call({ ...asked, authority: `gate.${region}:${this.#port}`, token, connections: connections.ready })
+    return await call({ ...request, authority: `gate.${region}:${this.#port}`, token, connections: connections.ready })
   }
 
   async #agent<Shape extends z.ZodType>(
@@ -204,10 +209,10 @@ export class Calls {
     const token = this.#options.controlToken
     const connections = this.#options.connections.ready
     try {
-      const order = orderFor(this.#options.dataSet.name, body)
-      return await call({ method: 'POST', authority, path, token, body: order, reply, timeoutMs, connections })
+      const command = agentCommandBody(this.#options.dataSet.name, body)
+      return await call({ method: 'POST', authority, path, token, body: command, reply, timeoutMs, connections })
     } catch (error) {
-      return failure(error)
+      return toFailure(error)
     }
   }
 }

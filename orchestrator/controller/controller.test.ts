@@ -1,4 +1,4 @@
-// What an order is decided on.
+// Operator commands must be decided on a fresh read of etcd.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { settingsOf } from '#test/fixtures/core-states.ts'
@@ -8,11 +8,11 @@ import { EventLog } from '#runtime/event-log.ts'
 import { createLog } from '#runtime/log.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { a, c } from '#test/fixtures/layouts.ts'
-import { Controller, type Ports } from './controller.ts'
+import { Controller, type ControllerPorts } from './controller.ts'
 
-const neverCalled = (): Promise<never> => Promise.reject(new Error('a refused order calls nobody'))
+const neverCalled = (): Promise<never> => Promise.reject(new Error('a refused command must make no calls'))
 
-function portsWith(store: Pick<Ports['store'], 'read'>): Ports {
+function portsWith(store: Pick<ControllerPorts['store'], 'read'>): ControllerPorts {
   const log = createLog('test', 'silent')
   return {
     heartbeats: { send: () => {} },
@@ -34,8 +34,8 @@ function portsWith(store: Pick<Ports['store'], 'read'>): Ports {
     store: {
       claim: neverCalled,
       activate: neverCalled,
-      attachHolder: neverCalled,
-      releaseHolder: neverCalled,
+      attachLeaderKey: neverCalled,
+      releaseLeaderKey: neverCalled,
       renewLease: neverCalled,
       leader: neverCalled,
       moveLeader: neverCalled,
@@ -61,28 +61,28 @@ function recordOf(epoch: number, primary: Region): EpochRecord {
   }
 }
 
-void test('an order is decided on what etcd says then: a controller that stood still knows an old primary', async () => {
+void test('a command uses the current epoch record instead of the cached one', async () => {
   const records = [recordOf(1, a), recordOf(2, c)]
-  const read: Ports['store']['read'] = () => {
+  const read: ControllerPorts['store']['read'] = () => {
     const [record = null] = records.splice(0, 1)
     return Promise.resolve({ askedMs: monotonicMs(), record, revision: '1', holders: [] })
   }
   const controller = new Controller(settingsOf(), portsWith({ read }))
-  const before = await controller.order({ kind: 'switchover', to: a }, 1000)
-  assert.equal(before.reason, 'a is the primary already')
-  const after = await controller.order({ kind: 'switchover', to: a }, 1000)
+  const before = await controller.runCommand({ kind: 'switchover', to: a }, 1000)
+  assert.equal(before.reason, 'a is already the primary')
+  const after = await controller.runCommand({ kind: 'switchover', to: a }, 1000)
   assert.deepEqual(after, { done: false, epoch: 2, primary: 'c', reason: 'the agent of a is not reachable' })
 })
 
-void test('an order is refused where etcd can no longer be read', async () => {
+void test('a command is refused if etcd cannot be read', async () => {
   let isReadable = true
-  const read: Ports['store']['read'] = () =>
+  const read: ControllerPorts['store']['read'] = () =>
     isReadable
       ? Promise.resolve({ askedMs: monotonicMs(), record: recordOf(1, a), revision: '1', holders: [] })
       : Promise.reject(new Error('no member answers'))
   const controller = new Controller(settingsOf(), portsWith({ read }))
-  assert.equal((await controller.order({ kind: 'switchover', to: a }, 1000)).reason, 'a is the primary already')
+  assert.equal((await controller.runCommand({ kind: 'switchover', to: a }, 1000)).reason, 'a is already the primary')
   isReadable = false
-  const { reason } = await controller.order({ kind: 'switchover', to: a }, 1000)
+  const { reason } = await controller.runCommand({ kind: 'switchover', to: a }, 1000)
   assert.equal(reason, 'etcd cannot be read, so no epoch can be taken')
 })

@@ -1,4 +1,4 @@
-// One controller process: feeds what it receives into the core, step by step, and starts the effects at once, in their order.
+// The controller's I/O shell: feeds inputs to the pure core and starts the resulting effects in order.
 import type { Registry } from 'prom-client'
 import type { Heartbeat } from '#protocol/heartbeat.ts'
 import type { ControllerStatus, MoveReply } from '#protocol/controller.ts'
@@ -9,25 +9,30 @@ import type { EventLog } from '#runtime/event-log.ts'
 import type { HeartbeatSender } from '#runtime/heartbeat.ts'
 import type { Log } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { carryOut, type Performer } from '#runtime/procedure.ts'
+import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
 import type { Effect } from './core/effects.ts'
 import type { Input } from './core/inputs.ts'
-import { type ControllerCommands, isTold, obey, type Told } from './core/obey.ts'
+import {
+  type ControllerCommands,
+  isNotification,
+  executeEffect,
+  type NotificationEffect,
+} from './core/execute-effect.ts'
 import { dueTasks, nextTickMs, type Task } from './core/pacing.ts'
 import { type Settings, timings } from './core/settings.ts'
-import { heartbeatOf, isPostgresWell } from './core/tell.ts'
+import { heartbeatOf, isPostgresHealthy } from './core/self-report.ts'
 import { initialState, ownEpoch, type State } from './core/state.ts'
 import { step } from './core/step.ts'
-import { Lateness } from './core/lateness.ts'
+import { LatenessTracker } from './core/lateness.ts'
 import type { LocalProbes } from './probes.ts'
-import type { Calls } from './calls.ts'
+import type { RemoteCalls } from './calls.ts'
 import type { EpochStore } from './epoch-store.ts'
 import type { Publisher } from './publish.ts'
 import { ControllerMetrics } from './metrics.ts'
 
-export interface Ports {
+export interface ControllerPorts {
   readonly heartbeats: Pick<HeartbeatSender, 'send'>
-  readonly calls: Omit<Calls, 'warm'>
+  readonly calls: Omit<RemoteCalls, 'warm'>
   readonly store: Pick<EpochStore, keyof EpochStore>
   readonly publisher: Pick<Publisher, keyof Publisher>
   readonly probes: LocalProbes
@@ -37,10 +42,10 @@ export interface Ports {
 
 export class Controller {
   readonly #settings: Settings
-  readonly #ports: Ports
-  readonly #lateness = new Lateness()
+  readonly #ports: ControllerPorts
+  readonly #lateness = new LatenessTracker()
   readonly #metrics: ControllerMetrics
-  readonly #performer: Performer<ControllerCommands>
+  readonly #performer: CommandHandlers<ControllerCommands>
   readonly #requests = new Map<string, (reply: MoveReply) => void>()
   readonly #tasks: Readonly<Record<Task, () => Promise<void> | void>> = {
     heartbeat: () => this.#heartbeat(),
@@ -54,7 +59,7 @@ export class Controller {
   #state: State
   #requestCount = 0
 
-  constructor(settings: Settings, ports: Ports) {
+  constructor(settings: Settings, ports: ControllerPorts) {
     this.#settings = settings
     this.#ports = ports
     this.#state = initialState(settings, monotonicMs())
@@ -82,25 +87,25 @@ export class Controller {
   received(heartbeat: Heartbeat): void {
     this.#metrics.received(heartbeat, monotonicMs())
     if (heartbeat.from === 'agent')
-      this.#take({
+      this.#dispatch({
         kind: 'agent-heartbeat',
         region: heartbeat.region,
         status: heartbeat.status,
         lateMs: heartbeat.lateMs,
       })
-    else this.#take({ kind: 'controller-heartbeat', heartbeat })
+    else this.#dispatch({ kind: 'controller-heartbeat', heartbeat })
   }
 
-  /** The primary's app knows that it is the write region. */
+  /** Call when the primary's gate has acknowledged that it is the write region. */
   steered(epoch: number, region: Region): void {
-    this.#take({ kind: 'steered', epoch, region })
+    this.#dispatch({ kind: 'steered', epoch, region })
   }
 
   /**
-   * Decided on what etcd says then: the record of a controller that stood still is an old one.
+   * Runs an operator command. Reads etcd first, because the cached record is stale if this controller was paused.
    * Resolves with the outcome of the move, or after `withinMs` with `done: false`.
    */
-  async order(
+  async runCommand(
     command: { kind: 'switchover'; to: Region } | { kind: 'failover'; to: Region | null; acceptDataLoss: boolean },
     withinMs: number,
   ): Promise<MoveReply> {
@@ -110,7 +115,7 @@ export class Controller {
       const timer = setTimeout(() => {
         this.#requests.delete(request)
         const record = this.#state.record?.record
-        const reason = `the move was not done within ${withinMs} ms and may still be under way; see GET /events`
+        const reason = `the move did not finish within ${withinMs} ms and may still be in progress; see GET /events`
         resolve({ done: false, epoch: record?.epoch ?? 0, primary: record?.primary ?? null, reason })
       }, withinMs)
       this.#requests.set(request, (reply) => {
@@ -118,7 +123,7 @@ export class Controller {
         this.#requests.delete(request)
         resolve(reply)
       })
-      this.#quietly(this.#read().then(() => this.#take({ ...command, request })))
+      this.#logFailure(this.#read().then(() => this.#dispatch({ ...command, request })))
     })
   }
 
@@ -144,7 +149,7 @@ export class Controller {
     }
   }
 
-  #take(input: Input): void {
+  #dispatch(input: Input): void {
     const now = monotonicMs()
     const { state, effects } = step(this.#state, input, now)
     this.#state = state
@@ -159,17 +164,17 @@ export class Controller {
   #tick(lateMs: number): void {
     clearTimeout(this.#extraTick?.timer)
     this.#extraTick = null
-    this.#take({ kind: 'tick', lateMs: this.#lateness.observe(monotonicMs(), lateMs) })
+    this.#dispatch({ kind: 'tick', lateMs: this.#lateness.observe(monotonicMs(), lateMs) })
   }
 
   #perform(effect: Effect): void {
-    if (isTold(effect)) return this.#tell(effect)
+    if (isNotification(effect)) return this.#notify(effect)
     if (effect.kind === 'claim') this.#metrics.attempted(this.#state.move?.goal.kind ?? 'failover')
-    const obeyed = carryOut(obey(effect), this.#performer)
-    this.#quietly(obeyed.then((input) => input !== null && this.#take(input)))
+    const result = runProcedure(executeEffect(effect), this.#performer)
+    this.#logFailure(result.then((input) => input !== null && this.#dispatch(input)))
   }
 
-  #tell(effect: Told): void {
+  #notify(effect: NotificationEffect): void {
     const { publisher, events } = this.#ports
     switch (effect.kind) {
       case 'announce':
@@ -184,17 +189,17 @@ export class Controller {
     }
   }
 
-  #commands(): Performer<ControllerCommands> {
+  #commands(): CommandHandlers<ControllerCommands> {
     const { calls, store } = this.#ports
     return {
       claim: (record, revision) => store.claim(record, revision),
       activate: (record, revision) => store.activate(record, revision),
-      attachHolder: async (epoch, revision) => {
-        await store.attachHolder(epoch, this.#settings.region, revision)
+      attachLeaderKey: async (epoch, revision) => {
+        await store.attachLeaderKey(epoch, this.#settings.region, revision)
       },
-      releaseHolder: (epoch) => store.releaseHolder(epoch),
+      releaseLeaderKey: (epoch) => store.releaseLeaderKey(epoch),
       readRecord: () => this.#read(),
-      askLeader: () => this.#leader(),
+      readEtcdLeader: () => this.#leader(),
       moveLeader: (from, to) => store.moveLeader(from, to),
       promise: (region, epoch) => calls.promise(region, epoch),
       original: (region, disk) => calls.original(region, disk),
@@ -218,9 +223,9 @@ export class Controller {
     }
   }
 
-  #quietly(work: Promise<unknown>): void {
+  #logFailure(work: Promise<unknown>): void {
     work.catch((error: unknown) =>
-      this.#ports.log.debug({ reason: String(error) }, 'an effect failed; its rounds repeat it'),
+      this.#ports.log.debug({ reason: String(error) }, 'an effect failed and will be retried'),
     )
   }
 
@@ -231,24 +236,24 @@ export class Controller {
 
   async #probe(): Promise<void> {
     const found = await this.#ports.probes()
-    this.#take({ kind: 'local', probes: { ...found, postgres: isPostgresWell(this.#state, monotonicMs()) } })
+    this.#dispatch({ kind: 'local', probes: { ...found, postgres: isPostgresHealthy(this.#state, monotonicMs()) } })
   }
 
   async #renewLease(): Promise<void> {
     const renewed = await this.#ports.store.renewLease()
-    if (renewed !== null) this.#take({ kind: 'lease', ...renewed })
+    if (renewed !== null) this.#dispatch({ kind: 'lease', ...renewed })
   }
 
   async #read(): Promise<void> {
     try {
-      this.#take({ kind: 'record', ...(await this.#ports.store.read()) })
+      this.#dispatch({ kind: 'record', ...(await this.#ports.store.read()) })
     } catch (error) {
-      this.#take({ kind: 'record-unreadable', reason: messageOf(error) })
+      this.#dispatch({ kind: 'record-unreadable', reason: messageOf(error) })
     }
   }
 
   async #leader(): Promise<void> {
-    this.#take({ kind: 'etcd-leader', leader: await this.#ports.store.leader() })
+    this.#dispatch({ kind: 'etcd-leader', leader: await this.#ports.store.leader() })
   }
 
   /** Skips a task whose previous run has not ended. Failures are only logged. */
@@ -257,7 +262,7 @@ export class Controller {
       const run = this.#running.has(task) ? undefined : this.#tasks[task]()
       if (run === undefined) continue
       this.#running.add(task)
-      this.#quietly(run.finally(() => this.#running.delete(task)))
+      this.#logFailure(run.finally(() => this.#running.delete(task)))
     }
   }
 }

@@ -1,16 +1,16 @@
-// The epoch record, the holder keys and this process's lease in etcd: where authority comes from.
+// Stores the epoch record, the leader keys and this process's lease in etcd.
 import { epochRecord, type EpochRecord } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import type { Etcd } from '#runtime/etcd.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { carryOut, type Performer } from '#runtime/procedure.ts'
-import { Waiting } from '#runtime/waiting.ts'
+import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
+import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { SwapOutcome } from './core/inputs.ts'
-import { type Change, type Granted, type LeaseCommands, LeaseSteps } from './core/lease-steps.ts'
-import { callLimits, swapLimitMs, timings } from './core/settings.ts'
+import { type RecordChange, type LeaseGrant, type LeaseCommands, LeaseSteps } from './core/lease-steps.ts'
+import { callTimeouts, swapLimitMs, timings } from './core/settings.ts'
 
-const { etcdMs: timeoutMs } = callLimits
+const { etcdMs: timeoutMs } = callTimeouts
 
 export interface RecordReading {
   readonly askedMs: number
@@ -23,9 +23,9 @@ export class EpochStore {
   readonly #etcd: Etcd
   readonly #prefix: string
   readonly #endpoints: ReadonlyMap<Region, string>
-  readonly #waiting = new Waiting()
+  readonly #waiting = new ConditionVariable()
   readonly #lease = new LeaseSteps({ nowMs: monotonicMs, wake: () => this.#waiting.wake() })
-  readonly #performer: Performer<LeaseCommands> = {
+  readonly #performer: CommandHandlers<LeaseCommands> = {
     grant: () => this.#etcd.grantLease(timings.leaseTtlMs / 1000, timeoutMs),
     keepAlive: (leaseId) => this.#etcd.keepLeaseAlive(leaseId, timeoutMs),
     swap: (change) => this.#swap(change),
@@ -33,7 +33,9 @@ export class EpochStore {
   }
   #members: ReadonlyMap<string, string> = new Map()
 
-  /** @param endpoints authority of each region's member: leadership is moved by a call to the leader itself */
+  /**
+   * @param endpoints `host:port` of each region's member; a leadership transfer must be sent to the etcd leader itself
+   */
   constructor(etcd: Etcd, dataSet: string, endpoints: ReadonlyMap<Region, string>) {
     this.#etcd = etcd
     this.#endpoints = endpoints
@@ -46,8 +48,8 @@ export class EpochStore {
     const keys = await this.#etcd.readPrefix(this.#prefix, timeoutMs)
     const found = keys.find((each) => each.key === this.#epochKey)
     const holders = keys
-      .filter((each) => each.key.startsWith(this.#holderKey('')))
-      .map((each) => ({ epoch: Number(each.key.slice(this.#holderKey('').length)), leaseId: each.leaseId }))
+      .filter((each) => each.key.startsWith(this.#leaderKey('')))
+      .map((each) => ({ epoch: Number(each.key.slice(this.#leaderKey('').length)), leaseId: each.leaseId }))
     return {
       askedMs,
       record: found === undefined ? null : epochRecord.parse(JSON.parse(found.value)),
@@ -56,27 +58,27 @@ export class EpochStore {
     }
   }
 
-  /** A claim takes the record and puts this process's holder key, in one transaction. */
+  /** Writes the record and this process's leader key in one transaction. */
   async claim(record: EpochRecord, expectRevision: string): Promise<SwapOutcome> {
-    return carryOut(this.#lease.claim(record, expectRevision), this.#performer)
+    return runProcedure(this.#lease.claim(record, expectRevision), this.#performer)
   }
 
   async activate(record: EpochRecord, expectRevision: string): Promise<SwapOutcome> {
-    return carryOut(this.#lease.activate(record, expectRevision), this.#performer)
+    return runProcedure(this.#lease.activate(record, expectRevision), this.#performer)
   }
 
-  /** Hangs the holder key on the present lease, if the record still has `revision`. */
-  async attachHolder(epoch: number, owner: Region, revision: string): Promise<SwapOutcome> {
-    return carryOut(this.#lease.attachHolder(epoch, owner, revision), this.#performer)
+  /** Attaches the leader key to the current lease, if the record still has `revision`. */
+  async attachLeaderKey(epoch: number, owner: Region, revision: string): Promise<SwapOutcome> {
+    return runProcedure(this.#lease.attachLeaderKey(epoch, owner, revision), this.#performer)
   }
 
-  async releaseHolder(epoch: number): Promise<void> {
-    await this.#etcd.remove(this.#holderKey(epoch), timeoutMs)
+  async releaseLeaderKey(epoch: number): Promise<void> {
+    await this.#etcd.remove(this.#leaderKey(epoch), timeoutMs)
   }
 
-  /** Grants or renews the lease. @returns when the request was sent; null if the lease has run out (the next call grants one) */
-  async renewLease(): Promise<Granted | null> {
-    return carryOut(this.#lease.renew(), this.#performer)
+  /** Grants or renews the lease. @returns null if it has expired; the next call requests a new one */
+  async renewLease(): Promise<LeaseGrant | null> {
+    return runProcedure(this.#lease.renew(), this.#performer)
   }
 
   async leader(): Promise<Region | null> {
@@ -87,13 +89,13 @@ export class EpochStore {
     return [...this.#endpoints.keys()].find((region) => region === name) ?? null
   }
 
-  /** @throws Error if it did not come to it: a member that is not in touch with the others would only cost writes */
+  /** Checks the target first, because a transfer to a disconnected member blocks writes. @throws Error on failure */
   async moveLeader(from: Region, to: Region): Promise<void> {
-    // One that was added again, since it had lost its disk, has another id.
+    // Refresh the list: a member that was re-added after disk loss has a new ID.
     this.#members = await this.#etcd.members(timeoutMs)
     const member = this.#members.get(to)
     if (member === undefined)
-      throw new Error(`expected etcd to know a member named ${to}, saw ${[...this.#members.keys()].join(', ')}`)
+      throw new Error(`etcd has no member named ${to}; its members are ${[...this.#members.keys()].join(', ')}`)
     // Four round trips: to connect, to ask, from that member to the leader, and to the leader's quorum. Each may take 300 ms.
     await this.#etcd.checkMember(this.#endpointOf(to), timeoutMs * 2)
     await this.#etcd.transferLeadership(this.#endpointOf(from), member, timeoutMs * 2)
@@ -101,7 +103,7 @@ export class EpochStore {
 
   #endpointOf(region: Region): string {
     const endpoint = this.#endpoints.get(region)
-    if (endpoint === undefined) throw new Error(`expected a region with a member of etcd, saw ${region}`)
+    if (endpoint === undefined) throw new Error(`region ${region} has no etcd member`)
     return endpoint
   }
 
@@ -113,14 +115,14 @@ export class EpochStore {
     return `${this.#prefix}epoch`
   }
 
-  #holderKey(epoch: number | ''): string {
+  #leaderKey(epoch: number | ''): string {
     return `${this.#prefix}holder/${epoch}`
   }
 
-  async #swap({ expect, record, holder, owner, leaseId }: Change): Promise<SwapOutcome> {
+  async #swap({ expect, record, leaderEpoch, owner, leaseId }: RecordChange): Promise<SwapOutcome> {
     const puts = [
       ...(record === null ? [] : [{ key: this.#epochKey, value: JSON.stringify(record) }]),
-      ...(holder === null ? [] : [{ key: this.#holderKey(holder), value: owner, leaseId }]),
+      ...(leaderEpoch === null ? [] : [{ key: this.#leaderKey(leaderEpoch), value: owner, leaseId }]),
     ]
     try {
       const reply = await this.#etcd.swap(this.#epochKey, expect, puts, swapLimitMs(expect))

@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import type { Heartbeat } from '#protocol/heartbeat.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import { decode } from '#runtime/heartbeat.ts'
+import { decodeHeartbeats } from '#runtime/heartbeat.ts'
 import { hybridClock } from '#runtime/hybrid-clock.ts'
 import { HeartbeatOrder } from './core/heartbeat-order.ts'
 
@@ -19,7 +19,7 @@ export async function receiveHeartbeats(
 ): Promise<void> {
   const orders = new Map([...controllers.keys()].map((name) => [name, new HeartbeatOrder()]))
   const socket = createSocket('udp4', (datagram) => {
-    for (const heartbeat of decode(datagram, key)) {
+    for (const heartbeat of decodeHeartbeats(datagram, key)) {
       if (!electorate.includes(heartbeat.region) || orders.get(heartbeat.dataSet)?.accept(heartbeat) !== true) continue
       hybridClock.receive(heartbeat.hybrid)
       controllers.get(heartbeat.dataSet)?.received(heartbeat)

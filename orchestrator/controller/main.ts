@@ -14,8 +14,8 @@ import { EventLog } from '#runtime/event-log.ts'
 import { createLog } from '#runtime/log.ts'
 import { dataSetSettings, type Settings } from './core/settings.ts'
 import { receiveHeartbeats } from './heartbeats.ts'
-import { createLocalProbes, nothingToProbe, watchStores } from './probes.ts'
-import { Calls } from './calls.ts'
+import { createLocalProbes, noopProbes, watchStores } from './probes.ts'
+import { RemoteCalls } from './calls.ts'
 import { EpochStore } from './epoch-store.ts'
 import { Publisher } from './publish.ts'
 import { Controller } from './controller.ts'
@@ -25,7 +25,7 @@ const config = loadElectorConfig()
 const { site: region, regions } = config
 const secrets = await loadSecrets(config)
 const incarnation = randomUUID()
-// The own member is asked first.
+// Try the local etcd member first.
 const members = new Map([region, ...otherElectors(config, region)].map((each) => [each, `etcd.${each}:${ports.etcd}`]))
 const etcd = new Etcd([...members.values()], monotonicMs)
 const heartbeats = new HeartbeatSender({
@@ -52,7 +52,7 @@ async function createController(dataSet: DataSet): Promise<Controller> {
   })
   const connections = new WarmConnections()
   const events = new EventLog('controller', region, dataSet.name, log)
-  const calls = new Calls({
+  const calls = new RemoteCalls({
     regions: dataSet.replicas,
     dataSet,
     commit: settings.commit,
@@ -70,10 +70,10 @@ async function createController(dataSet: DataSet): Promise<Controller> {
       dataSet,
       token: secrets.control,
       connections,
-      onTaken: (epoch, primary) => controller.steered(epoch, primary),
-      onFailed: (host, reason) => log.debug({ host, reason }, 'not told'),
+      onAcknowledged: (epoch, primary) => controller.steered(epoch, primary),
+      onFailed: (host, reason) => log.debug({ host, reason }, 'could not publish the write region'),
     }),
-    probes: dataSet.replicas.includes(region) ? createLocalProbes(region, own.app, storesAlive) : nothingToProbe,
+    probes: dataSet.replicas.includes(region) ? createLocalProbes(region, own.app, storesAlive) : noopProbes,
     events,
     log,
   })

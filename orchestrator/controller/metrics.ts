@@ -1,20 +1,20 @@
-// What a controller's GET /metrics tells. What happens is counted in plain numbers; how things are is asked of its status.
+// The controller's Prometheus metrics. Events are counted as they occur; state is read at scrape time.
 import { Registry } from 'prom-client'
 import { type Heartbeat, standbyHeartbeatIntervalMs } from '#protocol/heartbeat.ts'
 import type { ControllerStatus } from '#protocol/controller.ts'
 import type { Region } from '#protocol/sites.ts'
-import { counters, gauge, gauges } from '#runtime/metrics.ts'
+import { registerCounters, registerGauge, registerGauges } from '#runtime/metrics.ts'
 import type { Announcement } from './core/effects.ts'
 import type { Settings } from './core/settings.ts'
-import type { Goal } from './core/state.ts'
+import type { MoveGoal } from './core/state.ts'
 
-/** A heartbeat that comes later than this after the one before is late. */
+/** A heartbeat counts as late after a gap longer than this. */
 const lateHeartbeatMs = 1.2 * standbyHeartbeatIntervalMs
 
-type Kind = Goal['kind']
+type Kind = MoveGoal['kind']
 type Phase = 'decide' | 'fence' | 'promote' | 'steer'
 const kinds: readonly Kind[] = ['first-start', 'failover', 'switchover']
-/** Which announcement ends which phase; each begins where the one before ended. */
+/** Maps each event to the phase that it ends. Phases are contiguous. */
 const phaseEnds: Readonly<Record<string, Phase>> = {
   'epoch-taken': 'decide',
   fenced: 'fence',
@@ -30,7 +30,7 @@ interface Sender {
   lastMs: number
 }
 
-/** Asked at each scrape. */
+/** Read at each scrape. */
 export interface ControllerFacts {
   readonly status: ControllerStatus
   readonly epochHeld: number | null
@@ -45,7 +45,7 @@ export class ControllerMetrics {
   readonly #attempts = { begun: zeros(), promoted: zeros(), ended: zeros() }
   #permits = 0
   #refusals = 0
-  /** The move under way, and how long its phases took so far. */
+  /** The current move and the durations of its completed phases. */
   #kind: Kind = 'first-start'
   #markMs: number | null = null
   #phases: { phase: Phase; ms: number }[] = []
@@ -80,7 +80,7 @@ export class ControllerMetrics {
     this.#permits += 1
   }
 
-  /** A compare-and-swap is sent. */
+  /** Call when a claim is sent to etcd. */
   attempted(kind: Kind): void {
     this.#kind = kind
     this.#attempts.begun[kind] += 1
@@ -95,7 +95,7 @@ export class ControllerMetrics {
     else if (event.kind === 'refused') this.#refusals += 1
     else if (event.kind === 'attempt-ended') {
       this.#attempts.ended[this.#kind] += 1
-      // What follows is another attempt, and its decision goes on from here.
+      // Restart the timing for the next attempt.
       if (this.#markMs !== null) this.#begin(now)
     } else this.#endPhase(event.kind, now)
   }
@@ -119,31 +119,34 @@ export class ControllerMetrics {
   #describeState(facts: () => ControllerFacts): void {
     const { registry } = this
     const name = (rest: string): string => `firedrill_controller_${rest}`
-    gauge(
+    registerGauge(
       registry,
       name('epoch_known'),
-      'The highest epoch that the record names, as this controller read it; 0: none.',
+      'Epoch of the record that this controller last read; 0 if none.',
       () => facts().status.epoch?.epoch ?? 0,
     )
-    gauge(
+    registerGauge(
       registry,
       name('epoch_held'),
-      'The epoch that this run of the controller took and carries; 0: none.',
+      'Epoch that this controller process has claimed or leads; 0 if none.',
       () => facts().epochHeld ?? 0,
     )
-    gauge(registry, name('etcd_reachable'), '1 if the epoch record could be read.', () =>
+    registerGauge(registry, name('etcd_reachable'), '1 if the epoch record could be read.', () =>
       Number(facts().status.etcd.reachable),
     )
-    gauge(registry, name('move_under_way'), '1 while a failover or switchover is under way here.', () =>
-      Number(facts().status.busy !== null),
+    registerGauge(
+      registry,
+      name('move_under_way'),
+      '1 while this controller is running a failover or switchover.',
+      () => Number(facts().status.busy !== null),
     )
-    gauge(
+    registerGauge(
       registry,
       name('loop_lateness_seconds'),
-      "How late this process's own loop was at worst in the last second.",
+      'Maximum event loop delay in the last second.',
       () => facts().lateMs / 1000,
     )
-    gauges(registry, {
+    registerGauges(registry, {
       name: name('suspects'),
       help: '1 if the primary of the region is suspected now.',
       labels: ['region'],
@@ -156,21 +159,21 @@ export class ControllerMetrics {
 
   #describeMoves(): void {
     const { registry } = this
-    counters(registry, {
+    registerCounters(registry, {
       name: 'firedrill_controller_suspicions_total',
       help: 'Suspicions begun, by suspected region.',
       labels: ['region'],
       values: () => [...this.#suspicions].map(([region, count]) => [{ region }, count]),
     })
-    counters(registry, {
+    registerCounters(registry, {
       name: 'firedrill_controller_attempts_total',
       help: 'Attempts to begin an epoch, by kind of move: first-start, failover, switchover.',
       labels: ['kind'],
       values: () => kinds.map((kind) => [{ kind }, this.#attempts.begun[kind]]),
     })
-    counters(registry, {
+    registerCounters(registry, {
       name: 'firedrill_controller_attempt_outcomes_total',
-      help: 'What became of attempts: promoted, or ended without a promotion.',
+      help: 'Attempts by outcome: promoted, or ended without a promotion.',
       labels: ['kind', 'outcome'],
       values: () =>
         kinds.flatMap((kind) =>
@@ -179,34 +182,34 @@ export class ControllerMetrics {
           ),
         ),
     })
-    counters(registry, {
+    registerCounters(registry, {
       name: 'firedrill_controller_refusals_total',
-      help: 'Promotions that the data-loss gate or a quorum rule refused.',
+      help: 'Promotions that the data-loss check or a quorum rule refused.',
       labels: [],
       values: () => [[{}, this.#refusals]],
     })
-    counters(registry, {
+    registerCounters(registry, {
       name: 'firedrill_controller_permits_sent_total',
       help: "Renewals of the primary's permit that were sent.",
       labels: [],
       values: () => [[{}, this.#permits]],
     })
-    gauges(registry, {
+    registerGauges(registry, {
       name: 'firedrill_controller_failover_phase_seconds',
-      help: 'Phases of the last failover that this controller carried out: decide, fence, promote, steer. Where attempts failed, of the last one.',
+      help: 'Phase durations of the final attempt of the last failover by this controller: decide, fence, promote, steer.',
       labels: ['phase'],
       values: () => this.#lastFailover.map(({ phase, ms }) => [{ phase }, ms / 1000]),
     })
   }
 
   #describeHeartbeats(): void {
-    counters(this.registry, {
+    registerCounters(this.registry, {
       name: 'firedrill_controller_heartbeats_received_total',
       help: 'Heartbeats received, by sender.',
       labels: ['from', 'region'],
       values: () => this.#senders.map(({ from, region, received }) => [{ from, region }, received]),
     })
-    counters(this.registry, {
+    registerCounters(this.registry, {
       name: 'firedrill_controller_heartbeats_late_total',
       help: 'Heartbeats that came more than 240 ms after the one before.',
       labels: ['from', 'region'],

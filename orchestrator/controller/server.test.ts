@@ -1,4 +1,4 @@
-// The controller's API: who may call, what is malformed, and what a refused move answers.
+// Tests the controller's API: authentication, validation and status codes.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { Registry } from 'prom-client'
@@ -28,7 +28,8 @@ function serverThat(done: boolean): ReturnType<typeof createServer> {
       agents: [],
       busy: null,
     }),
-    order: async () => Promise.resolve({ done, epoch: 2, primary: a, reason: done ? 'steered' : 'a does not stream' }),
+    runCommand: async () =>
+      Promise.resolve({ done, epoch: 2, primary: a, reason: done ? 'steered' : 'a does not stream' }),
   }
   return createServer({ settings, token: 'token-of-this-world', port: 9000, controller, events })
 }
@@ -38,7 +39,7 @@ suite("the controller's API", () => {
     assert.equal((await serverThat(true).inject({ url: '/status' })).statusCode, 401)
   })
 
-  test('events from an index on, and the next index', async () => {
+  test('GET /events returns the events from an index, and the next index', async () => {
     const reply = await serverThat(true).inject({ url: '/events?from=1', headers })
     const body = reply.json<{ next: number; events: { kind: string }[] }>()
     assert.equal(body.next, 2)
@@ -48,20 +49,20 @@ suite("the controller's API", () => {
     )
   })
 
-  for (const [path, payload, says] of [
-    ['/switchover', { dataSet: 'orders', to: 'd' }, /^field to: expected one of a, b, c, saw "d"/],
-    ['/switchover', { dataSet: 'invoices', to: 'a' }, /expected "orders", saw "invoices"/],
-    ['/failover', { dataSet: 'orders', to: 'd' }, /^field to: expected one of a, b, c, saw "d"/],
+  for (const [path, payload, expected] of [
+    ['/switchover', { dataSet: 'orders', to: 'd' }, /^field to: expected one of a, b, c, found "d"/],
+    ['/switchover', { dataSet: 'invoices', to: 'a' }, /expected "orders", found "invoices"/],
+    ['/failover', { dataSet: 'orders', to: 'd' }, /^field to: expected one of a, b, c, found "d"/],
     ['/failover', { to: 'b' }, /^field dataSet: /],
     ['/failback', { dataSet: 'orders', to: 'b' }, /to/],
   ] as const)
     test(`400 for POST ${path} ${JSON.stringify(payload)}`, async () => {
       const reply = await serverThat(true).inject({ method: 'POST', url: path, headers, payload })
       assert.equal(reply.statusCode, 400)
-      assert.match(reply.json<{ reason: string }>().reason, says)
+      assert.match(reply.json<{ reason: string }>().reason, expected)
     })
 
-  test('a body that is no JSON, and an index that is none, are malformed', async () => {
+  test('400 for invalid JSON and for a non-numeric index', async () => {
     const server = serverThat(true)
     const broken = { ...headers, 'content-type': 'application/json' }
     assert.equal(
@@ -72,9 +73,9 @@ suite("the controller's API", () => {
   })
 
   test('200 for a move that was done, 409 with the reason for one that was refused', async () => {
-    const order = { method: 'POST', url: '/failback', headers, payload: { dataSet: 'orders' } } as const
-    assert.equal((await serverThat(true).inject(order)).statusCode, 200)
-    const refused = await serverThat(false).inject(order)
+    const request = { method: 'POST', url: '/failback', headers, payload: { dataSet: 'orders' } } as const
+    assert.equal((await serverThat(true).inject(request)).statusCode, 200)
+    const refused = await serverThat(false).inject(request)
     assert.equal(refused.statusCode, 409)
     assert.equal(refused.json<{ reason: string }>().reason, 'a does not stream')
   })

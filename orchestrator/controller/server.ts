@@ -24,9 +24,9 @@ const moveTimeoutMs = 30_000
 export interface ServerOptions {
   readonly settings: Settings
   readonly token: string
-  /** On which the data set's controllers listen. */
+  /** Control port of this data set's controllers. */
   readonly port: number
-  readonly controller: Pick<Controller, 'status' | 'order' | 'metrics'>
+  readonly controller: Pick<Controller, 'status' | 'runCommand' | 'metrics'>
   readonly events: EventLog
 }
 
@@ -49,7 +49,10 @@ export function createServer(options: ServerOptions): FastifyInstance {
     expectDataSet(settings.dataSet, body.dataSet)
     const { to, acceptDataLoss } = body
     if (to !== undefined) expectSite(settings.regions, 'to', to)
-    return answer(reply, await controller.order({ kind: 'failover', to: to ?? null, acceptDataLoss }, moveTimeoutMs))
+    return answer(
+      reply,
+      await controller.runCommand({ kind: 'failover', to: to ?? null, acceptDataLoss }, moveTimeoutMs),
+    )
   })
   return server
 }
@@ -64,7 +67,7 @@ async function switchOver(
   expectDataSet(options.settings.dataSet, dataSet)
   expectSite(options.settings.regions, 'to', to)
   if (to === options.settings.region)
-    return answer(reply, await options.controller.order({ kind: 'switchover', to }, moveTimeoutMs))
+    return answer(reply, await options.controller.runCommand({ kind: 'switchover', to }, moveTimeoutMs))
   try {
     const forwarded = await call({
       method: 'POST',
@@ -80,7 +83,7 @@ async function switchOver(
     if (error instanceof CallRefused) return reply.code(error.status).send(error.body)
     const record = options.controller.status().epoch
     const why = messageOf(error)
-    const reason = `the controller of ${to}, which would do it, gave no answer (${why}); see GET /events there`
+    const reason = `the controller of ${to}, which runs the switchover, did not respond (${why}); see its GET /events`
     return answer(reply, { done: false, epoch: record?.epoch ?? 0, primary: record?.primary ?? null, reason })
   }
 }

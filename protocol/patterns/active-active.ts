@@ -1,10 +1,10 @@
-// Every region is home to the users who are near it. Each home is a data set of its own, and the other regions are its standbys.
+// Every region is the primary of one data set, which serves its nearest users, and a standby for the other data sets.
 import { firstDataSet } from '../data-set.ts'
 import type { Pattern } from './pattern.ts'
 
 export const activeActive: Pattern = {
   level: 4,
-  summary: 'every region takes the writes of its own users, and a failover moves only those of the lost one',
+  summary: 'every region accepts writes for its own users, and a failover moves only the users of the failed region',
   quoted: { rto: 'about 0', rpo: 'about 0' },
   implies: ({ regions, home }) => ({
     'more-data-sets': Object.fromEntries(

@@ -1,31 +1,31 @@
-// What every pattern states (docs/how-to/adding-a-pattern.md).
+// The interface of a disaster recovery pattern (docs/how-to/adding-a-pattern.md).
 import type { Region, RegionHost } from '../sites.ts'
 
 /** How a region at its standby size differs from one at full size. Controller and etcd always run: every region votes. */
 export interface StandbySize {
-  /** In the order in which they are started. The gate is stopped first. */
+  /** The services that are stopped, in startup order. The gate is always stopped first. */
   readonly stopped: readonly RegionHost[]
-  /** Those of them whose disks are emptied before they stop. Absent: none. */
+  /** The stopped services whose disks are also wiped. */
   readonly emptied?: readonly RegionHost[]
-  /** What each of these may use of one processor, from 0 to 1. */
-  readonly processors: Readonly<Partial<Record<RegionHost, number>>>
-  /** Those of them that have half of their memory. Absent: none. */
+  /** CPU limit of each service, as a fraction of one core. */
+  readonly cpus: Readonly<Partial<Record<RegionHost, number>>>
+  /** The CPU-limited services whose memory limit is also halved. */
   readonly halved?: readonly RegionHost[]
 }
 
 export interface Pattern {
-  /** Its place among the four strategies of the AWS Well-Architected Framework (REL13-BP02), from 1, the cheapest. */
+  /** The strategy's rank in the AWS Well-Architected Framework (REL13-BP02). Level 1 is the cheapest. */
   readonly level: 1 | 2 | 3 | 4
-  /** What a standby region runs: the middle of a sentence. */
+  /** A lower-case clause that describes the standby regions. */
   readonly summary: string
-  /** What design guides say of it, as orders of magnitude. Not measured. */
+  /** Typical orders of magnitude from design guides. These are not measurements. */
   readonly quoted: { readonly rto: string; readonly rpo: string }
-  /** Values of a topology that come with it, as a file states them. One that states others is refused. Absent: none. */
+  /** Topology settings that the pattern requires, in YAML form. Conflicting settings are rejected. */
   readonly implies?: (sites: {
     readonly regions: readonly Region[]
     readonly home: Region
   }) => Readonly<Record<string, unknown>>
-  /** The clients of an area use one data set only: that whose home is nearest to them. Absent: every area uses every data set. */
+  /** If set, each client area uses only the data set with the nearest home. By default it uses all data sets. */
   readonly usersHaveHomes?: true
   /** Null: every region is always at full size, and a failover needs no provisioner. */
   readonly standby: StandbySize | null

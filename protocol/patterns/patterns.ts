@@ -18,21 +18,27 @@ const built = {
 export type PatternName = keyof typeof built
 export const patterns: Readonly<Record<PatternName, Pattern>> = built
 export const patternNames = Object.keys(built) as [PatternName, ...PatternName[]]
-export const usualPattern: PatternName = 'active-passive'
+export const defaultPattern: PatternName = 'active-passive'
 
 /** The containers of a region that differ between its two sizes. */
 export function provisionedHosts(name: PatternName): readonly RegionHost[] {
-  const { stopped = [], processors = {} } = patterns[name].standby ?? {}
-  return [...stopped, ...(Object.keys(processors) as RegionHost[])]
+  const { stopped = [], cpus = {} } = patterns[name].standby ?? {}
+  return [...stopped, ...(Object.keys(cpus) as RegionHost[])]
 }
 
-/** Whether its standbys have no data but backups. */
+/** Whether the pattern's standby regions store only backups. */
 export function isCold(name: PatternName): boolean {
   return patterns[name].standby?.emptied?.includes('postgres') === true
 }
 
-/** `DR level 2 of 4: standbys run …`. A world of one region has nowhere to recover to. */
-export function levelWords({ pattern, regions }: { pattern: PatternName; regions: readonly unknown[] }): string {
+/** For example `DR level 2 of 4: standbys run …`. */
+export function describeRecoveryLevel({
+  pattern,
+  regions,
+}: {
+  pattern: PatternName
+  regions: readonly unknown[]
+}): string {
   const { level, summary } = patterns[pattern]
   return regions.length === 1 ? 'no DR level: there is one region' : `DR level ${level} of 4: ${summary}`
 }

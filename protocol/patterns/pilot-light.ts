@@ -1,4 +1,4 @@
-// Postgres streams to the standbys. What serves clients is there, and does not run.
+// Standbys replicate Postgres. Their other service containers exist but are stopped.
 import type { Pattern } from './pattern.ts'
 
 export const pilotLight: Pattern = {
@@ -6,5 +6,5 @@ export const pilotLight: Pattern = {
   summary: 'standbys run Postgres, and a failover starts the rest',
   quoted: { rto: 'tens of minutes', rpo: 'minutes' },
   // Clients wait for gate and app only: events wait in the outbox.
-  standby: { stopped: ['gate', 'app', 'redis', 'kafka', 'bridge'], processors: {} },
+  standby: { stopped: ['gate', 'app', 'redis', 'kafka', 'bridge'], cpus: {} },
 }

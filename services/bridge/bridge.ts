@@ -1,11 +1,11 @@
-// The bridge of one region: a copier for each other region, and what they know together.
+// Replicates Kafka events into one region, with one copier per source region.
 import type { PositionsReply } from '#protocol/bus.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'
 import { Copier } from './copier.ts'
-import type { Knowledge } from './core/copy-steps.ts'
-import { HeldEvents } from './held-events.ts'
+import type { SharedCopyState } from './core/copy-steps.ts'
+import { BackfillIndex } from './backfill-index.ts'
 
 export interface BridgeOptions {
   readonly region: Region
@@ -13,19 +13,19 @@ export interface BridgeOptions {
   readonly sources: readonly Region[]
   readonly open: OpenKafka
   readonly log: Log
-  /** Authority of a region's Kafka. */
+  /** Returns the `host:port` of a region's Kafka broker. */
   readonly kafka?: (region: Region) => string
 }
 
 export class Bridge {
   readonly #region: Region
   readonly #copiers: readonly Copier[]
-  readonly #knowledge: Knowledge = { epoch: 0, copied: 0, refused: 0 }
+  readonly #knowledge: SharedCopyState = { epoch: 0, copied: 0, refused: 0 }
   #running: Promise<unknown> = Promise.resolve()
 
   constructor(options: BridgeOptions) {
     const kafka = options.kafka ?? ((region: Region) => `kafka.${region}:${ports.kafka}`)
-    const held = new HeldEvents()
+    const held = new BackfillIndex()
     this.#region = options.region
     this.#copiers = options.sources.map(
       (source) =>
@@ -50,7 +50,7 @@ export class Bridge {
     await this.#running
   }
 
-  /** False if a higher epoch is known already. */
+  /** Records an epoch. Returns false if a higher one is already known. */
   learnEpoch(epoch: number): boolean {
     if (epoch < this.#knowledge.epoch) return false
     this.#knowledge.epoch = epoch

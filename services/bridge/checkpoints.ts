@@ -1,5 +1,5 @@
-// Keeps a bridge's positions in the region's own Kafka, beside the copied records: a Kafka that is lost takes both with it.
-// A checkpoint is written after its records, so that a bridge that was killed copies some again and skips none.
+// Stores the bridge's offsets in the local Kafka, so that offsets and copied records can only be lost together.
+// A checkpoint is written after its records: after a crash the bridge may duplicate records, but never skips any.
 import { bridgeCheckpoint, bridgePositionsTopic, type BridgeCheckpoint } from '#protocol/bus.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { KafkaSession } from '#runtime/kafka.ts'

@@ -1,21 +1,21 @@
-// Carries out core/copy-steps.ts between two Kafkas.
+// Runs the procedure in core/copy-steps.ts against real Kafka brokers.
 import { longPollMs, ordersPartitions, type BridgeSource } from '#protocol/bus.ts'
 import { ordersTopic } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type FetchedRecord, KafkaError, type KafkaSession, type OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'
-import { carryOut, type Performer } from '#runtime/procedure.ts'
+import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
 import { readCheckpoint, writeCheckpoint } from './checkpoints.ts'
 import type { LogSpan } from './core/copy-rules.ts'
-import { type CopyCommands, CopySteps, type Knowledge } from './core/copy-steps.ts'
-import type { HeldEvents } from './held-events.ts'
+import { type CopyCommands, CopySteps, type SharedCopyState } from './core/copy-steps.ts'
+import type { BackfillIndex } from './backfill-index.ts'
 
 export interface CopierOptions {
   readonly source: Region
   readonly open: OpenKafka
   readonly authorities: { readonly source: string; readonly local: string }
-  readonly knowledge: Knowledge
-  readonly held: HeldEvents
+  readonly knowledge: SharedCopyState
+  readonly held: BackfillIndex
   readonly log: Log
 }
 
@@ -34,15 +34,15 @@ export class Copier {
       knowledge,
       nowMs: () => performance.now(),
       isStopped: () => this.#stopped,
-      isFilling: () => held.areKnown,
-      isHeld: (eventId) => held.has(eventId),
-      nowHeld: (eventIds) => {
-        if (held.areKnown) held.add(eventIds)
+      isFilling: () => held.isActive,
+      hasEvent: (eventId) => held.has(eventId),
+      markCopied: (eventIds) => {
+        if (held.isActive) held.add(eventIds)
       },
       endTurn: () => held.endTurn(),
       filled: () => {
         held.end(source)
-        log.info({ source, copied: knowledge.copied }, 'all history is here')
+        log.info({ source, copied: knowledge.copied }, 'backfill complete')
       },
       copying: ({ topicId, offsets, historyTo }) => log.info({ source, topicId, offsets, historyTo }, 'copying'),
       judged: () => {},
@@ -60,7 +60,7 @@ export class Copier {
 
   /** Runs until `stop`. Never rejects. */
   run(): Promise<void> {
-    return carryOut(this.#steps.run(), this.#commands())
+    return runProcedure(this.#steps.run(), this.#commands())
   }
 
   stop(): void {
@@ -73,7 +73,7 @@ export class Copier {
     this.#remote?.close()
   }
 
-  #commands(): Performer<CopyCommands<FetchedRecord>> {
+  #commands(): CommandHandlers<CopyCommands<FetchedRecord>> {
     const { source, open, authorities, held } = this.#options
     const local = (): KafkaSession => opened(this.#local)
     const remote = (): KafkaSession => opened(this.#remote)
@@ -107,7 +107,7 @@ export class Copier {
 }
 
 function opened(session: KafkaSession | null): KafkaSession {
-  if (session === null) throw new Error('expected a session with Kafka, saw none')
+  if (session === null) throw new Error('the Kafka session is not open')
   return session
 }
 

@@ -1,10 +1,10 @@
-// The bridges' process: for each data set, copies the other regions' orders into this region's Kafka, and tells how far it is.
-import { type DataSet, heldIn, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
+// Entry point of the bridge. Copies each data set's events from the other regions and reports its progress.
+import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
 import { writeRegion } from '#protocol/permit.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
-import { openKafkaWith } from '#runtime/kafka.ts'
+import { withTopicPrefix } from '#runtime/kafka.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { expectDataSet, expectShape } from '#runtime/malformed.ts'
@@ -16,23 +16,23 @@ const secrets = await loadSecrets(config)
 
 async function startBridge(dataSet: DataSet): Promise<void> {
   const log = createLog('bridge', config.logLevel, { site, dataSet: dataSet.name })
-  const open = openKafkaWith(topicPrefixOf(dataSet), openKafka)
+  const open = withTopicPrefix(topicPrefixOf(dataSet), openKafka)
   const bridge = new Bridge({ region: site, sources: otherRegions({ regions: dataSet.replicas }, site), open, log })
   const control = createControlListener(secrets.control)
   control.get('/positions', async () => bridge.positions())
   control.put('/write-region', async (incoming, reply) => {
-    const told = expectShape(writeRegion, incoming.body)
-    expectDataSet(dataSet.name, told.dataSet)
-    if (!bridge.learnEpoch(told.epoch)) {
-      const reason = `expected epoch ${bridge.positions().epoch} or above, saw ${told.epoch}`
+    const update = expectShape(writeRegion, incoming.body)
+    expectDataSet(dataSet.name, update.dataSet)
+    if (!bridge.learnEpoch(update.epoch)) {
+      const reason = `epoch ${update.epoch} is stale; the current epoch is ${bridge.positions().epoch}`
       return reply.code(409).send({ error: 'stale-epoch', reason })
     }
-    return told
+    return update
   })
   await control.listen({ host: '0.0.0.0', port: portsOf(dataSet).control })
   bridge.start()
   log.info('bridging')
 }
 
-for (const dataSet of heldIn(config.dataSets, site)) await startBridge(dataSet)
+for (const dataSet of dataSetsInRegion(config.dataSets, site)) await startBridge(dataSet)
 process.on('SIGTERM', () => process.exit(0))

@@ -1,27 +1,27 @@
-// A write of two requests: what the client may conclude of it.
+// Outcome of a write that consists of an order and an attachment upload.
 import assert from 'node:assert/strict'
 import { hash, randomUUID } from 'node:crypto'
 import { test } from 'node:test'
 import { attachmentBytes, contentDigest } from '#protocol/attachments.ts'
-import type { Ending } from '#runtime/attempt.ts'
+import type { AttemptOutcome } from '#runtime/attempt.ts'
 import { withAttachment } from './attach.ts'
 import { classifyWrite } from './workloads/classify.ts'
 
 const id = randomUUID()
-const answer = (status: number, body: object, sentNs = 2n): Ending => ({
+const answer = (status: number, body: object, sentNs = 2n): AttemptOutcome => ({
   sentNs,
   status,
   body: JSON.stringify(body),
   error: null,
 })
 const acked = answer(201, { id, region: 'a', epoch: 1 }, 1n)
-const notAcked: Readonly<Record<string, Ending>> = {
+const notAcked: Readonly<Record<string, AttemptOutcome>> = {
   refused: answer(409, {}),
   'not sent': { sentNs: null, status: null, body: null, error: 'connect ECONNREFUSED' },
   'not answered': { sentNs: 2n, status: null, body: null, error: 'no answer in time' },
 }
 
-void test('a write is acked when both are, and the attachment has its digest and the key of its order', async () => {
+void test('a write is acknowledged when both requests are; the upload carries its digest and the key of the order', async () => {
   const ending = await withAttachment('key', acked, async ({ method, path, headers, body }) => {
     assert.deepEqual([method, path, body?.length], ['PUT', `/orders/${id}/attachment`, attachmentBytes])
     const digest = contentDigest(hash('sha256', body ?? ''))
@@ -31,14 +31,14 @@ void test('a write is acked when both are, and the attachment has its digest and
   assert.deepEqual([classifyWrite(ending).outcome, ending.sentNs], ['ok', acked.sentNs])
 })
 
-for (const [how, ending] of Object.entries(notAcked)) {
-  void test(`an acked order whose attachment is ${how} is unknown, never failed: the order is there`, async () => {
-    const whole = await withAttachment('key', acked, async () => ending)
-    assert.deepEqual([classifyWrite(whole).outcome, whole.sentNs], ['unknown', acked.sentNs])
-    assert.match(whole.error ?? '', /^its attachment: /)
+for (const [label, ending] of Object.entries(notAcked)) {
+  void test(`a write is unknown, not failed, if the order succeeded and the upload is ${label}`, async () => {
+    const combined = await withAttachment('key', acked, async () => ending)
+    assert.deepEqual([classifyWrite(combined).outcome, combined.sentNs], ['unknown', acked.sentNs])
+    assert.match(combined.error ?? '', /^attachment upload: /)
   })
 
-  void test(`an order that is ${how} gets no second request`, async () => {
+  void test(`an order that is ${label} gets no second request`, async () => {
     assert.equal(await withAttachment('key', ending, () => assert.fail('expected no second request')), ending)
   })
 }

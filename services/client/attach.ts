@@ -1,21 +1,21 @@
-// The second request of a write, where orders have attachments.
+// Uploads an order's attachment, which is the second request of a write when attachments are enabled.
 import { createHash, hash } from 'node:crypto'
 import { attachmentBytes, attachmentPath, contentDigest } from '#protocol/attachments.ts'
-import type { Ending } from '#runtime/attempt.ts'
+import type { AttemptOutcome } from '#runtime/attempt.ts'
 import { classifyWrite } from './workloads/classify.ts'
-import type { Described } from './workloads/workload.ts'
+import type { PlannedOperation } from './workloads/workload.ts'
 
 /**
- * Gives an acknowledged order its attachment: bytes that follow from the write's key, and that no compression helps with.
- * @returns the order's own ending, unless the attachment was not acknowledged: half of the write is done then, so its end is unknown
+ * Uploads an attachment for an acknowledged order. The content is incompressible and derived from `key`.
+ * @returns the order's result, or a result with an unknown outcome if the order succeeded but the upload did not
  */
 export async function withAttachment(
   key: string,
-  ofOrder: Ending,
-  send: (request: Described['request']) => Promise<Ending>,
-): Promise<Ending> {
-  const { outcome, orderId } = classifyWrite(ofOrder)
-  if (outcome !== 'ok' || orderId === null) return ofOrder
+  orderResult: AttemptOutcome,
+  send: (request: PlannedOperation['request']) => Promise<AttemptOutcome>,
+): Promise<AttemptOutcome> {
+  const { outcome, orderId } = classifyWrite(orderResult)
+  if (outcome !== 'ok' || orderId === null) return orderResult
   const body = createHash('shake256', { outputLength: attachmentBytes }).update(key).digest()
   const headers = {
     'content-type': 'application/octet-stream',
@@ -23,6 +23,6 @@ export async function withAttachment(
     'idempotency-key': key,
   }
   const attached = classifyWrite(await send({ method: 'PUT', path: attachmentPath(orderId), headers, body }))
-  if (attached.outcome === 'ok') return ofOrder
-  return { sentNs: ofOrder.sentNs, status: null, body: null, error: `its attachment: ${attached.reason}` }
+  if (attached.outcome === 'ok') return orderResult
+  return { sentNs: orderResult.sentNs, status: null, body: null, error: `attachment upload: ${attached.reason}` }
 }

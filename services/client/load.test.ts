@@ -1,19 +1,19 @@
-// A load on the client's own clock: what it turns to, when, and where it ends.
+// Scheduling and termination of the load generator, on the real clock.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
 import type { LoadPlan, Operation } from '#protocol/operation.ts'
-import { arrivals, plannedBefore } from '#runtime/arrivals.ts'
+import { arrivals, countArrivalsBefore } from '#runtime/arrivals.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { na } from '#test/fixtures/layouts.ts'
-import type { Ending } from '#runtime/attempt.ts'
+import type { AttemptOutcome } from '#runtime/attempt.ts'
 import { startLoad, type Load } from './load.ts'
 import { createOperationLog } from './operation-log.ts'
 
-const hanging = (): Promise<Ending> => new Promise(() => {})
+const hanging = (): Promise<AttemptOutcome> => new Promise(() => {})
 
-/** Answers at once, unless `attempt` says otherwise. */
-function begin(fields: Partial<LoadPlan> = {}, attempt?: () => Promise<Ending>) {
+/** Requests complete immediately unless `attempt` is given. */
+function begin(fields: Partial<LoadPlan> = {}, attempt?: () => Promise<AttemptOutcome>) {
   const operations: Operation[] = []
   const plan: LoadPlan = {
     drill: 'drill',
@@ -28,7 +28,7 @@ function begin(fields: Partial<LoadPlan> = {}, attempt?: () => Promise<Ending>) 
     maxInFlight: 1000,
     ...fields,
   }
-  const answered = (): Promise<Ending> =>
+  const answered = (): Promise<AttemptOutcome> =>
     Promise.resolve({ sentNs: monotonicNs(), status: 503, body: null, error: null })
   const load: Load = startLoad({
     layout: standardLayout,
@@ -42,7 +42,7 @@ function begin(fields: Partial<LoadPlan> = {}, attempt?: () => Promise<Ending>) 
 }
 
 void describe('a load', () => {
-  void it('has each arrival before its end and none at or after it, whenever it was told', async () => {
+  void it('sends exactly the operations scheduled before the earliest end time', async () => {
     const { load, plan, operations } = begin()
     const all = [...arrivals(standardLayout, { ...plan, durationMs: 1000 }, na)]
     const hundredth = all[100]
@@ -55,10 +55,10 @@ void describe('a load', () => {
       operations.map(({ seq }) => seq).sort((one, other) => one - other),
       [...Array(100).keys()],
     )
-    assert.equal(plannedBefore(standardLayout, plan, na, untilNs), 100)
+    assert.equal(countArrivalsBefore(standardLayout, plan, na, untilNs), 100)
     assert.deepEqual(load.status(), { running: false, planned: 100, inFlight: 0, done: 100 })
   })
-  void it('says of each arrival when it turned to it: not before it was intended, not after it was sent', async () => {
+  void it('records a start time between the scheduled time and the send time', async () => {
     const { load, plan, operations } = begin()
     load.endAt(BigInt(plan.startNs) + 100_000_000n)
     await load.ended
@@ -68,7 +68,7 @@ void describe('a load', () => {
       assert.ok(BigInt(intendedNs) <= BigInt(startedNs) && BigInt(startedNs) <= BigInt(sentNs))
     }
   })
-  void it('is late, and says so, when its own loop stood still', async () => {
+  void it('records late start times when its event loop was blocked', async () => {
     const { load, plan, operations } = begin()
     const stillUntilNs = BigInt(plan.startNs) + 150_000_000n
     while (monotonicNs() < stillUntilNs);
@@ -77,9 +77,9 @@ void describe('a load', () => {
     assert.ok(operations.length > 20)
     for (const { startedNs } of operations) assert.ok(BigInt(startedNs ?? 0) >= stillUntilNs)
   })
-  void it('ends at once when nothing is to be turned to any more, but waits for what is in flight', async () => {
-    let answer = (_ending: Ending): void => {}
-    const answered = new Promise<Ending>((resolve) => {
+  void it('stops sending immediately but waits for in-flight operations', async () => {
+    let answer = (_ending: AttemptOutcome): void => {}
+    const answered = new Promise<AttemptOutcome>((resolve) => {
       answer = resolve
     })
     const { load, operations } = begin({}, () => answered)
@@ -90,7 +90,7 @@ void describe('a load', () => {
     await load.ended
     assert.equal(operations.length, load.status().planned)
   })
-  void it('calls what it could not try its own doing: too many under way, or no socket left', async () => {
+  void it('marks operations as shed when too many are in flight or sockets run out', async () => {
     const shed = begin({ maxInFlight: 3 }, hanging)
     while (shed.operations.length < 5) await new Promise(setImmediate)
     shed.load.endAt(0n)

@@ -1,16 +1,16 @@
-// Runs one plan: sends each operation when it is due, whatever became of the earlier ones (open loop), and records how it ended.
+// Open-loop load generator: sends each operation on schedule, without waiting for earlier ones, and records the outcome.
 import type { Layout } from '#protocol/layout.ts'
 import type { LoadPlan, LoadStatus, Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { arrivals, type Arrival } from '#runtime/arrivals.ts'
-import type { AttemptRequest, Ending } from '#runtime/attempt.ts'
+import type { AttemptRequest, AttemptOutcome } from '#runtime/attempt.ts'
 import { withAttachment } from './attach.ts'
-import { isOwnShortage } from './ending.ts'
-import type { Locate } from './locate.ts'
+import { isClientExhausted } from './resource-exhaustion.ts'
+import type { Locator } from './locate.ts'
 import type { OperationLog } from './operation-log.ts'
-import type { Described } from './workloads/workload.ts'
+import type { PlannedOperation } from './workloads/workload.ts'
 import { workloads } from './workloads/workloads.ts'
 
 export interface LoadOptions {
@@ -18,15 +18,15 @@ export interface LoadOptions {
   readonly area: Area
   readonly plan: LoadPlan
   readonly log: OperationLog
-  readonly attempt: (request: AttemptRequest) => Promise<Ending>
-  readonly locate: Locate
+  readonly attempt: (request: AttemptRequest) => Promise<AttemptOutcome>
+  readonly locate: Locator
 }
 
 export interface Load {
   status(): Pick<LoadStatus, 'running' | 'planned' | 'inFlight' | 'done'>
-  /** No arrival intended at `untilNs` or later is turned to any more; 0: none at all. */
+  /** Skips all operations scheduled at or after `untilNs`. Pass 0 to stop immediately. */
   endAt(untilNs: bigint): void
-  /** Resolves when the last arrival has been answered. */
+  /** Resolves when the last operation has completed. */
   readonly ended: Promise<void>
 }
 
@@ -36,7 +36,6 @@ export function startLoad(options: LoadOptions): Load {
   const workload = workloads[plan.workload](plan, area)
   const source = arrivals(layout, plan, area)
   let upcoming = source.next()
-  /** What is intended at it or later is not the load's any more. */
   let untilNs: bigint | null = null
   let planned = 0
   let inFlight = 0
@@ -68,18 +67,18 @@ export function startLoad(options: LoadOptions): Load {
       return
     }
     inFlight += 1
-    const ending = await send(options, operation)
+    const result = await send(options, operation)
     inFlight -= 1
     const doneNs = monotonicNs()
-    const conclusion = workload.classify(operation, ending, doneNs)
-    const sentNs = ending.sentNs === null ? null : `${ending.sentNs}`
+    const conclusion = workload.classify(operation, result, doneNs)
+    const sentNs = result.sentNs === null ? null : `${result.sentNs}`
     settle({
       ...common,
       ...conclusion,
       sentNs,
       doneNs: `${doneNs}`,
-      status: ending.status,
-      shed: isOwnShortage(ending),
+      status: result.status,
+      shed: isClientExhausted(result),
     })
     if (isOver() && inFlight === 0) end()
   }
@@ -92,7 +91,7 @@ export function startLoad(options: LoadOptions): Load {
       const nowNs = monotonicNs()
       const aheadNs = intendedNs - nowNs
       if (aheadNs > 0n) {
-        // Rounded up: an operation is never sent before its time. Long waits are cut, since timers drift.
+        // Round up so that no operation is sent early. Cap the wait because timers drift.
         timer = setTimeout(wake, Math.min(1000, Math.ceil(Number(aheadNs) / 1e6)))
         return
       }
@@ -116,16 +115,15 @@ export function startLoad(options: LoadOptions): Load {
   }
 }
 
-/** All requests of an operation together within the plan's time limit. */
-async function send(options: LoadOptions, operation: Described): Promise<Ending> {
+/** Sends the requests of one operation. They share the plan's timeout. */
+async function send(options: LoadOptions, operation: PlannedOperation): Promise<AttemptOutcome> {
   const deadlineNs = monotonicNs() + BigInt(Math.round(options.plan.timeoutMs * 1e6))
-  const ending = await sendBy(deadlineNs, options, operation)
-  if (options.layout.attachments !== true || operation.kind === 'read') return ending
-  return withAttachment(operation.key, ending, (request) => sendBy(deadlineNs, options, { ...operation, request }))
+  const result = await sendBy(deadlineNs, options, operation)
+  if (options.layout.attachments !== true || operation.kind === 'read') return result
+  return withAttachment(operation.key, result, (request) => sendBy(deadlineNs, options, { ...operation, request }))
 }
 
-/** Finds the other side and sends. */
-async function sendBy(deadlineNs: bigint, options: LoadOptions, operation: Described): Promise<Ending> {
+async function sendBy(deadlineNs: bigint, options: LoadOptions, operation: PlannedOperation): Promise<AttemptOutcome> {
   let origin: string
   try {
     origin = await options.locate(operation.kind)

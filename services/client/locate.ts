@@ -1,4 +1,4 @@
-// How operations find the other side: by the area's point of presence, or by what the area's resolver says.
+// Finds the service's address, through either the area's load balancer or DNS.
 import { lookup } from 'node:dns/promises'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import { dnsNamesOf } from '#protocol/dns.ts'
@@ -6,10 +6,10 @@ import { type Area, ports } from '#protocol/sites.ts'
 import type { SteeringName } from '#protocol/steering.ts'
 import { createNameCache } from './resolve.ts'
 
-/** `http://host:port` for one operation. Rejects if the name cannot be resolved: then nothing was sent. */
-export type Locate = (kind: 'write' | 'read') => Promise<string>
+/** Returns `http://host:port` for one operation. Rejects if name resolution fails. */
+export type Locator = (kind: 'write' | 'read') => Promise<string>
 
-const ways: Readonly<Record<SteeringName, (area: Area, dataSet: DataSet) => Locate | Promise<Locate>>> = {
+const locators: Readonly<Record<SteeringName, (area: Area, dataSet: DataSet) => Locator | Promise<Locator>>> = {
   glb: (area, dataSet) => () => Promise.resolve(`http://glb.${area}:${portsOf(dataSet).glb}`),
 
   async dns(area, dataSet) {
@@ -23,6 +23,6 @@ const ways: Readonly<Record<SteeringName, (area: Area, dataSet: DataSet) => Loca
   },
 }
 
-export async function locateBy(steering: SteeringName, area: Area, dataSet: DataSet): Promise<Locate> {
-  return await ways[steering](area, dataSet)
+export async function createLocator(steering: SteeringName, area: Area, dataSet: DataSet): Promise<Locator> {
+  return await locators[steering](area, dataSet)
 }

@@ -1,4 +1,4 @@
-// The load clients of a client area, one for each data set: each takes a plan, makes open-loop load, keeps what became of each operation.
+// Entry point of an area's load clients, one per data set. Each runs a load plan and logs the outcome of every operation.
 import { randomUUID } from 'node:crypto'
 import { type DataSet, portsOf } from '#protocol/data-set.ts'
 import { loadEnd, loadPlan, type LoadPlan, type LoadStatus } from '#protocol/operation.ts'
@@ -6,31 +6,31 @@ import { monotonicNs } from '#runtime/clock.ts'
 import { loadAreaConfig, loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { createLog } from '#runtime/log.ts'
-import { expectShape, Malformed } from '#runtime/malformed.ts'
+import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import { addMetricsRoute } from '#runtime/metrics.ts'
-import { attempt, createConnections } from '#runtime/attempt.ts'
+import { attemptRequest, createConnectionPool } from '#runtime/attempt.ts'
 import { startLoad, type Load } from './load.ts'
-import { locateBy } from './locate.ts'
+import { createLocator } from './locate.ts'
 import { createClientMetrics } from './metrics.ts'
-import { createOperationLog, mostOperations } from './operation-log.ts'
+import { createOperationLog, maxOperations } from './operation-log.ts'
 
-/** A plan that should have begun longer ago would start with a burst that nobody planned. */
+/** Maximum age of a plan's start time. An older plan would begin with a burst of overdue operations. */
 const latestStartNs = 2_000_000_000n
-/** Few enough to be parsed without holding up the reader's other work. */
-const mostLines = 5000
+/** Page size, small enough that parsing a page does not block the reader. */
+const maxLines = 5000
 
 const config = loadAreaConfig()
 const { site } = config
 const secrets = await loadSecrets(config)
-const connections = createConnections()
+const connections = createConnectionPool()
 /** The data sets share the container's memory. */
-const mostKept = Math.floor(mostOperations / config.dataSets.length)
+const maxRetained = Math.floor(maxOperations / config.dataSets.length)
 const processSinceNs = monotonicNs().toString()
 
 async function startClient(dataSet: DataSet): Promise<void> {
   const log = createLog('client', config.logLevel, { site, dataSet: dataSet.name })
   let latest: { readonly plan: LoadPlan; readonly load: Load } | null = null
-  let operations = createOperationLog(mostKept)
+  let operations = createOperationLog(maxRetained)
   let run: string = randomUUID()
 
   function status(): LoadStatus {
@@ -47,16 +47,16 @@ async function startClient(dataSet: DataSet): Promise<void> {
     const plan = expectShape(loadPlan, incoming.body)
     const lateNs = monotonicNs() - BigInt(plan.startNs)
     if (lateNs > latestStartNs)
-      throw new Malformed(
-        `field startNs: expected at most 2 s ago, saw ${lateNs / 1_000_000n} ms ago; take it from the WAN's clock`,
+      throw new MalformedRequest(
+        `field startNs: the start time is ${lateNs / 1_000_000n} ms in the past, but the limit is 2 s; use the WAN's clock`,
       )
-    const locate = await locateBy(plan.steering, site, dataSet)
+    const locate = await createLocator(plan.steering, site, dataSet)
     if (status().running) {
       return reply
         .code(409)
-        .send({ error: 'busy', reason: 'expected no plan under way, saw one; DELETE /load ends it' })
+        .send({ error: 'busy', reason: 'a load plan is already running; stop it with DELETE /load' })
     }
-    operations = createOperationLog(mostKept)
+    operations = createOperationLog(maxRetained)
     run = randomUUID()
     const started = startLoad({
       layout: config,
@@ -64,11 +64,11 @@ async function startClient(dataSet: DataSet): Promise<void> {
       plan,
       locate,
       log: metrics.counting(operations),
-      attempt: (request) => attempt(connections, request),
+      attempt: (request) => attemptRequest(connections, request),
     })
     latest = { plan, load: started }
-    log.info({ plan, run }, 'load begins')
-    void started.ended.then(() => log.info(started.status(), 'load has ended'))
+    log.info({ plan, run }, 'load started')
+    void started.ended.then(() => log.info(started.status(), 'load ended'))
     return status()
   })
 
@@ -80,7 +80,7 @@ async function startClient(dataSet: DataSet): Promise<void> {
   control.post('/load/end', async (incoming, reply) => {
     const { drill, untilNs } = expectShape(loadEnd, incoming.body)
     if (latest?.plan.drill !== drill) {
-      const reason = `expected a plan of ${drill}, saw ${latest === null ? 'none' : `one of ${latest.plan.drill}`}`
+      const reason = `drill ${drill} has no load plan here; ${latest === null ? 'no plan has been started' : `the latest plan belongs to ${latest.plan.drill}`}`
       return reply.code(409).send({ error: 'other-plan', reason })
     }
     latest.load.endAt(BigInt(untilNs))
@@ -88,16 +88,16 @@ async function startClient(dataSet: DataSet): Promise<void> {
   })
 
   control.get('/operations', async (incoming, reply) => {
-    const asked = (incoming.query as { from?: string }).from ?? '0'
-    const from = /^\d+$/.test(asked) ? Number(asked) : Number.NaN
+    const requested = (incoming.query as { from?: string }).from ?? '0'
+    const from = /^\d+$/.test(requested) ? Number(requested) : Number.NaN
     reply.header('x-run', run).header('x-first', String(operations.first())).header('x-end', String(operations.next()))
     if (!(from >= 0 && from <= operations.next()))
-      throw new Malformed(`field from: expected 0 to ${operations.next()}, saw ${JSON.stringify(asked)}`)
+      throw new MalformedRequest(`field from: expected 0 to ${operations.next()}, found ${JSON.stringify(requested)}`)
     if (from < operations.first()) {
-      const reason = `operations below ${operations.first()} are dropped; fetch them more often`
+      const reason = `operations below ${operations.first()} have been dropped; fetch more often`
       return reply.code(410).send({ error: 'gone', reason })
     }
-    const lines = operations.from(from, mostLines)
+    const lines = operations.from(from, maxLines)
     return reply
       .header('content-type', 'application/x-ndjson')
       .header('x-next', String(from + lines.length))

@@ -1,12 +1,12 @@
-// What a load client's GET /metrics tells: operations as its users saw them, over all plans since it started.
+// Prometheus metrics of a load client, accumulated over all plans since the process started.
 import { Counter, Histogram, Registry } from 'prom-client'
 import type { LoadStatus } from '#protocol/operation.ts'
-import { gauge } from '#runtime/metrics.ts'
+import { registerGauge } from '#runtime/metrics.ts'
 import type { OperationLog } from './operation-log.ts'
 
 export interface ClientMetrics {
   readonly registry: Registry
-  /** The same log; what is appended is counted as well. */
+  /** Wraps a log so that appended operations also update the metrics. */
   readonly counting: (log: OperationLog) => OperationLog
 }
 
@@ -14,19 +14,21 @@ export function createClientMetrics(load: () => Pick<LoadStatus, 'running' | 'in
   const registry = new Registry()
   const operations = new Counter({
     name: 'firedrill_client_operations_total',
-    help: 'Operations by kind (write, read) and outcome (ok, failed, unknown); shed ones are failed.',
+    help: 'Operations by kind (write, read) and outcome (ok, failed, unknown). Shed operations count as failed.',
     labelNames: ['kind', 'outcome'],
     registers: [registry],
   })
   const seconds = new Histogram({
     name: 'firedrill_client_operation_seconds',
-    help: 'Time from when an operation should have been sent to its end, whatever that was.',
+    help: 'Time from the scheduled start of an operation to its completion, for all outcomes.',
     labelNames: ['kind'],
     buckets: [0.01, 0.025, 0.05, 0.1, 0.2, 0.3, 0.5, 1, 2, 3, 5],
     registers: [registry],
   })
-  gauge(registry, 'firedrill_client_in_flight', 'Operations under way.', () => load().inFlight)
-  gauge(registry, 'firedrill_client_load_running', '1 while a plan is under way.', () => Number(load().running))
+  registerGauge(registry, 'firedrill_client_in_flight', 'Operations in flight.', () => load().inFlight)
+  registerGauge(registry, 'firedrill_client_load_running', '1 while a load plan is running.', () =>
+    Number(load().running),
+  )
   return {
     registry,
     counting: (log) => ({

@@ -24,7 +24,7 @@ function numbered(seq: number): Operation {
 const seqOf = (line: string): number => operation.parse(JSON.parse(line)).seq
 
 void describe('operation log', () => {
-  void it('gives the lines from an index on, each a valid operation', () => {
+  void it('returns valid operations starting at an index', () => {
     const log = createOperationLog()
     for (let seq = 0; seq < 5; seq += 1) log.append(numbered(seq))
     assert.deepEqual(log.from(3, 10).map(seqOf), [3, 4])
@@ -33,7 +33,7 @@ void describe('operation log', () => {
     assert.equal(log.next(), 5)
     assert.ok(log.from(0, 10).every((line) => line.endsWith('\n')))
   })
-  void it('gives any lines across its chunks', () => {
+  void it('returns ranges that span chunks', () => {
     const log = createOperationLog(70)
     for (let seq = 0; seq < 66; seq += 1) log.append(numbered(seq))
     for (const [from, count] of [
@@ -48,7 +48,7 @@ void describe('operation log', () => {
         Array.from({ length: Math.min(count, 66 - from) }, (_, place) => from + place),
       )
   })
-  void it('holds as many as its limit in the heap that a container gives its client', async () => {
+  void it('fits the maximum number of operations into the heap limit of the container', async () => {
     const program = `
       import { createOperationLog } from '${import.meta.resolve('./operation-log.ts')}'
       const log = createOperationLog()

@@ -1,26 +1,24 @@
-// The operations of one plan in the order in which they ended, as NDJSON lines; memory is bounded by dropping the oldest.
+// Bounded log of one plan's operations, as NDJSON lines in completion order. The oldest lines are dropped first.
 import type { Operation } from '#protocol/operation.ts'
 
-/** About 350 bytes each: 30 min at 300 a second and some more, so that nothing is dropped while nobody can fetch. */
-export const mostOperations = 600_000
-/** The oldest are dropped by the tenth at most, so that appending stays cheap. */
-const mostInChunk = 1000
+/** Holds over 30 minutes at 300 operations/s (about 350 bytes each), in case the harness cannot fetch them. */
+export const maxOperations = 600_000
+/** Lines are dropped one chunk at a time, which keeps appending cheap. */
+const maxChunkLines = 1000
 
 export interface OperationLog {
   append(operation: Operation): void
-  /** Index of the oldest line that is still kept, and of the next to come. */
+  /** Index of the oldest retained line. */
   first(): number
+  /** Index of the next line to be appended. */
   next(): number
-  /** At most `count` lines from index `from` (not below `first()`) on, each with its newline. */
+  /** Returns up to `count` newline-terminated lines starting at `index`, which must be at least `first()`. */
   from(index: number, count: number): readonly string[]
 }
 
-/**
- * Lines lie in chunks outside of the heap of JavaScript, which is small in a container with many processes and holds no plan of half an
- * hour.
- */
-export function createOperationLog(limit = mostOperations): OperationLog {
-  const inChunk = Math.max(1, Math.min(mostInChunk, Math.floor(limit / 10)))
+/** Lines are stored in Buffers because the container's JavaScript heap is too small for a 30-minute plan. */
+export function createOperationLog(limit = maxOperations): OperationLog {
+  const inChunk = Math.max(1, Math.min(maxChunkLines, Math.floor(limit / 10)))
   let chunks: Buffer[] = []
   let dropped = 0
   let open: string[] = []

@@ -1,4 +1,4 @@
-// Finds a name's address through the area's resolver and obeys the TTL: an address is used until its TTL ends, never longer.
+// DNS client that caches each address for exactly its TTL.
 import { Resolver } from 'node:dns/promises'
 import { monotonicMs } from '#runtime/clock.ts'
 
@@ -18,19 +18,19 @@ export function createNameCache(server: string, nowMs: () => number = monotonicM
   const resolver = new Resolver({ timeout: attemptTimeoutMs, tries })
   resolver.setServers([server])
   const cache = new Map<string, Cached>()
-  const underWay = new Map<string, Promise<string>>()
+  const inFlight = new Map<string, Promise<string>>()
 
   const lookUp = async (name: string): Promise<string> => {
     const [record] = await resolver.resolve4(name, { ttl: true })
-    if (record === undefined) throw new Error(`expected an address of ${name}, saw an empty answer`)
+    if (record === undefined) throw new Error(`the resolver returned no address for ${name}`)
     cache.set(name, { address: record.address, untilMs: nowMs() + record.ttl * 1000 })
     return record.address
   }
   return (name) => {
     const known = cache.get(name)
     if (known !== undefined && nowMs() < known.untilMs) return Promise.resolve(known.address)
-    const pending = underWay.get(name) ?? lookUp(name).finally(() => underWay.delete(name))
-    underWay.set(name, pending)
+    const pending = inFlight.get(name) ?? lookUp(name).finally(() => inFlight.delete(name))
+    inFlight.set(name, pending)
     return pending
   }
 }

@@ -1,4 +1,4 @@
-# The wall clock that can be set, for Redis, Kafka and etcd. Their images copy the folder; no container runs this one.
+# Libraries that skew the wall clock of Redis, Kafka and etcd. Their images copy /clock; this image never runs.
 ARG DEBIAN=firedrill-debian
 FROM ${DEBIAN} AS compiler
 LABEL firedrill.stage=compiler

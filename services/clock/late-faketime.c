@@ -1,5 +1,5 @@
-// libfaketime for programs that can't have it preloaded (docs/decisions/013). It is loaded once the program's allocator is ready, and is
-// asked for the wall clock only.
+// Shim for programs that cannot preload libfaketime (docs/decisions/013). It loads the library after the program's
+// allocator is ready, and uses it only for the wall clock.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <elf.h>
@@ -47,8 +47,8 @@ time_t time(time_t *now) {
 #define VDSO_NAME "__vdso_clock_gettime"
 #endif
 
-// Go asks no C library for the time. It looks the function up in the object that the auxiliary vector names as the vDSO (vdso(7)). This is
-// the least of such an object that Go reads (runtime/vdso_linux.go). It lies at its own address, so all addresses in it are absolute.
+// Go bypasses libc and finds clock_gettime in the vDSO, through the auxiliary vector (vdso(7)). This is the smallest
+// ELF object that Go accepts as a vDSO (runtime/vdso_linux.go). Its load offset is zero, so its addresses are absolute.
 static struct vdso {
   Elf64_Ehdr header;
   Elf64_Phdr segments[2];
@@ -74,7 +74,7 @@ static void stand_in_for_vdso(int count, char **arguments) {
     if (entry->a_type == AT_SYSINFO_EHDR) entry->a_un.a_val = (uintptr_t)&vdso;
 }
 
-// Without libfaketime the clock stays right, and the proof of a clock-skew says so.
+// If libfaketime fails to load, the clock is unchanged and verification of the clock-skew fault fails.
 __attribute__((constructor)) static void start(int count, char **arguments) {
   faked = real = dlsym(RTLD_NEXT, "clock_gettime");
   stand_in_for_vdso(count, arguments);

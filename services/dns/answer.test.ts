@@ -4,33 +4,33 @@ import * as dnsPacket from 'dns-packet'
 import type { OptAnswer, Packet } from 'dns-packet'
 import * as fc from 'fast-check'
 import { a, ap, b, na, standardPlan } from '#test/fixtures/layouts.ts'
-import { answerMessage, encodeWithin, siteOfAddress, type View } from './answer.ts'
+import { answerMessage, encodeWithin, siteOfAddress, type ZoneView } from './answer.ts'
 
 const dataSets = [
   { name: 'orders', writes: b, reads: a },
   { name: 'stock', writes: a, reads: b },
 ]
-const view: View = { asker: na, plan: standardPlan, ttlS: 30, dataSets, fails: false }
+const view: ZoneView = { clientSite: na, plan: standardPlan, ttlS: 30, dataSets, fails: false }
 
-function ask(name: string, type: string, more: Partial<Packet> = {}, seenFrom = view): Packet & { rcode: string } {
+function sendQuery(name: string, type: string, more: Partial<Packet> = {}, dnsView = view): Packet & { rcode: string } {
   const query = { type: 'query', id: 7, flags: 0x100, questions: [{ type, name, class: 'IN' }], ...more } as Packet
-  const reply = answerMessage(dnsPacket.encode(query), 'udp', seenFrom)
+  const reply = answerMessage(dnsPacket.encode(query), 'udp', dnsView)
   assert.ok(reply !== null)
   return dnsPacket.decode(reply) as unknown as Packet & { rcode: string }
 }
 const dataOf = (reply: Packet): unknown[] => (reply.answers ?? []).map((answer) => (answer as { data: unknown }).data)
 
 void describe('addresses', () => {
-  void it("are those of the asker's own /24", () => {
-    assert.deepEqual(dataOf(ask('orders.firedrill.test', 'A')), ['198.19.3.25'])
-    assert.deepEqual(dataOf(ask('reads.orders.firedrill.test', 'A')), ['198.19.3.9'])
-    assert.deepEqual(dataOf(ask('orders.firedrill.test', 'A', {}, { ...view, asker: ap })), ['198.19.5.25'])
-    assert.deepEqual(dataOf(ask('stock.firedrill.test', 'A')), ['198.19.3.9'])
-    assert.deepEqual(dataOf(ask('reads.stock.firedrill.test', 'A')), ['198.19.3.25'])
-    assert.deepEqual(dataOf(ask('dns.c.firedrill.test', 'A')), ['198.19.3.40'])
+  void it("are in the client's /24", () => {
+    assert.deepEqual(dataOf(sendQuery('orders.firedrill.test', 'A')), ['198.19.3.25'])
+    assert.deepEqual(dataOf(sendQuery('reads.orders.firedrill.test', 'A')), ['198.19.3.9'])
+    assert.deepEqual(dataOf(sendQuery('orders.firedrill.test', 'A', {}, { ...view, clientSite: ap })), ['198.19.5.25'])
+    assert.deepEqual(dataOf(sendQuery('stock.firedrill.test', 'A')), ['198.19.3.9'])
+    assert.deepEqual(dataOf(sendQuery('reads.stock.firedrill.test', 'A')), ['198.19.3.25'])
+    assert.deepEqual(dataOf(sendQuery('dns.c.firedrill.test', 'A')), ['198.19.3.40'])
   })
   void it('carry the TTL, the authoritative flag and the spelling of the question', () => {
-    const reply = ask('OrDeRs.FireDrill.TEST', 'A')
+    const reply = sendQuery('OrDeRs.FireDrill.TEST', 'A')
     assert.deepEqual(reply.answers?.[0], {
       name: 'OrDeRs.FireDrill.TEST',
       type: 'A',
@@ -43,7 +43,7 @@ void describe('addresses', () => {
     assert.equal((reply as { flag_rd?: boolean }).flag_rd, true)
     assert.equal(reply.id, 7)
   })
-  void it("tell the asker's site from the last octet as the server's region sees it", () => {
+  void it("identify the client's site by the last octet", () => {
     assert.equal(siteOfAddress('198.19.1.50', b, standardPlan), 'na')
     assert.equal(siteOfAddress('198.19.1.82', b, standardPlan), 'ap')
     assert.equal(siteOfAddress('198.19.1.30', b, standardPlan), 'b')
@@ -53,16 +53,16 @@ void describe('addresses', () => {
 })
 
 void describe('other questions', () => {
-  void it('and any at all get SERVFAIL from a server that fails, without records', () => {
+  void it('all get SERVFAIL without records while the server is failing', () => {
     for (const name of ['orders.firedrill.test', 'firedrill.test', 'nobody.firedrill.test']) {
-      const reply = ask(name, 'A', {}, { ...view, fails: true })
+      const reply = sendQuery(name, 'A', {}, { ...view, fails: true })
       assert.deepEqual([reply.rcode, reply.answers, reply.authorities], ['SERVFAIL', [], []])
       assert.equal(reply.questions?.[0]?.name, name)
     }
   })
   void it('about the zone itself', () => {
-    assert.equal(ask('firedrill.test', 'SOA').answers?.[0]?.type, 'SOA')
-    assert.deepEqual(dataOf(ask('firedrill.test', 'NS')), [
+    assert.equal(sendQuery('firedrill.test', 'SOA').answers?.[0]?.type, 'SOA')
+    assert.deepEqual(dataOf(sendQuery('firedrill.test', 'NS')), [
       'dns.a.firedrill.test',
       'dns.b.firedrill.test',
       'dns.c.firedrill.test',
@@ -74,29 +74,29 @@ void describe('other questions', () => {
       ['a.firedrill.test', 'A'],
       ['firedrill.test', 'A'],
     ] as const) {
-      const reply = ask(name, type)
+      const reply = sendQuery(name, type)
       assert.equal(reply.rcode, 'NOERROR')
       assert.deepEqual(reply.answers, [])
       assert.equal(reply.authorities?.[0]?.type, 'SOA')
     }
   })
   void it('about unknown names get NXDOMAIN and the SOA', () => {
-    const reply = ask('nothing.firedrill.test', 'A')
+    const reply = sendQuery('nothing.firedrill.test', 'A')
     assert.equal(reply.rcode, 'NXDOMAIN')
     assert.equal(reply.authorities?.[0]?.type, 'SOA')
   })
   void it('about other zones, and transfers, are refused', () => {
-    assert.equal(ask('example.org', 'A').rcode, 'REFUSED')
-    assert.equal(ask('xfiredrill.test', 'A').rcode, 'REFUSED')
-    assert.equal(ask('firedrill.test', 'AXFR').rcode, 'REFUSED')
+    assert.equal(sendQuery('example.org', 'A').rcode, 'REFUSED')
+    assert.equal(sendQuery('xfiredrill.test', 'A').rcode, 'REFUSED')
+    assert.equal(sendQuery('firedrill.test', 'AXFR').rcode, 'REFUSED')
   })
-  void it('that are none or several are a format error', () => {
-    assert.equal(ask('x', 'A', { questions: [] }).rcode, 'FORMERR')
+  void it('get FORMERR unless there is exactly one', () => {
+    assert.equal(sendQuery('x', 'A', { questions: [] }).rcode, 'FORMERR')
     const question = { type: 'A', name: 'orders.firedrill.test', class: 'IN' } as const
-    assert.equal(ask('x', 'A', { questions: [question, question] }).rcode, 'FORMERR')
+    assert.equal(sendQuery('x', 'A', { questions: [question, question] }).rcode, 'FORMERR')
   })
-  void it('with another operation are not implemented', () => {
-    assert.equal(ask('orders.firedrill.test', 'A', { flags: 5 << 11 }).rcode, 'NOTIMP')
+  void it('with another opcode get NOTIMP', () => {
+    assert.equal(sendQuery('orders.firedrill.test', 'A', { flags: 5 << 11 }).rcode, 'NOTIMP')
   })
 })
 
@@ -109,15 +109,15 @@ void describe('EDNS', () => {
   const optOf = (reply: Packet): OptAnswer | undefined =>
     reply.additionals?.find((record): record is OptAnswer => record.type === 'OPT')
 
-  void it('is answered only if it was asked for', () => {
-    assert.equal(optOf(ask('orders.firedrill.test', 'A')), undefined)
-    const answered = optOf(ask('orders.firedrill.test', 'A', opt({})))
+  void it('appears in the response only if the query used it', () => {
+    assert.equal(optOf(sendQuery('orders.firedrill.test', 'A')), undefined)
+    const answered = optOf(sendQuery('orders.firedrill.test', 'A', opt({})))
     assert.equal(answered?.udpPayloadSize, 1232)
     assert.deepEqual(answered.options, [])
   })
   void it('echoes a client subnet with scope 0', () => {
     const subnet = { code: 8, family: 1, sourcePrefixLength: 24, scopePrefixLength: 0, ip: '198.19.3.0' }
-    const answered = optOf(ask('orders.firedrill.test', 'A', opt({ options: [subnet] })))
+    const answered = optOf(sendQuery('orders.firedrill.test', 'A', opt({ options: [subnet] })))
     const [echoed] = (answered?.options ?? []) as unknown as {
       code: number
       sourcePrefixLength: number
@@ -130,14 +130,14 @@ void describe('EDNS', () => {
     )
   })
   void it('of another version gets BADVERS', () => {
-    const reply = ask('orders.firedrill.test', 'A', opt({ ednsVersion: 1 }))
+    const reply = sendQuery('orders.firedrill.test', 'A', opt({ ednsVersion: 1 }))
     assert.equal(optOf(reply)?.extendedRcode, 1)
     assert.deepEqual(reply.answers, [])
   })
 })
 
 void describe('messages on the wire', () => {
-  void it('that are too long for the asker are truncated and marked', () => {
+  void it('are truncated and flagged if they exceed the size limit of the client', () => {
     const answers = Array.from(
       { length: 60 },
       () => ({ type: 'A', name: 'orders.firedrill.test', data: '198.19.3.9' }) as const,
@@ -146,11 +146,11 @@ void describe('messages on the wire', () => {
     const cut = dnsPacket.decode(encodeWithin(reply, 512))
     assert.equal((cut as { flag_tc?: boolean }).flag_tc, true)
     assert.deepEqual(cut.answers, [])
-    const whole = dnsPacket.decode(encodeWithin(reply, 65_535))
-    assert.equal((whole as { flag_tc?: boolean }).flag_tc, false)
-    assert.equal(whole.answers?.length, 60)
+    const fullReply = dnsPacket.decode(encodeWithin(reply, 65_535))
+    assert.equal((fullReply as { flag_tc?: boolean }).flag_tc, false)
+    assert.equal(fullReply.answers?.length, 60)
   })
-  void it('that are no queries are not answered, and none does harm', () => {
+  void it('are ignored unless they are queries, and random bytes cause no crash', () => {
     const response = dnsPacket.encode({ type: 'response', id: 1, questions: [] })
     assert.equal(answerMessage(response, 'udp', view), null)
     fc.assert(
@@ -170,7 +170,7 @@ void describe('messages on the wire', () => {
     assert.equal((decoded as unknown as { rcode: string }).rcode, 'FORMERR')
     assert.deepEqual(decoded.questions, [])
   })
-  void it('that are broken queries do no harm either', () => {
+  void it('cause no crash if they are corrupted queries', () => {
     const query = dnsPacket.encode({
       type: 'query',
       id: 1,

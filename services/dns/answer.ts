@@ -1,4 +1,4 @@
-// The authoritative answer to one DNS query for the zone. Pure: what the regions' health says comes in as a view.
+// Builds the authoritative response to a DNS query. Pure: the routing state is passed in.
 import * as dnsPacket from 'dns-packet'
 import type { Answer, OptAnswer, Packet, PacketOpt, Question, SoaAnswer, StringAnswer } from 'dns-packet'
 import { dnsNamesOf, dnsZone as zone } from '#protocol/dns.ts'
@@ -18,27 +18,27 @@ const rcode = { noError: 0, formatError: 1, serverFailure: 2, nameError: 3, notI
 const badVersionExtended = 1
 const optionClientSubnet = 8
 
-/** What the server knows when it answers. */
-export interface View {
-  readonly asker: Site
+/** The state needed to answer one query. */
+export interface ZoneView {
+  readonly clientSite: Site
   readonly plan: AddressPlan
   readonly ttlS: number
-  /** The regions that each data set's names stand for. */
+  /** The regions to which each data set's write and read names resolve. */
   readonly dataSets: readonly { readonly name: string; readonly writes: Region; readonly reads: Region }[]
-  /** Every query that can be read gets SERVFAIL. */
+  /** If true, every well-formed query gets SERVFAIL. */
   readonly fails: boolean
 }
 
-/** The site that a query came from: its last octet says it where it is in the server's own /24; anyone else is at home. */
+/** Returns the site of a source address. In the server's /24 the last octet identifies it; otherwise it is `home`. */
 export function siteOfAddress(address: string, home: Site, plan: AddressPlan): Site {
   const prefix = `${plan.nets[siteIndex(plan, home)]}.`
   if (!address.startsWith(prefix)) return home
   return siteOfOctet(plan, Number(address.slice(prefix.length))) ?? home
 }
 
-/** A records by lower-case name. Each site has its own network for the whole world, so the addresses are the asker's. */
-function addresses({ plan, asker, dataSets }: View): ReadonlyMap<string, string> {
-  const address = (region: Region, host: number): string => addressOf(plan, asker, region, host)
+/** A records by lower-case name. Each site reaches all hosts through its own subnet, so addresses depend on the client. */
+function addresses({ plan, clientSite, dataSets }: ZoneView): ReadonlyMap<string, string> {
+  const address = (region: Region, host: number): string => addressOf(plan, clientSite, region, host)
   return new Map([
     ...dataSets.flatMap(({ name, writes, reads }) => {
       const names = dnsNamesOf(name)
@@ -51,7 +51,7 @@ function addresses({ plan, asker, dataSets }: View): ReadonlyMap<string, string>
   ])
 }
 
-function startOfAuthority(view: View): SoaAnswer {
+function startOfAuthority(view: ZoneView): SoaAnswer {
   return {
     type: 'SOA',
     name: zone,
@@ -63,7 +63,7 @@ function startOfAuthority(view: View): SoaAnswer {
       refresh: 3600,
       retry: 600,
       expire: 86_400,
-      // RFC 2308: how long "no such name" may be kept; never longer than an answer.
+      // Negative caching TTL (RFC 2308), never longer than the TTL of an answer.
       minimum: Math.min(view.ttlS, 5),
     },
   }
@@ -77,7 +77,7 @@ interface Decision {
 
 const refused: Decision = { code: rcode.refused, answers: [], authorities: [] }
 
-function decide(question: Question, view: View): Decision {
+function decide(question: Question, view: ZoneView): Decision {
   if (view.fails) return { ...refused, code: rcode.serverFailure }
   const name = question.name.toLowerCase()
   const type = question.type as string
@@ -103,7 +103,7 @@ function decide(question: Question, view: View): Decision {
     return exists ? noData : { ...noData, code: rcode.nameError }
   }
   if (type !== 'A' && type !== 'ANY') return noData
-  // The owner is spelled as it was asked for: resolvers may check the case (0x20).
+  // Preserve the case of the queried name, because resolvers may check it (0x20 encoding).
   return {
     ...noData,
     answers: [{ type: 'A', name: question.name, ttl: view.ttlS, data: address }],
@@ -112,9 +112,9 @@ function decide(question: Question, view: View): Decision {
 }
 
 /** Our OPT record: the client subnet is echoed with scope 0, since the answer depends on the sender's site only (RFC 7871 7.2.1). */
-function replyOption(asked: OptAnswer, extendedRcode: number): OptAnswer {
+function replyOption(queryOpt: OptAnswer, extendedRcode: number): OptAnswer {
   const options: PacketOpt[] = []
-  for (const option of asked.options) {
+  for (const option of queryOpt.options) {
     const { code, data } = option as unknown as { code: number; data: Buffer }
     if (code !== optionClientSubnet || data.length < 4) continue
     const echoed = Buffer.from(data)
@@ -133,10 +133,10 @@ function replyOption(asked: OptAnswer, extendedRcode: number): OptAnswer {
   }
 }
 
-/** Encodes `reply`; above `limitBytes` it is sent without its records and marked as truncated, so that the asker comes by TCP. */
+/** Encodes `reply`. Above `limitBytes`, drops the records and sets the TC flag so that the client retries over TCP. */
 export function encodeWithin(reply: Packet, limitBytes: number): Buffer {
-  const whole = dnsPacket.encode(reply)
-  if (whole.length <= limitBytes) return whole
+  const encoded = dnsPacket.encode(reply)
+  if (encoded.length <= limitBytes) return encoded
   return dnsPacket.encode({
     ...reply,
     flags: (reply.flags ?? 0) | flagTruncated,
@@ -146,7 +146,7 @@ export function encodeWithin(reply: Packet, limitBytes: number): Buffer {
   })
 }
 
-/** Whether a label of the first question holds a dot, which the text form of a name can't tell from the end of a label. */
+/** Whether a label of the first question contains a dot. After decoding, it would look like a label separator. */
 function hasDotInLabel(message: Buffer): boolean {
   let at = 12
   for (let length = message[at] ?? 0; length > 0 && length < 64; length = message[at] ?? 0) {
@@ -156,26 +156,26 @@ function hasDotInLabel(message: Buffer): boolean {
   return false
 }
 
-/** The answer to `message` as bytes, or null if it is not to be answered: no DNS query, or one that cannot be read. */
-export function answerMessage(message: Buffer, transport: 'udp' | 'tcp', view: View): Buffer | null {
+/** Returns the encoded response, or null if `message` is malformed or is not a query. */
+export function answerMessage(message: Buffer, transport: 'udp' | 'tcp', view: ZoneView): Buffer | null {
   try {
     const query = dnsPacket.decode(message)
     if (query.type !== 'query') return null
     return answerQuery(hasDotInLabel(message) ? { ...query, questions: [] } : query, transport, view)
   } catch {
-    // dns-packet throws on what it cannot decode, and on encoding a name that it decoded from a broken message.
+    // dns-packet throws on malformed input, and also when re-encoding a malformed name.
     return null
   }
 }
 
-function answerQuery(query: dnsPacket.DecodedPacket, transport: 'udp' | 'tcp', view: View): Buffer {
-  const asked = query.additionals?.find((record): record is OptAnswer => record.type === 'OPT')
+function answerQuery(query: dnsPacket.DecodedPacket, transport: 'udp' | 'tcp', view: ZoneView): Buffer {
+  const queryOpt = query.additionals?.find((record): record is OptAnswer => record.type === 'OPT')
   const question = query.questions?.[0]
   let decision: Decision = { code: rcode.formatError, answers: [], authorities: [] }
   let extendedRcode = 0
   if ((query as unknown as { opcode: string }).opcode !== 'QUERY')
     decision = { ...decision, code: rcode.notImplemented }
-  else if (asked !== undefined && asked.ednsVersion !== 0) {
+  else if (queryOpt !== undefined && queryOpt.ednsVersion !== 0) {
     decision = { ...decision, code: rcode.noError }
     extendedRcode = badVersionExtended
   } else if (question !== undefined && query.questions?.length === 1) decision = decide(question, view)
@@ -187,9 +187,9 @@ function answerQuery(query: dnsPacket.DecodedPacket, transport: 'udp' | 'tcp', v
     questions: query.questions ?? [],
     answers: [...decision.answers],
     authorities: [...decision.authorities],
-    additionals: asked === undefined ? [] : [replyOption(asked, extendedRcode)],
+    additionals: queryOpt === undefined ? [] : [replyOption(queryOpt, extendedRcode)],
   }
-  const offered = asked === undefined ? plainPayloadBytes : asked.udpPayloadSize
+  const offered = queryOpt === undefined ? plainPayloadBytes : queryOpt.udpPayloadSize
   const limit = transport === 'tcp' ? 65_535 : Math.max(plainPayloadBytes, Math.min(offered, maxPayloadBytes))
   return encodeWithin(reply, limit)
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import { sitesOf, standardLayout, tableOf } from '#protocol/layout.ts'
+import { sitesOf, standardLayout, mapSites } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { a, ap, b, c, eu } from '#test/fixtures/layouts.ts'
 import { chooseReadRegion, chooseWriteRegion, readableRegions, regionsByDistance, type Health } from './choice.ts'
@@ -20,7 +20,7 @@ void describe('write region', () => {
   void it('stays the last known one if none is ready', () => {
     assert.equal(chooseWriteRegion(c, health({}), a), 'c')
   })
-  void it('is the one that became ready last if an old primary still calls itself ready', () => {
+  void it('is the one that became ready last if an old primary still reports ready', () => {
     const both = health({ [a]: { writesSince: 1, reads: 'fresh' }, [b]: { writesSince: 9, reads: 'fresh' } })
     assert.equal(chooseWriteRegion(a, both, null), 'b')
     assert.equal(chooseWriteRegion(b, both, null), 'b')
@@ -39,7 +39,7 @@ void describe('write region', () => {
     const anyRegion = fc.constantFrom<Region>(...regions)
     fc.assert(
       fc.property(anyRegion, anyHealth, fc.option(anyRegion, { nil: null }), (last, since, published) => {
-        const seen = tableOf(regions, (each) => ({ writesSince: since[each] ?? null, reads: 'none' }) as const)
+        const seen = mapSites(regions, (each) => ({ writesSince: since[each] ?? null, reads: 'none' }) as const)
         const chosen = chooseWriteRegion(last, seen, published)
         if (regions.some((each) => since[each] !== null)) assert.notEqual(since[chosen], null)
         else assert.equal(chosen, last)
@@ -66,12 +66,12 @@ void describe('read region', () => {
     assert.deepEqual([...readableRegions(new Set(), health({ [a]: stale, [c]: fresh }))], ['c'])
     assert.deepEqual([...readableRegions(new Set([c]), health({ [a]: stale }))], ['a'])
   })
-  void it('puts every region into the order of distance exactly once', () => {
+  void it('is chosen from a distance ranking that lists each region once', () => {
     for (const site of sites) assert.deepEqual([...regionsByDistance(standardLayout, site)].sort(), [...regions])
   })
 })
 
-void it('tries the other regions in the order of the delays that a topology states', () => {
+void it('ranks the other regions by the link delays of the topology', () => {
   const links = { 'a <-> eu': 100, 'eu <-> b': 10, 'eu <-> c': 20 }
   assert.deepEqual(regionsByDistance({ ...standardLayout, links }, eu), [b, c, a])
 })

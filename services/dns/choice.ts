@@ -1,5 +1,5 @@
-// Which region a name stands for, decided from health alone. Pure: the DNS server and its tests run the same code.
-import { baseDelayMs, entriesOf, type Layout, nearestRegion, otherRegions, valueOf } from '#protocol/layout.ts'
+// Pure functions that select the region to which a DNS name resolves, based on health.
+import { baseDelayMs, siteEntries, type Layout, nearestRegion, otherRegions, valueForSite } from '#protocol/layout.ts'
 import type { ReadHealth } from '#protocol/readiness.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 
@@ -10,7 +10,7 @@ export interface RegionHealth {
 }
 export type Health = Readonly<Record<Region, RegionHealth>>
 
-/** Regions as seen from a site: the nearest first; those that are equally far in their order. */
+/** Sorts regions by delay from `site`, nearest first. Ties keep the layout's order. */
 export function regionsByDistance(layout: Layout, site: Site): readonly Region[] {
   const nearest = nearestRegion(layout, site)
   const delayMs = (region: Region): number => baseDelayMs(layout, site, region)
@@ -18,14 +18,14 @@ export function regionsByDistance(layout: Layout, site: Site): readonly Region[]
 }
 
 /**
- * The region for writes. Of several that call themselves ready (an old primary that was cut off does so a little longer) it is
- * the published one, else the one that became ready last. If none is ready it is the last known one (panic rule).
+ * Selects the region for writes. Several may report ready, because an isolated old primary does so briefly. Prefers the
+ * one published by the controllers, then the one that became ready last. If none is ready, keeps `last` (fail open).
  */
 export function chooseWriteRegion(last: Region, health: Health, published: Region | null): Region {
-  if (published !== null && valueOf(health, published).writesSince !== null) return published
+  if (published !== null && valueForSite(health, published).writesSince !== null) return published
   let chosen = last
-  let chosenSince = valueOf(health, last).writesSince ?? Number.NEGATIVE_INFINITY
-  for (const [region, { writesSince: since }] of entriesOf(health)) {
+  let chosenSince = valueForSite(health, last).writesSince ?? Number.NEGATIVE_INFINITY
+  for (const [region, { writesSince: since }] of siteEntries(health)) {
     if (since === null || since <= chosenSince) continue
     chosen = region
     chosenSince = since
@@ -33,10 +33,10 @@ export function chooseWriteRegion(last: Region, health: Health, published: Regio
   return chosen
 }
 
-/** Regions to read from: those that are fresh, else those that may be stale, else the last ones (panic rule). */
+/** Returns the fresh regions, or else the stale ones, or else `last` (fail open). */
 export function readableRegions(last: ReadonlySet<Region>, health: Health): ReadonlySet<Region> {
   for (const state of ['fresh', 'stale'] as const) {
-    const found = entriesOf(health).filter(([, { reads }]) => reads === state)
+    const found = siteEntries(health).filter(([, { reads }]) => reads === state)
     if (found.length > 0) return new Set(found.map(([region]) => region))
   }
   return last

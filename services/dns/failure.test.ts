@@ -1,14 +1,14 @@
-// A broken DNS server goes by what was true when it broke, and mends itself.
+// Injected DNS faults: stale responses, expiry and renewal.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { a, b } from '#test/fixtures/layouts.ts'
-import { Failure } from './failure.ts'
+import { InjectedDnsFailure } from './failure.ts'
 
 const before = { writeRegion: a, readable: new Set([a, b]) }
 const after = { writeRegion: b, readable: new Set([b]) }
 
-void test('stale: what was true when it began, until it ends', () => {
-  const failure = new Failure<typeof before>()
+void test('mode stale serves the state from the time of injection until it is healed', () => {
+  const failure = new InjectedDnsFailure<typeof before>()
   assert.equal(failure.steering(before), before)
   failure.begin({ mode: 'stale' }, before)
   assert.deepEqual([failure.mode, failure.steering(after)], ['stale', before])
@@ -16,9 +16,9 @@ void test('stale: what was true when it began, until it ends', () => {
   assert.deepEqual([failure.mode, failure.steering(after)], [null, after])
 })
 
-void test('it ends by itself, and a second one replaces the first with its expiry', (context) => {
+void test('a fault expires automatically, and a new fault replaces the previous one and its expiry', (context) => {
   context.mock.timers.enable({ apis: ['setTimeout'] })
-  const failure = new Failure<typeof before>()
+  const failure = new InjectedDnsFailure<typeof before>()
   failure.begin({ mode: 'servfail', expiresInMs: 1000 }, before)
   failure.begin({ mode: 'silent', expiresInMs: 5000 }, before)
   context.mock.timers.tick(4999)
@@ -27,9 +27,9 @@ void test('it ends by itself, and a second one replaces the first with its expir
   assert.equal(failure.mode, null)
 })
 
-void test('a renewal moves the end and keeps what a stale server answers from; it brings nothing back', (context) => {
+void test('renewal extends a fault and keeps its stale state, but does not revive an expired fault', (context) => {
   context.mock.timers.enable({ apis: ['setTimeout'] })
-  const failure = new Failure<typeof before>()
+  const failure = new InjectedDnsFailure<typeof before>()
   failure.begin({ mode: 'stale', expiresInMs: 1000 }, before)
   context.mock.timers.tick(900)
   failure.renew(1000)

@@ -1,24 +1,24 @@
-// How chaos has broken this server: kept in memory only, so that a restart ends it as well.
+// The fault currently injected into this DNS server. It is kept in memory, so a restart clears it.
 import type { DnsFailure, DnsFailureMode } from '#protocol/dns.ts'
 
-/** @typeParam Now what answers are made from */
-export class Failure<Now> {
-  #failing: { readonly mode: DnsFailureMode; readonly began: Now } | null = null
+/** @typeParam Routing the routing state from which responses are built */
+export class InjectedDnsFailure<Routing> {
+  #failing: { readonly mode: DnsFailureMode; readonly began: Routing } | null = null
   #ending: NodeJS.Timeout | undefined
 
   get mode(): DnsFailureMode | null {
     return this.#failing?.mode ?? null
   }
 
-  /** @param now what a stale server answers from on */
-  begin({ mode, expiresInMs }: DnsFailure, now: Now): void {
+  /** @param now the current routing state, which mode `stale` keeps serving */
+  begin({ mode, expiresInMs }: DnsFailure, now: Routing): void {
     clearTimeout(this.#ending)
     this.#ending = undefined
     this.#failing = { mode, began: now }
     if (expiresInMs !== undefined) this.#expireIn(expiresInMs)
   }
 
-  /** It ends so long from now, with what it began with; what has ended does not come back. */
+  /** Resets the expiry timer. Does nothing if the fault has ended or has no expiry. */
   renew(expiresInMs: number): void {
     if (this.#failing !== null && this.#ending !== undefined) this.#expireIn(expiresInMs)
   }
@@ -34,8 +34,8 @@ export class Failure<Now> {
     this.#ending = setTimeout(() => this.end(), expiresInMs)
   }
 
-  /** What an answer is made from now. */
-  steering(now: Now): Now {
+  /** Returns the routing state to serve: the frozen one in mode `stale`, otherwise `now`. */
+  steering(now: Routing): Routing {
     return this.#failing?.mode === 'stale' ? this.#failing.began : now
   }
 }

@@ -3,21 +3,21 @@ import { createSocket } from 'node:dgram'
 import { createServer, type Socket } from 'node:net'
 import { once } from 'node:events'
 
-/** Bytes of the answer; null if the message can't be read; `silence` if it is left unanswered though it could be. */
-export type AnswerMessage = (
+/** Returns the encoded response, null for a malformed message, or `silence` to ignore a valid query. */
+export type DnsMessageHandler = (
   message: Buffer,
   transport: 'udp' | 'tcp',
-  askerAddress: string,
+  clientAddress: string,
 ) => Buffer | 'silence' | null
 
 const tcpIdleMs = 5000
 const maxTcpConnections = 100
 
-/** Listens on both transports at `address:port`. @throws Error of node:net or node:dgram if the port cannot be had */
+/** Listens on both transports at `address:port`. @throws Error of node:net or node:dgram if the port cannot be bound */
 export async function listenDns(
   address: string,
   port: number,
-  answer: AnswerMessage,
+  answer: DnsMessageHandler,
 ): Promise<{ readonly port: number; close(): Promise<void> }> {
   const tcp = createServer((socket) => serveTcp(socket, answer))
   tcp.maxConnections = maxTcpConnections
@@ -33,7 +33,7 @@ export async function listenDns(
   const udp = createSocket('udp4')
   udp.on('message', (message, from) => {
     const reply = answer(message, 'udp', from.address)
-    // A reply that cannot be sent (no route just now) is like one lost on the way: the asker asks again.
+    // Ignore send errors. They are equivalent to packet loss, and the client retries.
     if (reply !== null && reply !== 'silence') udp.send(reply, from.port, from.address, () => {})
   })
   udp.bind(bound, address)
@@ -50,7 +50,7 @@ export async function listenDns(
   }
 }
 
-function serveTcp(socket: Socket, answer: AnswerMessage): void {
+function serveTcp(socket: Socket, answer: DnsMessageHandler): void {
   let pending = Buffer.alloc(0)
   socket.setTimeout(tcpIdleMs, () => socket.destroy())
   socket.on('error', () => socket.destroy())
@@ -65,7 +65,7 @@ function serveTcp(socket: Socket, answer: AnswerMessage): void {
         socket.destroy()
         return
       }
-      // The connection stays open until it has been idle for too long, as with a server that hangs.
+      // Leave the connection open until the idle timeout, like a hung server.
       if (reply === 'silence') continue
       const prefix = Buffer.alloc(2)
       prefix.writeUInt16BE(reply.length)

@@ -1,17 +1,17 @@
 #!/bin/sh
-# Starts this region's member. A member that finds its data rejoins as itself. One without data begins a new cluster, but only if this
-# container has never run and was made for a new world: a member that has lost its disk has forgotten its votes, so it is removed and
-# added again, which a majority of the others has to agree on (etcd's documentation, "Replacing a failed machine").
+# Starts this region's etcd member. With existing data, it rejoins. Without data, it bootstraps a new cluster only on the
+# first start in a new world. Otherwise it has lost its disk, and with it its votes, so it must be removed and re-added
+# with the agreement of a majority (etcd documentation, "Replacing a failed machine").
 set -eu
-: "${FIREDRILL_SITE:?expected the region of this etcd member, saw nothing; set FIREDRILL_SITE}"
-: "${FIREDRILL_REGIONS:?expected the regions of all members, such as a,b,c, saw nothing; set FIREDRILL_REGIONS}"
-# The clock that can be set depends on how Go finds the kernel's (docs/decisions/013). Where that differs, only clock-skew is to fail.
+: "${FIREDRILL_SITE:?not set; set it to the region of this etcd member}"
+: "${FIREDRILL_REGIONS:?not set; set it to the regions of all members, such as a,b,c}"
+# The clock shim relies on Go internals (docs/decisions/013). If it is incompatible, only the clock-skew fault should fail.
 if ! etcd --version >/dev/null 2>&1; then
-  echo "etcd does not run with a clock that can be set: it keeps the machine's" >&2
+  echo "etcd does not start with the clock shim; using the host clock, so clock-skew faults will fail" >&2
   unset LD_PRELOAD
 fi
 data=/var/lib/firedrill/etcd
-# In the container, beside the volume: it outlasts a lost disk.
+# This marker is outside the volume, so it survives a lost disk.
 known=/var/lib/firedrill/etcd-was-here
 own="http://etcd.$FIREDRILL_SITE:2380"
 others=
@@ -32,15 +32,15 @@ replace() {
   while :; do
     if list="$(ask member list 2>&1)"; then
       line="$(printf '%s\n' "$list" | grep -F ", $own," || true)"
-      # Added before, and not started since: it is the new one.
+      # An earlier attempt already added the replacement member.
       case "$line" in *", unstarted, "*) return ;; esac
       if [ -n "$line" ]; then
-        echo "this member has lost its disk: it is removed from the cluster and added again" >&2
+        echo "this member has lost its disk; removing it from the cluster and adding it again" >&2
         ask member remove "${line%%,*}" >&2 || { sleep 1; continue; }
       fi
       ask member add "$FIREDRILL_SITE" --peer-urls "$own" >&2 && return
     else
-      echo "this member has lost its disk and waits for a majority of the others: $list" >&2
+      echo "this member has lost its disk and is waiting for a majority of the others: $list" >&2
     fi
     sleep 1
   done
@@ -49,17 +49,17 @@ replace() {
 mkdir -p "$data"
 chmod 700 "$data"
 state=new
-# etcd writes its log last: a member whose first start was broken off before that knows neither its id nor its cluster.
+# etcd creates its WAL last. If the first start was interrupted before that, the member has no identity yet.
 if [ ! -d "$data/member/wal" ] && { [ -e "$known" ] || [ "${FIREDRILL_ETCD:-new}" = existing ]; }; then
   rm -rf "$data/member"
   replace
   state=existing
 fi
-# Noted once there is something to lose: a start that was broken off before that is begun again.
+# Create the marker only once the WAL exists, so that an interrupted first start can be repeated.
 (until [ -d "$data/member/wal" ]; do sleep 0.2; done; : > "$known") &
 # Small heap, one thread for Go: the whole store is a few hundred bytes.
 export GOMAXPROCS="${GOMAXPROCS:-1}" GOMEMLIMIT="${GOMEMLIMIT:-48MiB}"
-# Peers are known by name, since a member has another address as seen from each site.
+# Peers are addressed by name because a member has a different IP address from each site.
 # A killed leader is replaced in 1 to 2 s. The heartbeat interval is the longest that etcd allows for this election timeout.
 # Writes are durable in the Raft log, so the backend's commit timer can be slow.
 exec etcd \

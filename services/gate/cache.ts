@@ -1,10 +1,10 @@
-// What the region's app has answered to reads, kept in the region's Redis for as long as the app allows, and under one epoch only.
+// Caches the app's read responses in the region's Redis. An entry is valid for its max-age and only within one epoch.
 import { z } from 'zod'
 import { redisKeys } from '#protocol/order.ts'
 import type { RedisPort } from '#runtime/redis.ts'
-import type { Page } from './region-app.ts'
+import type { ReadResponse } from './region-app.ts'
 
-// An entry is written under an epoch; the cache takes none of a lower epoch than the highest that wrote to it.
+// Rejects entries from an epoch lower than the highest one that has written to the cache.
 const putScript = `
 local highest = tonumber(redis.call('GET', KEYS[2]) or '0')
 local epoch = tonumber(ARGV[1])
@@ -13,39 +13,39 @@ if epoch > highest then redis.call('SET', KEYS[2], ARGV[1]) end
 redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
 return 1`
 
-/** Answers that were read once lately wait in memory: so many, of so many bytes each. A longer one goes to Redis at once. */
-const mostSeen = 4000
-const longestSeen = 1024
-/** Paths whose answers are in Redis. */
-const mostKept = 20_000
+/** Limits for responses kept in memory until their second read. Larger responses go straight to Redis. */
+const maxStagedEntries = 4000
+const maxStagedBytes = 1024
+/** Maximum number of paths tracked as stored in Redis. */
+const maxStoredPaths = 20_000
 
-/** One character of the body is one byte. */
+/** `body` is Latin-1, so that each character represents one byte. */
 const entry = z.object({ epoch: z.number(), type: z.string(), body: z.string() })
 
-interface Answer extends z.infer<typeof entry> {
-  /** By `performance.now`. */
+interface CachedResponse extends z.infer<typeof entry> {
+  /** Expiry time on the `performance.now` clock. */
   readonly untilMs: number
 }
 
 export class Cache {
   readonly #redis: RedisPort
-  readonly #seen = new Lately<Answer>(mostSeen)
-  /** What this gate has put there: nobody else does, and asking Redis for what it can't have would make every first read longer. */
-  readonly #kept = new Lately<true>(mostKept)
+  readonly #staged = new BoundedMap<CachedResponse>(maxStagedEntries)
+  /** Paths stored in Redis. This gate is the only writer, so other paths can skip the Redis round trip. */
+  readonly #stored = new BoundedMap<true>(maxStoredPaths)
 
   constructor(redis: RedisPort) {
     this.#redis = redis
   }
 
-  /** Entries of another epoch are misses: what an earlier epoch acknowledged in `commit: async` may be gone. */
-  async get(path: string, epoch: number): Promise<Page | null> {
-    const seen = this.#seen.get(path)
-    this.#seen.delete(path)
-    if (seen?.epoch === epoch && performance.now() < seen.untilMs) {
-      void this.#keep(path, seen)
-      return { status: 200, type: seen.type, body: Buffer.from(seen.body, 'latin1'), maxAgeS: 0 }
+  /** An entry from another epoch is a miss, because with `commit: async` a failover may have lost its data. */
+  async get(path: string, epoch: number): Promise<ReadResponse | null> {
+    const staged = this.#staged.get(path)
+    this.#staged.delete(path)
+    if (staged?.epoch === epoch && performance.now() < staged.untilMs) {
+      void this.#keep(path, staged)
+      return { status: 200, type: staged.type, body: Buffer.from(staged.body, 'latin1'), maxAgeS: 0 }
     }
-    if (!this.#kept.has(path)) return null
+    if (!this.#stored.has(path)) return null
     try {
       const text = await this.#redis.get(redisKeys.page(path))
       if (text === null) return null
@@ -56,15 +56,15 @@ export class Cache {
     }
   }
 
-  /** It goes to Redis with its second read: what is read only once is not worth a write there. */
-  async put(path: string, { body, maxAgeS, type }: Page, epoch: number): Promise<void> {
+  /** Small responses are written to Redis only on their second read, because most are never read again. */
+  async put(path: string, { body, maxAgeS, type }: ReadResponse, epoch: number): Promise<void> {
     const answer = { epoch, type, body: body.toString('latin1'), untilMs: performance.now() + maxAgeS * 1000 }
-    if (body.length > longestSeen || this.#kept.has(path)) await this.#keep(path, answer)
-    else this.#seen.set(path, answer)
+    if (body.length > maxStagedBytes || this.#stored.has(path)) await this.#keep(path, answer)
+    else this.#staged.set(path, answer)
   }
 
-  async #keep(path: string, { body, epoch, type, untilMs }: Answer): Promise<void> {
-    this.#kept.set(path, true)
+  async #keep(path: string, { body, epoch, type, untilMs }: CachedResponse): Promise<void> {
+    this.#stored.set(path, true)
     const leftMs = Math.ceil(untilMs - performance.now())
     const text = JSON.stringify({ epoch, type, body } satisfies z.infer<typeof entry>)
     await this.#redis
@@ -73,19 +73,19 @@ export class Cache {
   }
 }
 
-/** The last so many different paths. */
-class Lately<Value> extends Map<string, Value> {
-  readonly #most: number
+/** A map that evicts its least recently set key when it is full. */
+class BoundedMap<Value> extends Map<string, Value> {
+  readonly #maxSize: number
 
-  constructor(most: number) {
+  constructor(maxSize: number) {
     super()
-    this.#most = most
+    this.#maxSize = maxSize
   }
 
   override set(path: string, value: Value): this {
     this.delete(path)
     super.set(path, value)
-    if (this.size > this.#most) this.delete(this.keys().next().value ?? '')
+    if (this.size > this.#maxSize) this.delete(this.keys().next().value ?? '')
     return this
   }
 }

@@ -1,4 +1,4 @@
-// What controllers and the harness may ask of a gate: permits, write regions, drains, events, and how the bus stands.
+// The gate's control API for controllers and the harness: permits, write region, drains, events and event bus status.
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { BusReply } from '#protocol/bus.ts'
 import {
@@ -16,60 +16,60 @@ import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'
 import { expectShape, expectSite } from '#runtime/malformed.ts'
 import type { DrainRequest } from './core/drain.ts'
 
-/** What the listener needs of the gate. Both that take something are false if a higher epoch is known, or if it isn't meant for this region. */
-export interface ControlDuties {
+/** Gate operations behind the control API. The `take` methods return false for a stale epoch or a wrong recipient. */
+export interface ControlHandlers {
   requestPermit(): PermitRequest
   takePermit(permit: Permit): boolean
   takeWriteRegion(writeRegion: WriteRegion): boolean
-  /** Null: refused. Resolves when no write is on its way to the WAL any more. */
+  /** Resolves when all in-flight writes have reached the WAL, or with null if the drain is refused. */
   drain(request: DrainRequest): Promise<{ inFlight: number; lsn: string; atNs: string } | null>
   undrain(): void
   leave(forMs: number): void
   epoch(): number
   bus(): Promise<BusReply>
   readonly events: EventLog
-  /** Of the world: a write is forwarded to no other. */
+  /** Regions to which writes may be forwarded. */
   readonly regions: readonly Region[]
 }
 
-export function createGateControl(token: string, duties: ControlDuties): FastifyInstance {
+export function createGateControl(token: string, handlers: ControlHandlers): FastifyInstance {
   const control = createControlListener(token)
-  const refuse = (reply: FastifyReply, seen: number): FastifyReply =>
+  const refuse = (reply: FastifyReply, epoch: number): FastifyReply =>
     reply.code(409).send({
       error: 'refused',
-      reason: `expected epoch ${duties.epoch()} or above, meant for this region, saw epoch ${seen}`,
-      epoch: duties.epoch(),
+      reason: `the request for epoch ${epoch} is stale or not addressed to this gate; the current epoch is ${handlers.epoch()}`,
+      epoch: handlers.epoch(),
     })
-  control.post('/permit-request', () => duties.requestPermit())
+  control.post('/permit-request', () => handlers.requestPermit())
   control.put('/permit', async (incoming, reply) => {
     const body = expectShape(permit, incoming.body)
-    return duties.takePermit(body) ? duties.requestPermit() : refuse(reply, body.epoch)
+    return handlers.takePermit(body) ? handlers.requestPermit() : refuse(reply, body.epoch)
   })
   control.put('/write-region', async (incoming, reply) => {
     const body = expectShape(writeRegion, incoming.body)
-    expectSite(duties.regions, 'region', body.region)
-    return duties.takeWriteRegion(body) ? body : refuse(reply, body.epoch)
+    expectSite(handlers.regions, 'region', body.region)
+    return handlers.takeWriteRegion(body) ? body : refuse(reply, body.epoch)
   })
   control.post('/drain', async (incoming, reply) => {
     const body = expectShape(drainRequest, incoming.body)
-    expectSite(duties.regions, 'forwardTo', body.forwardTo)
+    expectSite(handlers.regions, 'forwardTo', body.forwardTo)
     try {
-      const drained = await duties.drain(body)
+      const drained = await handlers.drain(body)
       return drained === null ? refuse(reply, body.epoch) : { drained: true, ...drained }
     } catch (error) {
       return reply.code(503).send({ error: 'not-drained', reason: (error as Error).message })
     }
   })
   control.delete('/drain', async () => {
-    duties.undrain()
+    handlers.undrain()
     return { drained: false }
   })
   control.post('/leave', (incoming) => {
     const body = expectShape(leaveRequest, incoming.body)
-    duties.leave(body.forMs)
+    handlers.leave(body.forMs)
     return body
   })
-  control.get('/bus', async () => await duties.bus())
-  addEventsRoute(control, duties.events)
+  control.get('/bus', async () => await handlers.bus())
+  addEventsRoute(control, handlers.events)
   return control
 }

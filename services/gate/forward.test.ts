@@ -1,4 +1,4 @@
-// Reads that another region answers: real sockets, on which some don't answer.
+// Forwarded reads, tested against real HTTP servers.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
@@ -31,10 +31,10 @@ const hangs: RequestListener = () => {}
 const knows: RequestListener = (_request, response) => void response.end(order)
 const doesNot: RequestListener = (_request, response) => void response.writeHead(404).end('{}')
 const refuses: RequestListener = (_request, response) => void response.writeHead(503).end('{}')
-/** As one behind a long link that has to be connected to first. */
+/** Simulates a new connection over a high-latency link. */
 const knowsLate: RequestListener = (request, response) => void setTimeout(() => knows(request, response as never), 500)
 
-/** What is found; the status of the answer if it is an error. */
+/** Returns the body on success, otherwise the status, or null if no region responded. */
 async function read(context: TestContext, ...answers: readonly RequestListener[]): Promise<string | number | null> {
   const regions = await Promise.all(answers.map(async (answer) => region(context, answer)))
   const page = await forwardRead(regions, `/orders/${id}`, performance.now() + 1000)
@@ -45,12 +45,12 @@ void test('a region that hangs leaves time for a slow one', async (context) => {
   assert.equal(await read(context, hangs, knowsLate), order)
 })
 
-void test('the next is asked where one does not have it, or refuses', async (context) => {
+void test('the next region is queried after a 404 or a 503', async (context) => {
   assert.equal(await read(context, doesNot, knows), order)
   assert.equal(await read(context, refuses, knows), order)
 })
 
-void test('what nobody has who answers is not there; what nobody answers is not known', async (context) => {
+void test('the result is 404 if no responding region has the order, and null if none responds', async (context) => {
   assert.equal(await read(context, hangs, doesNot), 404)
   assert.equal(await read(context, refuses, hangs), null)
 })

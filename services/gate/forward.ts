@@ -1,35 +1,34 @@
-// Hands requests to another region's gate: a write to the region that is or is about to become the write region; a read to one that can
-// answer.
+// Forwards requests to other gates: writes to the current or next write region, reads to any region that responds.
 import { setTimeout } from 'node:timers/promises'
 import { request } from 'undici'
 import { z } from 'zod'
-import { errorReply, misdirected, orderReply } from '#protocol/order.ts'
-import { keptConnections } from '#runtime/http.ts'
-import type { HandedOver } from './core/gate-commands.ts'
-import { type Page, pageOf, type Write } from './region-app.ts'
+import { errorReply, misdirectedStatus, orderReply } from '#protocol/order.ts'
+import { createKeepAlivePool } from '#runtime/http.ts'
+import type { ForwardResult } from './core/gate-commands.ts'
+import { type ReadResponse, toReadResponse, type WriteRequest } from './region-app.ts'
 
-/** Asks the gate to keep a write for so many ms until its region is ready for writes. */
+/** Header with the time in ms that the receiving gate may wait to become ready for writes. */
 export const holdHeader = 'x-firedrill-hold-ms'
-/** A read with it is answered from here, or not at all. */
+/** Marks a forwarded read, which must not be forwarded again. */
 export const forwardedHeader = 'x-firedrill-forwarded'
-/** Above the round trip between regions and what looking takes: who is silent for so long may hang. */
+/** Delay before also querying the next region. It exceeds a normal cross-region read. */
 const nextAfterMs = 200
 
 const answerBody = z.union([orderReply, errorReply])
-const dispatcher = keptConnections(256)
+const dispatcher = createKeepAlivePool(256)
 
-/** It is not there, or its user is not: a standby that is behind may be wrong about both. */
-export function isAbsent({ status }: Page): boolean {
-  return status === 404 || status === misdirected
+/** Whether the resource or its user was not found. A lagging standby can be wrong about either. */
+export function isAbsent({ status }: ReadResponse): boolean {
+  return status === 404 || status === misdirectedStatus
 }
 
-/** Gives a write to another region's gate, which keeps it for `holdMs` until it may write. An answer after `deadlineMs` is lost. */
-export async function handOver(
+/** Forwards a write to a gate, which waits up to `holdMs` to become ready. The result is `lost` after `deadlineMs`. */
+export async function forwardWrite(
   authority: string,
-  { method, path, headers, body }: Write,
+  { method, path, headers, body }: WriteRequest,
   holdMs: number,
   deadlineMs: number,
-): Promise<HandedOver> {
+): Promise<ForwardResult> {
   try {
     const response = await request(`http://${authority}${path}`, {
       dispatcher,
@@ -48,22 +47,22 @@ export async function handOver(
 }
 
 /**
- * Asks the gates in their order, each as soon as the one before has nothing or keeps silent: a standby may not have the page yet,
- * and a region behind a cut link answers nobody.
- * @returns the first one's refusal if nobody has it who answered; null if nobody answered by `deadlineMs`
+ * Hedged read: queries the gates in order, moving on when one lacks the resource or is slow. A standby may lag, and a
+ * partitioned region never responds.
+ * @returns the first hit, otherwise the first not-found response, or null if no gate responded by `deadlineMs`
  */
 export async function forwardRead(
   authorities: readonly string[],
   path: string,
   deadlineMs: number,
-): Promise<Page | null> {
+): Promise<ReadResponse | null> {
   const found = new AbortController()
   const leftMs = Math.max(1, Math.ceil(deadlineMs - performance.now()))
   const signal = AbortSignal.any([found.signal, AbortSignal.timeout(leftMs)])
-  const answers: Promise<Page | null>[] = []
+  const answers: Promise<ReadResponse | null>[] = []
   for (const [index, authority] of authorities.entries()) {
     const turn = index === 0 ? null : Promise.race([answers[index - 1], silence(index * nextAfterMs, signal)])
-    answers.push(lookAt(authority, path, turn, signal))
+    answers.push(readFromGate(authority, path, turn, signal))
   }
   try {
     return await firstFound(answers)
@@ -72,20 +71,20 @@ export async function forwardRead(
   }
 }
 
-/** @returns null if it gives no answer */
-async function lookAt(
+/** @returns null on a network error or a 5xx status */
+async function readFromGate(
   authority: string,
   path: string,
   turn: Promise<unknown> | null,
   signal: AbortSignal,
-): Promise<Page | null> {
+): Promise<ReadResponse | null> {
   await turn
   if (signal.aborted) return null
   try {
     const headers = { [forwardedHeader]: '1' }
     const response = await request(`http://${authority}${path}`, { dispatcher, headers, signal })
     if (response.statusCode < 500)
-      return pageOf(response.statusCode, response.headers, Buffer.from(await response.body.bytes()))
+      return toReadResponse(response.statusCode, response.headers, Buffer.from(await response.body.bytes()))
     await response.body.dump()
     return null
   } catch {
@@ -93,8 +92,8 @@ async function lookAt(
   }
 }
 
-/** The first that has it; if none does, one that answered. */
-function firstFound(answers: readonly Promise<Page | null>[]): Promise<Page | null> {
+/** Resolves with the first hit, or with any response if there is no hit. */
+function firstFound(answers: readonly Promise<ReadResponse | null>[]): Promise<ReadResponse | null> {
   return new Promise((resolve) => {
     const all = answers.map(async (each) => {
       const page = await each

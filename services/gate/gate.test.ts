@@ -1,13 +1,13 @@
-// What a gate says without any of its neighbours. With real ones: test/integration/gate.test.ts.
+// A gate without its dependencies. test/integration/gate.test.ts uses real ones.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createLog } from '#runtime/log.ts'
 import { a, b, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { Gate } from './gate.ts'
 
-const nobody = (): Promise<never> => Promise.reject(new Error('nobody is there'))
+const nobody = (): Promise<never> => Promise.reject(new Error('unreachable'))
 
-void test('a gate that is told to leave is not ready for reads, unless its region becomes the write region', async (context) => {
+void test('a leaving gate is not ready for reads unless its region becomes the write region', async (context) => {
   const gate = new Gate({
     region: b,
     others: [a],

@@ -1,5 +1,5 @@
-// The gate stands before its region's app and makes it safe over regions: it passes on a write only where the region may write, sends the
-// others to where they belong, and says whether the region is ready. What it decides stands in core/gate-steps.ts; here it is carried out.
+// The gate is a proxy in front of a region's app. It admits writes only while the region may write, forwards or rejects
+// the rest, and reports readiness. This file performs the I/O; the decisions are in core/gate-steps.ts.
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
@@ -12,23 +12,23 @@ import { monotonicNs } from '#runtime/clock.ts'
 import type { OpenKafka } from '#runtime/kafka.ts'
 import { EventLog } from '#runtime/event-log.ts'
 import type { Log } from '#runtime/log.ts'
-import { carryOut, type Performer } from '#runtime/procedure.ts'
+import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
 import type { Session } from '#runtime/postgres.ts'
 import { connectRedis, type RedisPort } from '#runtime/redis.ts'
-import { Waiting } from '#runtime/waiting.ts'
+import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { Cache } from './cache.ts'
-import { createGateControl, type ControlDuties } from './control-listener.ts'
-import type { Answer, GateCommands, Served, Steps } from './core/gate-commands.ts'
+import { createGateControl, type ControlHandlers } from './control-listener.ts'
+import type { WriteResponse, GateCommands, AppWriteResult, Steps } from './core/gate-commands.ts'
 import { checkIntervalMs, GateSteps } from './core/gate-steps.ts'
 import { cacheEpoch, knownPrimary } from './core/authority.ts'
 import type { DrainRequest } from './core/drain.ts'
 import type { Readiness } from './core/readiness.ts'
-import { forwardRead, handOver, isAbsent } from './forward.ts'
+import { forwardRead, forwardWrite, isAbsent } from './forward.ts'
 import { createMetrics, type Metrics } from './metrics.ts'
 import { PostgresWatch } from './postgres-watch.ts'
 import { Projection } from './projection.ts'
-import { createPublicListener, type FoundPage, type PublicDuties, type ReadReadiness } from './public-listener.ts'
-import { type Page, RegionApp, type Write } from './region-app.ts'
+import { createPublicListener, type ReadResult, type PublicHandlers, type ReadReadiness } from './public-listener.ts'
+import { type ReadResponse, RegionApp, type WriteRequest } from './region-app.ts'
 import { Relay } from './relay.ts'
 
 let nextCheck: Promise<void> | null = null
@@ -47,15 +47,15 @@ export interface GateOptions {
   readonly commit: CommitMode
   readonly token: string
   readonly log: Log
-  /** Opens a session of the gate's role; the duty goes into its application name. */
+  /** Opens a session as the gate's database role. `duty` becomes part of its application_name. */
   readonly openPostgres: (duty: string) => Promise<Session>
   readonly openKafka: OpenKafka
   readonly kafka: string
-  /** Null: the region has none, and so neither cache nor projection. */
+  /** Address of Redis; null if the region has none, which disables the cache and the projection. */
   readonly redis: string | null
   readonly bridge: (region: Region) => string
   readonly gate: (region: Region) => string
-  /** The region's own. */
+  /** `host:port` of the local app. */
   readonly app: string
   /** Called when the gate's readiness may have changed. */
   readonly onStateChange: () => void
@@ -63,25 +63,25 @@ export interface GateOptions {
 
 const forwardReadMs = 1000
 
-export class Gate implements PublicDuties, ControlDuties {
+export class Gate implements PublicHandlers, ControlHandlers {
   readonly publicListener: FastifyInstance
   readonly controlListener: FastifyInstance
   readonly #options: GateOptions
   readonly events: EventLog
   readonly regions: readonly Region[]
   readonly #metrics: Metrics
-  readonly #steps: GateSteps<Write>
-  readonly #commands: Performer<GateCommands<Write>>
+  readonly #steps: GateSteps<WriteRequest>
+  readonly #commands: CommandHandlers<GateCommands<WriteRequest>>
   readonly #watch: PostgresWatch
-  readonly #waiting = new Waiting()
+  readonly #waiting = new ConditionVariable()
   readonly #app: RegionApp
   readonly #cache: Cache | null = null
   readonly #relay: Relay
   readonly #projection: Projection | null = null
   readonly #redis: readonly RedisPort[] = []
-  /** Until the first look it is taken to answer. */
+  /** The app is assumed to be up until the first check. */
   #isServing = true
-  #looking: Promise<boolean> | null = null
+  #pendingAppCheck: Promise<boolean> | null = null
   #leavingUntilMs = 0
   #isStopped = false
 
@@ -114,7 +114,7 @@ export class Gate implements PublicDuties, ControlDuties {
     this.controlListener = createGateControl(options.token, this)
   }
 
-  #newSteps(): GateSteps<Write> {
+  #newSteps(): GateSteps<WriteRequest> {
     const { commit, dataSet, log, region } = this.#options
     return new GateSteps({
       region,
@@ -125,48 +125,48 @@ export class Gate implements PublicDuties, ControlDuties {
       nowMs: () => performance.now(),
       isStopped: () => this.#isStopped,
       isServing: () => this.#isServing,
-      start: (steps) => void this.#carryOut(steps),
+      start: (steps) => void this.#runProcedure(steps),
       wake: () => {
         this.#waiting.wake()
         this.#options.onStateChange()
       },
       relay: () => this.#relay.wake(),
-      turnAway: (reason) => this.#app.turnAway(reason),
+      turnAway: (reason) => this.#app.rejectQueued(reason),
       note: (kind, epoch, reason) => this.events.add(kind, epoch, reason),
-      warn: (reason) => log.warn({ reason }, 'postgres does not answer'),
+      warn: (reason) => log.warn({ reason }, 'Postgres is not responding'),
       decided: () => undefined,
     })
   }
 
-  #performer(): Performer<GateCommands<Write>> {
+  #performer(): CommandHandlers<GateCommands<WriteRequest>> {
     const watch = this.#watch
     return {
-      lookAtPostgres: () => watch.lookAtPostgres(),
+      pollPostgres: () => watch.pollPostgres(),
       beginProbe: () => watch.beginProbe(),
       endProbe: (commits) => watch.endProbe(commits),
       settle: (deadlineMs) => watch.settle(deadlineMs),
       reopen: () => watch.reopen(),
       serve: (write, deadlineMs) => this.#serve(write, deadlineMs),
-      handOver: (to, write, holdMs, deadlineMs) => handOver(this.#options.gate(to), write, holdMs, deadlineMs),
+      handOver: (to, write, holdMs, deadlineMs) => forwardWrite(this.#options.gate(to), write, holdMs, deadlineMs),
       until: (condition, withinMs) => this.#waiting.until(condition, withinMs),
       untilNextCheck,
       pause: (ms) => sleep(ms, undefined, { ref: false }),
     }
   }
 
-  #carryOut<Result>(steps: Steps<Write, Result>): Promise<Result> {
-    return carryOut(steps, this.#commands)
+  #runProcedure<Result>(steps: Steps<WriteRequest, Result>): Promise<Result> {
+    return runProcedure(steps, this.#commands)
   }
 
-  async #serve(write: Write, deadlineMs: number): Promise<Served> {
+  async #serve(write: WriteRequest, deadlineMs: number): Promise<AppWriteResult> {
     const served = await this.#app.write(write, deadlineMs)
-    // It may be dead: that is found out now, and not at the next look.
-    if (served.kind === 'not-done') void this.#lookAtApp()
+    // The app may be down, so check now instead of waiting for the next interval.
+    if (served.kind === 'not-done') void this.#checkApp()
     return served
   }
 
   start(): void {
-    void this.#carryOut(this.#steps.watch())
+    void this.#runProcedure(this.#steps.watch())
     void this.#watchApp()
     this.#relay.start()
     this.#projection?.start()
@@ -174,15 +174,15 @@ export class Gate implements PublicDuties, ControlDuties {
 
   async #watchApp(): Promise<void> {
     while (!this.#isStopped) {
-      await this.#lookAtApp()
+      await this.#checkApp()
       await untilNextCheck()
     }
   }
 
-  /** One look at a time, however many requests have failed. */
-  async #lookAtApp(): Promise<void> {
-    this.#looking ??= this.#app.isAlive().finally(() => (this.#looking = null))
-    const isAlive = await this.#looking
+  /** Concurrent callers share one liveness check. */
+  async #checkApp(): Promise<void> {
+    this.#pendingAppCheck ??= this.#app.isAlive().finally(() => (this.#pendingAppCheck = null))
+    const isAlive = await this.#pendingAppCheck
     if (isAlive === this.#isServing) return
     this.#isServing = isAlive
     this.#steps.changed()
@@ -222,8 +222,8 @@ export class Gate implements PublicDuties, ControlDuties {
     return this.#steps.takeWriteRegion(writeRegion)
   }
 
-  async drain(request: DrainRequest): ReturnType<ControlDuties['drain']> {
-    const lsn = await this.#carryOut(this.#steps.drain(request))
+  async drain(request: DrainRequest): ReturnType<ControlHandlers['drain']> {
+    const lsn = await this.#runProcedure(this.#steps.drain(request))
     return lsn === null ? null : { inFlight: this.#watch.committing, lsn, atNs: String(monotonicNs()) }
   }
 
@@ -235,38 +235,38 @@ export class Gate implements PublicDuties, ControlDuties {
     this.#leavingUntilMs = performance.now() + forMs
   }
 
-  async write(write: Write, holdMs: number): Promise<Answer> {
+  async write(write: WriteRequest, holdMs: number): Promise<WriteResponse> {
     const endTimer = this.#metrics.writeSeconds.startTimer()
-    const answer = await this.#carryOut(this.#steps.write(write, holdMs))
+    const answer = await this.#runProcedure(this.#steps.write(write, holdMs))
     endTimer()
     const outcome = answer.status < 300 ? 'ok' : answer.status === 504 ? 'unknown' : 'failed'
     this.#metrics.writes.inc({ outcome })
     return answer
   }
 
-  async read(path: string, isForwarded: boolean): Promise<FoundPage> {
+  async read(path: string, isForwarded: boolean): Promise<ReadResult> {
     const epoch = cacheEpoch(this.#steps.authority, monotonicNs())
     const permitted = epoch !== null
-    const found = (page: Page, source: FoundPage['source']): FoundPage => {
+    const found = (page: ReadResponse, source: ReadResult['source']): ReadResult => {
       this.#metrics.reads.inc({ source })
       return { page, source, permitted }
     }
-    // Even a read may make Postgres write (hint bits); and the Postgres of a region that is drained is about to stop.
+    // Avoid the local Postgres during a drain: it is about to stop, and even a read can write WAL (hint bits).
     const early = isForwarded || this.#steps.drainingTo === null ? null : await this.#readElsewhere(path)
     if (early !== null && !isAbsent(early)) return found(early, 'forwarded')
     const cached = epoch === null || this.#cache === null ? null : await this.#cache.get(path, epoch)
     if (cached !== null) return found(cached, 'cache')
-    let here: Page | null = null
-    let reason: unknown = new Error('it is not here, and no region that would know of it can be asked')
+    let here: ReadResponse | null = null
+    let reason: unknown = new Error('the resource is not in this region, and no other region is reachable')
     try {
       here = await this.#app.read(path)
       if (epoch !== null && here.status === 200 && here.maxAgeS > 0) void this.#cache?.put(path, here, epoch)
     } catch (error) {
       reason = error
-      void this.#lookAtApp()
-      void this.#carryOut(this.#steps.look())
+      void this.#checkApp()
+      void this.#runProcedure(this.#steps.poll())
     }
-    // What a standby doesn't know may be on its way to it: an order that was acknowledged must be found.
+    // A standby may lag, and an acknowledged order must always be found, so retry a miss in another region.
     if (here !== null && (!isAbsent(here) || isForwarded || this.#isFreshPrimary())) return found(here, 'app')
     const elsewhere = isForwarded ? null : await this.#readElsewhere(path)
     if (elsewhere === null) throw reason
@@ -277,8 +277,8 @@ export class Gate implements PublicDuties, ControlDuties {
     return this.primary() === this.#options.region && !this.#steps.isStale
   }
 
-  /** From the write region, or the one that is about to be, else from any other; null if none answers in time. */
-  async #readElsewhere(path: string): Promise<Page | null> {
+  /** Reads from the current or next write region first, then from the others. Returns null if none responds in time. */
+  async #readElsewhere(path: string): Promise<ReadResponse | null> {
     const { gate, others } = this.#options
     const first = this.#steps.drainingTo ?? this.primary()
     const inOrder = [...others.filter((each) => each === first), ...others.filter((each) => each !== first)]
@@ -291,17 +291,20 @@ export class Gate implements PublicDuties, ControlDuties {
 
   readyForReads(): ReadReadiness {
     const to = this.#steps.drainingTo
-    if (to !== null) return { state: 'none', reason: `the region hands its role over to ${to}` }
+    if (to !== null) return { state: 'none', reason: `the region is handing over the primary role to ${to}` }
     if (performance.now() < this.#leavingUntilMs && this.primary() !== this.#options.region)
       return { state: 'none', reason: 'the region is about to be scaled down' }
-    if (!this.#isServing) return { state: 'none', reason: 'the app of this region does not answer' }
-    if (!this.#steps.isAnswering) return { state: 'none', reason: 'Postgres of this region does not answer' }
+    if (!this.#isServing) return { state: 'none', reason: 'the app in this region is not responding' }
+    if (!this.#steps.isAnswering) return { state: 'none', reason: 'Postgres in this region is not responding' }
     if (this.#steps.isStale)
-      return { state: 'stale', reason: 'Postgres answers, and may be cut off: nothing new has come for a while' }
-    return { state: 'fresh', reason: 'Postgres answers' }
+      return {
+        state: 'stale',
+        reason: 'Postgres is responding but may be isolated: replication has made no recent progress',
+      }
+    return { state: 'fresh', reason: 'Postgres is responding' }
   }
 
-  async metrics(): ReturnType<PublicDuties['metrics']> {
+  async metrics(): ReturnType<PublicHandlers['metrics']> {
     const { registry } = this.#metrics
     return { type: registry.contentType, text: await registry.metrics() }
   }

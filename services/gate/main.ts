@@ -1,9 +1,9 @@
-// The process of a region's gates: one for each data set.
-import { type DataSet, heldIn, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
+// Entry point of a region's gates, one per data set.
+import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
 import { otherRegions, regionsWith } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
-import { openKafkaWith } from '#runtime/kafka.ts'
+import { withTopicPrefix } from '#runtime/kafka.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { Session } from '#runtime/postgres.ts'
@@ -41,7 +41,7 @@ async function startGate(dataSet: DataSet): Promise<void> {
         applicationName: `firedrill-gate-${duty}`,
         connectTimeoutMs: 1000,
       }),
-    openKafka: openKafkaWith(topicPrefixOf(dataSet), openKafka),
+    openKafka: withTopicPrefix(topicPrefixOf(dataSet), openKafka),
     kafka: `kafka.${site}:${ports.kafka}`,
     redis: regionsWith(config, 'redis').includes(site) ? `redis.${site}:${ports.redis}` : null,
     bridge: (region) => `bridge.${region}:${own.control}`,
@@ -53,9 +53,9 @@ async function startGate(dataSet: DataSet): Promise<void> {
   await gate.publicListener.listen({ host: '0.0.0.0', port: own.app })
   gates.push([dataSet.name, gate])
   gate.start()
-  log.info({ commit: config.commit }, 'open')
+  log.info({ commit: config.commit }, 'listening')
 }
 
-for (const dataSet of heldIn(config.dataSets, site)) await startGate(dataSet)
+for (const dataSet of dataSetsInRegion(config.dataSets, site)) await startGate(dataSet)
 await feed.listen(ports.readiness)
 process.on('SIGTERM', () => process.exit(0))

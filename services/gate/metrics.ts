@@ -1,4 +1,4 @@
-// What GET /metrics tells.
+// Prometheus metrics of the gate.
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { BusReply } from '#protocol/bus.ts'
 
@@ -9,7 +9,7 @@ export interface Metrics {
   readonly writeSeconds: Histogram
 }
 
-/** @param sources asked at each scrape */
+/** @param sources evaluated on every scrape */
 export function createMetrics(sources: {
   readonly bus: () => Promise<BusReply>
   readonly epoch: () => number
@@ -18,13 +18,13 @@ export function createMetrics(sources: {
   const registry = new Registry()
   const registers = [registry]
   const gauge = (name: string, help: string, value: () => number): void => {
-    const made: Gauge = new Gauge({ name, help, registers, collect: () => made.set(value()) })
+    const metric: Gauge = new Gauge({ name, help, registers, collect: () => metric.set(value()) })
   }
-  gauge('firedrill_epoch', 'The highest epoch that the gate was told of.', sources.epoch)
-  gauge('firedrill_ready_for_writes', '1 if /readyz?for=writes answers 200.', () => Number(sources.ready()))
+  gauge('firedrill_epoch', 'Highest epoch known to the gate.', sources.epoch)
+  gauge('firedrill_ready_for_writes', '1 if /readyz?for=writes returns 200.', () => Number(sources.ready()))
   const redisMemory: Gauge<'kind'> = new Gauge({
     name: 'firedrill_redis_memory_bytes',
-    help: "Memory of the region's Redis: what it uses, and its limit, beyond which nothing is projected any more.",
+    help: "Memory usage and limit of the region's Redis. The projection stops when the limit is reached.",
     labelNames: ['kind'],
     registers,
     collect: async () => {
@@ -37,7 +37,7 @@ export function createMetrics(sources: {
   })
   const events: Gauge<'state'> = new Gauge({
     name: 'firedrill_events',
-    help: 'Events by what became of them in this region: the consumer (delivered, duplicates, refused, applied, distinct) and the relay (sent, unconfirmed, done).',
+    help: 'Events in this region by state, for the consumer (delivered, duplicates, refused, applied, distinct) and the relay (sent, unconfirmed, done).',
     labelNames: ['state'],
     registers,
     collect: async () => {
@@ -58,7 +58,7 @@ export function createMetrics(sources: {
     reads: new Counter({ name: 'firedrill_reads_total', help: 'Reads by source.', labelNames: ['source'], registers }),
     writeSeconds: new Histogram({
       name: 'firedrill_write_seconds',
-      help: 'Time to answer a write.',
+      help: 'Response time of writes.',
       buckets: [0.05, 0.1, 0.2, 0.5, 1, 2.5],
       registers,
     }),

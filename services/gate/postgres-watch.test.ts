@@ -3,22 +3,22 @@ import { test } from 'node:test'
 import type { Session } from '#runtime/postgres.ts'
 import { PostgresWatch } from './postgres-watch.ts'
 
-test('the lock of a drain is taken and given back on one session, also while that is still being opened', async () => {
-  const asked: string[] = []
+test('the drain lock is acquired and released on the same session, even if that session is still connecting', async () => {
+  const queries: string[] = []
   let holders = 0
   const watch = new PostgresWatch(async (duty) => {
     const name = duty === 'holder' ? `${duty} ${(holders += 1)}` : duty
-    // The second one would be there before the first.
+    // Delay the first connection, so that a duplicate would complete before it.
     if (name === 'holder 1') await new Promise((resolve) => setTimeout(resolve, 20))
     const query = async (text: string) => {
-      if (duty === 'holder') asked.push(`${name}: ${text}`)
+      if (duty === 'holder') queries.push(`${name}: ${text}`)
       return { rows: [{ standby: false, busy: 0, committing: 0, lsn: '0/1' }], unconfirmed: false }
     }
     return { isOpen: true, query, close: () => undefined } as unknown as Session
   })
-  await watch.lookAtPostgres()
+  await watch.pollPostgres()
   assert.equal(await watch.settle(performance.now() + 1000), '0/1')
   await new Promise((resolve) => setTimeout(resolve, 40))
   await watch.reopen()
-  assert.deepEqual(asked, ['holder 1: SELECT firedrill.hold_writes()', 'holder 1: SELECT firedrill.release_writes()'])
+  assert.deepEqual(queries, ['holder 1: SELECT firedrill.hold_writes()', 'holder 1: SELECT firedrill.release_writes()'])
 })

@@ -1,56 +1,58 @@
-// Carries out what the gate's steps do with the region's Postgres (core/gate-steps.ts), on sessions of their own.
+// Implements the Postgres commands of core/gate-steps.ts, using a dedicated session for each purpose.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Region } from '#protocol/sites.ts'
-import type { Performer } from '#runtime/procedure.ts'
-import { prepared, QueryTimeout, type Session } from '#runtime/postgres.ts'
-import type { GateCommands, Seen } from './core/gate-commands.ts'
+import type { CommandHandlers } from '#runtime/procedure.ts'
+import { preparedStatement, QueryTimeout, type Session } from '#runtime/postgres.ts'
+import type { GateCommands, PostgresSnapshot } from './core/gate-commands.ts'
 
 const answerTimeoutMs = 1000
 
-const lookStatement = prepared(`
+const pollStatement = preparedStatement(`
 SELECT pg_is_in_recovery() AS standby, pg_last_wal_replay_lsn()::text AS replayed, current.epoch::text, current.region, firedrill.confirming_epoch()::text AS confirming
 FROM (VALUES (1)) AS one LEFT JOIN (SELECT epoch, region FROM firedrill.epoch ORDER BY epoch DESC LIMIT 1) AS current ON true`)
 
 const probeStatements = 'UPDATE firedrill.probe SET probed_at = clock_timestamp(); COMMIT'
 
-// Of the app, and of the gate's relay and probes. Those that only wait for synchronous replication have nothing left to write.
+// Counts active sessions of the app and the gate. A session waiting for synchronous replication writes no more WAL.
 const busyStatement = `
 SELECT count(*) FILTER (WHERE wait_event IS DISTINCT FROM 'SyncRep')::integer AS busy,
   count(*) FILTER (WHERE wait_event = 'SyncRep' AND usename = 'app')::integer AS committing,
   string_agg(application_name || ' ' || state, ', ') FILTER (WHERE wait_event IS DISTINCT FROM 'SyncRep') AS who
 FROM pg_stat_activity WHERE usename IN ('app', 'firedrill') AND pid <> pg_backend_pid() AND state <> 'idle'`
 
-// Flushes what was written so far, records without a commit of their own included: a tail that is flushed later would lie above
-// the position that the drain answers with.
+// Flushes all WAL written so far, including uncommitted records, so that nothing lies beyond the LSN that a drain returns.
 const flushStatement = "SELECT pg_logical_emit_message(false, 'firedrill', 'drained', true)::text AS lsn"
 
-type Commands = Pick<Performer<GateCommands<never>>, 'lookAtPostgres' | 'beginProbe' | 'endProbe' | 'settle' | 'reopen'>
+type Commands = Pick<
+  CommandHandlers<GateCommands<never>>,
+  'pollPostgres' | 'beginProbe' | 'endProbe' | 'settle' | 'reopen'
+>
 
 export class PostgresWatch implements Commands {
-  readonly #monitor: OwnSession
-  readonly #prober: OwnSession
-  /** Its lock keeps the app from writing. Opened before it is needed: a switchover waits for it. */
-  readonly #holder: OwnSession
-  /** Commits that waited for other regions when the last drain had settled. */
+  readonly #monitor: ReconnectingSession
+  readonly #prober: ReconnectingSession
+  /** Session for the lock that blocks the app's writes. It is opened in advance to keep switchovers short. */
+  readonly #lockSession: ReconnectingSession
+  /** Number of commits still waiting for replication at the end of the last drain. */
   committing = 0
 
   constructor(open: (duty: string) => Promise<Session>) {
-    this.#monitor = new OwnSession(() => open('monitor'))
-    this.#prober = new OwnSession(() => open('probe'))
-    this.#holder = new OwnSession(() => open('holder'))
+    this.#monitor = new ReconnectingSession(() => open('monitor'))
+    this.#prober = new ReconnectingSession(() => open('probe'))
+    this.#lockSession = new ReconnectingSession(() => open('holder'))
   }
 
   close(): void {
-    for (const each of [this.#monitor, this.#prober, this.#holder]) each.close()
+    for (const each of [this.#monitor, this.#prober, this.#lockSession]) each.close()
   }
 
-  async lookAtPostgres(): Promise<Seen | null> {
+  async pollPostgres(): Promise<PostgresSnapshot | null> {
     try {
       const session = await this.#monitor.get()
-      const { rows } = await session.query(lookStatement, [], answerTimeoutMs)
-      const row = rows[0] as unknown as SeenRow
-      // Of a standby too: a new primary has no time to spare for opening them.
-      for (const each of [this.#holder, this.#prober]) void each.get().catch(() => undefined)
+      const { rows } = await session.query(pollStatement, [], answerTimeoutMs)
+      const row = rows[0] as unknown as SnapshotRow
+      // Open these on a standby too, so that a promotion does not wait for connections.
+      for (const each of [this.#lockSession, this.#prober]) void each.get().catch(() => undefined)
       return {
         isPrimary: !row.standby,
         replayed: row.replayed ?? '',
@@ -66,7 +68,7 @@ export class PostgresWatch implements Commands {
   }
 
   async settle(deadlineMs: number): Promise<string> {
-    await (await this.#holder.get()).query('SELECT firedrill.hold_writes()', [], answerTimeoutMs)
+    await (await this.#lockSession.get()).query('SELECT firedrill.hold_writes()', [], answerTimeoutMs)
     for (;;) {
       const session = await this.#monitor.get()
       const { rows } = await session.query(busyStatement, [], answerTimeoutMs)
@@ -75,17 +77,18 @@ export class PostgresWatch implements Commands {
         const flushed = await session.query(flushStatement, [], answerTimeoutMs)
         return String(flushed.rows[0]?.['lsn'])
       }
-      if (performance.now() > deadlineMs) throw new Error(`still at work: ${String(rows[0]?.['who'])}`)
+      if (performance.now() > deadlineMs)
+        throw new Error(`the drain timed out; sessions still active: ${String(rows[0]?.['who'])}`)
       await sleep(5)
     }
   }
 
-  /** The lock ends with its session, however that ends. */
+  /** Releases the write lock. If the query fails, closing the session releases it. */
   async reopen(): Promise<void> {
     try {
-      await this.#holder.current?.query('SELECT firedrill.release_writes()', [], answerTimeoutMs)
+      await this.#lockSession.current?.query('SELECT firedrill.release_writes()', [], answerTimeoutMs)
     } catch {
-      this.#holder.close()
+      this.#lockSession.close()
     }
   }
 
@@ -114,8 +117,8 @@ export class PostgresWatch implements Commands {
   }
 }
 
-/** One session for one duty, opened anew where it has ended. Whoever asks while it is being opened gets the same one. */
-class OwnSession {
+/** A session that reconnects on demand. Concurrent callers share one connection attempt. */
+class ReconnectingSession {
   readonly #open: () => Promise<Session>
   #opening: Promise<Session> | null = null
   current: Session | null = null
@@ -136,7 +139,7 @@ class OwnSession {
   }
 }
 
-interface SeenRow {
+interface SnapshotRow {
   readonly standby: boolean
   readonly replayed: string | null
   readonly epoch: string | null

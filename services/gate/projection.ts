@@ -76,7 +76,7 @@ export class Projection {
   #stopped = false
   #ended: Promise<void> = Promise.resolve()
   #close: () => void = () => {}
-  /** Records of the log that are no orders' events; they are passed over. */
+  /** Number of records skipped because they are not valid order events. */
   malformed = 0
 
   constructor(options: ProjectionOptions) {
@@ -93,7 +93,7 @@ export class Projection {
     await this.#ended
   }
 
-  /** Null if Redis does not answer. */
+  /** Null if Redis does not respond. */
   async counts(): Promise<BusReply['projection']> {
     const { redis } = this.#options
     try {
@@ -134,13 +134,13 @@ export class Projection {
     this.#close = () => session.close()
     await session.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
     const topic = await session.topic(ordersTopic)
-    if (topic === null) throw new KafkaError('unknown-topic', `expected topic ${ordersTopic}, saw none`)
+    if (topic === null) throw new KafkaError('unknown-topic', `Kafka topic ${ordersTopic} does not exist`)
     const offsets = await redis.eval(beginScript, 2, redisKeys.position, redisKeys.epoch, topic.id, topic.partitions)
     const from = new Map((offsets as number[]).entries())
     for (const [partition, offset] of from) {
       const { first, end } = await session.offsets(ordersTopic, partition)
       if (offset >= first && offset <= end) continue
-      // The log has lost its tail: what is written there now is read from the beginning, and known events are dropped.
+      // The log was truncated. Read it from the start; known events are dropped as duplicates.
       await redis.hset(redisKeys.position, String(partition), String(first))
       from.set(partition, first)
     }
@@ -148,7 +148,7 @@ export class Projection {
     while (!this.#stopped) {
       const fetched = await session.fetch(ordersTopic, from, longPollMs)
       if (!(await this.#apply(topic.id, from, fetched))) {
-        log.warn('redis is at another position than we left it: beginning there')
+        log.warn('the offset stored in Redis changed unexpectedly; resuming from it')
         return
       }
     }

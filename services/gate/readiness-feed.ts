@@ -6,7 +6,7 @@ import { onLines } from '#runtime/lines.ts'
 
 /** Heartbeat intervals are rounded down to a multiple of this, so that one wake-up serves all subscribers. */
 const tickMs = 300
-const longestRequestBytes = 16
+const maxRequestBytes = 16
 
 export class ReadinessFeed {
   readonly #read: () => RegionReadiness
@@ -53,7 +53,7 @@ export class ReadinessFeed {
   #accept(socket: Socket): void {
     socket.on('error', () => socket.destroy())
     socket.on('close', () => this.#subscribers.delete(socket))
-    socket.on('data', () => socket.bytesRead > longestRequestBytes && socket.destroy())
+    socket.on('data', () => socket.bytesRead > maxRequestBytes && socket.destroy())
     onLines(socket, (intervalMs) => {
       this.#subscribers.set(socket, Math.floor(Number(intervalMs) / tickMs) || 1)
       if (!this.publish()) this.#send(socket)

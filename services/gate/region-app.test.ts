@@ -1,7 +1,7 @@
-// What an app's answer to a write means: rule 6 of docs/how-to/bring-your-own-app.md.
+// Interpretation of the app's responses to writes (docs/how-to/bring-your-own-app.md, rule 6).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { servedFrom } from './region-app.ts'
+import { parseWriteResponse } from './region-app.ts'
 
 const done = JSON.stringify({ id: '5f0c6f0e-8f0b-4c9e-9f53-0d1d8f1d8b11', region: 'a', epoch: 7 })
 const error = JSON.stringify({ message: 'why' })
@@ -19,7 +19,7 @@ for (const [status, body, kind] of [
   [302, '', 'unanswered'],
 ] as const)
   test(`${status} with ${body || 'nothing'} is ${kind}`, () => {
-    const served = servedFrom(status, body)
+    const served = parseWriteResponse(status, body)
     assert.equal(served.kind, kind)
     if (body === error) assert.equal('reason' in served && served.reason, 'why')
   })

@@ -1,4 +1,4 @@
-// Carries out core/relay-steps.ts: from the outbox in Postgres to the region's Kafka.
+// Runs core/relay-steps.ts, which publishes events from the Postgres outbox to the local Kafka.
 import { ordersPartitions, partitionOf, positionsReply, type BusReply } from '#protocol/bus.ts'
 import { eventHeaders, ordersTopic } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -7,15 +7,15 @@ import { call } from '#runtime/http.ts'
 import { KafkaError, type KafkaRecord, type KafkaSession, type OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'
 import type { Session } from '#runtime/postgres.ts'
-import { carryOut, type Performer } from '#runtime/procedure.ts'
+import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
 import type { Confirmations } from './core/confirmations.ts'
-import { batchSize, type OutboxLook, type Place, type RelayCommands, RelaySteps } from './core/relay-steps.ts'
+import { batchSize, type OutboxBatch, type RecordPosition, type RelayCommands, RelaySteps } from './core/relay-steps.ts'
 
 const queryTimeoutMs = 5000
 
-// A snapshot's xmax is only one above the last transaction that has ended: younger ones may be under way, and hold lower numbers
-// of the outbox than a row that is seen. So the ids that sessions have been given count too.
-const lookStatement = `
+// A snapshot's xmax is only one above the last completed transaction. Newer transactions may still be running with lower
+// outbox sequence numbers than a visible row, so the IDs assigned to active sessions are included.
+const scanStatement = `
 SELECT current.epoch::text, pg_snapshot_xmin(now)::text AS xmin,
   greatest(pg_snapshot_xmax(now)::text::bigint, assigned.above)::text AS xmax,
   CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END::text AS flushed,
@@ -28,15 +28,15 @@ LEFT JOIN LATERAL (
 ) AS event ON true
 ORDER BY event.seq`
 
-// As a commit's own wait decides it: the position that as many of the named standbys have flushed as `synchronous_standby_names` asks
-// for. Whatever a look has seen lies below the position that it read after its snapshot.
+// Applies the same rule as a synchronous commit: as many standbys as `synchronous_standby_names` requires must have
+// flushed the LSN. A scan reads that LSN after taking its snapshot, so it covers all of the scan's rows.
 const confirmedStatement = `
 SELECT EXISTS (
   SELECT FROM pg_stat_replication WHERE sync_state = 'quorum' AND flush_lsn >= $1::pg_lsn
   OFFSET substring(current_setting('synchronous_standby_names') FROM '^ANY ([0-9]+) ')::integer - 1
 ) AS confirmed`
 
-// Sends under a deposed epoch confirm nothing: bridges refuse them. So the epoch is checked by the statement that deletes.
+// The DELETE checks the epoch because bridges refuse events from a stale epoch, even though their offsets advance.
 const doneStatement = `
 DELETE FROM outbox WHERE seq = ANY ($1::bigint[]) AND (SELECT max(epoch) FROM firedrill.epoch) = $2::bigint`
 
@@ -49,7 +49,7 @@ export interface RelayOptions {
   readonly kafka: string
   readonly bridge: (region: Region) => string
   readonly token: string
-  /** The epoch of the valid permit; null: keep still. */
+  /** Epoch of the valid permit; null if the relay must not send. */
   readonly permittedEpoch: () => number | null
   readonly log: Log
 }
@@ -90,7 +90,7 @@ export class Relay {
   }
 
   start(): void {
-    this.#ended = carryOut(this.#steps.run(), this.#commands())
+    this.#ended = runProcedure(this.#steps.run(), this.#commands())
   }
 
   async stop(): Promise<void> {
@@ -105,7 +105,7 @@ export class Relay {
     this.#kafka?.close()
   }
 
-  /** There may be something to send, or a permit to send it under. */
+  /** Call this after a write or a permit change. */
   wake(): void {
     this.#isWoken = true
     this.#wake?.()
@@ -119,7 +119,7 @@ export class Relay {
     return { active: true, behindMs, sent, unconfirmed, done }
   }
 
-  #commands(): Performer<RelayCommands<Row>> {
+  #commands(): CommandHandlers<RelayCommands<Row>> {
     return {
       openKafka: async () => {
         const { openKafka, kafka } = this.#options
@@ -127,14 +127,14 @@ export class Relay {
         await this.#kafka.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
         return (await this.#kafka.topic(ordersTopic))?.id ?? ''
       },
-      areKept: (places) => areKept(this.#openKafka(), places),
+      areKept: (places) => areRecordsRetained(this.#openKafka(), places),
       openOutbox: async () => {
         this.#postgres = await this.#options.openPostgres('relay')
-        // Only its own books are written here, and no standby needs to confirm them: a deletion that is lost makes the event go
-        // out once more. Flushed it must be, for a drain waits until the flushed WAL covers everything.
+        // Deletions need no standby confirmation, because a lost deletion only causes a duplicate event. They must still be
+        // flushed locally, because a drain waits for all WAL to be flushed.
         await this.#query('SET synchronous_commit = local')
       },
-      look: (settled, without) => this.#look(settled, without),
+      scan: (settled, without) => this.#scan(settled, without),
       isConfirmed: async (flushed) => (await this.#query(confirmedStatement, [flushed]))[0]?.['confirmed'] === true,
       produce: (rows, epoch) => this.#produce(rows, epoch),
       topicId: async () => (await this.#openKafka().topic(ordersTopic))?.id ?? null,
@@ -151,12 +151,12 @@ export class Relay {
   }
 
   #openKafka(): KafkaSession {
-    if (this.#kafka === null) throw new Error('expected a session with Kafka, saw none')
+    if (this.#kafka === null) throw new Error('the Kafka session is not open')
     return this.#kafka
   }
 
   async #query(text: string, values: readonly unknown[] = []): Promise<readonly Readonly<Record<string, unknown>>[]> {
-    if (this.#postgres === null) throw new Error('expected a session with Postgres, saw none')
+    if (this.#postgres === null) throw new Error('the Postgres session is not open')
     return (await this.#postgres.query(text, values, queryTimeoutMs)).rows
   }
 
@@ -173,8 +173,8 @@ export class Relay {
     this.#isWoken = false
   }
 
-  async #look(settled: bigint, without: readonly bigint[]): Promise<OutboxLook<Row>> {
-    const rows = await this.#query(lookStatement, [settled.toString(), without.map(String)])
+  async #scan(settled: bigint, without: readonly bigint[]): Promise<OutboxBatch<Row>> {
+    const rows = await this.#query(scanStatement, [settled.toString(), without.map(String)])
     const [first] = rows
     // Before the first epoch there is no row.
     if (first === undefined) return { epoch: 0, rows: [], xmin: 0n, xmax: 0n, flushed: '' }
@@ -195,7 +195,7 @@ export class Relay {
     }
   }
 
-  async #produce(rows: readonly Row[], epoch: number): Promise<ReadonlyMap<number, Place>> {
+  async #produce(rows: readonly Row[], epoch: number): Promise<ReadonlyMap<number, RecordPosition>> {
     const byPartition = new Map<number, KafkaRecord[]>()
     for (const { orderId: key, eventId, type, payload } of rows) {
       const isOrder = type === 'order-placed'
@@ -206,7 +206,7 @@ export class Relay {
         ...(isOrder ? {} : { [eventHeaders.type]: type }),
       }
       const partition = partitionOf(key)
-      // Put together as text: the payload is JSON already.
+      // Concatenate instead of serializing, because the payload is already JSON.
       const value = Buffer.from(
         `{"type":"${type}","eventId":"${eventId}","${isOrder ? 'order' : 'attachment'}":${payload}}`,
       )
@@ -214,7 +214,7 @@ export class Relay {
       byPartition.set(partition, [...(byPartition.get(partition) ?? []), record])
     }
     const lastOffsets = await this.#openKafka().produce(ordersTopic, byPartition)
-    const placeOf = ([partition, offset]: readonly [number, number]): [number, Place] => [
+    const placeOf = ([partition, offset]: readonly [number, number]): [number, RecordPosition] => [
       partition,
       { offset, eventId: byPartition.get(partition)?.at(-1)?.headers[eventHeaders.id] ?? '' },
     ]
@@ -235,8 +235,8 @@ export class Relay {
   }
 }
 
-/** A log that has lost its tail has another record at that place, or none. */
-async function areKept(kafka: KafkaSession, places: ReadonlyMap<number, Place>): Promise<boolean> {
+/** Checks that each record is still at its offset. After a truncation it is missing or has been replaced. */
+async function areRecordsRetained(kafka: KafkaSession, places: ReadonlyMap<number, RecordPosition>): Promise<boolean> {
   for (const [partition, { offset, eventId }] of places) {
     try {
       const [found] = await kafka.fetch(ordersTopic, new Map([[partition, offset]]), 0)

@@ -1,12 +1,15 @@
 #!/bin/sh
-# Writes HAProxy's configuration for one client area and becomes HAProxy. Environment: FIREDRILL_REGIONS (`a,b,c`), FIREDRILL_AREAS
-# (`na:a,eu:b`: each area with the region nearest to it), FIREDRILL_SITE (this area), FIREDRILL_HOME (the initial write
-# region), FIREDRILL_DATA_SETS (`stock:b`: further data sets with their homes; each has ports of its own, protocol/data-set.ts).
-# FIREDRILL_REPLICAS (`stock:b+c+d`) has the regions of those that are not in all.
-# FIREDRILL_LINKS (`a-na:10,b-na:45`) has the delays that a topology states. The names gate.<region> stand in /etc/hosts.
+# Generates the HAProxy configuration for one client area and runs HAProxy. /etc/hosts must define gate.<region>.
+#   FIREDRILL_REGIONS    all regions (a,b,c)
+#   FIREDRILL_AREAS      each client area with its nearest region (na:a,eu:b)
+#   FIREDRILL_SITE       this client area
+#   FIREDRILL_HOME       the initial write region
+#   FIREDRILL_DATA_SETS  additional data sets with their home regions (stock:b); see protocol/data-set.ts for ports
+#   FIREDRILL_REPLICAS   regions of data sets that are not replicated everywhere (stock:b+c+d)
+#   FIREDRILL_LINKS      link delays in ms (a-na:10,b-na:45)
 set -eu
-: "${FIREDRILL_REGIONS:?expected the world's regions, such as a,b,c, saw nothing}"
-: "${FIREDRILL_AREAS:?expected the world's client areas, such as na:a,eu:b, saw nothing}"
+: "${FIREDRILL_REGIONS:?not set; set it to the list of regions, such as a,b,c}"
+: "${FIREDRILL_AREAS:?not set; set it to the list of client areas, such as na:a,eu:b}"
 
 near=''
 areas=''
@@ -15,10 +18,10 @@ for pair in $(echo "$FIREDRILL_AREAS" | tr , ' '); do
   if [ "${pair%%:*}" = "${FIREDRILL_SITE:-}" ]; then near=${pair#*:}; fi
 done
 if [ -z "$near" ]; then
-  echo "environment variable FIREDRILL_SITE: expected one of $areas, saw '${FIREDRILL_SITE:-}'; set it to this container's client area" >&2
+  echo "environment variable FIREDRILL_SITE: expected one of $areas, found '${FIREDRILL_SITE:-}'; set it to this container's client area" >&2
   exit 3
 fi
-# A line for each region: the delay of its link from here, or 0 where none is stated, and its name.
+# Prints "DELAY_MS REGION" for each region. The delay is 0 if none is configured.
 distances() {
   for region in $(echo "$FIREDRILL_REGIONS" | tr , ' '); do
     ms=0
@@ -28,7 +31,7 @@ distances() {
     echo "$ms $region"
   done
 }
-# The nearest first; those that are equally far in their order.
+# Sort regions nearest first. Ties keep their configured order.
 order=$near
 for region in $(distances | sort -s -n -k 1,1 | cut -d ' ' -f 2); do
   if [ "$region" != "$near" ]; then order="$order $region"; fi
@@ -36,7 +39,7 @@ done
 case " $order " in
   *" ${FIREDRILL_HOME:=${FIREDRILL_REGIONS%%,*}} "*) ;;
   *)
-    echo "environment variable FIREDRILL_HOME: expected one of $FIREDRILL_REGIONS, saw '$FIREDRILL_HOME'; set it to the home region" >&2
+    echo "environment variable FIREDRILL_HOME: expected one of $FIREDRILL_REGIONS, found '$FIREDRILL_HOME'; set it to the home region" >&2
     exit 3
     ;;
 esac
@@ -59,8 +62,8 @@ for_each_data_set() { # command
   done
 }
 
-# The errors that HAProxy itself answers, in the shape of every error of the order service (protocol/order.ts).
-# Without a connection to a region nothing was sent: `failed`. Once a request is on its way its outcome is `unknown`.
+# Formats HAProxy's own errors like those of the order service (protocol/order.ts). The outcome is `failed` if no
+# connection was established, and `unknown` once the request may have been sent.
 own_error() { # status outcome reason
   printf '  http-error status %s content-type application/json string {"error":"%s","outcome":"%s","reason":"%s","primary":null}\n' \
     "$1" "point-of-presence" "$2" "$3" | sed 's/string \(.*\)$/string '"'"'\1'"'"'/'
@@ -88,7 +91,7 @@ END
   done
 }
 
-# A connection takes two files, and HAProxy does not start if they may not be opened: some Dockers allow 1,024.
+# Each connection needs two file descriptors, and HAProxy does not start if the limit (sometimes 1,024) is too low.
 connections=4000
 files=$(ulimit -Hn)
 if [ "$files" != unlimited ] && [ "$files" -lt 8100 ]; then connections=$(((files - 100) / 2)); fi
@@ -107,23 +110,23 @@ defaults
   option httplog
   option dontlog-normal
   default-server init-addr libc,none
-  # Each operation is one attempt: nobody on the way sends it a second time.
+  # Never retry, so that each operation is exactly one attempt.
   retries 0
   timeout connect 1s
-  # A little above the 2.5 s in which the order service answers.
+  # Slightly above the 2.5 s write timeout of the gate.
   timeout server 2900ms
   timeout client 10s
   timeout http-request 10s
   timeout http-keep-alive 60s
-  # Connections that are kept for reuse end with their region: one that outlived it would break the first request after its return.
+  # Keepalives close idle connections to a dead region. A stale one would fail the first request after recovery.
   option srvtcpka
   srvtcpka-idle 2s
   srvtcpka-intvl 1s
   srvtcpka-cnt 2
-$(own_error 500 unknown 'the point of presence failed inside')
-$(own_error 502 unknown 'the region broke the connection before it answered')
+$(own_error 500 unknown 'internal error in the load balancer')
+$(own_error 502 unknown 'the region closed the connection before responding')
 $(own_error 503 failed 'no connection to the region')
-$(own_error 504 unknown 'the region did not answer in time')
+$(own_error 504 unknown 'the region did not respond in time')
 
 $(for_each_data_set proxies)
 END

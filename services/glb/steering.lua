@@ -32,7 +32,7 @@ local function read_region(by_region)
   end
 end
 
--- An empty line marks the region as down. If no region is ready, the previous route stays (panic rule).
+-- An empty line marks the region as down. If no region is ready, the previous route stays (fail open).
 local function apply(region, line)
   sequence = sequence + 1
   local reported = {}

@@ -3,7 +3,7 @@
 set -eu
 cd /tmp
 mkdir -p /var/lib/firedrill/kafka
-# One id for all: a cluster that is recreated is told from its predecessor by the ids of its topics.
+# All brokers share one cluster ID. A recreated cluster is recognized by its topic IDs.
 sed 's|^log.dirs=.*|log.dirs=/opt/kafka/formatted|' /opt/kafka/server.properties > /tmp/format.properties
 echo 'advertised.listeners=CLIENT://127.0.0.1:9092' >> /tmp/format.properties
 /opt/kafka/jvm.sh kafka.tools.StorageTool format -t ZmlyZWRyaWxsLWthZmthLQ -c /tmp/format.properties

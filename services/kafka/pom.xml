@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- What firedrill-kafka runs; jars.lock states what Maven makes of it. -->
+<!-- Dependencies of the firedrill-kafka image. jars.lock pins the resolved jars. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>firedrill</groupId>

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Rewrites jars.lock from what Maven makes of pom.xml. Run it after a version there has changed; it needs mvn.
+# Regenerates jars.lock from pom.xml. Run it after changing a version there. Requires mvn.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)

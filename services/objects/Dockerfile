@@ -1,4 +1,4 @@
-# A region's object store: Versity S3 Gateway under the process that replicates it, and pgBackRest to list and verify its backups.
+# A region's object store: Versity S3 Gateway, the replication process, and pgBackRest to list and verify backups.
 ARG RUNTIME=firedrill-runtime
 ARG VERSITY=firedrill-versity
 FROM ${VERSITY} AS versity

@@ -1,4 +1,4 @@
-// What a store takes from its app, and what it gives back. Store and log are the real ones, over an S3 in memory.
+// Storing and reading attachments, with the real store and change log on an in-memory S3.
 import assert from 'node:assert/strict'
 import { hash, randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -9,8 +9,8 @@ import { after, test } from 'node:test'
 import { type GetObjectCommand, NoSuchKey, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3'
 import { type Attachment, objectPath } from '#protocol/attachments.ts'
 import { Attachments, createAppListener } from './attachments.ts'
-import { Changes } from './changes.ts'
-import { Store } from './store.ts'
+import { ChangeLog } from './changes.ts'
+import { ObjectStore } from './store.ts'
 
 const app = '10.0.0.5'
 const content = Buffer.from('an attachment')
@@ -30,7 +30,7 @@ function started({ log, objects } = newDisk(), dataSet = 'orders') {
     if (!objects.has(Key)) throw new NoSuchKey({ message: Key, $metadata: {} })
     return { Body: Readable.from([objects.get(Key)]) }
   }
-  const store = new Store({ send } as unknown as S3Client, 'bucket', new Changes(log, () => 0))
+  const store = new ObjectStore({ send } as unknown as S3Client, 'bucket', new ChangeLog(log, () => 0))
   const attachments = new Attachments(store, dataSet)
   const listener = createAppListener(attachments, app)
   const headers = { 'content-type': 'application/octet-stream' }
@@ -43,7 +43,7 @@ function started({ log, objects } = newDisk(), dataSet = 'orders') {
   }
 }
 
-void test('content with another checksum is refused, and not stored', async () => {
+void test('content with a wrong checksum is refused and not stored', async () => {
   const disk = newDisk()
   assert.equal(await started(disk).put(under(1), Buffer.from('other bytes')), 400)
   assert.equal(disk.objects.size, 0)
@@ -56,11 +56,11 @@ void test('a lower epoch is refused, the same and a higher one are not', async (
   assert.deepEqual(statuses, [200, 200, 409, 200, 409])
 })
 
-void test('an epoch that came by a copy counts, and a copy of a lower one still arrives', async () => {
-  const [here, there] = [started(), started()]
+void test('a replicated epoch fences local writes, but objects from lower epochs still replicate', async () => {
+  const [here, remote] = [started(), started()]
   const [old, later] = [under(1), under(2)]
-  assert.deepEqual([await here.put(under(1)), await there.put(old), await there.put(later)], [200, 200, 200])
-  for (const change of there.store.changes.from(0, 2).toReversed()) await here.store.copy(change, async () => content)
+  assert.deepEqual([await here.put(under(1)), await remote.put(old), await remote.put(later)], [200, 200, 200])
+  for (const change of remote.store.changes.from(0, 2).toReversed()) await here.store.copy(change, async () => content)
   assert.equal(await here.put(under(1)), 409)
   assert.deepEqual((await here.get(old)).rawPayload, content)
 })
@@ -71,25 +71,25 @@ void test('a lower epoch is refused after a restart', async () => {
   assert.equal(await started(disk).put(under(1)), 409)
 })
 
-void test('the epoch of another data set does not count', async () => {
+void test('each data set has its own epoch', async () => {
   const disk = newDisk()
   for (const dataSet of ['stocks', 'orders-2']) assert.equal(await started(disk, dataSet).put(under(5)), 200)
   const { put } = started(disk)
   assert.deepEqual([await put(under(2)), await put(under(1))], [200, 409])
 })
 
-void test('what is damaged or was never stored is not found', async () => {
+void test('corrupt and missing objects are reported as not found', async () => {
   const disk = newDisk()
   const { attachments, get, put } = started(disk)
-  const [damaged, whole, never] = [under(1), under(1), under(1)]
+  const [damaged, intact, never] = [under(1), under(1), under(1)]
   await put(damaged)
   for (const key of disk.objects.keys()) disk.objects.set(key, Buffer.from('an attachmenT'))
-  await put(whole)
-  assert.deepEqual(await attachments.find([damaged, whole, never]), [{ orderId: whole.orderId, sinceMs: 0 }])
+  await put(intact)
+  assert.deepEqual(await attachments.find([damaged, intact, never]), [{ orderId: intact.orderId, sinceMs: 0 }])
   assert.deepEqual([(await get(damaged)).statusCode, (await get(never)).statusCode], [404, 404])
 })
 
-void test('nobody but the app may write or read', async () => {
+void test('only the app may write or read', async () => {
   const disk = newDisk()
   const { get, put } = started(disk)
   const stored = under(1)
@@ -98,7 +98,7 @@ void test('nobody but the app may write or read', async () => {
   assert.equal(disk.objects.size, 1)
 })
 
-void test('a malformed path is the fault of who asks', async () => {
+void test('a malformed path returns status 400', async () => {
   const { get } = started(newDisk())
   assert.equal((await get({ ...under(1), orderId: 'no-order' })).statusCode, 400)
 })

@@ -1,18 +1,18 @@
 // The attachments of one data set in the region's store, and the listener through which the region's app reaches them.
 import { hash } from 'node:crypto'
 import fastify, { type FastifyInstance } from 'fastify'
-import { attachment, type Attachment, type FindReply, largestBodyBytes } from '#protocol/attachments.ts'
-import { expectShape, Malformed } from '#runtime/malformed.ts'
-import type { Store } from './store.ts'
+import { attachment, type Attachment, type FindAttachmentsReply, maxRequestBodyBytes } from '#protocol/attachments.ts'
+import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
+import type { ObjectStore } from './store.ts'
 
-const readsAtOnce = 8
+const readConcurrency = 8
 
 export class Attachments {
-  readonly #store: Store
+  readonly #store: ObjectStore
   readonly #prefix: string
   #highest = { epoch: 0, among: 0 }
 
-  constructor(store: Store, dataSet: string) {
+  constructor(store: ObjectStore, dataSet: string) {
     this.#store = store
     this.#prefix = `${dataSet}/epoch-`
   }
@@ -21,7 +21,7 @@ export class Attachments {
     return `${this.#prefix}${epoch}/${orderId}.${sha256}`
   }
 
-  /** Of all that was written here or copied here. */
+  /** Highest epoch of any attachment written or replicated to this store. */
   #knownEpoch(): number {
     let { epoch, among } = this.#highest
     for (const { key } of this.#store.changes.from(among, Number.POSITIVE_INFINITY)) {
@@ -32,44 +32,50 @@ export class Attachments {
     return epoch
   }
 
-  /** @throws with status 400 for a wrong checksum, and 409 for an epoch that is over; Error if S3 refuses it */
-  async put(given: Attachment, content: Buffer): Promise<void> {
+  /** @throws Error with status 400 for a wrong checksum or 409 for a stale epoch, or a plain Error if S3 fails */
+  async put(upload: Attachment, content: Buffer): Promise<void> {
     const sha256 = hash('sha256', content)
-    if (sha256 !== given.sha256)
-      throw Object.assign(new Error(`expected SHA-256 ${given.sha256}, saw ${sha256}`), { statusCode: 400 })
+    if (sha256 !== upload.sha256)
+      throw Object.assign(
+        new Error(`checksum mismatch: the content has SHA-256 ${sha256}, but the request specifies ${upload.sha256}`),
+        { statusCode: 400 },
+      )
     const known = this.#knownEpoch()
-    if (given.epoch < known)
-      throw Object.assign(new Error(`expected epoch ${known} or a later one, saw ${given.epoch}`), { statusCode: 409 })
-    await this.#store.write(this.#keyOf(given), content)
+    if (upload.epoch < known)
+      throw Object.assign(new Error(`epoch ${upload.epoch} is stale; the current epoch is ${known}`), {
+        statusCode: 409,
+      })
+    await this.#store.write(this.#keyOf(upload), content)
   }
 
-  /** Null: it is not there, or not whole. */
+  /** Returns null if the object is missing or corrupt. */
   async get(wanted: Attachment): Promise<Buffer | null> {
     const content = await this.#store.current(this.#keyOf(wanted))
     return content !== null && hash('sha256', content) === wanted.sha256 ? content : null
   }
 
-  async find(wanted: readonly Attachment[]): Promise<FindReply> {
-    const found: FindReply = []
+  async find(wanted: readonly Attachment[]): Promise<FindAttachmentsReply> {
+    const found: FindAttachmentsReply = []
     const left = wanted.values()
     const readOn = async (): Promise<void> => {
       for (const each of left)
         if ((await this.get(each)) !== null)
           found.push({ orderId: each.orderId, sinceMs: this.#store.changes.sinceMs(this.#keyOf(each)) })
     }
-    await Promise.all(Array.from({ length: readsAtOnce }, readOn))
+    await Promise.all(Array.from({ length: readConcurrency }, readOn))
     return found
   }
 }
 
-/** @param app its address: the app has no secret, and Postgres knows it in the same way */
+/** @param app the app's IP address. The app has no secret, so it is authenticated by address, as in Postgres. */
 export function createAppListener(attachments: Attachments, app: string): FastifyInstance {
-  const server = fastify({ logger: false, bodyLimit: largestBodyBytes, forceCloseConnections: true })
+  const server = fastify({ logger: false, bodyLimit: maxRequestBodyBytes, forceCloseConnections: true })
   server.addHook('onRequest', async ({ ip }, reply) => {
-    if (ip !== app) await reply.code(403).send({ message: `expected the region's app at ${app}, saw ${ip}` })
+    if (ip !== app)
+      await reply.code(403).send({ message: `access denied for ${ip}; only the region's app at ${app} may connect` })
   })
   server.setErrorHandler((error, _incoming, reply) =>
-    (error instanceof Malformed ? reply.code(400) : reply).send(error),
+    (error instanceof MalformedRequest ? reply.code(400) : reply).send(error),
   )
   server.addContentTypeParser('*', { parseAs: 'buffer' }, (_incoming, body, done) => done(null, body))
   const path = '/:epoch/:orderId/:sha256'
@@ -78,7 +84,7 @@ export function createAppListener(attachments: Attachments, app: string): Fastif
   )
   server.get(path, async ({ params }, reply) => {
     const content = await attachments.get(expectShape(attachment, params))
-    return content ?? reply.code(404).send({ message: 'the object is not in this region, or not whole' })
+    return content ?? reply.code(404).send({ message: 'the object is missing or corrupt in this region' })
   })
   return server
 }

@@ -1,14 +1,14 @@
-// The backups in this store, as pgBackRest lists and verifies them.
+// Lists and verifies the backups in this store with pgBackRest.
 import { z } from 'zod'
 import { type Backup, type BackupsReply, repositoryOf, type VerifyReply } from '#protocol/backups.ts'
 import { history } from '#protocol/epoch.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { pgbackrest, type PgbackrestOptions } from '#runtime/pgbackrest.ts'
 
-/** Nobody restores what is older, and each costs a process. */
-const mostEpochs = 3
+/** Only the latest epochs are listed. Older ones are never restored, and each costs a pgBackRest process. */
+const maxEpochs = 3
 
-/** Of `pgbackrest info --output=json`. */
+/** Output of `pgbackrest info --output=json`. */
 const info = z.array(
   z.object({
     status: z.object({ code: z.number(), message: z.string() }),
@@ -26,7 +26,7 @@ const info = z.array(
     ),
   }),
 )
-/** All is well, or the first backup is still to come. */
+/** pgBackRest status codes: 0 is ok, 2 means that there is no backup yet. */
 const readable: ReadonlySet<number> = new Set([0, 2])
 
 /** @throws Error if the repository can't be read */
@@ -50,8 +50,8 @@ export function parseInfo(epoch: number, text: string): readonly Backup[] {
 }
 
 /**
- * What `pgbackrest verify --verbose --output=text` has found. A backup that it does not call valid is not taken for it.
- * @returns the flaw of a backup by its label, and those of the archive
+ * Parses the output of `pgbackrest verify --verbose --output=text`. A backup is valid only if it is reported as such.
+ * @returns a lookup of each backup's defect by label (null if valid), and the problems of the WAL archive
  */
 export function parseVerify(text: string): { flawOf(label: string): string | null; readonly troubles: string[] } {
   const lines = text.split('\n').map((line) => line.trim())
@@ -62,7 +62,7 @@ export function parseVerify(text: string): { flawOf(label: string): string | nul
       .join(', ')
   const troubles = lines.flatMap((line, index) => {
     const [, checked, valid] = /^archiveId: .*total WAL checked: (\d+), total valid WAL: (\d+)/.exec(line) ?? []
-    return checked === valid ? [] : [`${valid} of ${checked} segments of WAL are whole (${countsAfter(index)})`]
+    return checked === valid ? [] : [`${valid} of ${checked} WAL segments are valid (${countsAfter(index)})`]
   })
   const flawOf = (label: string): string | null => {
     const index = lines.findIndex((line) => line.startsWith(`backup: ${label}, `))
@@ -76,13 +76,13 @@ export class Backups {
   readonly #keys: () => readonly string[]
   readonly #optionsOf: (dataSet: string, epoch: number) => PgbackrestOptions
 
-  /** @param keys all that the store has ever had */
+  /** @param keys returns all keys ever stored, including deleted ones */
   constructor(keys: () => readonly string[], optionsOf: (dataSet: string, epoch: number) => PgbackrestOptions) {
     this.#keys = keys
     this.#optionsOf = optionsOf
   }
 
-  /** The newest first. */
+  /** Epochs that have a repository, newest first. */
   #epochsOf(dataSet: string): readonly number[] {
     const prefix = repositoryOf(dataSet, 0).slice(0, -1)
     const ofDataSet = this.#keys().filter((key) => key.startsWith(prefix))
@@ -94,7 +94,7 @@ export class Backups {
   async list(dataSet: string, only?: number): Promise<BackupsReply> {
     const reply: BackupsReply = { backups: [], troubles: [] }
     for (const epoch of this.#epochsOf(dataSet).filter((each) => each === (only ?? each))) {
-      if (new Set(reply.backups.map((each) => each.epoch)).size === mostEpochs) break
+      if (new Set(reply.backups.map((each) => each.epoch)).size === maxEpochs) break
       try {
         const argv = ['info', `--stanza=${dataSet}`, '--output=json']
         reply.backups.push(...parseInfo(epoch, await pgbackrest(argv, this.#optionsOf(dataSet, epoch))))

@@ -3,7 +3,7 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { type Change, Changes } from './changes.ts'
+import { type Change, ChangeLog } from './changes.ts'
 
 const version = (key: string, stamp: string): Change => ({
   key,
@@ -19,8 +19,8 @@ function fileOf(context: TestContext): string {
   return join(folder, 'changes.ndjson')
 }
 
-void test('a version of another store is wanted only if it is newer than all of its key, deletes included', (context) => {
-  const changes = new Changes(fileOf(context), () => 0)
+void test('a remote version is copied only if it is newer than all local versions and delete markers', (context) => {
+  const changes = new ChangeLog(fileOf(context), () => 0)
   changes.add(version('info', '2'))
   changes.add({ ...version('info', '4'), etag: null })
   const wanted = ['1', '2', '3', '4', '5'].filter((stamp) => changes.wants({ key: 'info', stamp }))
@@ -28,28 +28,28 @@ void test('a version of another store is wanted only if it is newer than all of 
   assert.ok(changes.wants({ key: 'other', stamp: '1' }))
 })
 
-void test('the log outlives a crash in the middle of a line', (context) => {
+void test('the log survives a crash in the middle of a line', (context) => {
   const file = fileOf(context)
-  new Changes(file, () => 0).add(version('one', '1'))
+  new ChangeLog(file, () => 0).add(version('one', '1'))
   appendFileSync(file, '{"key":"tw')
-  new Changes(file, () => 0).add(version('two', '2'))
-  const changes = new Changes(file, () => 0)
+  new ChangeLog(file, () => 0).add(version('two', '2'))
+  const changes = new ChangeLog(file, () => 0)
   assert.deepEqual(changes.from(0, 10), [version('one', '1'), version('two', '2')])
   assert.deepEqual(changes.totals, { versions: 2, bytes: 20, newest: '2' })
 })
 
-void test('the log outlives a disk that was full in the middle of a line', (context) => {
+void test('the log survives a full disk in the middle of a line', (context) => {
   const file = fileOf(context)
-  const changes = new Changes(file, () => 0)
+  const changes = new ChangeLog(file, () => 0)
   changes.add(version('één', '1'))
   appendFileSync(file, '{"key":"tw')
   changes.add(version('two', '2'))
-  assert.deepEqual(new Changes(file, () => 0).from(0, 10), [version('één', '1'), version('two', '2')])
+  assert.deepEqual(new ChangeLog(file, () => 0).from(0, 10), [version('één', '1'), version('two', '2')])
 })
 
-void test('who is behind is so by the age of the first change that he lacks, not of the last', (context) => {
+void test('replication lag is the age of the oldest missing change', (context) => {
   const clock = { ms: 1000 }
-  const changes = new Changes(fileOf(context), () => clock.ms)
+  const changes = new ChangeLog(fileOf(context), () => clock.ms)
   changes.add(version('one', '1'))
   clock.ms = 8000
   changes.add(version('two', '2'))

@@ -1,12 +1,12 @@
-// The log of a store's versions, in the order in which it got them. Other regions copy by it.
+// Append-only log of the object versions in a store, in arrival order. Other regions replicate by following it.
 import { appendFileSync, existsSync, readFileSync, truncateSync } from 'node:fs'
 import { z } from 'zod'
 
 export const change = z.object({
   key: z.string(),
-  /** In this store. */
+  /** Version ID in this store. */
   versionId: z.string(),
-  /** The id that the version has where it was written: a ULID, so a later one is greater. Of a key the greatest stamp is current. */
+  /** Version ID in the store of origin. It is a ULID, so the greatest stamp of a key is its current version. */
   stamp: z.string(),
   /** Null: a delete marker. */
   etag: z.string().nullable(),
@@ -14,34 +14,34 @@ export const change = z.object({
 })
 export type Change = z.infer<typeof change>
 
-/** GET /<bucket>/changes?from=N&run=R&region=X: waits a moment for one. `run` differs after a restart: the answer then begins at 0. */
+/** Response of the long poll GET /<bucket>/changes?from=N&run=R&region=X. After a restart, `run` changes and `from` is 0. */
 export const changesReply = z.object({ run: z.string(), from: z.number().int(), changes: z.array(change) })
 
-/** Of one answer: with fewer, the log has no more. */
-export const mostChanges = 500
+/** Page size. A shorter page means that the end of the log was reached. */
+export const maxChanges = 500
 
-export class Changes {
+export class ChangeLog {
   readonly #file: string
   readonly #nowMs: () => number
   readonly #all: (Change & { readonly seenMs: number })[] = []
   readonly #byKey = new Map<string, Change[]>()
   readonly #firstMs = new Map<string, number>()
-  /** Of the file's whole lines, in bytes. */
+  /** Length in bytes of the file's complete lines. */
   #length: number
   #bytes = 0
   #newest = ''
 
-  /** A line that a crash has cut is dropped: the next scan of the store finds its version. */
+  /** Ignores a last line that a crash truncated. The next scan of the store finds that version again. */
   constructor(file: string, nowMs: () => number) {
     this.#file = file
     this.#nowMs = nowMs
     const text = existsSync(file) ? readFileSync(file, 'utf8') : ''
-    const whole = text.slice(0, text.lastIndexOf('\n') + 1)
-    this.#length = Buffer.byteLength(whole)
-    for (const line of whole.split('\n').slice(0, -1)) this.#remember(change.parse(JSON.parse(line)))
+    const completeLines = text.slice(0, text.lastIndexOf('\n') + 1)
+    this.#length = Buffer.byteLength(completeLines)
+    for (const line of completeLines.split('\n').slice(0, -1)) this.#remember(change.parse(JSON.parse(line)))
   }
 
-  /** @throws Error if the disk is full. What it has written of the line then, the next one removes. */
+  /** @throws Error if the disk is full. The next call removes any partial line. */
   add(added: Change): void {
     const line = `${JSON.stringify(added)}\n`
     if (existsSync(this.#file)) truncateSync(this.#file, this.#length)
@@ -66,12 +66,12 @@ export class Changes {
     return [...this.#byKey.keys()]
   }
 
-  /** The oldest first. */
+  /** Oldest first. */
   versionsOf(key: string): readonly Change[] {
     return this.#byKey.get(key) ?? []
   }
 
-  /** When a key came into the log; now, if it has not yet. */
+  /** Time at which the key was first logged, or the current time if it is not in the log. */
   sinceMs(key: string): number {
     return this.#firstMs.get(key) ?? this.#nowMs()
   }
@@ -80,16 +80,16 @@ export class Changes {
     return this.versionsOf(key).some((each) => each.versionId === versionId)
   }
 
-  /** Whether a version of another store is newer than all that this one has of its key. An older one would become current. */
+  /** Whether a remote version is newer than all local ones. Copying an older version would wrongly make it current. */
   wants({ key, stamp }: Pick<Change, 'key' | 'stamp'>): boolean {
     return this.versionsOf(key).every((each) => each.stamp < stamp)
   }
 
-  from(position: number, most: number): readonly Change[] {
-    return this.#all.slice(position, position + most).map(({ seenMs: _seenMs, ...each }) => each)
+  from(position: number, limit: number): readonly Change[] {
+    return this.#all.slice(position, position + limit).map(({ seenMs: _seenMs, ...each }) => each)
   }
 
-  /** For how long the change at a position has been here; 0 if there is none yet. */
+  /** Age of the change at `position`; 0 if there is none yet. */
   ageMs(position: number): number {
     const first = this.#all[position]
     return first === undefined ? 0 : this.#nowMs() - first.seenMs

@@ -1,4 +1,4 @@
-// A region's object store: runs Versity S3 Gateway, and copies what the stores of the other regions hold (docs/decisions/015).
+// Entry point of a region's object store: runs Versity S3 Gateway and replicates the other regions (docs/decisions/015).
 import { execFileSync, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, renameSync, statfsSync } from 'node:fs'
 import { Agent } from 'node:https'
@@ -16,23 +16,23 @@ import { createLog } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { repositoryOptions, storeCredentials, storeRegion } from '#runtime/pgbackrest.ts'
 import { repeat } from '#runtime/repeat.ts'
-import { untilAnswered } from '#runtime/wait.ts'
+import { retryUntilSuccess } from '#runtime/wait.ts'
 import { Attachments, createAppListener } from './attachments.ts'
 import { Backups } from './backups.ts'
-import { Changes } from './changes.ts'
+import { ChangeLog } from './changes.ts'
 import { replicate } from './replicate.ts'
 import { type Bucket, createRoutes } from './routes.ts'
-import { Store } from './store.ts'
+import { ObjectStore } from './store.ts'
 
 const volume = '/var/lib/firedrill/objects'
 const certificateFile = `${volume}/certificate.pem`
 const keyFile = `${volume}/key.pem`
 const eventsPort = 9001
-/** Events are sent once, and may be lost: a scan finds what they have missed. */
+/** S3 event notifications can be lost, so the store is also scanned periodically. */
 const scanEveryMs = 60_000
 const startsWithinMs = 120_000
 /** A backup of an empty world takes 4 MB. */
-const leastFreeBytes = 4e6
+const minFreeBytes = 4e6
 
 const config = loadRegionConfig()
 const { site: region } = config
@@ -41,7 +41,7 @@ const log = createLog('objects', config.logLevel, { site: region })
 const secrets = await loadSecrets(config)
 const credentials = storeCredentials(secrets)
 
-function makeCertificate(): void {
+function createCertificate(): void {
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', keyFile]
   const names = ['-subj', `/CN=${host}`, '-addext', `subjectAltName=DNS:${host}`]
   execFileSync('openssl', ['req', '-x509', '-days', '3650', ...key, ...names, '-out', `${certificateFile}.next`], {
@@ -50,10 +50,10 @@ function makeCertificate(): void {
   renameSync(`${certificateFile}.next`, certificateFile)
 }
 
-/** S3 only answers 500 then, and pgBackRest tries again for minutes. */
+/** Checked explicitly, because on a full disk S3 returns only status 500 and pgBackRest retries for minutes. */
 function isFull(): boolean {
   const { bavail, bsize } = statfsSync(volume)
-  return bavail * bsize < leastFreeBytes
+  return bavail * bsize < minFreeBytes
 }
 
 function startVersity(): void {
@@ -64,21 +64,21 @@ function startVersity(): void {
   const env = { ROOT_ACCESS_KEY_ID: credentials.accessKeyId, ROOT_SECRET_ACCESS_KEY: credentials.secretAccessKey }
   const argv = [...listening, ...events, '--quiet', 'posix', '--versioning-dir', older, current]
   spawn('/usr/local/bin/versitygw', argv, { env, stdio: ['ignore', 'ignore', 'inherit'] }).once('exit', (code) => {
-    log.fatal({ code }, 'the S3 server has ended')
+    log.fatal({ code }, 'the S3 server exited')
     process.exit(1)
   })
 }
 
 const eventObject = z.object({ key: z.string(), versionId: z.string().nullish() })
-/** As S3 sends its event notifications. Versity tries the address with a body of another shape. */
+/** S3 event notification. `Records` is optional because Versity first sends a test event without it. */
 const notification = z.object({
   Records: z
     .array(z.object({ s3: z.object({ bucket: z.object({ name: z.string() }), object: eventObject }) }))
     .default([]),
 })
 
-/** Of the backups: attachments are written by this process, which logs them itself. */
-async function listenForEvents(store: Store, notice: (prefix: string) => Promise<void>): Promise<void> {
+/** Only the backup bucket needs notifications. This process writes and logs attachments itself. */
+async function listenForEvents(store: ObjectStore, notice: (prefix: string) => Promise<void>): Promise<void> {
   const server = fastify({ logger: false })
   server.post('/', (incoming) => {
     for (const { s3 } of notification.parse(incoming.body).Records)
@@ -89,7 +89,7 @@ async function listenForEvents(store: Store, notice: (prefix: string) => Promise
   await server.listen({ host: '127.0.0.1', port: eventsPort })
 }
 
-if (!existsSync(certificateFile)) makeCertificate()
+if (!existsSync(certificateFile)) createCertificate()
 const certificate = readFileSync(certificateFile, 'utf8')
 const s3 = new S3Client({
   endpoint: `https://${host}:${ports.objects}`,
@@ -99,26 +99,26 @@ const s3 = new S3Client({
   requestHandler: { httpsAgent: new Agent({ ca: certificate, keepAlive: true }) },
   requestChecksumCalculation: 'WHEN_REQUIRED',
   responseChecksumValidation: 'WHEN_REQUIRED',
-  // Who calls tries again, with a body that can be read again.
+  // Callers retry, because the SDK cannot replay a streamed body.
   maxAttempts: 1,
 })
 const buckets = new Map<string, Bucket>()
-function addStore(name: string): Store {
-  const added = new Store(s3, name, new Changes(`${volume}/${name}.ndjson`, () => Number(monotonicNs()) / 1e6))
+function addStore(name: string): ObjectStore {
+  const added = new ObjectStore(s3, name, new ChangeLog(`${volume}/${name}.ndjson`, () => Number(monotonicNs()) / 1e6))
   buckets.set(name, { store: added, caughtUpWith: new Set() })
   return added
 }
 const store = addStore(backupBucket)
 const attached = config.attachments ? addStore(attachmentBucket) : null
 const notice = (prefix: string): Promise<void> =>
-  store.notice(prefix).catch((error: unknown) => log.warn({ reason: messageOf(error) }, 'the store was not listed'))
+  store.scan(prefix).catch((error: unknown) => log.warn({ reason: messageOf(error) }, 'failed to list the store'))
 
 await listenForEvents(store, notice)
 startVersity()
 for (const { store: each } of buckets.values()) {
-  await untilAnswered(() => each.makeBucket(), startsWithinMs, new AbortController().signal)
-  // Before anything is copied: what the log lacks would be fetched a second time.
-  await each.notice('')
+  await retryUntilSuccess(() => each.createBucket(), startsWithinMs, new AbortController().signal)
+  // Scan before replicating. Otherwise versions missing from the log would be fetched again.
+  await each.scan('')
 }
 repeat(() => notice(''), scanEveryMs)
 
@@ -152,5 +152,5 @@ for (const other of others)
     const source = { authority: `objects.${other}:${ports.control}`, token: secrets.control, bucket, region }
     void replicate(source, each, log.child({ from: other, bucket }), () => caughtUpWith.add(other))
   }
-log.info(store.changes.totals, 'open')
+log.info(store.changes.totals, 'listening')
 process.on('SIGTERM', () => process.exit(0))

@@ -1,54 +1,61 @@
-// Copies every version of another region's store. Backups go in the order of its log, so what is here is a beginning of what was there.
+// Replicates another region's store. Backups are copied in log order, so the replica is always a prefix of the source.
 import { buffer } from 'node:stream/consumers'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { request } from 'undici'
 import { attachmentBucket } from '#protocol/attachments.ts'
 import type { Region } from '#protocol/sites.ts'
-import { allDone } from '#runtime/all-done.ts'
-import { call, keptConnections } from '#runtime/http.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
+import { call, createKeepAlivePool } from '#runtime/http.ts'
 import type { Log } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { type Change, changesReply, mostChanges } from './changes.ts'
-import type { Store } from './store.ts'
+import { type Change, changesReply, maxChanges } from './changes.ts'
+import type { ObjectStore } from './store.ts'
 
-/** The source answers after so long that it has nothing. */
+/** Time after which the source returns an empty page. */
 export const longPollMs = 1000
-/** Long, for a busy machine: what is given up is fetched again from its beginning. */
-const silentMs = 15_000
+/** Generous, because a download that times out on a busy machine restarts from the beginning. */
+const idleTimeoutMs = 15_000
 const pollWithinMs = longPollMs + 4000
-const againAfterMs = 500
-/** An object that is damaged at the source may be mended there. */
+const retryDelayMs = 500
+/** Retry interval for corrupt objects, which may be repaired at the source. */
 const damagedEveryMs = 10_000
-/** Small ones are fetched side by side: one after another, each would cost a round trip. */
-const ahead = { count: 16, bytes: 256 * 1024 }
+/** Small objects are prefetched concurrently to avoid one round trip each. */
+const prefetch = { count: 16, bytes: 256 * 1024 }
 
-export interface Source {
-  /** Of its control listener. */
+export interface ReplicationSource {
+  /** `host:port` of the source's control API. */
   readonly authority: string
   readonly token: string
   readonly bucket: string
-  /** Who copies. */
+  /** The destination region. */
   readonly region: Region
 }
 
-const dispatcher = keptConnections(ahead.count)
+const dispatcher = createKeepAlivePool(prefetch.count)
 
-async function fetchVersion({ authority, bucket, token }: Source, { key, versionId }: Change): Promise<Readable> {
+async function fetchVersion(
+  { authority, bucket, token }: ReplicationSource,
+  { key, versionId }: Change,
+): Promise<Readable> {
   const headers = { authorization: `Bearer ${token}` }
   const { statusCode, body } = await request(`http://${authority}/${bucket}/version`, {
     dispatcher,
     headers,
     query: { key, versionId },
-    headersTimeout: silentMs,
-    bodyTimeout: silentMs,
+    headersTimeout: idleTimeoutMs,
+    bodyTimeout: idleTimeoutMs,
   })
   if (statusCode === 200) return body
-  throw new Error(`expected ${key} of ${authority}, saw status ${statusCode}: ${await body.text()}`)
+  throw new Error(`failed to fetch ${key} from ${authority}: status ${statusCode}: ${await body.text()}`)
 }
 
-/** @returns those that are not what their checksum says */
-async function copyAll(source: Source, store: Store, changes: readonly Change[]): Promise<readonly Change[]> {
+/** @returns the versions that failed checksum verification */
+async function copyAll(
+  source: ReplicationSource,
+  store: ObjectStore,
+  changes: readonly Change[],
+): Promise<readonly Change[]> {
   const damaged: Change[] = []
   const copy = (each: Change, fetched: Promise<Buffer | null> | null): Promise<void> =>
     store
@@ -57,16 +64,16 @@ async function copyAll(source: Source, store: Store, changes: readonly Change[])
         if (error.name !== 'BadDigest') throw error
         damaged.push(each)
       })
-  for (let first = 0; first < changes.length; first += ahead.count) {
-    const some = changes.slice(first, first + ahead.count).filter((each) => store.changes.wants(each))
+  for (let first = 0; first < changes.length; first += prefetch.count) {
+    const some = changes.slice(first, first + prefetch.count).filter((each) => store.changes.wants(each))
     if (source.bucket === attachmentBucket) {
-      // None needs another one. And one that is being copied from another region is waited for, not fetched twice.
-      await allDone(some.map((each) => copy(each, null)))
+      // Attachments are independent, so order does not matter. No prefetch: another region may be supplying the same one.
+      await settleAllOrThrow(some.map((each) => copy(each, null)))
       continue
     }
-    // One that fails is fetched again in its turn, so those before it are kept.
+    // A failed prefetch is retried in order, so that earlier objects are still copied.
     const small = some.map((each) =>
-      each.etag === null || each.bytes > ahead.bytes
+      each.etag === null || each.bytes > prefetch.bytes
         ? null
         : fetchVersion(source, each)
             .then(buffer)
@@ -77,31 +84,36 @@ async function copyAll(source: Source, store: Store, changes: readonly Change[])
   return damaged
 }
 
-/** For as long as the process lives. After a restart of either side it reads the log from its beginning, and fetches what it lacks. */
-export async function replicate(source: Source, store: Store, log: Log, caughtUp: () => void): Promise<never> {
-  let place = { run: '', from: 0 }
-  let told = ''
+/** Runs forever. After either side restarts, it rereads the log from the start and fetches the missing versions. */
+export async function replicate(
+  source: ReplicationSource,
+  store: ObjectStore,
+  log: Log,
+  caughtUp: () => void,
+): Promise<never> {
+  let cursor = { run: '', from: 0 }
+  let lastError = ''
   let damaged: Change[] = []
   let damagedAgainMs = 0
   for (;;) {
     try {
-      const path = `/${source.bucket}/changes?region=${source.region}&run=${place.run}&from=${place.from}`
-      const asked = { ...source, method: 'GET', path, reply: changesReply, timeoutMs: pollWithinMs } as const
-      const { run, from, changes } = await call(asked)
+      const path = `/${source.bucket}/changes?region=${source.region}&run=${cursor.run}&from=${cursor.from}`
+      const poll = { ...source, method: 'GET', path, reply: changesReply, timeoutMs: pollWithinMs } as const
+      const { run, from, changes } = await call(poll)
       const left = await copyAll(source, store, changes)
-      for (const { key } of left) log.warn({ key }, 'a damaged object is not copied: another region may have it whole')
+      for (const { key } of left) log.warn({ key }, 'skipping a corrupt object; another region may have an intact copy')
       damaged.push(...left)
-      place = { run, from: from + changes.length }
-      if (changes.length < mostChanges) caughtUp()
+      cursor = { run, from: from + changes.length }
+      if (changes.length < maxChanges) caughtUp()
       if (performance.now() >= damagedAgainMs) {
         damaged = [...(await copyAll(source, store, damaged))]
         damagedAgainMs = performance.now() + damagedEveryMs
       }
-      told = ''
+      lastError = ''
     } catch (error) {
-      if (messageOf(error) !== told) log.warn({ reason: messageOf(error) }, 'replication waits')
-      told = messageOf(error)
-      await sleep(againAfterMs)
+      if (messageOf(error) !== lastError) log.warn({ reason: messageOf(error) }, 'replication failed; retrying')
+      lastError = messageOf(error)
+      await sleep(retryDelayMs)
     }
   }
 }

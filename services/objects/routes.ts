@@ -1,25 +1,25 @@
-// The control calls of an object store, in the shapes of protocol/backups.ts, protocol/attachments.ts and changes.ts.
+// The object store's control API. Its schemas are in protocol/backups.ts, protocol/attachments.ts and changes.ts.
 import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { findRequest } from '#protocol/attachments.ts'
+import { findAttachmentsRequest } from '#protocol/attachments.ts'
 import { backupsQuery, type StoreStatus, undeleteRequest } from '#protocol/backups.ts'
-import { tableOf } from '#protocol/layout.ts'
+import { mapSites } from '#protocol/layout.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
-import { expectShape, expectSite, Malformed } from '#runtime/malformed.ts'
+import { expectShape, expectSite, MalformedRequest } from '#runtime/malformed.ts'
 import type { Attachments } from './attachments.ts'
 import type { Backups } from './backups.ts'
-import { change, type Change, mostChanges } from './changes.ts'
+import { change, type Change, maxChanges } from './changes.ts'
 import { longPollMs } from './replicate.ts'
-import type { Store } from './store.ts'
+import type { ObjectStore } from './store.ts'
 
 const changesQuery = z.object({ region: regionName, run: z.string(), from: z.coerce.number().int().nonnegative() })
 
-/** A bucket, and the regions whose whole log of it has been copied. */
+/** A bucket, and the regions from which it has been fully replicated at least once. */
 export interface Bucket {
-  readonly store: Store
+  readonly store: ObjectStore
   readonly caughtUpWith: Set<Region>
 }
 
@@ -29,8 +29,8 @@ export interface RouteOptions {
   readonly certificate: string
   readonly isFull: () => boolean
   readonly buckets: ReadonlyMap<string, Bucket>
-  /** The bucket of the backups, and what is in it. */
-  readonly store: Store
+  /** The backup bucket. */
+  readonly store: ObjectStore
   readonly backups: Backups
   /** By data set. */
   readonly attachments: ReadonlyMap<string, Attachments>
@@ -46,38 +46,39 @@ function addBucket(
   const { store, caughtUpWith } = bucket
   const { changes } = store
   const run = randomUUID()
-  /** A region asks for what comes next only once it has all that is before. */
+  /** Log position that each region has replicated, inferred from its latest request. */
   const copied = new Map<Region, number>()
 
   server.get(`/${name}/changes`, async (incoming) => {
-    const asked = expectShape(changesQuery, incoming.query)
-    expectSite(others, 'region', asked.region)
-    const from = asked.run === run ? asked.from : 0
-    copied.set(asked.region, from)
-    // What was copied to here the other has usually copied too: it is told at the end of the wait, unless there is much of it.
+    const query = expectShape(changesQuery, incoming.query)
+    expectSite(others, 'region', query.region)
+    const from = query.run === run ? query.from : 0
+    copied.set(query.region, from)
+    // Respond early only for local writes or a full page. The caller usually has replicated versions already.
     const isUrgent = (news: readonly Change[]): boolean =>
-      news.length === mostChanges || news.some(({ stamp, versionId }) => stamp === versionId)
-    await store.waiting.until(() => isUrgent(changes.from(from, mostChanges)), longPollMs)
-    return { run, from, changes: changes.from(from, mostChanges) }
+      news.length === maxChanges || news.some(({ stamp, versionId }) => stamp === versionId)
+    await store.waiting.until(() => isUrgent(changes.from(from, maxChanges)), longPollMs)
+    return { run, from, changes: changes.from(from, maxChanges) }
   })
   server.get(`/${name}/version`, async (incoming) =>
     store.read(expectShape(change.pick({ key: true, versionId: true }), incoming.query)),
   )
   server.get(`/${name}/store`, (): StoreStatus => {
-    const behindMs = tableOf(others, (region) => changes.ageMs(copied.get(region) ?? 0))
+    const behindMs = mapSites(others, (region) => changes.ageMs(copied.get(region) ?? 0))
     return { certificate, ...changes.totals, behindMs, caughtUpWith: [...caughtUpWith], isFull: isFull() }
   })
 }
 
 export function createRoutes(options: RouteOptions): FastifyInstance {
   const { token, buckets, store, backups, attachments, log } = options
-  const server = createControlListener(token, { failed: (error) => log.error({ err: error }, 'a call failed') })
+  const server = createControlListener(token, { onError: (error) => log.error({ err: error }, 'a call failed') })
   for (const [name, bucket] of buckets) addBucket(server, name, bucket, options)
 
   server.post('/attachments/find', ({ body }) => {
-    const { dataSet, wanted } = expectShape(findRequest, body)
+    const { dataSet, wanted } = expectShape(findAttachmentsRequest, body)
     const own = attachments.get(dataSet)
-    if (own === undefined) throw new Malformed(`field dataSet: expected one with attachments, saw ${dataSet}`)
+    if (own === undefined)
+      throw new MalformedRequest(`field dataSet: expected a data set with attachments, found ${dataSet}`)
     return own.find(wanted)
   })
   server.get('/backups', async (incoming) => {

@@ -8,14 +8,14 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
 import { S3Client } from '@aws-sdk/client-s3'
-import { Changes } from './changes.ts'
-import { Store } from './store.ts'
+import { ChangeLog } from './changes.ts'
+import { ObjectStore } from './store.ts'
 
 void test(
-  'a copy whose source breaks off fails, and the next one of that key is not held up',
+  'an interrupted copy fails without blocking the next copy of the same key',
   { timeout: 60_000 },
   async (context) => {
-    // As a store does: it answers once it has the whole object.
+    // Like S3, respond only after receiving the whole object.
     const server = createServer((request, response) =>
       request.resume().once('end', () => response.setHeader('x-amz-version-id', 'here').end()),
     )
@@ -34,7 +34,7 @@ void test(
       server.close().closeAllConnections()
       rmSync(folder, { recursive: true })
     })
-    const store = new Store(s3, 'bucket', new Changes(join(folder, 'changes'), () => 0))
+    const store = new ObjectStore(s3, 'bucket', new ChangeLog(join(folder, 'changes'), () => 0))
     const theirs = { key: 'bundle', versionId: 'there', stamp: '1', etag: '"in-parts"', bytes: 8 }
 
     const half = new PassThrough().on('error', () => {})

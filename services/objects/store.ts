@@ -1,4 +1,4 @@
-// A bucket of the region over S3, and the log of its versions kept equal to it.
+// Accesses one local S3 bucket and keeps its change log up to date.
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { finished } from 'node:stream/promises'
@@ -18,34 +18,34 @@ import {
 } from '@aws-sdk/client-s3'
 import type { z } from 'zod'
 import type { deletedReply } from '#protocol/backups.ts'
-import { Waiting } from '#runtime/waiting.ts'
-import type { Change, Changes } from './changes.ts'
+import { ConditionVariable } from '#runtime/condition-variable.ts'
+import type { Change, ChangeLog } from './changes.ts'
 
 const lockDays = 1
-/** Every other region asks for a new version at once, and S3 takes several times longer to give it. */
-const keptInMemory = 64
+/** Number of recent writes cached in memory. Other regions fetch them immediately, and S3 is several times slower. */
+const maxCachedWrites = 64
 
-type Listed = Omit<Change, 'stamp'>
+type ListedVersion = Omit<Change, 'stamp'>
 
-export class Store {
-  readonly changes: Changes
+export class ObjectStore {
+  readonly changes: ChangeLog
   /** Woken by each change. */
-  readonly waiting = new Waiting()
+  readonly waiting = new ConditionVariable()
   readonly #s3: S3Client
   readonly #bucket: string
-  /** The content of the last versions that `write` has made, by their ids. */
+  /** Content of the most recent writes, by version ID. */
   readonly #written = new Map<string, Buffer>()
-  /** By key, the end of what is being done to it. */
+  /** Last queued operation of each key. Operations on one key run sequentially. */
   readonly #turns = new Map<string, Promise<unknown>>()
 
-  constructor(s3: S3Client, bucket: string, changes: Changes) {
+  constructor(s3: S3Client, bucket: string, changes: ChangeLog) {
     this.#bucket = bucket
     this.#s3 = s3
     this.changes = changes
   }
 
-  /** Idempotent. @throws Error if the store does not answer */
-  async makeBucket(): Promise<void> {
+  /** Idempotent. @throws Error if the store does not respond */
+  async createBucket(): Promise<void> {
     await this.#s3
       .send(new CreateBucketCommand({ Bucket: this.#bucket, ObjectLockEnabledForBucket: true }))
       .catch((error: Error) => {
@@ -56,24 +56,24 @@ export class Store {
     await this.#s3.send(new PutObjectLockConfigurationCommand({ Bucket: this.#bucket, ObjectLockConfiguration }))
   }
 
-  /** Puts the versions below a prefix into the log that it lacks. */
-  async notice(prefix: string): Promise<void> {
+  /** Adds any unlogged versions under `prefix` to the change log. */
+  async scan(prefix: string): Promise<void> {
     for (const listed of await this.#list(prefix))
       if (!this.changes.has(listed.key, listed.versionId)) await this.#inTurn(listed.key, () => this.#note(listed))
   }
 
-  async #note(listed: Listed): Promise<void> {
+  async #note(listed: ListedVersion): Promise<void> {
     const { key: Key, versionId: VersionId, etag } = listed
     if (this.changes.has(Key, VersionId)) return
-    // A copy that a crash has kept out of the log has its stamp with it.
+    // A replica that a crash kept out of the log carries its original stamp in its metadata.
     const head =
       etag === null ? null : await this.#s3.send(new HeadObjectCommand({ Bucket: this.#bucket, Key, VersionId }))
     this.#add({ ...listed, stamp: head?.Metadata?.['stamp'] ?? VersionId })
   }
 
-  /** The oldest first. */
-  async #list(Prefix: string): Promise<readonly Listed[]> {
-    const found: Listed[] = []
+  /** Oldest first. */
+  async #list(Prefix: string): Promise<readonly ListedVersion[]> {
+    const found: ListedVersion[] = []
     for (let from = {}; ;) {
       const page = await this.#s3.send(new ListObjectVersionsCommand({ Bucket: this.#bucket, Prefix, ...from }))
       for (const { Key: key = '', VersionId: versionId = '', ETag: etag = '', Size: bytes = 0 } of page.Versions ?? [])
@@ -91,7 +91,7 @@ export class Store {
     return (await this.#s3.send(new GetObjectCommand({ Bucket: this.#bucket, Key, VersionId }))).Body as Readable
   }
 
-  /** Null: the key has no content now. */
+  /** Returns null if the key does not exist or was deleted. */
   async current(Key: string): Promise<Buffer | null> {
     try {
       return await buffer((await this.#s3.send(new GetObjectCommand({ Bucket: this.#bucket, Key }))).Body as Readable)
@@ -101,25 +101,25 @@ export class Store {
     }
   }
 
-  /** A new version, which is in the log when this returns. @throws Error if the store refuses it */
+  /** Stores and logs a new version. @throws Error if S3 rejects it */
   async write(Key: string, Body: Buffer): Promise<void> {
     await this.#inTurn(Key, async () => {
       const { VersionId: versionId = '', ETag: etag = '' } = await this.#put({ Bucket: this.#bucket, Key, Body })
       this.#written.set(versionId, Body)
-      if (this.#written.size > keptInMemory) this.#written.delete(this.#written.keys().next().value ?? '')
+      if (this.#written.size > maxCachedWrites) this.#written.delete(this.#written.keys().next().value ?? '')
       this.#add({ key: Key, versionId, stamp: versionId, etag, bytes: Body.length })
     })
   }
 
   /**
-   * Takes a version of another store, unless this one has it or a newer one.
-   * @throws Error if the content does not come, or the store refuses it: `BadDigest` where it is not what its checksum says
+   * Stores a version from another region, unless this store already has it or a newer one.
+   * @throws Error if the download or the upload fails; `BadDigest` on a checksum mismatch
    */
   async copy(theirs: Change, content: () => Promise<Readable | Buffer>): Promise<void> {
     const { key: Key, etag, bytes: ContentLength, stamp } = theirs
     await this.#inTurn(Key, async () => {
       if (!this.changes.wants(theirs)) return
-      // That of an object which came in parts is no checksum of its content.
+      // The ETag of a multipart upload is not an MD5 of the content.
       const md5 = /^"?([\da-f]{32})"?$/.exec(etag ?? '')?.[1]
       const ContentMD5 = md5 === undefined ? undefined : Buffer.from(md5, 'hex').toString('base64')
       const written = { Bucket: this.#bucket, Key, ContentLength, ContentMD5, Metadata: { stamp } }
@@ -131,47 +131,49 @@ export class Store {
     })
   }
 
-  /** The client would wait for ever for the rest of a stream that has broken off. */
+  /** Aborts the upload if the body stream fails, because the S3 client would otherwise wait forever. */
   async #put(input: PutObjectCommandInput): Promise<PutObjectCommandOutput> {
     const broken = new AbortController()
     if (input.Body instanceof Readable) finished(input.Body).catch((error: unknown) => broken.abort(error))
     return this.#s3.send(new PutObjectCommand(input), { abortSignal: broken.signal })
   }
 
-  /** As ransomware does it: first each version for good, then each key. */
+  /** Simulates ransomware: tries to delete every version permanently, then deletes every key. */
   async deleteAll(): Promise<void> {
     const versions = (await this.#list('')).filter(({ etag }) => etag !== null)
     for (const { key: Key, versionId: VersionId } of versions)
       await this.#s3.send(new DeleteObjectCommand({ Bucket: this.#bucket, Key, VersionId })).catch((error: unknown) => {
-        // The lock refuses it.
+        // Object Lock is expected to reject the deletion.
         if (!(error instanceof S3ServiceException) || error.$fault !== 'client') throw error
       })
     const keys = new Set(versions.map(({ key }) => key))
     for (const Key of keys) await this.#s3.send(new DeleteObjectCommand({ Bucket: this.#bucket, Key }))
-    await this.notice('')
+    await this.scan('')
   }
 
-  /** What is kept, the store itself says: the log does not learn of a version that is removed. */
+  /** Counts deleted keys and how many are recoverable. Queries S3, because the log does not record permanent deletions. */
   async countDeleted(since: string): Promise<z.infer<typeof deletedReply>> {
     const deleted = this.#deletedSince(since)
-    const there = new Set(deleted.length === 0 ? [] : (await this.#list('')).map(({ versionId }) => versionId))
-    return { keys: deleted.length, kept: deleted.filter(({ versionId }) => there.has(versionId)).length }
+    const existingVersions = new Set(
+      deleted.length === 0 ? [] : (await this.#list('')).map(({ versionId }) => versionId),
+    )
+    return { keys: deleted.length, kept: deleted.filter(({ versionId }) => existingVersions.has(versionId)).length }
   }
 
-  /** The keys that were deleted after a stamp, each with its last content. */
+  /** Last content version of each key that was deleted after the stamp `since`. */
   #deletedSince(since: string): readonly Change[] {
     return this.changes.keys().flatMap((key) => {
       const versions = this.changes.versionsOf(key)
       const last = versions.findLastIndex(({ etag }) => etag !== null)
-      // The first marker after it: what was deleted before, and then once more, stays deleted.
+      // Use the first delete marker, so that a key that was already deleted before `since` stays deleted.
       const [content, marker] = [versions[last], versions[last + 1]]
       return content !== undefined && marker !== undefined && marker.stamp > since ? [content] : []
     })
   }
 
-  /** By a new version, which the other regions copy as any other. */
+  /** Restores keys deleted after `since` as new versions, which replicate normally. */
   async undelete(since: string): Promise<void> {
-    await this.notice('')
+    await this.scan('')
     const deleted = this.#deletedSince(since)
     for (const { key: Key, versionId } of deleted) {
       const CopySource = `${this.#bucket}/${Key}?versionId=${versionId}`
@@ -179,7 +181,7 @@ export class Store {
         new CopyObjectCommand({ Bucket: this.#bucket, Key, CopySource, MetadataDirective: 'REPLACE' }),
       )
     }
-    await this.notice('')
+    await this.scan('')
   }
 
   #add(added: Change): void {

@@ -1,7 +1,7 @@
--- Where a user is at home, among several data sets, and the steps of his move (docs/decisions/017).
+-- Tracks which data set is each user's home, and implements the steps of moving a user (docs/decisions/017).
 \connect firedrill
 
--- Only of those who have moved. `move` is the fencing token; `home` the data set that this move goes to.
+-- Has rows only for users who have moved. `move` is the fencing token, and `home` is the destination data set.
 CREATE TABLE firedrill.homes (
   customer text PRIMARY KEY,
   move bigint NOT NULL,
@@ -10,14 +10,14 @@ CREATE TABLE firedrill.homes (
   marked_at timestamptz NOT NULL DEFAULT now()
 );
 
--- Orders that were here once.
+-- Orders that have moved to another data set.
 CREATE TABLE firedrill.moved_orders (
   id uuid PRIMARY KEY,
   customer text NOT NULL
 );
 
--- True, or an error. FD001: the user is moving. FD002: he is away, and its detail names the home. FD003: his move has stopped, and
--- waiting is of no use. STABLE, so it sees what the statement that calls it sees.
+-- Returns true or raises an error. FD001: the user is moving. FD002: the user has moved; DETAIL names the new home.
+-- FD003: the move has stalled, so waiting is pointless. STABLE, so that it uses the calling statement's snapshot.
 CREATE FUNCTION firedrill.is_at_home(who text) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
   known firedrill.homes;
@@ -27,21 +27,21 @@ BEGIN
     RAISE EXCEPTION 'the move of % to data set % is not finished', who, known.home
       USING ERRCODE = CASE WHEN known.marked_at > now() - interval '3 s' THEN 'FD001' ELSE 'FD003' END;
   ELSIF known.state = 'away' THEN
-    RAISE EXCEPTION '% is at home in data set %', who, known.home USING ERRCODE = 'FD002', DETAIL = known.home;
+    RAISE EXCEPTION '% has moved to data set %', who, known.home USING ERRCODE = 'FD002', DETAIL = known.home;
   END IF;
   RETURN true;
 END $$;
 
--- The same for a write. The user can't leave until its transaction has ended. The lock's first key is 'firf'.
+-- Like is_at_home(), but also blocks a move until the transaction ends. The lock's first key is 'firf' in ASCII.
 CREATE FUNCTION firedrill.stays_at_home(who text) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
   PERFORM pg_advisory_xact_lock_shared(1718186598, hashtext(who));
-  -- A statement of its own: it sees what was committed while the lock was waited for.
+  -- A separate statement takes a new snapshot, which includes commits made during the wait for the lock.
   PERFORM firedrill.is_at_home(who);
   RETURN true;
 END $$;
 
--- Steps 2, 4 and 5. Waits for the user's writes. Refuses a move that a later one has overtaken, or that has the number of another.
+-- Steps 2, 4 and 5 of a move. Waits for the user's writes. Rejects a superseded move and a reused move number.
 CREATE FUNCTION firedrill.mark_home(who text, this_move bigint, new_home text, new_state text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = public, pg_temp AS $$
 BEGIN
@@ -55,7 +55,7 @@ BEGIN
   END IF;
 END $$;
 
--- Steps 1 and 3: rows of another data set's `orders`, as they are. Each that is new to this data set gets its event.
+-- Steps 1 and 3 of a move: imports `orders` rows unchanged, and emits an event for each one that was never here before.
 CREATE FUNCTION firedrill.take_orders(who text, this_move bigint, given jsonb) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = public, pg_temp AS $$
 BEGIN
@@ -72,10 +72,10 @@ BEGIN
   )
   INSERT INTO outbox (order_id, payload) SELECT id, to_jsonb(taken) FROM taken WHERE id NOT IN (SELECT id FROM back);
 EXCEPTION WHEN unique_violation THEN
-  RAISE EXCEPTION 'another order here has the idempotency key of one of the orders of %, so he can''t move here', who;
+  RAISE EXCEPTION 'cannot move % here: another order already uses the idempotency key of one of their orders', who;
 END $$;
 
--- Step 6. Does nothing once a later move has been here.
+-- Step 6 of a move: deletes the orders from the old home. Does nothing if a later move has started.
 CREATE FUNCTION firedrill.give_up_orders(who text, this_move bigint) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = public, pg_temp AS $$
 BEGIN

@@ -1,13 +1,13 @@
 #!/bin/sh
-# Makes the empty cluster in $1. One cluster for all nodes: they are then copies of one base backup, with one system identifier.
+# Creates an empty cluster in $1. All nodes start as copies of it, so they share one system identifier.
 set -eu
 template=$1
 bin=/usr/lib/postgresql/17/bin
 sockets=$(mktemp -d)
-# Small segments: a follower that is attached takes the WAL from the beginning of its segment once more.
+# Use small WAL segments, because a standby that connects fetches its current segment again from the start.
 "$bin/initdb" --pgdata="$template" --username=agent --auth=trust --encoding=UTF8 --locale-provider=builtin \
   --builtin-locale=C.UTF-8 --locale=C.UTF-8 --data-checksums --wal-segsize=1 --no-sync --no-instructions
-# The server's own settings live outside the cluster: neither pg_rewind nor a base backup can then bring another node's.
+# Keep the settings outside the data directory, so that pg_rewind and base backups cannot overwrite them.
 : > "$template/postgresql.conf"
 "$bin/pg_ctl" --pgdata="$template" --wait --silent \
   --options="--config-file=/etc/firedrill/postgresql.conf -c data_directory=$template -c hba_file=$template/pg_hba.conf \

@@ -1,17 +1,17 @@
--- The database of each data set, as every world begins with it. `app` is the role of the region's app, and `firedrill` that of its gate,
--- whose password is set in a world's first epoch.
+-- Initial schema of each data set. The app connects as `app`. The gate connects as `firedrill`, whose password is set
+-- in the world's first epoch.
 CREATE ROLE app LOGIN CONNECTION LIMIT 50;
 CREATE ROLE firedrill LOGIN;
--- A false ack of synchronous replication is told by a warning only: no session may be deaf to it.
+-- Postgres reports an interrupted replication wait only as a warning, so every session must receive warnings.
 ALTER ROLE app SET client_min_messages = warning;
 ALTER ROLE firedrill SET client_min_messages = warning;
 ALTER ROLE firedrill SET synchronous_commit = on;
--- Who has flushed how far: the relay sends nothing that the quorum does not have.
+-- The relay reads pg_stat_replication, so that it publishes only events that a quorum has flushed.
 GRANT pg_read_all_stats TO firedrill;
 CREATE DATABASE firedrill;
 \connect firedrill
 
--- Tells which transactions a rewind is about to throw away.
+-- Used to find the transactions that a rewind will discard.
 CREATE EXTENSION pg_walinspect;
 
 CREATE SCHEMA firedrill;
@@ -22,27 +22,27 @@ CREATE TABLE firedrill.epoch (
   taken_at timestamptz NOT NULL DEFAULT now()
 );
 
--- The epoch that a primary's followers confirm; 0 in a standby, and with `commit: async`. With `commit: quorum` the agent names followers of
--- one epoch only, as `<region>-<epoch>`, and sets that before it promotes: so this is true from the promotion on, while the epoch's row can
--- be seen only once its commit has its quorum.
+-- Returns the epoch in the names of the synchronous standbys (`<region>-<epoch>`); 0 on a standby and with `commit: async`.
+-- The agent sets these names before promoting, so the result is correct from the promotion on. The epoch's row becomes
+-- visible only later, when its commit reaches a quorum.
 CREATE FUNCTION firedrill.confirming_epoch() RETURNS bigint LANGUAGE sql STABLE
 RETURN coalesce(substring(current_setting('synchronous_standby_names') FROM '-([0-9]+)"')::bigint, 0);
 
--- The key of the lock that a gate holds while writes are handed over: two numbers, 'fire' and 1.
+-- The gate takes this lock to block writes during a drain. Its key is ('fire' in ASCII, 1).
 CREATE FUNCTION firedrill.hold_writes() RETURNS void LANGUAGE sql
 RETURN pg_advisory_lock(1718186597, 1);
 CREATE FUNCTION firedrill.release_writes() RETURNS boolean LANGUAGE sql
 RETURN pg_advisory_unlock(1718186597, 1);
 
--- Each transaction of the app that writes begins with it (docs/how-to/bring-your-own-app.md). It fails where the region may not write now. Else
--- it gives the epoch, by which answers are told apart, and makes COMMIT wait until the write is confirmed: also one that finds its work
--- done by an earlier try, and one of a session that has other settings.
+-- Every write transaction of the app must call this first (docs/how-to/bring-your-own-app.md). It fails if the region may
+-- not write. Otherwise it returns the epoch and makes COMMIT wait for replication, regardless of session settings and
+-- even if the transaction is a retry that changes no rows.
 CREATE FUNCTION firedrill.begin_write(OUT epoch bigint, OUT region text) LANGUAGE plpgsql AS $$
 DECLARE
   own text := current_setting('firedrill.region');
   confirming bigint := firedrill.confirming_epoch();
 BEGIN
-  -- One expression: nothing can end the session's statement between the two.
+  -- Lock and unlock in one expression, so that the statement cannot be cancelled in between.
   IF NOT (pg_try_advisory_lock_shared(1718186597, 1) AND pg_advisory_unlock_shared(1718186597, 1)) THEN
     RAISE EXCEPTION 'writes are being handed over' USING ERRCODE = 'read_only_sql_transaction';
   END IF;
@@ -52,25 +52,25 @@ BEGIN
     region := own;
   END IF;
   IF region IS DISTINCT FROM own THEN
-    RAISE EXCEPTION 'Postgres of region % has not begun an epoch of its own: its last one is %', own, coalesce(epoch::text, 'none')
+    RAISE EXCEPTION 'Postgres of region % has not started its own epoch; the latest epoch is %', own, coalesce(epoch::text, 'none')
       USING ERRCODE = 'read_only_sql_transaction';
   END IF;
   IF current_setting('synchronous_standby_names') = '' AND current_setting('firedrill.commit') = 'quorum' THEN
-    RAISE EXCEPTION 'the primary names no synchronous standbys: no commit would be confirmed'
+    RAISE EXCEPTION 'the primary has no synchronous standbys configured, so commits cannot be confirmed'
       USING ERRCODE = 'read_only_sql_transaction';
   END IF;
   PERFORM set_config('firedrill.epoch', epoch::text, true), set_config('synchronous_commit', 'on', true),
-    -- It would end the wait of COMMIT, and have it answered with success.
+    -- A timeout would cancel the replication wait, and COMMIT would still report success.
     set_config('statement_timeout', '0', true), pg_logical_emit_message(true, 'firedrill', 'write');
 END $$;
 
--- The epoch that begin_write() gave.
+-- Returns the epoch that begin_write() set for this transaction.
 CREATE FUNCTION firedrill.epoch_of_write() RETURNS bigint LANGUAGE plpgsql STABLE AS $$
 DECLARE
   epoch text := nullif(current_setting('firedrill.epoch', true), '');
 BEGIN
   IF epoch IS NULL THEN
-    RAISE EXCEPTION 'expected firedrill.begin_write() at the beginning of the transaction, saw none';
+    RAISE EXCEPTION 'the transaction must call firedrill.begin_write() before it writes';
   END IF;
   RETURN epoch;
 END $$;
@@ -81,38 +81,38 @@ CREATE TABLE orders (
   customer text NOT NULL,
   item text NOT NULL,
   quantity integer NOT NULL,
-  -- These two can't be had without begin_write().
+  -- These defaults make an INSERT fail unless begin_write() was called.
   region text NOT NULL DEFAULT current_setting('firedrill.region'),
   epoch bigint NOT NULL DEFAULT firedrill.epoch_of_write(),
   created_at timestamptz NOT NULL DEFAULT date_trunc('milliseconds', now()),
-  -- Of the last retry.
+  -- Time of the last retry.
   touched_at timestamptz NOT NULL DEFAULT now()
 );
 
--- For the sum of what a customer has ordered.
+-- Supports the query for a customer's total.
 CREATE INDEX ON orders (customer);
 
--- The bytes are in the object stores, under a key that is made of these three (docs/decisions/016). No reference to orders: rows that a
--- bad delete has taken come back, and find their attachments.
+-- The content is in the object stores, under a key built from these columns (docs/decisions/016). There is no foreign key
+-- to orders, so that orders restored after an accidental delete still have their attachments.
 CREATE TABLE attachments (
   order_id uuid PRIMARY KEY,
   sha256 text NOT NULL,
   epoch bigint NOT NULL DEFAULT firedrill.epoch_of_write()
 );
 
--- Events on their way out. A row is deleted once every region's Kafka has its event: what is here is not done.
+-- Pending events. A row is deleted once every region's Kafka has its event.
 CREATE TABLE outbox (
   seq bigserial PRIMARY KEY,
   event_id uuid NOT NULL DEFAULT gen_random_uuid(),
   order_id uuid NOT NULL,
   type text NOT NULL DEFAULT 'order-placed' CHECK (type IN ('order-placed', 'attachment-added')),
-  -- The order as GET answers it, or the attachment's row.
+  -- The order as GET returns it, or the attachment's row.
   payload jsonb NOT NULL,
   epoch bigint NOT NULL DEFAULT firedrill.epoch_of_write(),
   created_at timestamptz NOT NULL DEFAULT now()
 );
 
--- The gate's probe commits: a primary is ready for writes once one of them had its quorum.
+-- Target of the gate's probe commits. A primary is ready for writes once a probe commit reaches a quorum.
 CREATE TABLE firedrill.probe (
   id boolean PRIMARY KEY DEFAULT true CHECK (id),
   probed_at timestamptz NOT NULL DEFAULT now()
@@ -123,9 +123,9 @@ GRANT USAGE ON SCHEMA firedrill TO app, firedrill;
 GRANT SELECT ON firedrill.epoch TO app, firedrill;
 GRANT SELECT, UPDATE ON firedrill.probe TO firedrill;
 GRANT SELECT, DELETE ON outbox TO firedrill;
--- What drills read at their end.
+-- For the final reads of a drill.
 GRANT SELECT ON orders, attachments TO firedrill;
--- Region and epoch are the database's to give.
+-- The app cannot set region or epoch; the database assigns them.
 GRANT SELECT ON orders TO app;
 GRANT INSERT (id, idempotency_key, customer, item, quantity), UPDATE (touched_at) ON orders TO app;
 GRANT SELECT (seq), INSERT (event_id, order_id, type, payload) ON outbox TO app;

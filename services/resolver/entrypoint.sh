@@ -1,13 +1,14 @@
 #!/bin/sh
-# Writes unbound's configuration for one client area and becomes unbound. The names dns.<region> stand in /etc/hosts.
-# Environment: FIREDRILL_REGIONS (`a,b,c`), FIREDRILL_SERVE_EXPIRED (yes or no, default no: RFC 8767, answer from expired data while no server answers).
+# Generates the unbound configuration for one client area and runs unbound. /etc/hosts must define dns.<region>.
+#   FIREDRILL_REGIONS        all regions (a,b,c)
+#   FIREDRILL_SERVE_EXPIRED  yes or no (default): serve expired records while no server responds (RFC 8767)
 set -eu
-: "${FIREDRILL_REGIONS:?expected the world's regions, such as a,b,c, saw nothing; set FIREDRILL_REGIONS}"
+: "${FIREDRILL_REGIONS:?not set; set it to the list of regions, such as a,b,c}"
 
 case "${FIREDRILL_SERVE_EXPIRED:=no}" in
   yes | no) ;;
   *)
-    echo "environment variable FIREDRILL_SERVE_EXPIRED: expected yes or no, saw '$FIREDRILL_SERVE_EXPIRED'; set it to one of them" >&2
+    echo "environment variable FIREDRILL_SERVE_EXPIRED: expected yes or no, found '$FIREDRILL_SERVE_EXPIRED'; set it to one of them" >&2
     exit 3
     ;;
 esac
@@ -16,7 +17,7 @@ servers() {
   for region in $(echo "$FIREDRILL_REGIONS" | tr , ' '); do
     address=$(awk -v name="dns.$region" '$1 !~ /:/ { for (i = 2; i <= NF; i++) if ($i == name) { print $1; exit } }' /etc/hosts)
     if [ -z "$address" ]; then
-      echo "/etc/hosts: expected an address of dns.$region, saw none; give the container an extra_hosts entry for it" >&2
+      echo "/etc/hosts has no address for dns.$region; give the container an extra_hosts entry for it" >&2
       exit 3
     fi
     echo "  stub-addr: $address"
@@ -53,20 +54,20 @@ server:
   module-config: "iterator"
   local-zone: "." refuse
   local-zone: "firedrill.test." transparent
-  # The TTL is obeyed as it is given.
+  # Honor TTLs exactly.
   cache-min-ttl: 0
   cache-max-negative-ttl: 5
   serve-expired: $FIREDRILL_SERVE_EXPIRED
-  # A server that has become silent is left at once for another, and is tried again soon.
+  # Switch away from an unresponsive server quickly, and probe it again soon.
   unknown-server-time-limit: 200
   infra-cache-min-rtt: 50
   infra-host-ttl: 10
   infra-keep-probing: yes
-  # Nearly always the nearest server.
+  # Prefer the nearest server for 95% of queries.
   fast-server-permil: 950
   fast-server-num: 1
   outbound-msg-retry: 6
-  # Answers are small and we own the zone: ask for what is needed only.
+  # Avoid extra queries and records, which this small private zone does not need.
   qname-minimisation: no
   minimal-responses: yes
   target-fetch-policy: "0 0 0 0 0"

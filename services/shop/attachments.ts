@@ -2,18 +2,24 @@
 import { hash } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { request } from 'undici'
-import { type Attachment, attachmentPath, contentDigest, largestBodyBytes, objectPath } from '#protocol/attachments.ts'
+import {
+  type Attachment,
+  attachmentPath,
+  contentDigest,
+  maxRequestBodyBytes,
+  objectPath,
+} from '#protocol/attachments.ts'
 import type { OrderReply } from '#protocol/order.ts'
 import type { Pools } from './pools.ts'
 import { params } from './shop.ts'
-import { notDone, write } from './write.ts'
+import { throwUnavailable, write } from './write.ts'
 
-/** A transaction is open meanwhile, and a switchover waits for it. */
+/** Short, because the upload runs inside a transaction, which delays a switchover. */
 const storeWithinMs = 1000
 
 const findAttachment = 'SELECT order_id AS "orderId", epoch::integer, sha256 FROM attachments WHERE order_id = $1'
 
-// The same content once more is stored under today's epoch: that mends an object which was lost.
+// Uploading the same content again stores it under the current epoch, which repairs a lost object.
 const addAttachment = `
 WITH begun AS MATERIALIZED (
   SELECT epoch::integer, region FROM firedrill.begin_write()
@@ -34,7 +40,7 @@ const refusal = (statusCode: number, message: string): Error => Object.assign(ne
 /** @param store `http://objects.a:8080` */
 export function addAttachments(shop: FastifyInstance, { reads, writes }: Pools, store: string): void {
   /** @throws with status 503 */
-  const askStore = async (method: 'GET' | 'PUT', which: Attachment, body: Buffer | null): Promise<Buffer> => {
+  const callStore = async (method: 'GET' | 'PUT', which: Attachment, body: Buffer | null): Promise<Buffer> => {
     try {
       const headers = body === null ? {} : { 'content-type': 'application/octet-stream' }
       const signal = AbortSignal.timeout(storeWithinMs)
@@ -42,12 +48,12 @@ export function addAttachments(shop: FastifyInstance, { reads, writes }: Pools, 
       if (answer.statusCode === 200) return Buffer.from(await answer.body.bytes())
       throw new Error(((await answer.body.json()) as Error).message)
     } catch (error) {
-      throw refusal(503, `the object store: ${(error as Error).message}`)
+      throw refusal(503, `the object store request failed: ${(error as Error).message}`)
     }
   }
 
   const attach = async (orderId: string, content: Buffer, sha256: string): Promise<OrderReply & { isNew: boolean }> => {
-    const session = await writes.connect().catch(notDone)
+    const session = await writes.connect().catch(throwUnavailable)
     let added
     try {
       await session.query('BEGIN')
@@ -56,12 +62,12 @@ export function addAttachments(shop: FastifyInstance, { reads, writes }: Pools, 
         text: addAttachment,
         values: [orderId, sha256],
       })
-      const { id, isNew, ...begun } = rows[0]!
+      const { id, isNew, ...upload } = rows[0]!
       if (id === null) throw refusal(404, `there is no order ${orderId}`)
-      if (isNew === null) throw refusal(409, `order ${id} has another attachment`)
-      // Before the commit: no row names an object that was not stored.
-      await askStore('PUT', { orderId: id, epoch: begun.epoch, sha256 }, content)
-      added = { id, isNew, ...begun }
+      if (isNew === null) throw refusal(409, `order ${id} already has a different attachment`)
+      // Upload before committing, so that no row references a missing object.
+      await callStore('PUT', { orderId: id, epoch: upload.epoch, sha256 }, content)
+      added = { id, isNew, ...upload }
     } catch (error) {
       await session.query('ROLLBACK').then(
         () => session.release(),
@@ -76,29 +82,29 @@ export function addAttachments(shop: FastifyInstance, { reads, writes }: Pools, 
   const path = attachmentPath(':id')
   void shop.register((own, _options, done) => {
     own.removeAllContentTypeParsers()
-    own.addContentTypeParser('*', { parseAs: 'buffer', bodyLimit: largestBodyBytes }, (_request, body, next) =>
+    own.addContentTypeParser('*', { parseAs: 'buffer', bodyLimit: maxRequestBodyBytes }, (_request, body, next) =>
       next(null, body),
     )
 
     own.put<{ Params: { id: string }; Body?: Buffer }>(path, { schema: { params } }, async (incoming, reply) => {
       const { body: content, headers } = incoming
-      if (content === undefined || content.length === 0) throw refusal(400, 'expected a body, saw none')
+      if (content === undefined || content.length === 0) throw refusal(400, 'the request body is empty')
       const sha256 = hash('sha256', content)
       const stated = String(headers['content-digest'] ?? 'none')
       if (!stated.split(/ *, */).includes(contentDigest(sha256)))
         throw refusal(
           400,
-          `header content-digest: expected ${contentDigest(sha256)} for this body, saw ${stated}; send it again`,
+          `header content-digest: expected ${contentDigest(sha256)} for this body, found ${stated}; send it again`,
         )
       const { isNew, ...order } = await attach(incoming.params.id, content, sha256)
       return reply.code(isNew ? 201 : 200).send(order)
     })
 
-    // Without the object the answer is 503, and the gate asks the other regions.
+    // If the object is missing, status 503 makes the gate try the other regions.
     own.get<{ Params: { id: string } }>(path, { schema: { params } }, async ({ params: { id } }) => {
       const { rows } = await reads.query<Attachment>({ name: 'find-attachment', text: findAttachment, values: [id] })
       if (rows[0] === undefined) throw refusal(404, `order ${id} has no attachment`)
-      return askStore('GET', rows[0], null)
+      return callStore('GET', rows[0], null)
     })
     done()
   })

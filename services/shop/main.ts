@@ -1,16 +1,15 @@
-// The order service's process. Where its database is, the usual variables of Postgres say: PGHOST, PGPORT, PGUSER, PGDATABASE.
-// OBJECTS names the host of its object store, if it has one.
+// Entry point of the order service. PGHOST, PGPORT, PGUSER and PGDATABASE locate the database.
+// OBJECTS is the host name of the optional object store.
 import { addAttachments } from './attachments.ts'
 import { openPools } from './pools.ts'
-import { createShop, warmUp } from './shop.ts'
+import { createShop, warmUpSql } from './shop.ts'
 
 const { PORT = '8080', PGPORT = '5432', DATABASES = '0', OBJECTS } = process.env
 
-// In a world of several data sets each has a database of its own, and an order service. DATABASES lists how many ports
-// further each is: `0,100`.
-for (const further of DATABASES.split(',').map(Number)) {
-  const port = Number(PORT) + further
-  const pools = openPools({ port: Number(PGPORT) + further }, warmUp)
+// Each data set has its own database and listener. DATABASES lists their port offsets, such as `0,100`.
+for (const portOffset of DATABASES.split(',').map(Number)) {
+  const port = Number(PORT) + portOffset
+  const pools = openPools({ port: Number(PGPORT) + portOffset }, warmUpSql)
   const shop = createShop(pools)
   if (OBJECTS !== undefined) addAttachments(shop, pools, `http://${OBJECTS}:${port}`)
   await shop.listen({ host: '0.0.0.0', port })

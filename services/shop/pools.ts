@@ -4,18 +4,18 @@ import { Pool, type PoolClient, type PoolConfig } from 'pg'
 
 export interface Pools {
   readonly reads: Pool
-  /** Apart, so that writes which wait for other regions hold up no read. */
+  /** A separate pool, so that writes waiting for replication do not block reads. */
   readonly writes: Pool
 }
 
-const keptOpen = 12
+const minConnections = 12
 
 /**
- * @param database what is not to be as PGHOST and the other variables of Postgres say
- * @param warmUp SQL for each connection that is kept open for writes; it may fail
+ * @param database overrides for PGHOST and the other Postgres environment variables
+ * @param warmUp SQL to run on each pre-opened write connection; errors are ignored
  */
 export function openPools(database: PoolConfig, warmUp: string): Pools {
-  const writes = open({ ...database, max: 40, min: keptOpen })
+  const writes = open({ ...database, max: 40, min: minConnections })
   void keepFilled(writes, warmUp)
   return { reads: open({ ...database, max: 8, query_timeout: 1000 }), writes }
 }
@@ -24,31 +24,31 @@ const ignore = (): void => undefined
 
 function open(config: PoolConfig): Pool {
   const pool = new Pool({ connectionTimeoutMillis: 1000, idleTimeoutMillis: 20_000, ...config })
-  // Whoever uses a connection that breaks learns it from his query; without these the process would end.
+  // An unhandled error event would crash the process. Callers receive the error from their query instead.
   return pool.on('error', ignore).on('connect', (client) => client.on('error', ignore))
 }
 
-/** A region that takes over gets many writes at once, and opening a connection takes longer than writing. */
+/** Keeps connections open in advance, because a failover brings a burst of writes and connecting is slow. */
 async function keepFilled(pool: Pool, warmUp: string): Promise<void> {
   while (!pool.ending) {
     await fill(pool, warmUp)
     // `totalCount` includes connections that are still opening, and those fail without an event.
-    if (pool.idleCount >= keptOpen) await new Promise((resolve) => pool.once('remove', resolve))
+    if (pool.idleCount >= minConnections) await new Promise((resolve) => pool.once('remove', resolve))
     await setTimeout(500, undefined, { ref: false })
   }
 }
 
-/** One after the other: a database that is slow to answer must not get a crowd of attempts on top. */
+/** Connects sequentially, to avoid overloading a database that is already slow. */
 async function fill(pool: Pool, warmUp: string): Promise<void> {
   const sessions: PoolClient[] = []
   try {
-    while (pool.totalCount < keptOpen) {
+    while (pool.totalCount < minConnections) {
       const session = await pool.connect()
       sessions.push(session)
       await session.query(warmUp).catch(ignore)
     }
   } catch {
-    // It is tried again.
+    // The caller retries.
   } finally {
     for (const session of sessions) session.release()
   }

@@ -1,19 +1,19 @@
-// The order service: an ordinary web service with a database. Of regions it knows nothing, and of firedrill one function in SQL,
-// begin_write(), and one table, the outbox; among several data sets also whether a user is at home. Any program that keeps
-// docs/how-to/bring-your-own-app.md can take its place.
+// The order service: an ordinary web service that is unaware of regions. It depends only on firedrill's begin_write()
+// function, the outbox table and, with several data sets, the home checks. Any program that follows
+// docs/how-to/bring-your-own-app.md can replace it.
 import fastify, { type FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { type Order, type OrderReply, orderRequest, type OrderRequest, type OrderTotal } from '#protocol/order.ts'
-import { atHome } from './at-home.ts'
+import { withHomeCheck } from './at-home.ts'
 import type { Pools } from './pools.ts'
-import { notDone, write } from './write.ts'
+import { throwUnavailable, write } from './write.ts'
 
 const body = z.toJSONSchema(orderRequest, { target: 'draft-7' })
-/** Of a path that names an order. */
+/** JSON schema for a path with an order ID. */
 export const params = { type: 'object', properties: { id: { type: 'string', format: 'uuid' } } }
 const columns = 'id, customer, item, quantity, region, epoch::integer, created_at AS "createdAt"'
 
-// It fails for an order that has moved away.
+// Raises an error if the order has moved to another data set.
 const findOrder = `
 SELECT ${columns} FROM orders WHERE id = $1
 UNION ALL SELECT id, customer, NULL, NULL, NULL, NULL, NULL FROM firedrill.moved_orders
@@ -23,7 +23,7 @@ const sumOrders = `
 SELECT coalesce(sum(quantity), 0)::integer AS total, (array_agg(id ORDER BY created_at DESC))[1] AS latest FROM orders
 WHERE customer = $1 HAVING firedrill.is_at_home($1)`
 
-// The order and its event, in one transaction. A key that is known already gives the order that it made.
+// Inserts the order and its event atomically. A repeated idempotency key returns the existing order.
 const placeOrder = `
 WITH begun AS MATERIALIZED (
   SELECT epoch::integer, region FROM firedrill.begin_write() WHERE firedrill.stays_at_home($2)
@@ -37,7 +37,7 @@ WITH begun AS MATERIALIZED (
 SELECT placed.id, begun.region, begun.epoch, "isNew", (customer, item, quantity) = ($2, $3, $4) AS "isSame" FROM placed, begun`
 
 /** A connection's first write is slow: Postgres loads tables and functions. This loads them, and writes nothing. */
-export const warmUp = `EXPLAIN (GENERIC_PLAN) ${placeOrder}; SELECT firedrill.begin_write() WHERE pg_is_in_recovery()`
+export const warmUpSql = `EXPLAIN (GENERIC_PLAN) ${placeOrder}; SELECT firedrill.begin_write() WHERE pg_is_in_recovery()`
 
 export function createShop({ reads, writes }: Pools): FastifyInstance {
   const shop = fastify({ ajv: { customOptions: { coerceTypes: false, removeAdditional: false } } })
@@ -45,27 +45,27 @@ export function createShop({ reads, writes }: Pools): FastifyInstance {
   shop.get('/livez', () => ({ alive: true }))
 
   shop.get<{ Params: { id: string } }>('/orders/:id', { schema: { params } }, ({ params: { id } }, reply) =>
-    atHome(reply, async () => {
+    withHomeCheck(reply, async () => {
       const { rows } = await reads.query<Order>({ name: 'find-order', text: findOrder, values: [id] })
       if (rows[0] === undefined) return reply.code(404).send({ message: `there is no order ${id}` })
       return reply.header('cache-control', 'max-age=60').send(rows[0])
     }),
   )
 
-  // Without a word to caches: the next order changes it.
+  // Not cacheable, because every new order changes the total.
   shop.get<{ Params: { customer: string } }>('/customers/:customer/total', ({ params: { customer } }, reply) =>
-    atHome(reply, async () => {
+    withHomeCheck(reply, async () => {
       const { rows } = await reads.query<OrderTotal>({ name: 'sum-orders', text: sumOrders, values: [customer] })
       return reply.send(rows[0])
     }),
   )
 
   shop.post<{ Body: OrderRequest }>('/orders', { schema: { body } }, (request, reply) =>
-    atHome(reply, async () => {
+    withHomeCheck(reply, async () => {
       const { customer, item, quantity } = request.body
       const values = [request.headers['idempotency-key'], customer, item, quantity]
       const { isNew, isSame, ...order } = await write<OrderReply & { isNew: boolean; isSame: boolean }>(
-        await writes.connect().catch(notDone),
+        await writes.connect().catch(throwUnavailable),
         { name: 'place-order', text: placeOrder, values },
       )
       if (!isSame) return reply.code(409).send({ message: 'this idempotency key belongs to another order' })

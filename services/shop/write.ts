@@ -1,15 +1,15 @@
-// What the end of a write means for its client.
+// Maps the result of a commit to an HTTP status.
 import { DatabaseError, type PoolClient } from 'pg'
 
 /**
- * The statement that commits. The session is released.
- * @throws with status 503 if nothing was done, and 504 if nobody knows
+ * Runs the committing statement and releases the session.
+ * @throws Error with status 503 if nothing was committed, or 504 if the outcome is unknown
  */
 export async function write<Row extends object>(
   session: PoolClient,
   statement: { name?: string; text: string; values?: unknown[] },
 ): Promise<Row> {
-  // Postgres answers success, and warns, if somebody has ended the statement's wait for the other regions.
+  // If the replication wait is cancelled, Postgres reports success with a warning.
   let warning: Error | null = null
   const listen = (notice: unknown): void => void (warning = notice as Error)
   session.on('notice', listen)
@@ -18,8 +18,8 @@ export async function write<Row extends object>(
     if (warning !== null) throw warning as Error
     return rows[0]!
   } catch (error) {
-    // An answer, even if it is an error. Without one the commit may have been made.
-    if (error instanceof DatabaseError) notDone(error)
+    // A database error proves that nothing was committed. After any other error, the commit may have succeeded.
+    if (error instanceof DatabaseError) throwUnavailable(error)
     throw Object.assign(error as Error, { statusCode: 504 })
   } finally {
     session.off('notice', listen)
@@ -27,6 +27,6 @@ export async function write<Row extends object>(
   }
 }
 
-export function notDone(error: Error): never {
+export function throwUnavailable(error: Error): never {
   throw Object.assign(error, { statusCode: 503 })
 }

@@ -1,5 +1,5 @@
-# Versity S3 Gateway, compiled from the Go module proxy, whose checksum database verifies every module. The image of the object store
-# copies the program; no container runs this one. The CA bundle that the download may need is in no image that runs.
+# Compiles Versity S3 Gateway from the Go module proxy, verified against the checksum database. The object store image
+# copies only the binary, so the CA bundle used for the download is not part of any image that runs.
 ARG DEBIAN=firedrill-debian
 FROM ${DEBIAN} AS compiler
 LABEL firedrill.stage=compiler

@@ -1,11 +1,11 @@
-// HTTP CONNECT at the gateway: a stream from the harness to a port of any host of any site, from the WAN's own address there.
+// HTTP CONNECT handler of the gateway. It tunnels the harness to any host in any site, bypassing the emulated links.
 import type { IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { addressOf, type AddressPlan, hostsOf, isSite } from '#protocol/layout.ts'
 import { siteHosts } from '#protocol/sites.ts'
 import type { Log } from '#runtime/log.ts'
-import { Malformed } from '#runtime/malformed.ts'
+import { MalformedRequest } from '#runtime/malformed.ts'
 import { wanAddress } from './network.ts'
 
 const connectTimeoutMs = 3000
@@ -27,28 +27,28 @@ function refuse(client: Duplex, status: keyof typeof phrases, error: string, rea
 }
 
 /**
- * Where `postgres.a:5432` is, and from which address the WAN reaches it.
- * @throws Malformed if the text names no host of a site, or no port
+ * Resolves a target such as `postgres.a:5432` to its address and to the WAN's source address in that site.
+ * @throws Malformed if the host, site or port is invalid
  */
 export function connectTarget(
   text: string,
   plan: AddressPlan,
 ): { readonly host: string; readonly port: number; readonly localAddress: string } {
   const match = /^([a-z]+)\.([a-z0-9]+):(\d{1,5})$/.exec(text)
-  const expected = `expected <host>.<site>:<port>, such as postgres.a:5432, saw ${JSON.stringify(text)}`
-  if (match === null) throw new Malformed(`CONNECT target: ${expected}`)
+  const expected = `expected <host>.<site>:<port>, such as postgres.a:5432, found ${JSON.stringify(text)}`
+  if (match === null) throw new MalformedRequest(`CONNECT target: ${expected}`)
   const [, host = '', site = '', portText] = match
   const port = Number(portText)
-  if (port < 1 || port > 65_535) throw new Malformed(`CONNECT target, port: ${expected}`)
-  if (!isSite(plan, site)) throw new Malformed(`CONNECT target, site: ${expected}`)
+  if (port < 1 || port > 65_535) throw new MalformedRequest(`CONNECT target, port: ${expected}`)
+  if (!isSite(plan, site)) throw new MalformedRequest(`CONNECT target, site: ${expected}`)
   const hosts: Readonly<Record<string, number>> = {
     ...hostsOf(plan, site),
     wan: siteHosts.wan,
   }
   const number = Object.hasOwn(hosts, host) ? hosts[host] : undefined
   if (number === undefined) {
-    throw new Malformed(
-      `CONNECT target, host: expected one of ${Object.keys(hosts).join(', ')} of ${site}, saw ${host}`,
+    throw new MalformedRequest(
+      `CONNECT target, host: expected one of ${Object.keys(hosts).join(', ')} in site ${site}, found ${host}`,
     )
   }
   return { host: addressOf(plan, site, site, number), port, localAddress: wanAddress(plan, site) }
@@ -60,14 +60,19 @@ export function handleConnect(options: {
   readonly client: Duplex
   readonly head: Buffer
   readonly authorized: boolean
-  readonly whichToken: string
+  readonly tokenDescription: string
   readonly plan: AddressPlan
   readonly log: Log
 }): void {
   const { request, client, head, plan, log } = options
   client.on('error', () => client.destroy())
   if (!options.authorized) {
-    refuse(client, 407, 'unauthorized', `proxy-authorization: expected ${options.whichToken}, saw none or another`)
+    refuse(
+      client,
+      407,
+      'unauthorized',
+      `the proxy-authorization header is missing or invalid; use ${options.tokenDescription}`,
+    )
     return
   }
   let target: ReturnType<typeof connectTarget>
@@ -80,7 +85,7 @@ export function handleConnect(options: {
   const upstream = connect({ ...target, noDelay: true, allowHalfOpen: true })
   const timer = setTimeout(() => {
     upstream.destroy()
-    refuse(client, 504, 'unreachable', `${request.url} did not answer within ${connectTimeoutMs} ms`)
+    refuse(client, 504, 'unreachable', `${request.url} did not respond within ${connectTimeoutMs} ms`)
   }, connectTimeoutMs)
   const onRefused = (error: Error): void => {
     clearTimeout(timer)
@@ -100,6 +105,6 @@ export function handleConnect(options: {
     if (head.length > 0) upstream.write(head)
     upstream.pipe(client)
     client.pipe(upstream)
-    log.debug({ target: request.url }, 'carried through the gateway')
+    log.debug({ target: request.url }, 'tunnel established')
   })
 }

@@ -1,12 +1,12 @@
-// The worker thread that carries packets: one synchronous loop of read, wait for what is due, write. It never returns to its
-// event loop; the main thread speaks to it through shared memory only.
+// Worker thread that forwards packets in a synchronous read, delay and write loop. It never returns to its event loop,
+// so the main thread communicates with it only through shared memory.
 import { workerData } from 'node:worker_threads'
 import type { AddressPlan } from '#protocol/layout.ts'
 import { slotBytes } from './delay-queue.ts'
 import { Forwarder } from './forwarder.ts'
 import { seededRandom } from './random.ts'
 import { SharedTable, type SharedMemory } from './shared-table.ts'
-import { createWait, readPacket, sharpenTimers, shortenSlice, writePacket } from './tun.ts'
+import { createPacketWaiter, readPacket, reduceTimerSlack, shortenSchedulerSlice, writePacket } from './tun.ts'
 
 export interface DataPlaneStart {
   readonly memory: SharedMemory
@@ -17,10 +17,10 @@ export interface DataPlaneStart {
 
 // 12 MB of full packets in flight: 200 Mbit/s for half a second.
 const slotCount = 8192
-// Between two batches what is due is written, however many packets wait to be read.
+// Maximum number of consecutive reads before due packets are written.
 const batchSize = 32
-// So that the thread notices soon when the process is told to end.
-const longestWaitMs = 200
+// Bounded so that the thread notices process shutdown promptly.
+const maxWaitMs = 200
 // A wake-up costs far more than a packet. Waking this much late lets one wake-up deliver a burst, such as a heartbeat to all peers.
 const coalesceMs = 0.25
 // After this many packets without a pause, the device is drained without polling before each read.
@@ -34,9 +34,9 @@ function run(start: DataPlaneStart): void {
     { length: slotCount },
     (_, slot) => new Uint8Array(queue.memory, slot * slotBytes, slotBytes),
   )
-  const wait = createWait(fd)
-  sharpenTimers()
-  shortenSlice()
+  const wait = createPacketWaiter(fd)
+  reduceTimerSlack()
+  shortenSchedulerSlice()
   const receive = (): boolean => {
     const slot = queue.claim()
     const length = readPacket(fd, buffers[slot]!)
@@ -53,7 +53,7 @@ function run(start: DataPlaneStart): void {
       else forwarder.drop(slot, queue.tags[slot]!)
     }
     const beforeMs = performance.now()
-    if (!wait(Math.max(0, Math.min(queue.nextDueMs() + coalesceMs - beforeMs, longestWaitMs)))) continue
+    if (!wait(Math.max(0, Math.min(queue.nextDueMs() + coalesceMs - beforeMs, maxWaitMs)))) continue
     backToBack = performance.now() - beforeMs < coalesceMs ? backToBack + 1 : 0
     let reads = backToBack < bulkAfterPackets ? 1 : batchSize
     while (reads > 0 && receive()) reads -= 1

@@ -1,10 +1,9 @@
-// Order by due time, then by arrival; slots come back.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { DelayQueue } from './delay-queue.ts'
 
-void test('packets come out by due time, equal ones in order of arrival, and none before it is due', () => {
+void test('packets are dequeued when due, with ties in arrival order', () => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 20 }), { maxLength: 60 }), (dueTimes) => {
       const queue = new DelayQueue(64)
@@ -14,15 +13,15 @@ void test('packets come out by due time, equal ones in order of arrival, and non
         return { slot, dueMs, arrival }
       })
       const expected = pushed.toSorted((left, right) => left.dueMs - right.dueMs || left.arrival - right.arrival)
-      const seen: number[] = []
+      const delivered: number[] = []
       for (let nowMs = 0; nowMs <= 20; nowMs += 1) {
         for (let slot = queue.pop(nowMs); slot >= 0; slot = queue.pop(nowMs)) {
           assert.equal(pushed.find((each) => each.slot === slot)?.dueMs, nowMs)
-          seen.push(slot)
+          delivered.push(slot)
         }
       }
       assert.deepEqual(
-        seen,
+        delivered,
         expected.map((each) => each.slot),
       )
       assert.equal(queue.size, 0)
@@ -31,7 +30,7 @@ void test('packets come out by due time, equal ones in order of arrival, and non
   )
 })
 
-void test('a pool that is used up gives -1 until a slot is released', () => {
+void test('an exhausted pool returns -1 until a slot is released', () => {
   const queue = new DelayQueue(2)
   const first = queue.claim()
   assert.notEqual(first, queue.claim())

@@ -1,6 +1,6 @@
 // The packets in flight: a pool of preallocated slots, and a binary heap of them ordered by due time, then by arrival.
 
-/** Bytes of one slot: a packet of the usual MTU fits. */
+/** Slot size, large enough for a packet at the standard MTU of 1,500 bytes. */
 export const slotBytes = 2048
 
 export class DelayQueue {
@@ -9,7 +9,7 @@ export class DelayQueue {
   readonly view: DataView
   /** Length of the packet in each slot. */
   readonly lengths: Int32Array
-  /** What the caller wants back with the slot (link and class of the packet). */
+  /** Caller-defined value for each slot; the forwarder stores the packet's link and class. */
   readonly tags: Int32Array
   readonly #due: Float64Array
   readonly #arrival: Float64Array
@@ -36,12 +36,12 @@ export class DelayQueue {
     return this.#size
   }
 
-  /** Slots that nobody has. */
+  /** Number of unused slots. */
   get free(): number {
     return this.#freeCount
   }
 
-  /** A free slot, or -1. It must come back by `push` and `release`, or by `release` alone. */
+  /** Returns a free slot, or -1. The caller must eventually `release` it. */
   claim(): number {
     if (this.#freeCount === 0) return -1
     this.#freeCount -= 1
@@ -59,16 +59,16 @@ export class DelayQueue {
   }
 
   /**
-   * Gives packets in flight another due time, in order of their arrival.
-   * @param again when the packet in a slot is due now; negative: it is taken out, and its slot is the caller's
+   * Reschedules the affected packets, in arrival order.
+   * @param reschedule returns the new due time, or a negative number to dequeue the packet and take over its slot
    */
-  retime(isAffected: (slot: number) => boolean, again: (slot: number, dueMs: number) => number): void {
+  retime(isAffected: (slot: number) => boolean, reschedule: (slot: number, dueMs: number) => number): void {
     const all = [...this.#heap.subarray(0, this.#size)]
     this.#size = 0
     for (const slot of all) if (!isAffected(slot)) this.#insert(slot, this.#due[slot]!)
     const affected = all.filter(isAffected).sort((left, right) => this.#arrival[left]! - this.#arrival[right]!)
     for (const slot of affected) {
-      const dueMs = again(slot, this.#due[slot]!)
+      const dueMs = reschedule(slot, this.#due[slot]!)
       if (dueMs >= 0) this.#insert(slot, dueMs)
     }
   }

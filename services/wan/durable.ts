@@ -1,4 +1,4 @@
-// Files that must survive a kill: written beside, synced, renamed into place.
+// Crash-safe file writes: write a temporary file, fsync it, then rename it into place.
 import {
   closeSync,
   existsSync,
@@ -13,18 +13,18 @@ import {
 } from 'node:fs'
 import { dirname } from 'node:path'
 
-function writeBeside(path: string, text: string, mode: number): string {
+function writeTemporary(path: string, text: string, mode: number): string {
   mkdirSync(dirname(path), { recursive: true })
-  const beside = `${path}.${process.pid}.new`
-  rmSync(beside, { force: true })
-  const file = openSync(beside, 'wx', mode)
+  const temporary = `${path}.${process.pid}.new`
+  rmSync(temporary, { force: true })
+  const file = openSync(temporary, 'wx', mode)
   try {
     writeFileSync(file, text)
     fsyncSync(file)
   } finally {
     closeSync(file)
   }
-  return beside
+  return temporary
 }
 
 function syncFolder(path: string): void {
@@ -38,20 +38,20 @@ function syncFolder(path: string): void {
 
 /** Replaces the file's content atomically; on disk when this returns. */
 export function writeDurably(path: string, text: string, mode = 0o600): void {
-  renameSync(writeBeside(path, text, mode), path)
+  renameSync(writeTemporary(path, text, mode), path)
   syncFolder(path)
 }
 
-/** Makes the file unless it is there, whoever else tries. Returns the content that it has now. */
+/** Creates the file if it does not exist and returns its content. Safe against concurrent creation. */
 export function createOnce(path: string, text: () => string, mode: number): string {
   if (!existsSync(path)) {
-    const beside = writeBeside(path, text(), mode)
+    const temporary = writeTemporary(path, text(), mode)
     try {
-      linkSync(beside, path)
+      linkSync(temporary, path)
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
     } finally {
-      rmSync(beside)
+      rmSync(temporary)
     }
     syncFolder(path)
   }

@@ -1,50 +1,50 @@
-// The fence device's memory and rules: which regions are cut off, under which epochs, by data set. Pure.
+// Pure state and rules of the fence device: the fenced regions and the highest epoch of each data set.
 import { z } from 'zod'
 import { type Region, regionName } from '#protocol/sites.ts'
 import type { fenceRequest } from '#protocol/wan.ts'
 
-/** What is kept on disk. `epoch` is the highest one seen for the data set. */
-export const fenceMemory = z.array(
+/** Persisted state. `epoch` is the highest epoch received for the data set. */
+export const fenceRecords = z.array(
   z.object({ dataSet: z.string(), epoch: z.number().int(), fenced: z.array(regionName) }),
 )
-export type FenceMemory = z.infer<typeof fenceMemory>
+export type FenceRecords = z.infer<typeof fenceRecords>
 
 export type FenceVerdict =
-  | { readonly accepted: true; readonly memory: FenceMemory }
+  | { readonly accepted: true; readonly memory: FenceRecords }
   | { readonly accepted: false; readonly epoch: number; readonly reason: string }
 
 /**
- * Fences or unfences one region. Refused are an epoch below the highest one seen for the data set, and a fence that would leave no
- * majority of regions with their links: etcd would have no quorum, so nobody could ever give them back.
+ * Fences or unfences one region. Refuses a stale epoch. Also refuses a fence that would leave no connected majority,
+ * because etcd would lose its quorum and no controller could ever unfence.
  */
 export function decideFence(
-  memory: FenceMemory,
+  memory: FenceRecords,
   votes: number,
-  order: 'fence' | 'unfence',
+  command: 'fence' | 'unfence',
   { site, epoch, dataSet }: z.infer<typeof fenceRequest>,
 ): FenceVerdict {
   const known = memory.find((each) => each.dataSet === dataSet) ?? { dataSet, epoch: 0, fenced: [] }
   if (epoch < known.epoch) {
-    const reason = `data set ${dataSet}: expected epoch ${known.epoch} or higher, saw ${epoch}: ask under a newer epoch`
+    const reason = `data set ${dataSet}: epoch ${epoch} is stale; retry with epoch ${known.epoch} or higher`
     return { accepted: false, epoch: known.epoch, reason }
   }
   const cut = [...fencedRegions(memory)].filter((each) => each !== site)
-  if (order === 'fence' && 2 * (cut.length + 1) >= votes) {
-    const beside = cut.length === 0 ? `of ${votes}` : `while ${cut.join(', ')} is fenced already`
-    const reason = `expected a majority of regions to keep its links, saw ${site} asked for ${beside}: wait for the lease instead`
+  if (command === 'fence' && 2 * (cut.length + 1) >= votes) {
+    const context = cut.length === 0 ? `with only ${votes} voters` : `while ${cut.join(', ')} is already fenced`
+    const reason = `cannot fence ${site} ${context}: a majority must stay connected; wait for the lease to expire instead`
     return { accepted: false, epoch: known.epoch, reason }
   }
   const others = known.fenced.filter((each) => each !== site)
-  const changed = { dataSet, epoch, fenced: order === 'fence' ? [...others, site] : others }
+  const changed = { dataSet, epoch, fenced: command === 'fence' ? [...others, site] : others }
   return { accepted: true, memory: [...memory.filter((each) => each.dataSet !== dataSet), changed] }
 }
 
-/** Lifts the region's fence for every data set; the epochs seen stay. */
-export function clearFence(memory: FenceMemory, site: Region): FenceMemory {
+/** Unfences the region for every data set, keeping the recorded epochs. */
+export function clearFence(memory: FenceRecords, site: Region): FenceRecords {
   return memory.map((each) => ({ ...each, fenced: each.fenced.filter((fenced) => fenced !== site) }))
 }
 
 /** A region is cut off while any data set has it fenced. */
-export function fencedRegions(memory: FenceMemory): ReadonlySet<Region> {
+export function fencedRegions(memory: FenceRecords): ReadonlySet<Region> {
   return new Set(memory.flatMap((each) => each.fenced))
 }

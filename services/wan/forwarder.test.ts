@@ -1,4 +1,4 @@
-// The link model on packets made by hand: class, delay, order, loss, bandwidth, cuts, counters.
+// Tests the link model with synthetic packets: class, delay, ordering, loss, bandwidth, cuts and counters.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
@@ -15,9 +15,9 @@ import { createSharedMemory, SharedTable } from './shared-table.ts'
 const sites = sitesOf(standardPlan)
 const nobody = new Set<never>()
 
-/** As 32 bits. */
-function addressNumber(seenFrom: Site, site: Site, host: number): number {
-  const octets = addressOf(standardPlan, seenFrom, site, host).split('.')
+/** Returns the address as a 32-bit integer. */
+function addressNumber(viewpoint: Site, site: Site, host: number): number {
+  const octets = addressOf(standardPlan, viewpoint, site, host).split('.')
   return octets.reduce((sum, octet) => sum * 256 + Number(octet), 0)
 }
 
@@ -38,7 +38,7 @@ class Bench {
     )
   }
 
-  /** A packet as it leaves site `from`, marked with `mark`. */
+  /** Sends a packet from site `from`, tagged with `mark`. */
   send(
     from: Site,
     to: Site,
@@ -57,20 +57,20 @@ class Bench {
     this.forwarder.admit(slot, length, nowMs)
   }
 
-  /** What has come out by `nowMs`: marks and destinations. */
+  /** Returns the packets delivered by `nowMs`. */
   receive(nowMs: number): { mark: number; source: number; destination: number }[] {
-    const seen = []
+    const packets = []
     const { queue } = this.forwarder
     for (let slot = this.forwarder.nextDelivery(nowMs); slot >= 0; slot = this.forwarder.nextDelivery(nowMs)) {
       const at = slot * slotBytes
-      seen.push({
+      packets.push({
         mark: queue.view.getUint32(at + 4),
         source: queue.view.getUint32(at + 12),
         destination: queue.view.getUint32(at + 16),
       })
       this.forwarder.delivered(slot)
     }
-    return seen
+    return packets
   }
 
   count(from: Site, to: Site, linkClass: LinkClass, field: 'packets' | 'bytes' | 'dropped' | 'reordered'): number {
@@ -92,7 +92,7 @@ void test('a packet arrives after the delay, with the addresses of its new site,
   assert.equal(bench.count(a, b, 'postgres', 'bytes'), 100)
 })
 
-void test('the class is that of either end, control first', () => {
+void test('either endpoint can determine the class, and control takes precedence', () => {
   const bench = new Bench([{ id: 'x', from: [...sites], to: [...sites], class: 'control', set: { up: false } }])
   bench.send(a, b, 0, { host: regionHosts.app, peer: regionHosts.etcd })
   bench.send(a, b, 0, { host: regionHosts.app, peer: regionHosts.app })
@@ -100,7 +100,7 @@ void test('the class is that of either end, control first', () => {
   assert.equal(bench.count(a, b, 'control', 'dropped'), 1)
 })
 
-void test('what comes from no site, goes to no site, or stays in its site is not carried', () => {
+void test('packets with an invalid source or destination, or within one site, are not forwarded', () => {
   const bench = new Bench()
   const { queue } = bench.forwarder
   const addresses = [
@@ -126,7 +126,7 @@ void test('what comes from no site, goes to no site, or stays in its site is not
   )
 })
 
-void test('jitter alone never reorders the packets of a link, and stays within its share', () => {
+void test('jitter stays within its bounds and never reorders packets', () => {
   fc.assert(
     fc.property(fc.array(fc.double({ min: 0, max: 20, noNaN: true }), { maxLength: 100 }), (gaps) => {
       const bench = new Bench([{ id: 'x', from: [a], to: [b], set: { jitter: 0.5 } }])
@@ -168,7 +168,7 @@ void test('reordered packets overtake, and are counted', () => {
   assert.equal(bench.count(a, b, 'app', 'reordered'), 1)
 })
 
-void test('a delay that is taken back is taken back for packets in flight too: none is overtaken, none waits for it', () => {
+void test('reducing the delay also speeds up packets in flight, without reordering them', () => {
   const bench = new Bench([{ id: 'slow', from: [a], to: [b], set: { delayMs: 5000 } }])
   bench.send(a, b, 0, { mark: 1 })
   bench.change([{ id: 'slow', from: [a], to: [b], set: { delayMs: 40 } }])
@@ -179,7 +179,7 @@ void test('a delay that is taken back is taken back for packets in flight too: n
   )
 })
 
-void test('a delay that grows leaves packets in flight on the path that they took', () => {
+void test('increasing the delay does not affect packets in flight', () => {
   const bench = new Bench()
   bench.send(a, b, 0, { mark: 1 })
   bench.change([{ id: 'slow', from: [a], to: [b], set: { delayMs: 300 } }])
@@ -190,7 +190,7 @@ void test('a delay that grows leaves packets in flight on the path that they too
   )
 })
 
-/** What a burst of ten packets at a narrow rate becomes once the change is taken back after 10 ms. */
+/** Sends ten packets over a rate-limited link and lifts the limit after 10 ms. */
 function burstAt(narrow: LinkChange, healed: LinkChange): Bench {
   const bench = new Bench([narrow])
   for (let mark = 0; mark < 10; mark += 1) bench.send(a, b, 0, { mark, length: 300 })
@@ -200,7 +200,7 @@ function burstAt(narrow: LinkChange, healed: LinkChange): Bench {
 }
 
 for (const bandwidthBps of [50, 1000, 100_000])
-  void test(`packets that waited at ${bandwidthBps} bit/s go on at once when the link is as wide as ever`, () => {
+  void test(`packets queued at ${bandwidthBps} bit/s are sent immediately when the limit is lifted`, () => {
     const change: LinkChange = { id: 'x', from: [a], to: [b], set: { bandwidthBps } }
     const bench = burstAt(change, { ...change, set: { bandwidthBps: 0 } })
     bench.send(a, b, 11, { mark: 99 })
@@ -208,20 +208,20 @@ for (const bandwidthBps of [50, 1000, 100_000])
     assert.deepEqual(marks.slice(-10), [1, 2, 3, 4, 5, 6, 7, 8, 9, 99])
   })
 
-void test('packets that waited go on at the new rate, and those that its queue can not hold are dropped and counted', () => {
+void test('queued packets are sent at the new rate, and those that no longer fit are dropped and counted', () => {
   const change: LinkChange = { id: 'x', from: [a], to: [b], set: { bandwidthBps: 8_000_000, delayMs: 0 } }
   const bench = new Bench([change])
   for (let mark = 0; mark < 20; mark += 1) bench.send(a, b, 0, { mark, length: 1000 })
   assert.equal(bench.receive(5.001).length, 5)
   bench.change([{ ...change, set: { bandwidthBps: 80_000, delayMs: 0 } }])
-  // A second of 80 kbit/s: ten of the fifteen.
+  // One second at 80 kbit/s holds ten of the fifteen packets.
   assert.equal(bench.receive(5.001).length, 0)
   assert.equal(bench.count(a, b, 'app', 'dropped'), 5)
   assert.equal(bench.receive(505.002).length, 5)
   assert.equal(bench.receive(1005.002).length, 5)
 })
 
-void test('a slow link does not take the slots of the others, and what it can not hold is counted on it', () => {
+void test('a slow link cannot use the slots of other links, and its overflow is counted as dropped', () => {
   const bench = new Bench([{ id: 'x', from: [a], to: [b], set: { delayMs: 60_000 } }], 720)
   for (let mark = 0; mark < 900; mark += 1) bench.send(a, b, 0, { mark })
   const held = bench.forwarder.queue.size
@@ -234,7 +234,7 @@ void test('a slow link does not take the slots of the others, and what it can no
   assert.equal(bench.receive(60_040).length, 150)
 })
 
-void test('however many links are slow, each has slots of its own, and one is always left to read into', () => {
+void test('every link keeps its reserved slots and one slot stays free, even if all links are slow', () => {
   const bench = new Bench([{ id: 'x', from: [...sites], to: [...sites], set: { delayMs: 60_000 } }], 720)
   const links = sites.flatMap((from) => sites.filter((to) => to !== from).map((to) => [from, to] as const))
   for (const [from, to] of links.slice(0, -1)) for (let each = 0; each < 400; each += 1) bench.send(from, to, 0)
@@ -248,7 +248,7 @@ void test('however many links are slow, each has slots of its own, and one is al
   assert.equal(bench.receive(60_000).length, held)
 })
 
-void test('loss drops about its share, and counts it', () => {
+void test('loss drops and counts about the configured fraction of packets', () => {
   const bench = new Bench([{ id: 'x', from: [a], to: [b], set: { loss: 0.1 } }])
   let received = 0
   for (let mark = 0; mark < 4000; mark += 1) {
@@ -260,7 +260,7 @@ void test('loss drops about its share, and counts it', () => {
   assert.equal(received + bench.receive(10_000).length, 4000 - dropped)
 })
 
-void test('a link that goes down loses what is in flight, and only the class that was cut', () => {
+void test('cutting one class drops only its packets, including those in flight', () => {
   const bench = new Bench()
   bench.send(a, b, 0, { host: regionHosts.controller })
   bench.send(a, b, 0, { mark: 5 })
@@ -276,13 +276,13 @@ void test('a link that goes down loses what is in flight, and only the class tha
 void test('bandwidth spaces packets out, and a full queue drops the newest', () => {
   const bench = new Bench([{ id: 'x', from: [a], to: [b], set: { bandwidthBps: 8_000_000, delayMs: 0 } }])
   for (let mark = 0; mark < 400; mark += 1) bench.send(a, b, 0, { mark, length: 1000 })
-  const kept = Math.floor(queueLimitBytes / 1000)
-  assert.equal(bench.count(a, b, 'app', 'dropped'), 400 - kept)
+  const queuedCount = Math.floor(queueLimitBytes / 1000)
+  assert.equal(bench.count(a, b, 'app', 'dropped'), 400 - queuedCount)
   assert.equal(bench.receive(10.001).length, 10)
-  assert.equal(bench.receive(kept + 0.001).length, kept - 10)
+  assert.equal(bench.receive(queuedCount + 0.001).length, queuedCount - 10)
 })
 
-void test('all traffic of a link shares its bandwidth; a class with a bandwidth of its own does not', () => {
+void test('all classes share the bandwidth of a link unless a class has its own limit', () => {
   const bandwidthBps = 800_000
   const shared: LinkChange = { id: 'x', from: [a], to: [b], set: { bandwidthBps, delayMs: 0 } }
   const arrivals = (changes: readonly LinkChange[]): number => {

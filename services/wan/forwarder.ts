@@ -1,5 +1,4 @@
-// What happens to a packet between two sites: to which link and class it belongs, whether it is dropped, when it is due, and
-// its new addresses. Knows no device and no clock, so that tests can drive it.
+// Classifies, delays, drops and readdresses packets between sites. It uses no device or clock, so tests can drive it.
 import { type AddressPlan, hostClass } from '#protocol/layout.ts'
 import { hostBits, linkClasses, packetClass, siteHosts } from '#protocol/sites.ts'
 import { DelayQueue } from './delay-queue.ts'
@@ -20,9 +19,9 @@ function linkOf(flow: number): number {
   return Math.floor(flow / classCount)
 }
 
-/** A queue before a slow link holds at most this many bytes, and at most a second of the link's rate. */
+/** A rate-limited link buffers at most this many bytes, and at most one second of traffic. */
 export const queueLimitBytes = 256 * 1024
-/** It holds at least two full packets, so that a very slow link passes any; not more, or connections over it would time out. */
+/** Minimum buffer of two packets, so that a very slow link still passes traffic. More would cause timeouts. */
 const queueFloorBytes = 2 * 1500
 
 /** First 24 bits of an address, from text such as `198.18.0`. */
@@ -41,15 +40,15 @@ export class Forwarder {
   // Per flow: when its last packet is due and the delay under which that was decided.
   readonly #lastDueMs: Float64Array
   readonly #lastDelayMs: Float64Array
-  // Per queue before a link: when its last byte has been sent. First the classes' own queues, then those shared by all.
+  // Per transmit queue: when its last byte will be sent. Per-class queues come first, then the per-link shared queues.
   readonly #sentAtMs: Float64Array
-  // Per slot: when its packet's last bit has left the queue before its link.
+  // Per slot: when the packet leaves the transmit queue.
   readonly #slotSentMs: Float64Array
-  // Per link: its packets in flight. A quarter of the slots is dealt out, as many to each link; the others go to whoever needs them.
+  // Per link: packets in flight. A quarter of the slots is reserved evenly among the links; the rest are shared.
   readonly #inFlight: Int32Array
   readonly #ownSlots: number
   #ownSlotsFree: number
-  // What of the settings decides when packets are due, as it was when the queue was last timed by it.
+  // Copy of the timing settings under which the queued packets were scheduled, used to detect changes.
   readonly #timing: Float64Array
   #version: number
   readonly #target = { source: 0, destination: 0, fromNet: 0, toNet: 0 }
@@ -90,7 +89,7 @@ export class Forwarder {
       return
     }
     this.#followChanges(nowMs)
-    const dueMs = this.#hasRoom(linkOf(flow)) ? this.#dueMs(flow, slot, length, nowMs) : -1
+    const dueMs = this.#hasCapacity(linkOf(flow)) ? this.#dueMs(flow, slot, length, nowMs) : -1
     if (dueMs < 0) {
       this.drop(slot, flow)
       return
@@ -98,7 +97,7 @@ export class Forwarder {
     this.queue.lengths[slot] = length
     this.queue.tags[slot] = flow
     this.queue.push(slot, dueMs)
-    this.#hold(linkOf(flow), 1)
+    this.#countInFlight(linkOf(flow), 1)
   }
 
   /**
@@ -111,7 +110,7 @@ export class Forwarder {
       const slot = this.queue.pop(nowMs)
       if (slot < 0) return -1
       const flow = this.queue.tags[slot]!
-      this.#hold(linkOf(flow), -1)
+      this.#countInFlight(linkOf(flow), -1)
       if (this.#table.settings[this.#table.activeOffset() + flow * settingWidth + settingFields.up] === 1) return slot
       this.drop(slot, flow)
     }
@@ -130,19 +129,19 @@ export class Forwarder {
     this.queue.release(slot)
   }
 
-  // Of the shared slots a link may have as many as it leaves free: a slow one never has all, and there is always one to read into.
-  #hasRoom(link: number): boolean {
+  // A link may use only as many shared slots as remain free, so a slow link cannot exhaust the pool.
+  #hasCapacity(link: number): boolean {
     const shared = this.#inFlight[link]! - this.#ownSlots
     return shared < 0 || shared < this.queue.free - this.#ownSlotsFree
   }
 
-  #hold(link: number, change: 1 | -1): void {
+  #countInFlight(link: number, change: 1 | -1): void {
     const before = this.#inFlight[link]!
     this.#inFlight[link] = before + change
     if (Math.min(before, before + change) < this.#ownSlots) this.#ownSlotsFree -= change
   }
 
-  // Finds link and class and rewrites the packet for its new site; -1 if it isn't one to be carried.
+  // Rewrites the packet for the destination site and returns its flow index, or -1 if it must not be forwarded.
   #route(slot: number, length: number): number {
     const { view } = this.queue
     const at = slot * (this.queue.memory.byteLength / this.queue.capacity)
@@ -156,7 +155,7 @@ export class Forwarder {
     const toNet = this.#nets[to]!
     let sourceOctet = source & 255
     if (source >>> 8 !== fromNet) {
-      // The kernel here complains about a packet (no such host, too many hops), with one of its own addresses.
+      // An ICMP error (host unreachable, TTL exceeded) that the WAN's kernel sent from one of its own addresses.
       sourceOctet = from * hostsPerSite + siteHosts.wan
     } else if (sourceOctet >>> hostBits !== from) return -1
     this.#target.source = ((toNet << 8) | sourceOctet) >>> 0
@@ -186,14 +185,14 @@ export class Forwarder {
     const delayMs = settings[at + settingFields.delayMs]!
     const jitter = settings[at + settingFields.jitter]!
     const dueMs = sentMs + (jitter === 0 ? delayMs : delayMs * (1 + jitter * (2 * this.#random() - 1)))
-    // Jitter alone never reorders. A changed delay is another path: what is still on the old one doesn't hold up the new.
+    // Jitter never reorders packets. A new delay acts like a new route, so packets on the old one may be overtaken.
     const inOrderMs = this.#lastDelayMs[flow] === delayMs ? Math.max(dueMs, this.#lastDueMs[flow]!) : dueMs
     this.#lastDelayMs[flow] = delayMs
     this.#lastDueMs[flow] = inOrderMs
     return inOrderMs
   }
 
-  // When the packet's last bit has left the queue before the link; -1 if the queue is full.
+  // When the packet leaves the transmit queue; -1 if the queue is full.
   #sentMs(flow: number, at: number, length: number, nowMs: number): number {
     const bandwidthBps = this.#table.settings[at + settingFields.bandwidthBps]!
     if (bandwidthBps === 0) return nowMs
@@ -207,7 +206,7 @@ export class Forwarder {
     return this.#sentAtMs[queue]
   }
 
-  // Packets in flight go by the settings that hold now: healed means healed, also for what waited at a rate that is no more.
+  // Reschedules packets in flight when settings change, so that healing a slow link takes effect immediately.
   #followChanges(nowMs: number): void {
     const version = this.#table.version()
     if (version === this.#version) return
@@ -225,7 +224,7 @@ export class Forwarder {
     )
   }
 
-  // When a packet in flight is due by the settings of now; -1 if the queue before its link is too short for it.
+  // New due time of a packet under the current settings; -1 if it no longer fits into the transmit queue.
   #dueAgainMs(slot: number, dueMs: number, nowMs: number): number {
     const flow = this.queue.tags[slot]!
     const at = this.#table.activeOffset() + flow * settingWidth
@@ -234,7 +233,7 @@ export class Forwarder {
     if (this.#slotSentMs[slot]! > nowMs) {
       const sentMs = this.#sentMs(flow, at, this.queue.lengths[slot]!, nowMs)
       if (sentMs < 0) {
-        this.#hold(linkOf(flow), -1)
+        this.#countInFlight(linkOf(flow), -1)
         this.drop(slot, flow)
         return -1
       }
@@ -246,7 +245,7 @@ export class Forwarder {
     return againMs
   }
 
-  // The links of which any class has another delay or bandwidth than when this was last asked.
+  // Links whose delay or bandwidth has changed for any class since the previous call.
   #changedLinks(): ReadonlySet<number> {
     const changed = new Set<number>()
     const offset = this.#table.activeOffset()

@@ -1,4 +1,3 @@
-// The gateway takes names of sites that its world has, and no others.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,7 +10,7 @@ import { a, b, c, standardPlan } from '#test/fixtures/layouts.ts'
 import { FenceDevice } from './fence-device.ts'
 import { Provisioner } from './provisioner.ts'
 import { createGateway } from './gateway.ts'
-import { Holds } from './holds.ts'
+import { Locks } from './locks.ts'
 import { Ledger } from './ledger.ts'
 import { Links } from './links.ts'
 import { createSharedMemory, SharedTable } from './shared-table.ts'
@@ -31,7 +30,7 @@ function createRig(context: TestContext) {
     provisioner: new Provisioner({ ...standardPlan, pattern: 'active-passive' }, join(folder, 'orders.json'), log),
     device: new FenceDevice(standardPlan, join(folder, 'fence.json'), links, log),
     ledger: new Ledger(join(folder, 'ledger.json')),
-    holds: new Holds(join(folder, 'holds.json'), () => 0),
+    locks: new Locks(join(folder, 'holds.json'), () => 0),
     log,
   })
   return { gateway, links }
@@ -53,19 +52,23 @@ void test('the snapshot lists a pair as cut only while no class of packets passe
   assert.equal((await cut()).length, 10)
 })
 
-void test('a site that the world does not have is malformed, and nothing is changed', async (context) => {
+void test('a request for an unknown site is rejected and changes nothing', async (context) => {
   const { gateway, links } = createRig(context)
-  const ask = async (method: 'POST' | 'DELETE', url: string, payload?: object): Promise<readonly [number, string]> => {
+  const sendRequest = async (
+    method: 'POST' | 'DELETE',
+    url: string,
+    payload?: object,
+  ): Promise<readonly [number, string]> => {
     const reply = await gateway.inject({ method, url, headers, ...(payload === undefined ? {} : { payload }) })
     return [reply.statusCode, reply.json<{ reason?: string }>().reason ?? '']
   }
   const cut = (to: string): object => ({ changes: [{ id: 'x', from: ['a'], to: ['b', to], set: { up: false } }] })
-  assert.deepEqual(await ask('POST', '/links', cut('mars')), [
+  assert.deepEqual(await sendRequest('POST', '/links', cut('mars')), [
     400,
-    'field changes.0.to.1: expected one of a, b, c, na, eu, ap, saw "mars"',
+    'field changes.0.to.1: expected one of a, b, c, na, eu, ap, found "mars"',
   ])
   assert.deepEqual(links.state().layers, [])
-  assert.deepEqual(await ask('DELETE', '/fence/na'), [400, 'field site: expected one of a, b, c, saw "na"'])
-  assert.equal((await ask('POST', '/links', cut('c')))[0], 200)
-  assert.equal((await ask('DELETE', '/fence/b'))[0], 200)
+  assert.deepEqual(await sendRequest('DELETE', '/fence/na'), [400, 'field site: expected one of a, b, c, found "na"'])
+  assert.equal((await sendRequest('POST', '/links', cut('c')))[0], 200)
+  assert.equal((await sendRequest('DELETE', '/fence/b'))[0], 200)
 })

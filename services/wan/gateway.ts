@@ -1,4 +1,4 @@
-// The gateway: the harness's listener on the out-of-band network. Links, counters, clock, ledger, fence, provisioner, and CONNECT into sites.
+// The gateway is the harness's out-of-band API: links, counters, ledger, locks, fence device, provisioner and tunnels.
 import { timingSafeEqual } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
@@ -10,23 +10,23 @@ import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
-import { expectShape, expectSite, Malformed } from '#runtime/malformed.ts'
+import { expectShape, expectSite, MalformedRequest } from '#runtime/malformed.ts'
 import { addMetricsRoute } from '#runtime/metrics.ts'
 import { handleConnect } from './connect.ts'
 import type { FenceDevice } from './fence-device.ts'
 import type { Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
-import { addHoldRoutes, handleHold } from './hold-connections.ts'
-import type { Holds } from './holds.ts'
+import { addLockRoutes, handleLockUpgrade } from './lock-connections.ts'
+import type { Locks } from './locks.ts'
 import { createWanMetrics } from './metrics.ts'
-import { readProcessors } from './processors.ts'
+import { readCpuTimes } from './cpu-times.ts'
 import type { Provisioner } from './provisioner.ts'
 
 const byId = z.object({ id: z.string().min(1) })
 const byNumber = z.object({ id: z.coerce.number().int() })
 const bySite = z.object({ site: regionName })
 
-export interface GatewayParts {
+export interface GatewayDependencies {
   readonly token: string
   readonly tokenFile: string
   readonly plan: AddressPlan
@@ -34,7 +34,7 @@ export interface GatewayParts {
   readonly device: FenceDevice
   readonly provisioner: Provisioner
   readonly ledger: Ledger
-  readonly holds: Holds
+  readonly locks: Locks
   readonly log: Log
 }
 
@@ -43,14 +43,14 @@ function sameText(left: string, right: string): boolean {
   return one.length === other.length && timingSafeEqual(one, other)
 }
 
-/** A cut of a link that there is not would be told as one. @throws Malformed */
+/** Rejects unknown sites, because cutting a nonexistent link would appear to succeed. @throws Malformed */
 function expectSites(plan: AddressPlan, changes: readonly LinkChange[]): void {
   for (const [index, change] of changes.entries())
     for (const end of ['from', 'to'] as const)
       for (const [at, site] of change[end].entries()) expectSite(sitesOf(plan), `changes.${index}.${end}.${at}`, site)
 }
 
-function addLinkRoutes(server: FastifyInstance, { links, plan }: GatewayParts): void {
+function addLinkRoutes(server: FastifyInstance, { links, plan }: GatewayDependencies): void {
   server.get('/counters', () => links.counters())
   server.get('/links', () => links.state())
   server.post('/links', (request) => {
@@ -63,12 +63,12 @@ function addLinkRoutes(server: FastifyInstance, { links, plan }: GatewayParts): 
   }))
 }
 
-function addLedgerRoutes(server: FastifyInstance, { ledger, links, device, provisioner }: GatewayParts): void {
+function addLedgerRoutes(server: FastifyInstance, { ledger, links, device, provisioner }: GatewayDependencies): void {
   server.get('/ledger', () => ledger.history())
   server.put('/ledger/:id', (request) => {
     const { id } = expectShape(byId, request.params)
     const entry = expectShape(ledgerEntry, request.body)
-    if (entry.id !== id) throw new Malformed(`field id: expected ${id} as in the path, saw ${entry.id}`)
+    if (entry.id !== id) throw new MalformedRequest(`field id: expected ${id} as in the path, found ${entry.id}`)
     ledger.put(entry)
     return entry
   })
@@ -91,15 +91,15 @@ function addLedgerRoutes(server: FastifyInstance, { ledger, links, device, provi
   })
 }
 
-function addFenceRoutes(server: FastifyInstance, { device, plan }: GatewayParts): void {
+function addFenceRoutes(server: FastifyInstance, { device, plan }: GatewayDependencies): void {
   server.get('/fence', () => device.state())
   server.post('/fence/break', (request) => {
     const { mode, id, expiresInMs } = expectShape(fenceBreak, request.body)
     device.breakage.break(mode, id, expiresInMs)
     return device.state()
   })
-  server.post('/fence/mend', () => {
-    device.breakage.mend()
+  server.post('/fence/repair', () => {
+    device.breakage.heal()
     return device.state()
   })
   server.delete('/fence/:site', (request) => {
@@ -110,10 +110,10 @@ function addFenceRoutes(server: FastifyInstance, { device, plan }: GatewayParts)
   })
 }
 
-function addProvisionerRoutes(server: FastifyInstance, { provisioner }: GatewayParts): void {
+function addProvisionerRoutes(server: FastifyInstance, { provisioner }: GatewayDependencies): void {
   server.get('/provisioner', () => provisioner.state())
   server.post('/provisioner/orders', (request, reply) => {
-    const { status, body } = provisioner.order('operator', request.body)
+    const { status, body } = provisioner.submit('operator', request.body)
     return reply.code(status).send(body)
   })
   server.get('/provisioner/next', async () => ({ order: await provisioner.next() }))
@@ -126,13 +126,13 @@ function addProvisionerRoutes(server: FastifyInstance, { provisioner }: GatewayP
     provisioner.breakage.break(failure, id, expiresInMs)
     return provisioner.state()
   })
-  server.post('/provisioner/mend', () => {
-    provisioner.breakage.mend()
+  server.post('/provisioner/repair', () => {
+    provisioner.breakage.heal()
     return provisioner.state()
   })
 }
 
-function snapshotOf({ links, device, ledger, provisioner }: GatewayParts): WanSnapshot {
+function snapshotOf({ links, device, ledger, provisioner }: GatewayDependencies): WanSnapshot {
   return {
     wallMs: Date.now(),
     links: links.summary(),
@@ -143,24 +143,24 @@ function snapshotOf({ links, device, ledger, provisioner }: GatewayParts): WanSn
   }
 }
 
-/** The listener; the caller gives it the out-of-band address. */
-export function createGateway(parts: GatewayParts): FastifyInstance {
-  const whichToken = `the bearer token in ${parts.tokenFile} of this world's WAN container`
-  const server = createControlListener(parts.token, { whichToken })
-  // A body-less POST or DELETE may still say that it is JSON.
+/** Creates the listener, which the caller binds to the out-of-band address. */
+export function createGateway(parts: GatewayDependencies): FastifyInstance {
+  const tokenDescription = `the bearer token in ${parts.tokenFile} of this world's WAN container`
+  const server = createControlListener(parts.token, { tokenDescription })
+  // Accept an empty body with a JSON content type.
   server.addContentTypeParser('application/json', { parseAs: 'string' }, (_request, text, done) => {
     try {
       done(null, text === '' ? undefined : JSON.parse(String(text)))
     } catch (error) {
-      done(new Malformed(`body: expected JSON: ${(error as Error).message}`), undefined)
+      done(new MalformedRequest(`body: expected JSON: ${(error as Error).message}`), undefined)
     }
   })
   addLinkRoutes(server, parts)
-  server.get('/processors', () => readProcessors())
+  server.get('/cpu-times', () => readCpuTimes())
   addLedgerRoutes(server, parts)
   addFenceRoutes(server, parts)
   addProvisionerRoutes(server, parts)
-  addHoldRoutes(server, parts.holds)
+  addLockRoutes(server, parts.locks)
   server.get('/snapshot', () => snapshotOf(parts))
   const { links, device, ledger } = parts
   const metrics = createWanMetrics(parts.plan.regions, {
@@ -172,11 +172,11 @@ export function createGateway(parts: GatewayParts): FastifyInstance {
   addMetricsRoute(server, metrics)
   server.server.on('connect', (request, client, head: Buffer) => {
     const authorized = sameText(request.headers['proxy-authorization'] ?? '', `Bearer ${parts.token}`)
-    handleConnect({ request, client, head, authorized, whichToken, plan: parts.plan, log: parts.log })
+    handleConnect({ request, client, head, authorized, tokenDescription, plan: parts.plan, log: parts.log })
   })
   server.server.on('upgrade', (request, socket, head: Buffer) => {
     const authorized = sameText(request.headers.authorization ?? '', `Bearer ${parts.token}`)
-    handleHold({ request, socket, head, authorized, whichToken, holds: parts.holds, log: parts.log })
+    handleLockUpgrade({ request, socket, head, authorized, tokenDescription, locks: parts.locks, log: parts.log })
   })
   return server
 }

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { baseDelayMs, entriesOf, sitesOf, standardLayout } from '#protocol/layout.ts'
+import { baseDelayMs, siteEntries, sitesOf, standardLayout } from '#protocol/layout.ts'
 import { linkClasses, type Region } from '#protocol/sites.ts'
 import type { LinkChange } from '#protocol/wan.ts'
 import { a, b, c, eu, na } from '#test/fixtures/layouts.ts'
 import {
   addLayers,
   effectiveSetting,
-  inForce,
+  activeLayers,
   isControlCut,
-  nextTurnMs,
+  nextTransitionMs,
   removeLayers,
   withoutExpired,
 } from './layers.ts'
@@ -21,7 +21,7 @@ const sites = sitesOf(standardLayout)
 
 void test('base delays: 40 ms between regions, 10 ms to the near region, 50 ms else', () => {
   assert.equal(baseDelayMs(standardLayout, a, c), 40)
-  for (const [area, region] of entriesOf(standardLayout.areas)) {
+  for (const [area, region] of siteEntries(standardLayout.areas)) {
     assert.equal(baseDelayMs(standardLayout, area, region), 10)
     assert.equal(baseDelayMs(standardLayout, region, area), 10)
   }
@@ -30,7 +30,7 @@ void test('base delays: 40 ms between regions, 10 ms to the near region, 50 ms e
   assert.equal(baseDelayMs(standardLayout, na, eu), 50)
 })
 
-void test('later changes win field by field, and a class over all traffic, whichever came first', () => {
+void test('later changes override field by field, and a class setting always overrides a general one', () => {
   const layers = addLayers(
     [],
     [
@@ -60,7 +60,7 @@ void test('later changes win field by field, and a class over all traffic, which
   )
 })
 
-void test('base lies below the others whenever it is changed, and healing an id removes all its changes and no others', () => {
+void test('the base layer has the lowest precedence, and healing removes exactly the changes with that ID', () => {
   const change = (id: string, delayMs: number, to: Region = b): LinkChange => ({
     id,
     from: [a],
@@ -78,20 +78,20 @@ void test('a repeated change replaces the earlier one, so its expiry is renewed'
   const change: LinkChange = { id: 'x', from: [a, b], to: [c], set: { up: false }, expiresInMs: 100 }
   const renewed = addLayers(addLayers([], [change], 0), [{ ...change, from: [b, a] }], 50)
   assert.equal(renewed.length, 1)
-  assert.equal(nextTurnMs(renewed, 50), 150)
+  assert.equal(nextTransitionMs(renewed, 50), 150)
   assert.equal(withoutExpired(renewed, 149).length, 1)
   assert.equal(withoutExpired(renewed, 150).length, 0)
 })
 
-void test('a change that takes turns comes and goes from its arrival on, until it expires', () => {
+void test('a flapping change alternates between on and off until it expires', () => {
   const turns = { onMs: 300, offMs: 200 }
   const change: LinkChange = { id: 'flap', from: [a], to: [b], set: { up: false }, turns, expiresInMs: 1100 }
   const layers = addLayers([], [change], 1000)
-  const seen = [1000, 1299, 1300, 1499, 1500, 1799, 1800, 2000, 2099, 2100].map((nowMs) => [
-    effectiveSetting(standardLayout, inForce(layers, nowMs), nobody, a, b, 'app').up,
-    nextTurnMs(layers, nowMs),
+  const samples = [1000, 1299, 1300, 1499, 1500, 1799, 1800, 2000, 2099, 2100].map((nowMs) => [
+    effectiveSetting(standardLayout, activeLayers(layers, nowMs), nobody, a, b, 'app').up,
+    nextTransitionMs(layers, nowMs),
   ])
-  assert.deepEqual(seen, [
+  assert.deepEqual(samples, [
     [false, 1300],
     [false, 1300],
     [true, 1500],
@@ -105,7 +105,7 @@ void test('a change that takes turns comes and goes from its arrival on, until i
   ])
 })
 
-void test('a fence cuts every link of the site both ways, also one that a class setting holds up', () => {
+void test('a fence cuts every link of a site in both directions, overriding class settings', () => {
   const layers = addLayers([], [{ id: 'x', from: [a], to: [b], class: 'control', set: { up: true } }], 0)
   const fenced = new Set([a])
   for (const other of sites.filter((site) => site !== a)) {
@@ -125,7 +125,7 @@ void test('the links of a site are cut by faults or by its own fence, not by the
   assert.equal(isControlCut(standardLayout, [], new Set([a, b]), c), false)
 })
 
-void test('healing everything that was ever changed gives the base back', () => {
+void test('healing all changes restores the base settings', () => {
   const site = fc.constantFrom(...sites)
   const change = fc.record(
     {

@@ -3,7 +3,7 @@ import { baseDelayMs, electorateOf, type Layout } from '#protocol/layout.ts'
 import type { LinkClass, Site } from '#protocol/sites.ts'
 import type { LinkChange, LinkSetting } from '#protocol/wan.ts'
 
-/** All that a packet of one class on one directed link meets. */
+/** The combined settings for one traffic class on one directed link. */
 export interface EffectiveSetting extends Required<{
   [Field in keyof LinkSetting]-?: NonNullable<LinkSetting[Field]>
 }> {
@@ -14,13 +14,13 @@ export interface EffectiveSetting extends Required<{
 /** A change that has not been healed. */
 export interface Layer {
   readonly change: LinkChange
-  /** Monotonic milliseconds of its arrival: its turns are counted from here. */
+  /** Monotonic time (ms) at which the change was added. Its on/off cycle starts here. */
   readonly sinceMs: number
   /** Monotonic milliseconds; null if it stays until it is healed. */
   readonly expiresAtMs: number | null
 }
 
-/** Changes with this id lie below all others. */
+/** Changes with this ID have the lowest precedence. */
 export const baseId = 'base'
 
 function sameTarget(left: LinkChange, right: LinkChange): boolean {
@@ -48,7 +48,7 @@ export function removeLayers(layers: readonly Layer[], id: string): readonly Lay
   return layers.filter((layer) => layer.change.id !== id)
 }
 
-/** Those with this id expire then; one that stays until it is healed stays so. */
+/** Sets a new expiry time on the layers with this ID. Layers without an expiry are unchanged. */
 export function renewLayers(layers: readonly Layer[], id: string, expiresAtMs: number): readonly Layer[] {
   return layers.map((layer) =>
     layer.change.id === id && layer.expiresAtMs !== null ? { ...layer, expiresAtMs } : layer,
@@ -59,15 +59,15 @@ export function withoutExpired(layers: readonly Layer[], nowMs: number): readonl
   return layers.filter((layer) => layer.expiresAtMs === null || layer.expiresAtMs > nowMs)
 }
 
-/** The layers that count now: not expired, and those that take turns only in their turn. */
-export function inForce(layers: readonly Layer[], nowMs: number): readonly Layer[] {
+/** Layers that have not expired and, if they flap, are in their "on" phase. */
+export function activeLayers(layers: readonly Layer[], nowMs: number): readonly Layer[] {
   return withoutExpired(layers, nowMs).filter(({ change: { turns }, sinceMs }) => {
     return turns === undefined || (nowMs - sinceMs) % (turns.onMs + turns.offMs) < turns.onMs
   })
 }
 
-/** Monotonic milliseconds at which other layers are in force than now; null if that time is not to come. */
-export function nextTurnMs(layers: readonly Layer[], nowMs: number): number | null {
+/** Monotonic time (ms) at which the set of active layers next changes; null if it never does. */
+export function nextTransitionMs(layers: readonly Layer[], nowMs: number): number | null {
   const times = layers.flatMap(({ change: { turns }, sinceMs, expiresAtMs }) => {
     const expiry = expiresAtMs === null ? [] : [expiresAtMs]
     if (turns === undefined) return expiry
@@ -79,8 +79,8 @@ export function nextTurnMs(layers: readonly Layer[], nowMs: number): number | nu
 }
 
 /**
- * Whether all links of class `control` from the site to the other regions are down, by faults or by a fence of its own. Fences of
- * the others don't count: were they all cut off, the only region that is left could never give them their links back.
+ * Whether faults or the site's own fence have cut all of its `control` links to the other voters. Fences on other sites
+ * are ignored; otherwise the last connected region could never unfence them.
  */
 export function isControlCut(layout: Layout, layers: readonly Layer[], fenced: ReadonlySet<Site>, site: Site): boolean {
   const ownFence = new Set(fenced.has(site) ? [site] : [])

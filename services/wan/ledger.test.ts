@@ -1,4 +1,3 @@
-// The ledger on disk: renewing and marking change what is there, and bring nothing back.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -26,7 +25,7 @@ const entry = {
   expiresNs: '2',
 }
 
-void test('a renewal and a mark are on disk, and change nothing of an entry that is not there', (context) => {
+void test('renewal and the healing mark are persisted, and ignore unknown entries', (context) => {
   const file = join(folder(context), 'ledger.json')
   const ledger = new Ledger(file)
   assert.equal(ledger.renew('d.x', 9n), false)
@@ -35,15 +34,15 @@ void test('a renewal and a mark are on disk, and change nothing of an entry that
   ledger.put(entry)
   assert.equal(ledger.renew('d.x', 9n), true)
   ledger.markHealing('d.x')
-  const [kept] = new Ledger(file).entries()
-  const { healingNs = '', ...rest } = kept ?? {}
+  const [reloaded] = new Ledger(file).entries()
+  const { healingNs = '', ...rest } = reloaded ?? {}
   assert.deepEqual(rest, { ...entry, expiresNs: '9', healing: true })
   assert.ok(BigInt(healingNs) > 0n)
   ledger.markHealing('d.x')
-  assert.equal(ledger.entries()[0]?.healingNs, healingNs, 'a heal that is asked again began when it began')
+  assert.equal(ledger.entries()[0]?.healingNs, healingNs, 'a repeated heal keeps the original start time')
 })
 
-void test('what was removed is told as it was, with the time, oldest first, and only the latest', (context) => {
+void test('the history lists the most recently removed entries with their removal times, oldest first', (context) => {
   const ledger = new Ledger(join(folder(context), 'ledger.json'))
   ledger.delete('d.x')
   assert.deepEqual(ledger.history(), { entries: [], past: [] })
@@ -59,7 +58,7 @@ void test('what was removed is told as it was, with the time, oldest first, and 
   )
 })
 
-void test('the break of the fence device is renewed by its id alone, and its end is told', (context) => {
+void test('a fence device fault is renewed only by its own ID, and its end is recorded', (context) => {
   context.mock.timers.enable({ apis: ['setTimeout'] })
   const log = createLog('wan', 'silent', {})
   const links = new Links(standardLayout, new SharedTable(createSharedMemory(sitesOf(standardLayout))), log)
@@ -73,7 +72,7 @@ void test('the break of the fence device is renewed by its id alone, and its end
   device.breakage.renew('one', 5000)
   assert.equal(device.state().broken, null)
   device.breakage.break('refuse', 'two', undefined)
-  device.breakage.mend()
+  device.breakage.heal()
   assert.deepEqual(
     device.state().ended.map(({ id, why }) => [id, why]),
     [

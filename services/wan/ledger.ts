@@ -1,11 +1,11 @@
-// The ledger of faults: kept here because the world outlives any drill. On disk before a change is answered.
+// The ledger of injected faults. The WAN stores it because a world outlives a drill. Changes are persisted synchronously.
 import { z } from 'zod'
 import { monotonicNs } from '#runtime/clock.ts'
 import { ledgerEntry, type LedgerEntry, type LedgerHistory } from '#protocol/wan.ts'
 import { readJson, writeDurably } from './durable.ts'
 
-/** A drill looks about once a second. */
-const mostPast = 200
+/** Number of removed entries to remember, ample for a drill that polls once a second. */
+const maxPastEntries = 200
 
 export class Ledger {
   readonly #file: string
@@ -26,10 +26,10 @@ export class Ledger {
   }
 
   put(entry: LedgerEntry): void {
-    this.#keep([...this.#entries.filter((each) => each.id !== entry.id), entry])
+    this.#persist([...this.#entries.filter((each) => each.id !== entry.id), entry])
   }
 
-  /** @returns false if there is no such entry: a renewal brings none back */
+  /** @returns false if the entry does not exist */
   renew(id: string, expiresNs: bigint): boolean {
     return this.#change(id, { expiresNs: expiresNs.toString() })
   }
@@ -41,17 +41,18 @@ export class Ledger {
 
   #change(id: string, change: Partial<LedgerEntry>): boolean {
     if (!this.#entries.some((each) => each.id === id)) return false
-    this.#keep(this.#entries.map((each) => (each.id === id ? { ...each, ...change } : each)))
+    this.#persist(this.#entries.map((each) => (each.id === id ? { ...each, ...change } : each)))
     return true
   }
 
   delete(id: string): void {
     const entry = this.#entries.find((each) => each.id === id)
-    if (entry !== undefined) this.#past = [...this.#past, { entry, goneNs: monotonicNs().toString() }].slice(-mostPast)
-    this.#keep(this.#entries.filter((each) => each.id !== id))
+    if (entry !== undefined)
+      this.#past = [...this.#past, { entry, goneNs: monotonicNs().toString() }].slice(-maxPastEntries)
+    this.#persist(this.#entries.filter((each) => each.id !== id))
   }
 
-  #keep(entries: readonly LedgerEntry[]): void {
+  #persist(entries: readonly LedgerEntry[]): void {
     writeDurably(this.#file, JSON.stringify(entries))
     this.#entries = entries
   }

@@ -1,4 +1,4 @@
-// Links in real time: what takes turns does so by itself, and ends by itself.
+// Flapping and expiry of link changes, on the real clock.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sitesOf, standardLayout } from '#protocol/layout.ts'
@@ -8,7 +8,7 @@ import { addLayers, renewLayers } from './layers.ts'
 import { Links } from './links.ts'
 import { createSharedMemory, settingFields, settingWidth, SharedTable } from './shared-table.ts'
 
-void test('a flapping link goes down and up for the data plane without another call, and stays up once it has expired', async () => {
+void test('a flapping link toggles automatically and stays up after the change expires', async () => {
   const table = new SharedTable(createSharedMemory(sitesOf(standardLayout)))
   const links = new Links(standardLayout, table, createLog('wan', 'silent', {}))
   const isUp = (): boolean =>
@@ -22,14 +22,14 @@ void test('a flapping link goes down and up for the data plane without another c
     if (isUp() !== states.at(-1)) states.push(isUp())
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
-  assert.ok(states.length >= 4, `expected several turns, saw ${states.join(', ')}`)
+  assert.ok(states.length >= 4, `too few transitions: ${states.join(', ')}`)
   while (!isUp()) {
     assert.ok(performance.now() < deadline, 'expected the link up after the expiry')
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
 })
 
-void test('a flapping link that is healed in its down turn is up at once', () => {
+void test('healing a flapping link while it is down brings it up immediately', () => {
   const table = new SharedTable(createSharedMemory(sitesOf(standardLayout)))
   const links = new Links(standardLayout, table, createLog('wan', 'silent', {}))
   links.change([{ id: 'flap', from: [a], to: [b], set: { up: false }, turns: { onMs: 10_000, offMs: 50 } }])
@@ -47,7 +47,7 @@ const cut = (id: string, more: object = {}) => ({
   ...more,
 })
 
-void test('a change that ends is told with its time and why: expired, removed, replaced', async () => {
+void test('the end of a change is recorded with its time and cause: expired, removed or replaced', async () => {
   const links = new Links(
     standardLayout,
     new SharedTable(createSharedMemory(sitesOf(standardLayout))),
@@ -62,17 +62,17 @@ void test('a change that ends is told with its time and why: expired, removed, r
   assert.deepEqual(links.state().ended[1], { id: 'one', why: 'removed', atNs: healedNs.toString() })
   const deadline = performance.now() + 5000
   while (why().length < 3) {
-    assert.ok(performance.now() < deadline, `expected the expiry, saw ${why().join(', ')}`)
+    assert.ok(performance.now() < deadline, `no expiry was recorded: ${why().join(', ')}`)
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
   assert.equal(why()[2], 'two expired')
   const afterMs = Number(BigInt(links.state().ended[2]?.atNs ?? 0) - beganNs) / 1e6
-  assert.ok(afterMs >= 60 && afterMs < 2000, `expected the end after 60 ms, saw ${afterMs}`)
+  assert.ok(afterMs >= 60 && afterMs < 2000, `the change ended after ${afterMs} ms instead of 60 ms`)
   links.heal('two')
   assert.equal(why().length, 3)
 })
 
-void test('a renewal moves the end, keeps turns and order, and brings nothing back', () => {
+void test('renewal changes only the expiry time and does not revive an ended change', () => {
   let layers = addLayers([], [cut('flap', { turns: { onMs: 100, offMs: 50 }, expiresInMs: 1000 })], 0)
   layers = addLayers(layers, [{ ...cut('above'), set: { up: true }, expiresInMs: 1000 }, cut('stays')], 10)
   layers = renewLayers(layers, 'flap', 5000)
@@ -94,7 +94,7 @@ void test('a renewal moves the end, keeps turns and order, and brings nothing ba
   assert.deepEqual(links.state().layers, [])
 })
 
-void test('of two cuts of the same links, the healing of either leaves the other in force, with its turns', () => {
+void test('healing one of two overlapping cuts leaves the other active', () => {
   for (const [first, second] of [
     ['one', 'two'],
     ['two', 'one'],

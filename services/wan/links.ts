@@ -1,17 +1,17 @@
-// The links as they are now: keeps the layers, lets them take turns and expire, and puts the effective settings into the shared table.
+// Current link state: stores the layers, handles flapping and expiry, and publishes the result to the shared table.
 import type { Layout } from '#protocol/layout.ts'
 import { linkClasses, type Site } from '#protocol/sites.ts'
 import type { Counters, LinkChange, LinksReply } from '#protocol/wan.ts'
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { monotonicMs, monotonicNs } from '#runtime/clock.ts'
 import type { Log } from '#runtime/log.ts'
-import { Endings } from './endings.ts'
+import { EndedFaults } from './ended-faults.ts'
 import {
   addLayers,
   effectiveSetting,
-  inForce,
+  activeLayers,
   isControlCut,
-  nextTurnMs,
+  nextTransitionMs,
   removeLayers,
   renewLayers,
   withoutExpired,
@@ -19,14 +19,14 @@ import {
 } from './layers.ts'
 import type { SharedTable } from './shared-table.ts'
 
-const longestTimerMs = 2 ** 31 - 1
+const maxTimerMs = 2 ** 31 - 1
 
 export class Links {
   readonly #layout: Layout
   readonly #table: SharedTable
   readonly #log: Log
   readonly #sinceNs = monotonicNs()
-  readonly #endings = new Endings()
+  readonly #ended = new EndedFaults()
   #layers: readonly Layer[] = []
   #fenced: ReadonlySet<Site> = new Set()
   /** Computed on demand; null after each change. */
@@ -40,13 +40,13 @@ export class Links {
     this.#apply()
   }
 
-  /** Adds the changes together. Returns the monotonic time (ns) at which they had taken effect. */
+  /** Applies the changes atomically. Returns the monotonic time (ns) at which they took effect. */
   change(changes: readonly LinkChange[]): bigint {
     const before = this.#layers
     this.#layers = addLayers(before, changes, monotonicMs())
-    const replaced = idsOf(before, this.#layers)
+    const replaced = removedIds(before, this.#layers)
     const atNs = this.#apply()
-    this.#endings.note(replaced, 'replaced', atNs)
+    this.#ended.note(replaced, 'replaced', atNs)
     this.#log.info({ changes }, 'links changed')
     return atNs
   }
@@ -55,27 +55,27 @@ export class Links {
   heal(id: string): bigint {
     const before = this.#layers
     this.#layers = removeLayers(before, id)
-    const removed = idsOf(before, this.#layers)
+    const removed = removedIds(before, this.#layers)
     const atNs = this.#apply()
-    this.#endings.note(removed, 'removed', atNs)
+    this.#ended.note(removed, 'removed', atNs)
     this.#log.info({ id }, 'links healed')
     return atNs
   }
 
-  /** All changes with this id expire so long from now; none that has ended comes back. */
+  /** Resets the expiry of all remaining changes with this ID. */
   renew(id: string, expiresInMs: number): void {
     this.#layers = renewLayers(this.#layers, id, monotonicMs() + expiresInMs)
     this.#setTimer()
   }
 
-  /** Cuts these sites off, and no others. */
+  /** Replaces the set of fenced sites. */
   fence(fenced: ReadonlySet<Site>): bigint {
     this.#fenced = fenced
     return this.#apply()
   }
 
   isControlCut(site: Site): boolean {
-    return isControlCut(this.#layout, inForce(this.#layers, monotonicMs()), this.#fenced, site)
+    return isControlCut(this.#layout, activeLayers(this.#layers, monotonicMs()), this.#fenced, site)
   }
 
   /** Directed pairs of sites that are fenced or pass no packets of any class. */
@@ -93,7 +93,7 @@ export class Links {
     return {
       atNs: monotonicNs().toString(),
       sinceNs: this.#sinceNs.toString(),
-      ended: this.#endings.latest(),
+      ended: this.#ended.latest(),
       layers: withoutExpired(this.#layers, nowMs).map(({ change, expiresAtMs }) =>
         expiresAtMs === null ? change : { ...change, expiresInMs: expiresAtMs - nowMs },
       ),
@@ -102,7 +102,7 @@ export class Links {
   }
 
   state(): LinksReply {
-    const layers = inForce(this.#layers, monotonicMs())
+    const layers = activeLayers(this.#layers, monotonicMs())
     return {
       ...this.summary(),
       effective: this.#everyFlow((from, to, linkClass) => {
@@ -150,12 +150,12 @@ export class Links {
     const nowMs = monotonicMs()
     const before = this.#layers
     this.#layers = withoutExpired(before, nowMs)
-    const layers = inForce(this.#layers, nowMs)
+    const layers = activeLayers(this.#layers, nowMs)
     this.#table.publish((from, to, linkClass) =>
       effectiveSetting(this.#layout, layers, this.#fenced, from, to, linkClass),
     )
     const atNs = monotonicNs()
-    this.#endings.note(idsOf(before, this.#layers), 'expired', atNs)
+    this.#ended.note(removedIds(before, this.#layers), 'expired', atNs)
     this.#setTimer()
     this.#log.debug({ layers: this.#layers.length, fenced: this.#fenced.size }, 'links applied')
     return atNs
@@ -164,9 +164,9 @@ export class Links {
   #setTimer(): void {
     clearTimeout(this.#timer)
     const nowMs = monotonicMs()
-    const turnAtMs = nextTurnMs(this.#layers, nowMs)
+    const turnAtMs = nextTransitionMs(this.#layers, nowMs)
     if (turnAtMs === null) return
-    const inMs = Math.min(Math.max(turnAtMs - nowMs, 0), longestTimerMs)
+    const inMs = Math.min(Math.max(turnAtMs - nowMs, 0), maxTimerMs)
     this.#timer = setTimeout(() => this.#turn(), Math.ceil(inMs))
   }
 
@@ -177,8 +177,7 @@ export class Links {
   }
 }
 
-/** Of the layers that are not there any more. */
-function idsOf(before: readonly Layer[], after: readonly Layer[]): readonly string[] {
-  const kept = new Set(after)
-  return before.filter((layer) => !kept.has(layer)).map((layer) => layer.change.id)
+function removedIds(before: readonly Layer[], after: readonly Layer[]): readonly string[] {
+  const remaining = new Set(after)
+  return before.filter((layer) => !remaining.has(layer)).map((layer) => layer.change.id)
 }

@@ -1,9 +1,9 @@
-// The WAN's container: makes the world's secrets, sets the network up, starts the data plane, then listens: the fence device and
-// the provisioner in the sites, the gateway on the out-of-band network.
+// Entry point of the WAN. Creates the world's secrets, configures the network and starts the data plane. Then starts
+// the fence device and the provisioner in the sites, and the gateway on the out-of-band network.
 import { randomBytes } from 'node:crypto'
 import { Worker } from 'node:worker_threads'
-import { holdsFile } from '#protocol/holds.ts'
-import { electorateOf, sitesOf, valueOf } from '#protocol/layout.ts'
+import { locksFile } from '#protocol/locks.ts'
+import { electorateOf, sitesOf, valueForSite } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadSecrets, loadWorldConfig } from '#runtime/config.ts'
 import { createLog } from '#runtime/log.ts'
@@ -11,7 +11,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import type { DataPlaneStart } from './data-plane.ts'
 import { createOnce } from './durable.ts'
 import { createFenceListener, FenceDevice } from './fence-device.ts'
-import { Holds } from './holds.ts'
+import { Locks } from './locks.ts'
 import { Ledger } from './ledger.ts'
 import { Links } from './links.ts'
 import { checkSysctls, configureNetwork, findInterfaces, tunDeviceName } from './network.ts'
@@ -27,7 +27,7 @@ const config = loadWorldConfig()
 const log = createLog('wan', config.logLevel, { world: config.world })
 
 function end(reason: string, exitCode: number): void {
-  log[exitCode === 0 ? 'info' : 'fatal']({ reason }, 'wan ends')
+  log[exitCode === 0 ? 'info' : 'fatal']({ reason }, 'wan is exiting')
   process.exit(exitCode)
 }
 
@@ -38,7 +38,7 @@ function newSecret(): string {
 async function start(): Promise<void> {
   const secretsText = (): string =>
     JSON.stringify({ control: newSecret(), fence: newSecret(), provisioner: newSecret(), postgres: newSecret() })
-  // Readable by all: each container runs its server as a user of its own.
+  // World-readable, because containers run their servers as different users.
   createOnce(config.secretsFile, secretsText, 0o644)
   const secrets = await loadSecrets(config)
   const tokenFile = `${stateFolder}/token`
@@ -57,7 +57,7 @@ async function start(): Promise<void> {
   const workerData: DataPlaneStart = { memory, fd, plan: config, seed: randomBytes(4).readInt32LE() }
   const worker = new Worker(new URL('data-plane.ts', import.meta.url), { workerData })
   worker.on('error', (error) => end(`the data plane failed: ${String(error)}`, 1))
-  worker.on('exit', () => end('the data plane ended', 1))
+  worker.on('exit', () => end('the data plane exited', 1))
 
   for (const site of sites) {
     const listener = createFenceListener({
@@ -67,15 +67,15 @@ async function start(): Promise<void> {
       token: secrets.fence,
       fencePath: config.fencePath,
     })
-    await listener.listen({ host: valueOf(interfaces.sites, site).address, port: ports.control })
+    await listener.listen({ host: valueForSite(interfaces.sites, site).address, port: ports.control })
   }
   const provisioner = new Provisioner(config, `${stateFolder}/provisioner.json`, log)
   for (const site of electorateOf(config)) {
     const listener = createProvisionerListener(provisioner, secrets.provisioner, () => links.isControlCut(site))
-    await listener.listen({ host: valueOf(interfaces.sites, site).address, port: ports.provisioner })
+    await listener.listen({ host: valueForSite(interfaces.sites, site).address, port: ports.provisioner })
   }
-  const holds = new Holds(holdsFile, () => performance.now())
-  const gateway = createGateway({ token, tokenFile, plan: config, links, device, provisioner, ledger, holds, log })
+  const locks = new Locks(locksFile, () => performance.now())
+  const gateway = createGateway({ token, tokenFile, plan: config, links, device, provisioner, ledger, locks, log })
   await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })
   log.info({ interfaces, gatewayPort: ports.gateway }, 'wan is up')
 }

@@ -1,10 +1,10 @@
-// What the WAN's GET /metrics tells, at the gateway. The data plane counts anyway, in memory that both threads see.
+// Prometheus metrics of the WAN, served at the gateway. Packet counters come from the data plane's shared memory.
 import { Registry } from 'prom-client'
 import type { Region } from '#protocol/sites.ts'
 import type { Counters, FenceState, LedgerEntry, LinksReply } from '#protocol/wan.ts'
-import { counters, gauge, gauges } from '#runtime/metrics.ts'
+import { registerCounters, registerGauge, registerGauges } from '#runtime/metrics.ts'
 
-export interface WanFacts {
+export interface WanMetricSources {
   readonly counters: () => Counters
   readonly links: () => LinksReply
   readonly fence: () => FenceState
@@ -13,10 +13,10 @@ export interface WanFacts {
 
 const flow = ['from', 'to', 'class'] as const
 
-export function createWanMetrics(regions: readonly Region[], facts: WanFacts): Registry {
+export function createWanMetrics(regions: readonly Region[], facts: WanMetricSources): Registry {
   const registry = new Registry()
   const counted = (name: string, help: string, field: 'packets' | 'bytes' | 'dropped' | 'reordered'): void =>
-    counters(registry, {
+    registerCounters(registry, {
       name,
       help,
       labels: flow,
@@ -28,21 +28,21 @@ export function createWanMetrics(regions: readonly Region[], facts: WanFacts): R
   counted('firedrill_wan_link_dropped_packets_total', 'Packets not delivered, by link and class.', 'dropped')
   counted(
     'firedrill_wan_link_reordered_packets_total',
-    'Packets let through ahead of others, by link and class.',
+    'Packets delivered out of order, by link and class.',
     'reordered',
   )
   const effective = (name: string, help: string, value: (setting: LinksReply['effective'][number]) => number): void =>
-    gauges(registry, {
+    registerGauges(registry, {
       name,
       help,
       labels: flow,
       values: () =>
         facts.links().effective.map((each) => [{ from: each.from, to: each.to, class: each.class }, value(each)]),
     })
-  effective('firedrill_wan_link_up', '1 if packets pass, fences included.', (each) => Number(each.up))
+  effective('firedrill_wan_link_up', '1 if the link is up and not fenced.', (each) => Number(each.up))
   effective('firedrill_wan_link_delay_seconds', 'One-way delay.', (each) => each.delayMs / 1000)
-  effective('firedrill_wan_link_loss_ratio', 'Share of packets that are dropped on purpose.', (each) => each.loss)
-  gauges(registry, {
+  effective('firedrill_wan_link_loss_ratio', 'Configured fraction of packets to drop.', (each) => each.loss)
+  registerGauges(registry, {
     name: 'firedrill_wan_region_fenced',
     help: '1 if the fence device has cut the region off.',
     labels: ['region'],
@@ -51,12 +51,15 @@ export function createWanMetrics(regions: readonly Region[], facts: WanFacts): R
       return regions.map((region) => [{ region }, Number(fenced.includes(region))])
     },
   })
-  gauge(registry, 'firedrill_wan_fence_device_broken', '1 while chaos has broken the fence device.', () =>
-    Number(facts.fence().broken !== null),
+  registerGauge(
+    registry,
+    'firedrill_wan_fence_device_broken',
+    '1 while a fault is injected into the fence device.',
+    () => Number(facts.fence().broken !== null),
   )
-  gauges(registry, {
+  registerGauges(registry, {
     name: 'firedrill_wan_faults',
-    help: 'Faults in the ledger: injected and not yet proven healed.',
+    help: 'Faults in the ledger: injected and not yet verified as healed.',
     labels: ['kind'],
     values: () =>
       [...Map.groupBy(facts.ledger(), ({ kind }) => kind)].map(([kind, entries]) => [{ kind }, entries.length]),

@@ -1,8 +1,8 @@
-// The WAN's interfaces and routes: foreign blocks of every site go into the TUN device, nothing leaves a site any other way.
+// Configures the WAN's interfaces and routes so that all traffic between sites passes through the TUN device.
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import { addressOf, type AddressPlan, entriesOf, hostsOf, sitesOf, tableOf } from '#protocol/layout.ts'
+import { addressOf, type AddressPlan, siteEntries, hostsOf, sitesOf, mapSites } from '#protocol/layout.ts'
 import { hostBits, siteHosts, type Site } from '#protocol/sites.ts'
 import { announceAddresses } from './arp.ts'
 
@@ -13,14 +13,14 @@ const rulePriority = { outOfBand: '10', local: '20', site: '30' } as const
 
 export const tunDeviceName = deviceName
 
-export interface Interface {
+export interface NetworkInterface {
   readonly name: string
   readonly address: string
 }
 
 export interface WanInterfaces {
-  readonly sites: Readonly<Record<Site, Interface>>
-  readonly outOfBand: Interface
+  readonly sites: Readonly<Record<Site, NetworkInterface>>
+  readonly outOfBand: NetworkInterface
 }
 
 /** The WAN's own address in a site. */
@@ -29,28 +29,28 @@ export function wanAddress(plan: AddressPlan, site: Site): string {
 }
 
 /**
- * Tells the sites' interfaces from the out-of-band one by their addresses: their order isn't the compose file's.
- * @throws Error that names what is missing
+ * Identifies the site and out-of-band interfaces by address, because their order differs from the compose file.
+ * @throws Error if an interface is missing
  */
-export function sortInterfaces(all: readonly Interface[], plan: AddressPlan): WanInterfaces {
-  const find = (site: Site): Interface => {
+export function classifyInterfaces(all: readonly NetworkInterface[], plan: AddressPlan): WanInterfaces {
+  const find = (site: Site): NetworkInterface => {
     const expected = wanAddress(plan, site)
     const found = all.find((each) => each.address === expected)
     if (found !== undefined) return found
-    const seen = all.map((each) => each.address).join(', ')
-    throw new Error(`expected an interface with address ${expected} in site ${site}, saw ${seen}: attach the network`)
+    const actual = all.map((each) => each.address).join(', ')
+    throw new Error(`site ${site} has no interface with address ${expected} (found ${actual}); attach its network`)
   }
-  const bySite = tableOf(sitesOf(plan), find)
+  const bySite = mapSites(sitesOf(plan), find)
   const others = all.filter((each) => !plan.nets.some((net) => each.address.startsWith(`${net}.`)))
   const [outOfBand] = others
   if (outOfBand === undefined || others.length > 1) {
-    const seen = others.map((each) => each.address).join(', ')
-    throw new Error(`expected one out-of-band interface besides the sites', saw ${others.length} (${seen})`)
+    const actual = others.map((each) => each.address).join(', ')
+    throw new Error(`the WAN needs exactly one out-of-band interface, but has ${others.length} (${actual})`)
   }
   return { sites: bySite, outOfBand }
 }
 
-function readInterfaces(): readonly Interface[] {
+function readInterfaces(): readonly NetworkInterface[] {
   return Object.entries(networkInterfaces()).flatMap(([name, addresses]) =>
     (addresses ?? [])
       .filter((each) => each.family === 'IPv4' && !each.internal)
@@ -63,7 +63,7 @@ export async function findInterfaces(plan: AddressPlan, timeoutMs: number): Prom
   const deadline = performance.now() + timeoutMs
   for (;;) {
     try {
-      return sortInterfaces(readInterfaces(), plan)
+      return classifyInterfaces(readInterfaces(), plan)
     } catch (error) {
       if (performance.now() > deadline) throw error
       await new Promise((resolve) => setTimeout(resolve, 50))
@@ -74,23 +74,23 @@ export async function findInterfaces(plan: AddressPlan, timeoutMs: number): Prom
 /** @throws Error that names the sysctl which the container must be started with (/proc/sys is read-only in it) */
 export function checkSysctls(): void {
   for (const name of ['net.ipv4.ip_forward', 'net.ipv4.conf.all.proxy_arp']) {
-    const seen = readFileSync(`/proc/sys/${name.replaceAll('.', '/')}`, 'utf8').trim()
-    if (seen !== '1') throw new Error(`sysctl ${name}: expected 1, saw ${seen}: start the container with ${name}=1`)
+    const actual = readFileSync(`/proc/sys/${name.replaceAll('.', '/')}`, 'utf8').trim()
+    if (actual !== '1') throw new Error(`sysctl ${name} is ${actual}; start the container with ${name}=1`)
   }
 }
 
-/** In one process: on a machine that starts a world, a process for each of them took ten seconds and more. */
+/** Runs all commands in one process. One process per command takes over ten seconds while a world is starting. */
 function ip(commands: readonly string[]): void {
   try {
     execFileSync('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n`, stdio: 'pipe' })
   } catch (error) {
-    const said = String((error as { stderr?: Buffer }).stderr ?? error).trim()
-    const line = Number(/Command failed -:(\d+)/.exec(said)?.[1])
-    throw new Error(`ip ${commands[line - 1] ?? '-batch'}: ${said}`, { cause: error })
+    const stderr = String((error as { stderr?: Buffer }).stderr ?? error).trim()
+    const line = Number(/Command failed -:(\d+)/.exec(stderr)?.[1])
+    throw new Error(`ip ${commands[line - 1] ?? '-batch'}: ${stderr}`, { cause: error })
   }
 }
 
-/** Foreign blocks of each site, as seen there: `<net of k>.<16 j>/28` for each j other than k. */
+/** Address blocks through which site k reaches each other site j: `<net of k>.<16 j>/28`. */
 export function foreignBlocks(plan: AddressPlan): readonly { readonly site: Site; readonly block: string }[] {
   const sites = sitesOf(plan)
   return sites.flatMap((site, k) =>
@@ -99,9 +99,9 @@ export function foreignBlocks(plan: AddressPlan): readonly { readonly site: Site
 }
 
 /**
- * Brings the TUN device up and sets routes, rules and ARP. The order of the rules matters: a packet from a site never reaches
- * the out-of-band address (the kernel would otherwise take it on any interface), then local addresses, then the way through
- * the TUN device, and nothing else.
+ * Brings up the TUN device and configures routes, rules and ARP. Rule order matters: first drop packets from a site to
+ * the out-of-band address (the kernel would accept them on any interface), then deliver to local addresses, then route
+ * through the TUN device. Everything else is dropped.
  */
 export function configureNetwork(plan: AddressPlan, { sites, outOfBand }: WanInterfaces): void {
   ip([
@@ -121,7 +121,7 @@ export function configureNetwork(plan: AddressPlan, { sites, outOfBand }: WanInt
       `ntable change name arp_cache dev ${name} proxy_delay 0`,
     ]),
   ])
-  for (const [site, { name, address }] of entriesOf(sites)) {
+  for (const [site, { name, address }] of siteEntries(sites)) {
     const remote = sitesOf(plan)
       .filter((other) => other !== site)
       .flatMap((other) => Object.values(hostsOf(plan, other)).map((host) => addressOf(plan, site, other, host)))

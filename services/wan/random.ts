@@ -1,6 +1,6 @@
-// A small seeded generator (mulberry32): no garbage, good enough for loss and jitter.
+// Seeded random number generator (mulberry32) for packet loss and jitter. It does not allocate.
 
-/** @returns a function that gives numbers from 0 (included) to 1 (excluded) */
+/** @returns a function that generates numbers in [0, 1) */
 export function seededRandom(seed: number): () => number {
   let state = seed | 0
   return () => {

@@ -1,4 +1,4 @@
-// Incremental checksums against full recomputation, on any packet.
+// Compares incrementally updated checksums with a full recomputation, on random packets.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
@@ -11,7 +11,7 @@ function sumOf(bytes: Uint8Array): number {
   return sum
 }
 
-interface Facts {
+interface PacketFields {
   readonly source: number
   readonly destination: number
   readonly protocol: number
@@ -21,7 +21,7 @@ interface Facts {
   readonly zeroUdp: boolean
 }
 
-function transportChecksum(facts: Facts, payload: Uint8Array): number {
+function transportChecksum(facts: PacketFields, payload: Uint8Array): number {
   const pseudo = Buffer.alloc(12)
   pseudo.writeUInt32BE(facts.source, 0)
   pseudo.writeUInt32BE(facts.destination, 4)
@@ -32,7 +32,7 @@ function transportChecksum(facts: Facts, payload: Uint8Array): number {
 }
 
 // The whole packet with every checksum computed from scratch.
-function build(facts: Facts): Buffer {
+function build(facts: PacketFields): Buffer {
   const payload = Buffer.from(facts.payload)
   const at = { 6: 16, 17: 6, 1: 2 }[facts.protocol]
   const first = (facts.fragment & 0x1fff) === 0
@@ -88,9 +88,9 @@ const plain = fc.record({
 void test('the rewritten packet equals one built from scratch with the new addresses', () => {
   fc.assert(
     fc.property(plain, (facts) => {
-      // A payload too short for its transport header carries no checksum that could be kept right.
-      const whole = facts.protocol === 6 ? facts.payload.length >= 18 : facts.payload.length >= 8
-      fc.pre(whole || facts.protocol === 132)
+      // A payload too short for its transport header carries no checksum to update.
+      const hasChecksum = facts.protocol === 6 ? facts.payload.length >= 18 : facts.payload.length >= 8
+      fc.pre(hasChecksum || facts.protocol === 132)
       const expected = build({ ...facts, source: moved(facts.source), destination: moved(facts.destination) })
       assert.deepEqual(rewritten(build(facts), facts), expected)
     }),
@@ -169,7 +169,7 @@ void test('an ICMP echo keeps its body', () => {
   assert.deepEqual(rewritten(packet, facts).subarray(20), packet.subarray(20))
 })
 
-void test('what is no whole IPv4 packet is told apart', () => {
+void test('truncated and non-IPv4 packets are rejected', () => {
   const packet = build({
     source: 1,
     destination: 2,

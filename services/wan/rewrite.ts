@@ -5,7 +5,7 @@ const protocolIcmp = 1
 const protocolTcp = 6
 const protocolUdp = 17
 
-/** ICMP types that quote the packet they complain about (RFC 792). */
+/** ICMP error types that include the offending packet (RFC 792). */
 const quotingIcmpTypes: ReadonlySet<number> = new Set([3, 4, 5, 11, 12])
 
 /** Offsets inside an IPv4 header. */
@@ -27,7 +27,7 @@ function replaceAddress(view: DataView, at: number, after: number, checksums: re
   }
 }
 
-// Offset of the TCP or UDP checksum from the packet's start; 0 if there is none to keep right.
+// Offset of the TCP or UDP checksum from the packet's start; 0 if there is none to update.
 function transportChecksumOffset(view: DataView, at: number, length: number, headerLength: number): number {
   if ((view.getUint16(at + ipv4.fragment) & 0x1fff) !== 0) return 0
   const protocol = view.getUint8(at + ipv4.protocol)
@@ -66,8 +66,8 @@ function moved(address: number, fromNet: number, toNet: number): number {
   return address >>> 8 === fromNet ? ((toNet << 8) | (address & 255)) >>> 0 : address
 }
 
-// The quoted packet's addresses and its IP checksum change by amounts that cancel out in the ICMP checksum only if they are
-// both replaced; its transport checksum doesn't cancel. So each changed word is accounted for by itself.
+// Changes to the quoted packet's transport checksum do not cancel out in the ICMP checksum, so the ICMP checksum is
+// updated separately for every changed word.
 function rewriteQuoted(view: DataView, icmpAt: number, length: number, fromNet: number, toNet: number): void {
   const at = icmpAt + 8
   const quotedLength = length - 8
@@ -92,7 +92,7 @@ function rewriteQuoted(view: DataView, icmpAt: number, length: number, fromNet: 
   view.setUint16(icmpAt + 2, checksum)
 }
 
-/** True if the bytes at `at` are one whole IPv4 packet with a sound header. */
+/** True if the bytes at `at` are one complete IPv4 packet with a valid header. */
 export function isIpv4Packet(view: DataView, at: number, length: number): boolean {
   if (length < 20) return false
   const first = view.getUint8(at)

@@ -1,11 +1,11 @@
-// What the main thread and the data plane share: the effective settings of each link and class, and the counters.
-// Settings are written into a spare table and taken into use by one atomic store: all changes of a request at one instant.
+// Memory shared by the main thread and the data plane: effective settings and counters for each link and class.
+// New settings are written to a spare table and activated by one atomic store, so they all take effect together.
 import { linkClasses, type LinkClass, type Site } from '#protocol/sites.ts'
 import type { EffectiveSetting } from './layers.ts'
 
 export const classCount = linkClasses.length
 
-// Several spare tables, so that a packet whose settings are being read never sees a table in the making.
+// Several tables rotate, so that the data plane never reads a partially written one.
 const tableCount = 8
 /** Fields of one link and class in a table. */
 export const settingFields = {
@@ -35,15 +35,15 @@ export function createSharedMemory(sites: readonly Site[]): SharedMemory {
     sites,
     settings: new SharedArrayBuffer(tableCount * flowCount * settingWidth * 8),
     counters: new SharedArrayBuffer(flowCount * counterWidth * 8),
-    // Which table is in use, and how often one was taken into use.
+    // Two int32 values: the index of the active table and a version counter.
     control: new SharedArrayBuffer(8),
   }
 }
 
-/** Both threads' view. `settings` is read at `activeOffset()` + flow * settingWidth + field. */
+/** Typed view of the shared memory. A setting is at `activeOffset()` + flow * settingWidth + field. */
 export class SharedTable {
   readonly sites: readonly Site[]
-  /** Pairs of sites, each with itself too. */
+  /** Number of ordered pairs of sites, including each site paired with itself. */
   readonly linkCount: number
   readonly flowCount: number
   readonly settings: Float64Array
@@ -61,7 +61,7 @@ export class SharedTable {
     this.#control = new Int32Array(memory.control)
   }
 
-  /** Number of a link and class: what the data plane calls a flow. */
+  /** Index of a flow, which is one traffic class on one directed link. */
   flowIndex(from: number, to: number, linkClass: number): number {
     return (from * this.sites.length + to) * classCount + linkClass
   }
@@ -70,12 +70,12 @@ export class SharedTable {
     return Atomics.load(this.#control, 0) * this.#tableSize
   }
 
-  /** Another number after each change. */
+  /** Incremented by every `publish`. */
   version(): number {
     return Atomics.load(this.#control, 1)
   }
 
-  /** Takes the settings of all links into use at one instant. Main thread only. */
+  /** Activates new settings for all links atomically. Main thread only. */
   publish(effective: (from: Site, to: Site, linkClass: LinkClass) => EffectiveSetting): void {
     const next = (Atomics.load(this.#control, 0) + 1) % tableCount
     for (const [from, fromSite] of this.sites.entries()) {

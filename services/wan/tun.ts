@@ -1,4 +1,4 @@
-// The TUN device, read, written and waited for by plain system calls (koffi): no hop through the event loop per packet.
+// Accesses the TUN device through direct system calls (koffi), which avoids an event loop iteration per packet.
 import koffi from 'koffi'
 
 const libc = koffi.load(null)
@@ -18,14 +18,14 @@ const setInterface = 0x400454ca
 const tunWithoutHeader = 0x1001
 const setTimerSlack = 29
 const schedulingAttributesBytes = 56
-/** The shortest that Linux takes, ns. */
+/** Shortest time slice that Linux accepts. */
 const shortestSliceNs = 100_000n
 const pollIn = 1
 
 /**
- * Makes the TUN device `name`.
+ * Creates the TUN device `name`.
  * @returns its file descriptor, non-blocking
- * @throws Error that says what the container lacks
+ * @throws Error if the container lacks the device or the capability
  */
 export function openTun(name: string): number {
   const fd = Number(openCall('/dev/net/tun', readWriteNonBlocking))
@@ -36,28 +36,30 @@ export function openTun(name: string): number {
   request.write(name, 0, 'latin1')
   request.writeUInt16LE(tunWithoutHeader, 16)
   if (Number(ioctlCall(fd, setInterface, request)) < 0) {
-    throw new Error(`cannot make TUN device ${name} (errno ${koffi.errno()}): give the container capability NET_ADMIN`)
+    throw new Error(
+      `cannot create TUN device ${name} (errno ${koffi.errno()}): give the container capability NET_ADMIN`,
+    )
   }
   return fd
 }
 
 /** Lets this thread's timed waits end when they are due instead of up to 50 us later. */
-export function sharpenTimers(): void {
+export function reduceTimerSlack(): void {
   prctlCall(setTimerSlack, 1000, 0, 0, 0)
 }
 
 /**
- * Asks for short slices of a processor, so that this thread gets one soon after a packet has come, also where others are busy:
- * since Linux 6.12 a shorter slice means an earlier deadline (EEVDF). Older kernels leave it as it was.
+ * Requests a short CPU time slice, so that this thread is scheduled soon after a packet arrives even on a busy machine.
+ * Since Linux 6.12, a shorter slice means an earlier deadline (EEVDF). Older kernels ignore the request.
  */
-export function shortenSlice(): void {
+export function shortenSchedulerSlice(): void {
   const attributes = Buffer.alloc(schedulingAttributesBytes)
   attributes.writeUInt32LE(schedulingAttributesBytes, 0)
   attributes.writeBigUInt64LE(shortestSliceNs, 24)
   setSchedulingCall(0, attributes, 0)
 }
 
-/** One packet into `buffer`; its length, or a number below 1 if none is waiting. */
+/** Reads one packet into `buffer`. Returns its length, or a number below 1 if none is waiting. */
 export function readPacket(fd: number, buffer: Uint8Array): number {
   return Number(readCall(fd, buffer, buffer.length))
 }
@@ -68,7 +70,7 @@ export function writePacket(fd: number, buffer: Uint8Array, length: number): boo
 }
 
 /** Returns a function that waits up to `timeoutMs` (fractions count) and reports whether `fd` is readable. */
-export function createWait(fd: number): (timeoutMs: number) => boolean {
+export function createPacketWaiter(fd: number): (timeoutMs: number) => boolean {
   const polled = Buffer.alloc(8)
   polled.writeInt32LE(fd, 0)
   polled.writeInt16LE(pollIn, 4)

@@ -1,27 +1,27 @@
-// Each kind of fault in a simulated world: how it begins, and how it is healed.
+// Injects and heals each kind of fault in a simulated world.
 import { majorityOf } from '#orchestrator/controller/core/settings.ts'
 import type { Lane } from '../lane.ts'
 import type { LinkClass } from '../network.ts'
 import type { Agent } from '../models/agent.ts'
 import { scaleDown, scaleUp } from '../operator.ts'
-import { inSite, type Process } from '../process.ts'
+import { findBySite, type Process } from '../process.ts'
 import type { Container, World } from '../world.ts'
 import type { Fault, FaultKind } from './kinds.ts'
-import { type Sides, sidesOf } from './sides.ts'
+import { type DirectedLinks, partitionLinks } from './sides.ts'
 
 export type Heal = () => void
 
-/** Seen by fuzz: half of a lost region's containers are dead within 1.3 s, all within 2.6 s. */
-const longestDeathMs = 2600
+/** Measured in fuzz runs: half of a lost region's containers exit within 1.3 s, and all within 2.6 s. */
+const maxKillDelayMs = 2600
 
 const nothing: Heal = () => undefined
 
 type Injection = (world: World, fault: Fault) => Heal
 
 const cutting =
-  (links: (world: World, fault: Fault) => Sides): Injection =>
+  (links: (world: World, fault: Fault) => DirectedLinks): Injection =>
   (world, fault) =>
-    cut(world, links(world, fault), fault.linkClass)
+    cutLinks(world, links(world, fault), fault.linkClass)
 
 const killing =
   (container: Container): Injection =>
@@ -35,7 +35,7 @@ const pausing =
   (world, { site }) =>
     freeze(world.processesIn(container, site))
 
-const ofStore =
+const storeFault =
   (state: 'stalled' | 'damaged'): Injection =>
   ({ lane }, { site }) => {
     lane.archive?.[state].add(site)
@@ -59,13 +59,14 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
   'container-pause etcd': pausing('etcd'),
   'region-freeze': (world, { site }) => freeze(world.processesOf(site)),
   'partition one-way': cutting((_, { site, other }) => [[site, other]]),
-  'partition pair': cutting((_, { site, other }) => sidesOf.pair(site, other)),
-  'partition region': (world, { site }) => cut(world, sidesOf.isolate(world, site), null),
-  'partition clients-stay': cutting((world, { site }) => sidesOf.fromRegions(world, site)),
-  'partition groups': cutting((world, { group }) => sidesOf.groups(world, group)),
-  'partition bridge': cutting((world, { site }) => sidesOf.bridge(world, site)),
+  'partition pair': cutting((_, { site, other }) => partitionLinks.pair(site, other)),
+  'partition region': (world, { site }) => cutLinks(world, partitionLinks.isolate(world, site), null),
+  'partition clients-stay': cutting((world, { site }) => partitionLinks.fromRegions(world, site)),
+  'partition groups': cutting((world, { group }) => partitionLinks.groups(world, group)),
+  'partition bridge': cutting((world, { site }) => partitionLinks.bridge(world, site)),
   'partition flapping': flap,
-  'partition class': (world, { site, linkClass }) => cut(world, sidesOf.isolate(world, site), linkClass ?? 'control'),
+  'partition class': (world, { site, linkClass }) =>
+    cutLinks(world, partitionLinks.isolate(world, site), linkClass ?? 'control'),
   'link-degrade': badLink,
   'clock-skew': (world, { site, variant, amountMs }) => {
     world.clocks.jump(site, variant ? amountMs * 10 : -amountMs * 10)
@@ -86,7 +87,7 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     }
   },
   'cpu-starvation regions': (world, { site, variant, amountMs }) =>
-    starve(world, variant ? [...world.regions.keys()] : [site], Math.min(amountMs, 2000)),
+    starveSites(world, variant ? [...world.regions.keys()] : [site], Math.min(amountMs, 2000)),
   'replication-lag': (world, { site, forMs }) => {
     for (const { postgres } of world.agentsIn(site)) postgres.replayPausedUntilMs = world.now + Math.min(forMs, 10_000)
     return nothing
@@ -96,46 +97,46 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     return () => (world.fence.broken = null)
   },
   'lost-answers': (world, { amountMs }) => {
-    world.etcd.losesAnswers += 1 + (amountMs % 3)
-    return () => (world.etcd.losesAnswers = 0)
+    world.etcd.responsesToDrop += 1 + (amountMs % 3)
+    return () => (world.etcd.responsesToDrop = 0)
   },
   'cancel-waits': (world, { site }) => {
-    inSite(world.lane.agents, site)?.postgres.endWaits('unconfirmed')
+    findBySite(world.lane.agents, site)?.postgres.endWaits('unconfirmed')
     return nothing
   },
   'terminate-waits': (world, { site }) => {
-    inSite(world.lane.agents, site)?.postgres.endWaits('broken')
+    findBySite(world.lane.agents, site)?.postgres.endWaits('broken')
     return nothing
   },
   'kafka-loss': (world, { site }) => {
-    if (world.provisioner.isDormant('bridge', site)) world.putToRest('bridge', site, true)
-    else for (const { bridges } of world.lanes) inSite(bridges, site)?.loseKafka()
+    if (world.provisioner.isDormant('bridge', site)) world.deprovision('bridge', site, true)
+    else for (const { bridges } of world.lanes) findBySite(bridges, site)?.loseKafka()
     return nothing
   },
   'disk-loss postgres': (world, { site, variant }) => {
-    // A minority, mostly: with more than that nobody but an operator can go on.
+    // Unless `variant` is set, lose at most a minority of disks. Losing more requires an operator.
     if (variant || losesMinority(world, site)) for (const agent of world.agentsIn(site)) agent.loseDisk()
     else world.kill('postgres', site)
     return () => world.start('postgres', site)
   },
   'disk-loss etcd': (world, { site }) => {
     world.kill('etcd', site)
-    // Who is cut off by the fence device is as good as lost to etcd: with the disk of another no majority would be left to lift the fence.
+    // With commit: async, a fenced region plus a lost etcd disk would leave no majority to lift the fence.
     if (world.commit === 'quorum') world.etcd.loseDisk(site)
     return () => world.start('etcd', site)
   },
   'order switchover': (world, { site }) => {
-    scaleUp(world, site, () => order(world, site, { kind: 'switchover', to: site }))
+    scaleUp(world, site, () => sendOperatorCommand(world, site, { kind: 'switchover', to: site }))
     return nothing
   },
   'order failover': (world, { site, other, variant, amountMs }) => {
     const to = variant ? (world.regions[other] ?? null) : null
-    order(world, site, { kind: 'failover', to, acceptDataLoss: amountMs > 2000 })
+    sendOperatorCommand(world, site, { kind: 'failover', to, acceptDataLoss: amountMs > 2000 })
     return nothing
   },
   'order failback-twice': (world, { amountMs }) => {
-    order(world, 0, { kind: 'switchover', to: 0 })
-    world.timeline.at(amountMs, () => order(world, 0, { kind: 'switchover', to: 0 }))
+    sendOperatorCommand(world, 0, { kind: 'switchover', to: 0 })
+    world.timeline.at(amountMs, () => sendOperatorCommand(world, 0, { kind: 'switchover', to: 0 }))
     return nothing
   },
   'provisioner-down': ({ provisioner }) => {
@@ -150,8 +151,8 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     scaleDown(world, amountMs)
     return nothing
   },
-  'container-pause objects': ofStore('stalled'),
-  'bad-backup': ofStore('damaged'),
+  'container-pause objects': storeFault('stalled'),
+  'bad-backup': storeFault('damaged'),
 }
 
 function losesMinority({ lanes }: World, site: number): boolean {
@@ -159,13 +160,13 @@ function losesMinority({ lanes }: World, site: number): boolean {
   return lanes.every(({ agents }) => agents.filter(isUnfit).length < majorityOf(agents.length))
 }
 
-/** @returns how it is healed */
+/** @returns a function that heals the fault */
 export function inject(world: World, fault: Fault): Heal {
   return injections[fault.kind](world, fault)
 }
 
-/** What an operator asks of the controller of `site`. */
-export function order(
+/** Sends an operator command to the controller of `site`. */
+export function sendOperatorCommand(
   world: World,
   site: number,
   command:
@@ -182,12 +183,12 @@ export function order(
   })
 }
 
-/** Cut at one instant, then killed one after another, as real containers die: nobody gets a last word. */
+/** Cuts the region's links at once, then kills its containers at random times, as in a real power-loss fault. */
 export function loseRegion(world: World, site: number): Heal {
-  const heal = cut(world, sidesOf.isolate(world, site), null)
+  const heal = cutLinks(world, partitionLinks.isolate(world, site), null)
   let isLost = true
   for (const kill of world.killsOf(site))
-    world.timeline.at(world.chance.between(0, longestDeathMs), () => {
+    world.timeline.at(world.random.between(0, maxKillDelayMs), () => {
       if (isLost) kill()
     })
   return () => {
@@ -209,21 +210,21 @@ function freeze(processes: readonly Process[]): Heal {
  * Stalls all processes of each site together, repeatedly, as an overloaded host does. The stalls grow with the run queue, by 100 ms per
  * second, up to `longestMs`.
  */
-export function starve(world: World, sites: readonly number[], longestMs: number): Heal {
+export function starveSites(world: World, sites: readonly number[], longestMs: number): Heal {
   const startMs = world.now
   let isOver = false
   const stall = (site: number): void => {
     if (isOver) return
     const limitMs = Math.min(longestMs, 100 + Math.round((world.now - startMs) / 10))
-    const stallMs = world.chance.between(Math.floor(limitMs / 2), limitMs)
+    const stallMs = world.random.between(Math.floor(limitMs / 2), limitMs)
     for (const each of world.processesOf(site)) each.stall(stallMs)
-    world.timeline.at(stallMs + world.chance.between(10, 300), () => stall(site))
+    world.timeline.at(stallMs + world.random.between(10, 300), () => stall(site))
   }
   for (const site of sites) stall(site)
   return () => (isOver = true)
 }
 
-export function cut(world: World, links: Sides, kind: LinkClass | null): Heal {
+export function cutLinks(world: World, links: DirectedLinks, kind: LinkClass | null): Heal {
   for (const [from, to] of links) world.network.change(from, to, kind, 1)
   return () => {
     for (const [from, to] of links) world.network.change(from, to, kind, -1)
@@ -235,7 +236,7 @@ function flap(world: World, fault: Fault): Heal {
   let isOver = false
   const turn = (): void => {
     if (isOver) return
-    if (heal === null) heal = cut(world, sidesOf.isolate(world, fault.site), fault.linkClass)
+    if (heal === null) heal = cutLinks(world, partitionLinks.isolate(world, fault.site), fault.linkClass)
     else {
       heal()
       heal = null
@@ -250,9 +251,9 @@ function flap(world: World, fault: Fault): Heal {
 }
 
 function badLink(world: World, { site, other, trouble, variant }: Fault): Heal {
-  const links: Sides = variant ? sidesOf.isolate(world, site) : sidesOf.pair(site, other)
-  for (const [from, to] of links) world.network.trouble(from, to, trouble)
+  const links: DirectedLinks = variant ? partitionLinks.isolate(world, site) : partitionLinks.pair(site, other)
+  for (const [from, to] of links) world.network.impair(from, to, trouble)
   return () => {
-    for (const [from, to] of links) world.network.trouble(from, to, null)
+    for (const [from, to] of links) world.network.impair(from, to, null)
   }
 }

@@ -1,9 +1,9 @@
-// The kinds of fault that a schedule draws from, and what each one needs to be told.
+// The simulator's fault kinds and their parameters.
 import type { FaultKind as LibraryKind } from '#protocol/faults.ts'
-import type { LinkClass, LinkTrouble } from '../network.ts'
+import type { LinkClass, LinkImpairment } from '../network.ts'
 import type { WorldPhase } from '../phases.ts'
 
-/** Those of the chaos library, with what is hit or cut where there are several; what an operator orders; and what no real world can be made to do. */
+/** Chaos library faults (optionally with a target), operator commands, and faults that exist only in the simulator. */
 type AnyKind =
   | LibraryKind
   | `${LibraryKind} ${string}`
@@ -51,7 +51,7 @@ export const faultKinds = [
   'order failover',
   'order failback-twice',
 ] as const satisfies readonly AnyKind[]
-/** Only where standbys have a size of their own. */
+/** Only for patterns with reduced or stopped standbys. */
 export const sizeFaultKinds = [
   'provisioner-down',
   'order scale-up',
@@ -62,34 +62,37 @@ export const archiveFaultKinds = ['container-pause objects', 'bad-backup'] as co
 export const allFaultKinds = [...faultKinds, ...sizeFaultKinds, ...archiveFaultKinds] as const
 export type FaultKind = (typeof allFaultKinds)[number]
 
-/** When it begins: at a time after the chaos has begun, or so long after a controller enters a phase, from that time on. */
-export interface Begin {
+/** A fault starts `atMs` into the fault period. With a `phase`, it then waits for that phase plus `delayMs`. */
+export interface FaultStart {
   readonly atMs: number
   readonly phase: WorldPhase | null
   readonly delayMs: number
 }
 
 /**
- * `site`: the region that was drawn. `primary`: of the epoch record; `struck`: the last one that was aimed at; `standby`: beside it;
- * `successor`: whose Postgres is primary by now, if it is another one than was struck. `mover`: whose controller is in a move.
+ * - `site`: the region in `Fault.site`.
+ * - `primary`, `standby`: according to the epoch record.
+ * - `struck`: the most recently targeted primary.
+ * - `successor`: the node that is replacing that primary.
+ * - `mover`: the region whose controller is running a failover or switchover.
  */
-export type Aim = 'site' | 'primary' | 'struck' | 'standby' | 'successor' | 'mover'
+export type TargetRole = 'site' | 'primary' | 'struck' | 'standby' | 'successor' | 'mover'
 
 export interface Fault {
   readonly kind: FaultKind
-  readonly aim: Aim
-  readonly begin: Begin
-  /** How long it lasts; an order of the operator is over at once. */
+  readonly aim: TargetRole
+  readonly begin: FaultStart
+  /** Duration. Ignored for operator commands. */
   readonly forMs: number
-  /** The region that is hit or asked; of a partition: the first side. */
+  /** Index of the region that is affected or receives the command. For a partition, the first side. */
   readonly site: number
-  /** The other end, or the target of an order. */
+  /** The other end of a link, or the target of a command. */
   readonly other: number
-  /** Sides of a partition by groups: regions that are on the side of `site`. */
+  /** For `partition groups`: the regions on one side. */
   readonly group: readonly number[]
   readonly linkClass: LinkClass | null
-  readonly trouble: LinkTrouble
+  readonly trouble: LinkImpairment
   readonly amountMs: number
-  /** Of two ways, the second: an order that accepts loss, a device that refuses instead of being silent. */
+  /** Selects the kind's alternative behavior, such as a fence device that refuses instead of timing out. */
   readonly variant: boolean
 }

@@ -1,11 +1,11 @@
-// A node: the agent and its Postgres, in one container. The steps are those that ship (orchestrator/agent/core/node-steps.ts); this is
-// what they meet: a disk that takes its time, a Postgres that starts, ends, streams and is copied.
+// Model of a node's container. Runs the production procedures (orchestrator/agent/core/node-steps.ts) against a simulated
+// disk and Postgres.
 import {
   followerName,
-  type ConfirmOrder,
-  type FollowOrder,
-  type Kept,
-  type PromoteOrder,
+  type ConfirmCommand,
+  type FollowCommand,
+  type PersistedState,
+  type PromoteCommand,
 } from '#orchestrator/agent/core/decisions.ts'
 import type {
   NodeCommands,
@@ -14,28 +14,28 @@ import type {
   Steps as NodeStepsOf,
 } from '#orchestrator/agent/core/node-commands.ts'
 import { NodeSteps } from '#orchestrator/agent/core/node-steps.ts'
-import { paceOf } from '#orchestrator/agent/core/pacing.ts'
-import { Lateness } from '#orchestrator/controller/core/lateness.ts'
+import { chooseIntervals } from '#orchestrator/agent/core/pacing.ts'
+import { LatenessTracker } from '#orchestrator/controller/core/lateness.ts'
 import { Refused } from '#orchestrator/agent/core/refused.ts'
 import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/agent.ts'
-import type { RestoreOrder, RestoreReply } from '#protocol/backups.ts'
+import type { RestoreRequest, RestoreReply } from '#protocol/backups.ts'
 import type { History } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
-import type { Chance } from '#runtime/chance.ts'
-import { type Ending, simulate, type Simulated, taking } from '../carry-out.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
+import { type CommandCallback, simulate, type SimulatedCommands, timedCommand } from '../run-procedure.ts'
 import type { Coverage } from '../coverage.ts'
-import type { Checker } from '../invariants.ts'
+import type { InvariantChecker } from '../invariants.ts'
 import type { Network } from '../network.ts'
 import { Process } from '../process.ts'
-import { Stop, type Steps } from '../steps.ts'
+import { SimulatedAbort, type Steps } from '../steps.ts'
 import type { Timeline } from '../timeline.ts'
-import { Waits } from '../waits.ts'
+import { WaitQueue } from '../waits.ts'
 import { statusOf } from './agent-status.ts'
 import type { Archive } from './archive.ts'
 import { Disk } from './disk.ts'
 import { Postgres } from './postgres.ts'
-import { lsnText, type WalRecord } from './wal.ts'
+import { formatLsn, type WalRecord } from './wal.ts'
 
 export interface AgentPorts {
   readonly regions: readonly Region[]
@@ -45,9 +45,9 @@ export interface AgentPorts {
   readonly walKept: number | null
   readonly network: Network
   readonly timeline: Timeline
-  readonly chance: Chance
+  readonly random: SeededRandom
   readonly coverage: Coverage
-  readonly checker: Checker
+  readonly checker: InvariantChecker
   readonly archive: Archive | null
   readonly trace: (site: number, text: string) => void
   readonly nodeOf: (region: Region) => Agent
@@ -56,10 +56,10 @@ export interface AgentPorts {
 
 const promotionTimeoutMs = 10_000
 
-/** What Postgres finds when it reads its settings. */
+/** The configuration that Postgres reads on its next start or reload. */
 interface Settings {
   readonly standbys: string
-  readonly follow: FollowOrder | null
+  readonly follow: FollowCommand | null
 }
 
 export class Agent {
@@ -68,39 +68,39 @@ export class Agent {
   readonly disk: Disk
   readonly region: Region
   readonly #ports: AgentPorts
-  readonly #waits: Waits
-  readonly #commands: Simulated<NodeCommands<Stop>>
-  #steps: NodeSteps<Stop>
+  readonly #waits: WaitQueue
+  readonly #commands: SimulatedCommands<NodeCommands<SimulatedAbort>>
+  #steps: NodeSteps<SimulatedAbort>
   #settings: Settings
-  /** Until Postgres takes connections, unless it is stopped before; another start is another object. */
+  /** Identifies the startup in progress; null once Postgres is up or has been stopped. */
   #starting: object | null = null
   #hasReceiver = false
-  /** Of what a broken-off copy has left, its source has the original; what the node itself had was exported before that one. */
+  /** False after an interrupted rebuild. The leftover data came from the source, so it does not need exporting. */
   #hasOwnData = true
-  /** What a copy is about to take the place of. */
+  /** The WAL that the current rebuild will replace. */
   #replaced: readonly WalRecord[] | null = null
   #incarnation = 0
   #isHeartbeatDue = false
   #lateMs = 0
   #status: AgentStatus | null = null
   #hasCrashed = false
-  /** Orders that came before the agent was up. */
+  /** Commands that arrived before the agent was up. */
   #early: (() => void)[] | null = null
-  /** What a rebuild has put into files before it threw anything away. */
+  /** WAL records that were exported before a rebuild. */
   readonly exported = new Set<WalRecord>()
 
   constructor(ports: AgentPorts) {
     this.#ports = ports
     this.region = ports.region
     this.disk = new Disk(this.region)
-    this.process = new Process(ports.site, `postgres.${this.region}`, ports.timeline, ports.chance)
-    this.#waits = new Waits(this.process)
+    this.process = new Process(ports.site, `postgres.${this.region}`, ports.timeline, ports.random)
+    this.#waits = new WaitQueue(this.process)
     this.#settings = { standbys: '', follow: null }
     this.postgres = new Postgres({
       site: ports.site,
       process: this.process,
       network: ports.network,
-      chance: ports.chance,
+      random: ports.random,
       walKept: ports.walKept,
       appended: (_, name) => ports.checker.appended(this.region, name),
       flushed: () => (this.#status = null),
@@ -110,17 +110,17 @@ export class Agent {
     this.#steps = this.#newSteps()
   }
 
-  #newSteps(): NodeSteps<Stop> {
+  #newSteps(): NodeSteps<SimulatedAbort> {
     const { coverage, commit } = this.#ports
-    const ports: NodePorts<Stop> = {
+    const ports: NodePorts<SimulatedAbort> = {
       regions: this.#ports.regions,
       region: this.region,
       serverState: () => this.#serverState(),
       isStreaming: () => this.postgres.isUp && this.postgres.isStreaming,
-      turnedAway: () => this.postgres.turnedAway,
+      streamRejection: () => this.postgres.streamRejection,
       nowMs: () => this.process.now,
       nowNs: () => '0',
-      newStop: () => new Stop(),
+      newStop: () => new SimulatedAbort(),
       begin: (steps) => this.#run(steps, () => {}),
       cutStream: () => this.postgres.setSource(null),
       prepareStream: () => {},
@@ -129,13 +129,13 @@ export class Agent {
       changed: () => this.#changed(),
       wake: () => this.#waits.wake(),
       note: (_kind, _epoch, reason) => this.#trace(reason),
-      decided: (what, kind) => coverage.count(`${what} decision`, kind),
+      decided: (decision, kind) => coverage.count(`${decision} decision`, kind),
     }
     return new NodeSteps(ports, this.disk.load(), commit)
   }
 
   #run<Result>(
-    steps: NodeStepsOf<Stop, Result>,
+    steps: NodeStepsOf<SimulatedAbort, Result>,
     done: (result: Result) => void,
     failed?: (error: Error) => void,
   ): void {
@@ -152,21 +152,21 @@ export class Agent {
     this.#status = null
     this.#steps = this.#newSteps()
     this.#early = []
-    this.process.after(this.#ports.chance.between(50, 400), () => {
+    this.process.after(this.#ports.random.between(50, 400), () => {
       this.#run(this.#steps.boot(), () => {})
-      for (const order of this.#early ?? []) order()
+      for (const command of this.#early ?? []) command()
       this.#early = null
     })
-    const lateness = new Lateness()
+    const lateness = new LatenessTracker()
     this.process.onBeat(({ lateMs, isDue }) => {
       this.#lateMs = lateness.observe(this.process.now, lateMs)
-      if (isDue(paceOf(this.status(), this.#ports.regions, this.#ports.commit).heartbeatMs)) this.#heartbeat()
+      if (isDue(chooseIntervals(this.status(), this.#ports.regions, this.#ports.commit).heartbeatMs)) this.#heartbeat()
     })
   }
 
-  #whenUp(order: () => void): void {
-    if (this.#early === null) order()
-    else this.#early.push(order)
+  #whenUp(command: () => void): void {
+    if (this.#early === null) command()
+    else this.#early.push(command)
   }
 
   kill(): void {
@@ -175,14 +175,14 @@ export class Agent {
     this.#waits.forget()
   }
 
-  /** The node dies with all that it had on disk. */
+  /** Kills the node and erases its disk. */
   loseDisk(): void {
     this.kill()
     this.disk.lose()
     this.postgres.empty()
   }
 
-  /** The postmaster alone ends; the agent notices at once. */
+  /** Crashes only Postgres. The agent detects it immediately. */
   crashPostgres(): void {
     if (!this.process.isUp || !this.postgres.isUp) return
     this.postgres.stop(true)
@@ -191,10 +191,10 @@ export class Agent {
     this.#changed()
   }
 
-  // ---- what it tells
+  // ---- status
 
   get isConsistent(): boolean {
-    const { incomplete, empty } = this.#steps.kept
+    const { incomplete, empty } = this.#steps.persisted
     return incomplete === null && !empty
   }
 
@@ -203,11 +203,11 @@ export class Agent {
   }
 
   get isPrimary(): boolean {
-    return this.postgres.isUp && this.postgres.role === 'primary' && this.#steps.duty.kind === 'primary'
+    return this.postgres.isUp && this.postgres.role === 'primary' && this.#steps.role.kind === 'primary'
   }
 
   get isStreaming(): boolean {
-    return this.#steps.duty.kind === 'follower' && this.postgres.isUp && this.postgres.isStreaming
+    return this.#steps.role.kind === 'follower' && this.postgres.isUp && this.postgres.isStreaming
   }
 
   #serverState(): ServerState {
@@ -239,66 +239,67 @@ export class Agent {
     this.#ports.trace(this.#ports.site, `node ${this.region}: ${text}`)
   }
 
-  // ---- orders
+  // ---- commands from controllers
 
-  promise(epoch: number, answer: (reply: PromiseReply | Refused) => void): void {
-    const promised = (stands: Omit<PromiseReply, 'region' | 'epoch' | 'atNs'>): void => {
+  promise(epoch: number, respond: (reply: PromiseReply | Refused) => void): void {
+    const promised = (state: Omit<PromiseReply, 'region' | 'epoch' | 'atNs'>): void => {
       this.#ports.checker.promised(this.region, epoch)
-      answer({ region: this.region, epoch, ...stands, atNs: '0' })
+      respond({ region: this.region, epoch, ...state, atNs: '0' })
     }
-    this.#whenUp(() => this.#run(this.#steps.promise(epoch), promised, this.#refusing(answer)))
+    this.#whenUp(() => this.#run(this.#steps.promise(epoch), promised, this.#refusing(respond)))
   }
 
-  /** Its disk was there before the first epoch. */
+  /** Marks the disk as having existed before the first epoch. */
   original(disk: string): void {
     this.#whenUp(() =>
       this.#run(
-        this.#steps.beOriginal(disk),
+        this.#steps.markOriginal(disk),
         () => {},
         () => {},
       ),
     )
   }
 
-  promote(order: PromoteOrder, answer: (reply: { history: History } | Refused) => void): void {
-    this.#whenUp(() => this.#run(this.#steps.promote(order, this.#ports.commit), answer, this.#refusing(answer)))
+  promote(command: PromoteCommand, respond: (reply: { history: History } | Refused) => void): void {
+    this.#whenUp(() => this.#run(this.#steps.promote(command, this.#ports.commit), respond, this.#refusing(respond)))
   }
 
-  confirm(order: ConfirmOrder, answer: (reply: { confirmed: true } | Refused) => void): void {
-    const confirmed = (): void => answer({ confirmed: true })
-    this.#whenUp(() => this.#run(this.#steps.confirm(order), confirmed, this.#refusing(answer)))
+  confirm(command: ConfirmCommand, respond: (reply: { confirmed: true } | Refused) => void): void {
+    const confirmed = (): void => respond({ confirmed: true })
+    this.#whenUp(() => this.#run(this.#steps.confirm(command), confirmed, this.#refusing(respond)))
   }
 
-  follow(order: FollowOrder, answer: (reply: FollowReply | Refused) => void): void {
-    const followed = (way: FollowReply['way']): void => answer({ epoch: order.epoch, way })
-    this.#whenUp(() => this.#run(this.#steps.follow(order), followed, this.#refusing(answer)))
+  follow(command: FollowCommand, respond: (reply: FollowReply | Refused) => void): void {
+    const followed = (method: FollowReply['way']): void => respond({ epoch: command.epoch, way: method })
+    this.#whenUp(() => this.#run(this.#steps.follow(command), followed, this.#refusing(respond)))
   }
 
-  restore(order: RestoreOrder, answer: (reply: RestoreReply | Refused) => void): void {
-    this.#whenUp(() => this.#run(this.#steps.restore(order), answer, this.#refusing(answer)))
+  restore(command: RestoreRequest, respond: (reply: RestoreReply | Refused) => void): void {
+    this.#whenUp(() => this.#run(this.#steps.restore(command), respond, this.#refusing(respond)))
   }
 
-  #refusing(answer: (reply: Refused) => void): (error: Error) => void {
-    return (error) => answer(error instanceof Refused ? error : new Refused(this.#steps.kept.promised, error.message))
+  #refusing(respond: (reply: Refused) => void): (error: Error) => void {
+    return (error) =>
+      respond(error instanceof Refused ? error : new Refused(this.#steps.persisted.promised, error.message))
   }
 
-  reach(lsn: number, withinMs: number, answer: (reached: boolean) => void): void {
+  reach(lsn: number, withinMs: number, respond: (reached: boolean) => void): void {
     const untilMs = this.process.now + withinMs
-    const look = (): void => {
-      if (this.postgres.isUp && this.postgres.replayedLsn >= lsn) answer(true)
-      else if (this.process.now > untilMs) answer(false)
-      else this.process.after(10, look)
+    const poll = (): void => {
+      if (this.postgres.isUp && this.postgres.replayedLsn >= lsn) respond(true)
+      else if (this.process.now > untilMs) respond(false)
+      else this.process.after(10, poll)
     }
-    look()
+    poll()
   }
 
-  // ---- what the steps ask for
+  // ---- NodeCommands
 
-  #simulated(): Simulated<NodeCommands<Stop>> {
-    const { chance } = this.#ports
+  #simulated(): SimulatedCommands<NodeCommands<SimulatedAbort>> {
+    const { random } = this.#ports
     const { process, postgres } = this
     return {
-      save: taking(process, (kept) => this.#save(kept)),
+      save: timedCommand(process, (persisted) => this.#save(persisted)),
       configure: (end, _commit, standbys, follow) => {
         this.#settings = { standbys, follow }
         end()
@@ -307,30 +308,30 @@ export class Agent {
         this.#start()
         end()
       },
-      stop: taking(process, () => this.#stop()),
-      ready: taking(process, (isHopeless, stop) => this.#ready(isHopeless, stop)),
-      awaitNoReceiver: taking(process, (withinMs) => this.#awaitNoReceiver(withinMs)),
-      findEndOfWal: taking(process, (stop) => this.#findEndOfWal(stop)),
+      stop: timedCommand(process, () => this.#stop()),
+      ready: timedCommand(process, (shouldGiveUp, stop) => this.#ready(shouldGiveUp, stop)),
+      awaitNoReceiver: timedCommand(process, (withinMs) => this.#awaitNoReceiver(withinMs)),
+      findEndOfWal: timedCommand(process, (stop) => this.#findEndOfWal(stop)),
       readForks: (end) => end(postgres.forks),
-      promotePostgres: taking(process, (epoch, startLsn, stop) => this.#promotePostgres(epoch, startLsn, stop)),
+      promotePostgres: timedCommand(process, (epoch, startLsn, stop) => this.#promotePostgres(epoch, startLsn, stop)),
       commitEpoch: (end, epoch, stop) => this.#commitEpoch(end, epoch, stop),
-      confirmItself: taking(process, (epoch) => this.#confirmsItself(followerName(this.region, epoch))),
-      awaitOthersOnly: taking(process, () => this.#confirmsItself(null)),
-      exportTail: taking(process, () => this.#exportTail()),
-      seesPrimary: taking(process, (region, stop) => this.#asksPrimary(region, stop)),
-      expectTimeline: (end) => process.after(chance.between(0, 60), () => end(null)),
-      rewind: taking(process, (primary, stop) => this.#rewind(primary, stop)),
-      restoreBackup: taking(process, (stop) => this.#restoreBackup(stop)),
-      baseBackup: taking(process, (primary, stop) => this.#baseBackup(primary, stop)),
+      confirmItself: timedCommand(process, (epoch) => this.#confirmsItself(followerName(this.region, epoch))),
+      awaitOthersOnly: timedCommand(process, () => this.#confirmsItself(null)),
+      exportTail: timedCommand(process, () => this.#exportTail()),
+      isReachablePrimary: timedCommand(process, (region, stop) => this.#probePrimary(region, stop)),
+      expectTimeline: (end) => process.after(random.between(0, 60), () => end(null)),
+      rewind: timedCommand(process, (primary, stop) => this.#rewind(primary, stop)),
+      restoreBackup: timedCommand(process, (stop) => this.#restoreBackup(stop)),
+      baseBackup: timedCommand(process, (primary, stop) => this.#baseBackup(primary, stop)),
       until: (end, condition, withinMs, stop) => this.#waits.until(end, condition, withinMs, stop),
       pause: (end, ms) => process.after(ms, end),
     }
   }
 
-  *#save(kept: Kept): Steps<void> {
-    yield this.#ports.chance.between(1, 4) + this.postgres.slowDiskMs
-    if (kept.incomplete !== null) this.#hasOwnData = this.disk.load().incomplete === null
-    this.disk.save(kept)
+  *#save(persisted: PersistedState): Steps<void> {
+    yield this.#ports.random.between(1, 4) + this.postgres.slowDiskMs
+    if (persisted.incomplete !== null) this.#hasOwnData = this.disk.load().incomplete === null
+    this.disk.save(persisted)
   }
 
   #readSettings(): void {
@@ -348,10 +349,10 @@ export class Agent {
     this.#replaced = null
     const starting = {}
     this.#starting = starting
-    this.process.after(this.#ports.chance.between(60, 400), () => {
+    this.process.after(this.#ports.random.between(60, 400), () => {
       if (this.#starting !== starting) return
       if (this.postgres.hasGap) {
-        this.postgres.turnedAway = { sinceMs: this.process.now, isRemoved: true }
+        this.postgres.streamRejection = { sinceMs: this.process.now, isRemoved: true }
         return
       }
       this.#starting = null
@@ -363,79 +364,79 @@ export class Agent {
   }
 
   *#stop(): Steps<void> {
-    yield this.#ports.chance.between(2, 30)
+    yield this.#ports.random.between(2, 30)
     this.#starting = null
     this.postgres.stop(false)
     this.#hasCrashed = false
   }
 
-  *#ready(isHopeless: () => boolean, stop: Stop): Steps<void> {
+  *#ready(shouldGiveUp: () => boolean, stop: SimulatedAbort): Steps<void> {
     while (!this.postgres.isUp) {
       stop.throwIfAborted()
-      if (isHopeless()) throw new Error('expected Postgres to get consistent, saw its source without the WAL for it')
-      if (this.#starting === null) throw new Error('expected Postgres to come up, saw it end')
+      if (shouldGiveUp())
+        throw new Error('Postgres cannot reach consistency: its source no longer has the required WAL')
+      if (this.#starting === null) throw new Error('Postgres exited during startup')
       yield 3
     }
   }
 
-  /** It ends within milliseconds, or outlives its time. */
+  /** The walreceiver usually exits within milliseconds. In 1% of cases it exceeds the timeout. */
   *#awaitNoReceiver(withinMs: number): Steps<void> {
     if (!this.#hasReceiver) return
-    const { chance } = this.#ports
-    yield chance.between(3, 40)
-    const outlives = chance.is(0.01)
+    const { random } = this.#ports
+    yield random.between(3, 40)
+    const outlives = random.withProbability(0.01)
     if (outlives) yield withinMs
     this.#hasReceiver = false
-    if (outlives) throw new Error('expected no walreceiver, saw one')
+    if (outlives) throw new Error('the walreceiver is still running')
   }
 
-  *#findEndOfWal(stop: Stop): Steps<string> {
-    yield this.#ports.chance.between(4, 40)
+  *#findEndOfWal(stop: SimulatedAbort): Steps<string> {
+    yield this.#ports.random.between(4, 40)
     while (this.postgres.replayedLsn < this.postgres.endLsn) {
       stop.throwIfAborted()
-      if (!this.postgres.isUp) throw new Error('Postgres ended')
+      if (!this.postgres.isUp) throw new Error('Postgres exited')
       yield 3
     }
     stop.throwIfAborted()
-    return lsnText(this.postgres.replayedLsn)
+    return formatLsn(this.postgres.replayedLsn)
   }
 
-  *#promotePostgres(epoch: number, startLsn: string, stop: Stop): Steps<void> {
-    const { chance, checker } = this.#ports
+  *#promotePostgres(epoch: number, startLsn: string, stop: SimulatedAbort): Steps<void> {
+    const { random, checker } = this.#ports
     const deadlineMs = this.process.now + promotionTimeoutMs
-    let leftMs = chance.is(0.05) ? chance.between(200, 2000) : chance.between(30, 160)
+    let leftMs = random.withProbability(0.05) ? random.between(200, 2000) : random.between(30, 160)
     while (leftMs > 0) {
       const waitMs = Math.min(leftMs, 10)
       yield waitMs
       leftMs -= waitMs
-      // Postgres finishes what it has begun, whether anybody still wants it or not.
+      // Postgres completes a promotion even if the command has been aborted.
       if (leftMs <= 0 && this.postgres.isUp) {
         const fork = this.postgres.promote(epoch)
-        this.#trace(`Postgres takes writes in epoch ${epoch} from ${fork.forkLsn} on, timeline ${fork.timeline}`)
+        this.#trace(`Postgres accepts writes in epoch ${epoch} from ${fork.forkLsn}, timeline ${fork.timeline}`)
         checker.begun(this.region, epoch)
-        if (fork.forkLsn !== startLsn)
-          throw new Error(`expected the timeline to begin at ${startLsn}, saw ${fork.forkLsn}`)
+        if (fork.forkLsn !== startLsn) throw new Error(`the timeline starts at ${fork.forkLsn} instead of ${startLsn}`)
       }
       stop.throwIfAborted()
-      if (!this.postgres.isUp) throw new Error('Postgres ended')
-      if (this.process.now > deadlineMs) throw new Error('expected Postgres to be primary, saw a standby')
+      if (!this.postgres.isUp) throw new Error('Postgres exited')
+      if (this.process.now > deadlineMs) throw new Error('the promotion timed out')
     }
   }
 
-  /** A connection begins, or Postgres notices that it has ended. */
+  /** Opens the self-confirmation connection, or closes it if `name` is null, after a short delay. */
   *#confirmsItself(name: string | null): Steps<void> {
-    yield this.#ports.chance.between(2, 30)
+    yield this.#ports.random.between(2, 30)
     this.postgres.confirmItself(name)
   }
 
-  #commitEpoch(end: Ending<void>, epoch: number, stop: Stop): void {
+  #commitEpoch(end: CommandCallback<void>, epoch: number, stop: SimulatedAbort): void {
     let isCommitted = false
     const attempt = (): void => {
       if (stop.aborted) return
       if (!this.postgres.isUp) return this.process.after(20, attempt)
       const record = this.postgres.insert('epoch', [String(this.#ports.regions.indexOf(this.region))], epoch)
-      this.postgres.commit(record, (how) => {
-        if (how !== 'confirmed') return this.process.after(20, attempt)
+      this.postgres.commit(record, (outcome) => {
+        if (outcome !== 'confirmed') return this.process.after(20, attempt)
         if (stop.aborted) return
         this.#ports.checker.committed(this.region, epoch, this.postgres.wal)
         isCommitted = true
@@ -447,21 +448,21 @@ export class Agent {
   }
 
   *#exportTail(): Steps<void> {
-    yield this.#ports.chance.between(10, 60)
+    yield this.#ports.random.between(10, 60)
     for (const record of this.postgres.wal) this.exported.add(record)
   }
 
-  *#asksPrimary(region: Region, stop: Stop): Steps<boolean> {
-    yield this.#ports.chance.between(80, 200)
+  *#probePrimary(region: Region, stop: SimulatedAbort): Steps<boolean> {
+    yield this.#ports.random.between(80, 200)
     stop.throwIfAborted()
-    return this.#seesPrimary(region)
+    return this.#isReachablePrimary(region)
   }
 
-  #seesPrimary(region: Region): boolean {
+  #isReachablePrimary(region: Region): boolean {
     const { network, site } = this.#ports
     const other = this.#ports.nodeOf(region)
     return (
-      other.process.isAtWork &&
+      other.process.isRunning &&
       other.postgres.isUp &&
       other.postgres.role === 'primary' &&
       network.isUp(site, other.process.site, 'postgres') &&
@@ -469,31 +470,31 @@ export class Agent {
     )
   }
 
-  *#rewind(primary: Region, stop: Stop): Steps<string | null> {
-    yield* this.#transfer(primary, this.#ports.chance.between(600, 2500), stop)
+  *#rewind(primary: Region, stop: SimulatedAbort): Steps<string | null> {
+    yield* this.#transfer(primary, this.#ports.random.between(600, 2500), stop)
     const at = this.postgres.rewind(this.#ports.nodeOf(primary).postgres)
-    return at === null ? null : lsnText(at)
+    return at === null ? null : formatLsn(at)
   }
 
-  *#baseBackup(primary: Region, stop: Stop): Steps<void> {
-    yield* this.#transfer(primary, this.#ports.chance.between(1500, 5000), stop)
+  *#baseBackup(primary: Region, stop: SimulatedAbort): Steps<void> {
+    yield* this.#transfer(primary, this.#ports.random.between(1500, 5000), stop)
     this.postgres.baseBackup(this.#ports.nodeOf(primary).postgres)
   }
 
-  *#restoreBackup(stop: Stop): Steps<History> {
+  *#restoreBackup(stop: SimulatedAbort): Steps<History> {
     const { archive } = this.#ports
-    if (archive === null) throw new Error('expected a world with backups')
+    if (archive === null) throw new Error('cannot restore: this world has no backups')
     this.#replaced ??= [...this.postgres.wal]
     return yield* archive.restore(this.postgres, stop)
   }
 
-  /** Data on its way from a running primary: broken off if that is lost from sight. */
-  *#transfer(primary: Region, lastsMs: number, stop: Stop): Steps<void> {
+  /** Simulates copying data from the primary. Fails if the primary becomes unreachable. */
+  *#transfer(primary: Region, lastsMs: number, stop: SimulatedAbort): Steps<void> {
     this.#replaced ??= [...this.postgres.wal]
     for (let leftMs = lastsMs; leftMs > 0; leftMs -= 100) {
       yield Math.min(100, leftMs)
       stop.throwIfAborted()
-      if (!this.#seesPrimary(primary)) throw new Error(`the copy from ${primary} was broken off`)
+      if (!this.#isReachablePrimary(primary)) throw new Error(`the copy from ${primary} was interrupted`)
     }
   }
 }

@@ -1,16 +1,16 @@
-// The object stores of cold standby: a primary puts a backup of its epoch and then its WAL into that of its region, and the stores copy
-// each other. A store is lost from sight with its region's links, and never loses what it has.
+// Model of the object stores in cold standby. The primary archives to its local store, and the stores replicate each other.
+// A store can be partitioned with its region but never loses data.
 import type { Fork } from '#orchestrator/agent/core/decisions.ts'
 import type { History } from '#protocol/epoch.ts'
-import type { Chance } from '#runtime/chance.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Network } from '../network.ts'
-import type { Steps, Stop } from '../steps.ts'
+import type { Steps, SimulatedAbort } from '../steps.ts'
 import type { Timeline } from '../timeline.ts'
 import type { Agent } from './agent.ts'
 import type { Postgres } from './postgres.ts'
 import type { WalRecord } from './wal.ts'
 
-/** Of one epoch: its backup, and the WAL that has followed. Copies are made in order, so a store has a beginning of it. */
+/** One epoch's backup and subsequent WAL. Replication is ordered, so each store has a prefix. */
 interface Repository {
   readonly history: History
   readonly forks: readonly Fork[]
@@ -20,7 +20,7 @@ interface Repository {
 export interface ArchivePorts {
   readonly network: Network
   readonly timeline: Timeline
-  readonly chance: Chance
+  readonly random: SeededRandom
   readonly agents: () => readonly Agent[]
 }
 
@@ -31,7 +31,7 @@ export class Archive {
   readonly #ports: ArchivePorts
   /** By site, then by epoch. */
   readonly #stores = new Map<number, Map<number, Repository>>()
-  /** Sites whose stores take nothing new. */
+  /** Sites whose stores accept no new data. */
   readonly stalled = new Set<number>()
   /** Sites whose newest backup can't be used. */
   readonly damaged = new Set<number>()
@@ -50,12 +50,12 @@ export class Archive {
   }
 
   #every(periodMs: number, task: () => void): void {
-    const { timeline, chance } = this.#ports
+    const { timeline, random } = this.#ports
     const due = (): void => {
       task()
       timeline.at(periodMs, due)
     }
-    timeline.at(chance.between(0, periodMs), due)
+    timeline.at(random.between(0, periodMs), due)
   }
 
   isEverywhere(epoch: number): boolean {
@@ -63,7 +63,7 @@ export class Archive {
   }
 
   #archive(agent: Agent): void {
-    if (!agent.process.isAtWork || !agent.isPrimary || !agent.status().epochCommitted) return
+    if (!agent.process.isRunning || !agent.isPrimary || !agent.status().epochCommitted) return
     const { history, begun } = agent.disk.load()
     const { forks, wal, flushedCount } = agent.postgres
     this.#put(agent.process.site, begun, { history, forks, wal: wal.slice(0, flushedCount) })
@@ -82,18 +82,18 @@ export class Archive {
       store?.set(epoch, repository)
   }
 
-  /** The newest epoch that has a usable backup in the region's own store, with the WAL that is there. */
-  *restore(postgres: Postgres, stop: Stop): Steps<History> {
-    const { chance } = this.#ports
+  /** Restores the newest usable backup in the local store, with its archived WAL. */
+  *restore(postgres: Postgres, stop: SimulatedAbort): Steps<History> {
+    const { random } = this.#ports
     const newestFirst = [...(this.#stores.get(postgres.site) ?? [])].toSorted(([left], [right]) => right - left)
     const [, repository] = newestFirst[this.damaged.has(postgres.site) ? 1 : 0] ?? []
-    for (let leftMs = chance.between(500, 4000); leftMs > 0; leftMs -= 100) {
+    for (let leftMs = random.between(500, 4000); leftMs > 0; leftMs -= 100) {
       yield 100
       stop.throwIfAborted()
       if (repository === undefined) break
     }
-    if (repository === undefined) throw new Error('expected a backup that can be restored, saw none')
-    if (chance.is(0.05)) throw new Error('the object store did not answer')
+    if (repository === undefined) throw new Error('found no backup that can be restored')
+    if (random.withProbability(0.05)) throw new Error('the object store did not respond')
     postgres.empty()
     postgres.wal = [...repository.wal]
     postgres.forks = [...repository.forks]

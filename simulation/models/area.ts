@@ -1,9 +1,9 @@
-// A client area: a point of presence that follows the gates' readiness by checks of its own, and clients that write through it.
-import type { Answer } from '#services/gate/core/gate-commands.ts'
+// Model of a client area: a load balancer that health-checks the gates, and clients that write through it.
+import type { WriteResponse } from '#services/gate/core/gate-commands.ts'
 import type { Region } from '#protocol/sites.ts'
 import { call } from '../calls.ts'
-import type { Chance } from '#runtime/chance.ts'
-import type { Checker } from '../invariants.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { InvariantChecker } from '../invariants.ts'
 import type { Network } from '../network.ts'
 import { Process } from '../process.ts'
 import type { Timeline } from '../timeline.ts'
@@ -11,22 +11,22 @@ import type { Gate } from './gate.ts'
 
 export interface AreaPorts {
   readonly regions: readonly Region[]
-  /** Where writes go until a check has spoken. */
+  /** Initial write target, used until a health check succeeds. */
   readonly home: Region
   readonly site: number
   readonly name: string
   readonly writeEveryMs: number
   readonly network: Network
   readonly timeline: Timeline
-  readonly chance: Chance
-  readonly checker: Checker
+  readonly random: SeededRandom
+  readonly checker: InvariantChecker
   readonly gates: () => readonly Gate[]
 }
 
 const checkEveryMs = 500
 const checkTimeoutMs = 1000
 const writeTimeoutMs = 3000
-const longestTries = 3
+const maxTries = 3
 const retryMeanMs = 800
 
 export class Area {
@@ -42,20 +42,20 @@ export class Area {
   constructor(ports: AreaPorts) {
     this.#ports = ports
     this.#target = ports.home
-    this.process = new Process(ports.site, ports.name, ports.timeline, ports.chance)
+    this.process = new Process(ports.site, ports.name, ports.timeline, ports.random)
   }
 
   boot(): void {
-    const { chance, regions, writeEveryMs } = this.#ports
+    const { random, regions, writeEveryMs } = this.#ports
     for (const region of regions) this.process.every(checkEveryMs, () => this.#check(region))
     const write = (): void => {
       if (this.isWriting) this.#begin()
-      this.process.after(chance.around(writeEveryMs), write)
+      this.process.after(random.exponential(writeEveryMs), write)
     }
-    this.process.after(chance.around(writeEveryMs), write)
+    this.process.after(random.exponential(writeEveryMs), write)
   }
 
-  /** A check that was held open is answered the moment the region is ready. */
+  /** Call when a region's gate announces that it is ready. */
   receive(region: Region): void {
     this.#note(region, true)
   }
@@ -77,7 +77,7 @@ export class Area {
     })
   }
 
-  /** None ready: the last one that was stays the target. */
+  /** Keeps the current target if no region is ready. */
   #note(region: Region, isReady: boolean): void {
     if (isReady) this.#ready.add(region)
     else this.#ready.delete(region)
@@ -90,12 +90,12 @@ export class Area {
     this.#write(`${this.#ports.name}-${this.#count}`, 1)
   }
 
-  /** Some clients ask again with the same key when they don't know. */
+  /** Half of the unacknowledged writes are retried with the same idempotency key. */
   #write(key: string, tries: number): void {
-    const { chance, checker, network } = this.#ports
+    const { random, checker, network } = this.#ports
     const gate = this.#gate(this.#target)
     const sentMs = this.process.now
-    call<Answer>({
+    call<WriteResponse>({
       network,
       from: this.process,
       to: gate.process,
@@ -110,8 +110,8 @@ export class Area {
         }
         if (body?.outcome === 'failed') this.failed += 1
         else this.unknown += 1
-        if (tries < longestTries && chance.is(0.5))
-          this.process.after(chance.around(retryMeanMs), () => this.#write(key, tries + 1))
+        if (tries < maxTries && random.withProbability(0.5))
+          this.process.after(random.exponential(retryMeanMs), () => this.#write(key, tries + 1))
       },
     })
   }

@@ -1,11 +1,16 @@
-// The bus of one region: its Kafka and its bridge, which carries out the steps that ship (services/bridge/core/copy-steps.ts): it copies
-// what was born in the other regions, and fills a Kafka that was lost.
+// Model of a region's Kafka and bridge. Runs the production procedures (services/bridge/core/copy-steps.ts), which copy
+// events from other regions and refill a Kafka that lost its data.
 import { type BridgeCheckpoint, longPollMs, type PositionsReply } from '#protocol/bus.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { Chance } from '#runtime/chance.ts'
-import { type CopyCommands, CopySteps, type Fetched, type Knowledge } from '#services/bridge/core/copy-steps.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
+import {
+  type CopyCommands,
+  CopySteps,
+  type PartitionBatch,
+  type SharedCopyState,
+} from '#services/bridge/core/copy-steps.ts'
 import { call } from '../calls.ts'
-import { type Ending, simulate, type Simulated } from '../carry-out.ts'
+import { type CommandCallback, simulate, type SimulatedCommands } from '../run-procedure.ts'
 import type { Coverage } from '../coverage.ts'
 import type { Network } from '../network.ts'
 import { Process } from '../process.ts'
@@ -18,34 +23,33 @@ export interface BridgePorts {
   readonly site: number
   readonly network: Network
   readonly timeline: Timeline
-  readonly chance: Chance
+  readonly random: SeededRandom
   readonly coverage: Coverage
   readonly bridges: () => readonly Bridge[]
 }
 
-/** What the source's Kafka answers. */
-interface Answer {
+interface FetchResponse {
   readonly topicId: string
-  readonly fetched: readonly Fetched<KafkaEvent>[]
+  readonly fetched: readonly PartitionBatch<KafkaEvent>[]
 }
 
-const answerTimeoutMs = 2500
+const responseTimeoutMs = 2500
 
 export class Bridge {
   readonly process: Process
   readonly region: Region
   readonly kafka: Kafka
   readonly #ports: BridgePorts
-  /** In the region's Kafka, hence lost with it, and kept over a restart of the bridge. */
+  /** Stored in the region's Kafka, so they survive a bridge restart but not the loss of Kafka. */
   #checkpoints = new Map<Region, BridgeCheckpoint>()
   #copiers: readonly CopySteps<KafkaEvent>[] = []
-  #knowledge: Knowledge = { epoch: 0, copied: 0, refused: 0 }
+  #knowledge: SharedCopyState = { epoch: 0, copied: 0, refused: 0 }
 
   constructor(ports: BridgePorts) {
     this.#ports = ports
     this.region = ports.region
     this.kafka = new Kafka(this.region)
-    this.process = new Process(ports.site, `bridge.${this.region}`, ports.timeline, ports.chance)
+    this.process = new Process(ports.site, `bridge.${this.region}`, ports.timeline, ports.random)
   }
 
   boot(): void {
@@ -61,10 +65,10 @@ export class Bridge {
       knowledge: this.#knowledge,
       nowMs: () => this.process.now,
       isStopped: () => false,
-      // What the Kafka holds is known at any time, and each copier's work on it is one.
+      // No coordination is needed here: the model always knows Kafka's contents, and each copier's write is atomic.
       isFilling: () => false,
-      isHeld: (eventId) => this.kafka.ids.has(eventId),
-      nowHeld: () => {},
+      hasEvent: (eventId) => this.kafka.ids.has(eventId),
+      markCopied: () => {},
       endTurn: () => {},
       filled: () => this.kafka.filled(this.#bridgeOf(source).kafka),
       copying: () => {},
@@ -76,14 +80,14 @@ export class Bridge {
     return steps
   }
 
-  /** The region's Kafka is recreated, and with it all that the bridge knew. */
+  /** Recreates the region's Kafka and restarts the bridge without its checkpoints. */
   loseKafka(): void {
     this.empty()
     this.process.start()
     this.boot()
   }
 
-  /** It stays down. */
+  /** Erases Kafka and leaves the bridge stopped. */
   empty(): void {
     const others = this.#ports.bridges().filter((each) => each !== this)
     this.kafka.lose(others.map((each) => each.kafka))
@@ -104,16 +108,16 @@ export class Bridge {
     return this.#ports.bridges()[this.#ports.regions.indexOf(region)] as Bridge
   }
 
-  #simulated(source: Region): Simulated<CopyCommands<KafkaEvent>> {
+  #simulated(source: Region): SimulatedCommands<CopyCommands<KafkaEvent>> {
     const other = this.#bridgeOf(source)
     let topicId = ''
     return {
       openLocal: (end) => end(this.kafka.topicId),
       readCheckpoint: (end) => end(this.#checkpoints.get(source) ?? null),
       openSource: (end) => {
-        const serve = (answer: (topic: { id: string; ends: number[] }) => void): void =>
-          answer({ id: other.kafka.topicId, ends: other.kafka.partitions.map((log) => log.length) })
-        this.#ask({ other, waitMs: 0 }, end, serve, (topic) => {
+        const serve = (respond: (topic: { id: string; ends: number[] }) => void): void =>
+          respond({ id: other.kafka.topicId, ends: other.kafka.partitions.map((log) => log.length) })
+        this.#request({ other, waitMs: 0 }, end, serve, (topic) => {
           topicId = topic.id
           end({ id: topic.id, log: topic.ends.map((offset) => ({ first: 0, end: offset })) })
         })
@@ -134,16 +138,16 @@ export class Bridge {
     }
   }
 
-  #ask<Reply>(
+  #request<Reply>(
     { other, waitMs }: { readonly other: Bridge; readonly waitMs: number },
-    end: Pick<Ending<never>, 'failed'>,
-    serve: (answer: (reply: Reply) => void) => void,
+    end: Pick<CommandCallback<never>, 'failed'>,
+    serve: (respond: (reply: Reply) => void) => void,
     done: (reply: Reply) => void,
   ): void {
     const route = { network: this.#ports.network, from: this.process, to: other.process, kind: 'kafka' } as const
     call<Reply>({
       ...route,
-      timeoutMs: waitMs + answerTimeoutMs,
+      timeoutMs: waitMs + responseTimeoutMs,
       serve,
       done: (reply, reason) => {
         if (reply === null) end.failed(new Error(reason))
@@ -152,15 +156,15 @@ export class Bridge {
     })
   }
 
-  /** Answered as soon as there is something, or after a while with nothing. */
+  /** Long poll: responds as soon as records are available, or with none after a timeout. */
   #fetch(
     other: Bridge,
     topicId: string,
     from: ReadonlyMap<number, number>,
-    end: Ending<readonly Fetched<KafkaEvent>[]>,
+    end: CommandCallback<readonly PartitionBatch<KafkaEvent>[]>,
   ): void {
-    const { timeline, chance } = this.#ports
-    const serve = (answer: (reply: Answer) => void): void => {
+    const { timeline, random } = this.#ports
+    const serve = (respond: (reply: FetchResponse) => void): void => {
       const { kafka } = other
       const hasRecords = (): boolean =>
         [...from].some(([partition, offset]) => kafka.partitions[partition]?.[offset] !== undefined)
@@ -169,9 +173,9 @@ export class Bridge {
           const records = kafka.partitions[partition]?.slice(offset) ?? []
           return { partition, records, nextOffset: offset + records.length }
         })
-        answer({ topicId: kafka.topicId, fetched })
+        respond({ topicId: kafka.topicId, fetched })
       }
-      if (hasRecords()) return timeline.at(chance.between(1, 20), reply)
+      if (hasRecords()) return timeline.at(random.between(1, 20), reply)
       const endPoll = (): void => {
         if (kafka.listeners.delete(onAppend)) reply()
       }
@@ -181,8 +185,8 @@ export class Bridge {
       kafka.listeners.add(onAppend)
       other.process.after(longPollMs, endPoll)
     }
-    this.#ask({ other, waitMs: longPollMs }, end, serve, ({ topicId: seen, fetched }) => {
-      if (seen !== topicId) return end.failed(new Error('the topic is another one'))
+    this.#request({ other, waitMs: longPollMs }, end, serve, ({ topicId: currentId, fetched }) => {
+      if (currentId !== topicId) return end.failed(new Error('the topic was recreated'))
       end(fetched)
     })
   }

@@ -1,14 +1,19 @@
-// One controller: the real core, fed and obeyed as orchestrator/controller/controller.ts does it.
+// Model of a controller. Drives the production core in the same way as orchestrator/controller/controller.ts.
 import { Refused } from '#orchestrator/agent/core/refused.ts'
 import type { Effect } from '#orchestrator/controller/core/effects.ts'
 import { HeartbeatOrder } from '#orchestrator/controller/core/heartbeat-order.ts'
 import type { Failure, Input } from '#orchestrator/controller/core/inputs.ts'
-import { Lateness } from '#orchestrator/controller/core/lateness.ts'
+import { LatenessTracker } from '#orchestrator/controller/core/lateness.ts'
 import { type LeaseCommands, LeaseSteps } from '#orchestrator/controller/core/lease-steps.ts'
-import { type ControllerCommands, isTold, obey, type Told } from '#orchestrator/controller/core/obey.ts'
+import {
+  type ControllerCommands,
+  isNotification,
+  executeEffect,
+  type NotificationEffect,
+} from '#orchestrator/controller/core/execute-effect.ts'
 import { dueTasks, nextTickMs } from '#orchestrator/controller/core/pacing.ts'
-import { callLimits, type Settings, swapLimitMs, timings } from '#orchestrator/controller/core/settings.ts'
-import { heartbeatOf, isPostgresWell } from '#orchestrator/controller/core/tell.ts'
+import { callTimeouts, type Settings, swapLimitMs, timings } from '#orchestrator/controller/core/settings.ts'
+import { heartbeatOf, isPostgresHealthy } from '#orchestrator/controller/core/self-report.ts'
 import { initialState, type State } from '#orchestrator/controller/core/state.ts'
 import { step } from '#orchestrator/controller/core/step.ts'
 import type { FollowReply, PromiseReply } from '#protocol/agent.ts'
@@ -17,29 +22,29 @@ import type { History } from '#protocol/epoch.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { PermitRequest } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
-import { ofStores, storeNames } from '#protocol/stores.ts'
+import { mapStores, storeNames } from '#protocol/stores.ts'
 import { call } from '../calls.ts'
-import { type Ending, simulate, type Simulated } from '../carry-out.ts'
-import type { Chance } from '#runtime/chance.ts'
+import { type CommandCallback, simulate, type SimulatedCommands } from '../run-procedure.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Clocks } from '../clocks.ts'
 import type { Coverage } from '../coverage.ts'
-import type { Checker } from '../invariants.ts'
+import type { InvariantChecker } from '../invariants.ts'
 import type { Network } from '../network.ts'
-import { inSite, Process } from '../process.ts'
+import { findBySite, Process } from '../process.ts'
 import type { Timeline } from '../timeline.ts'
 import type { Agent } from './agent.ts'
 import type { Gate } from './gate.ts'
 import type { Bridge } from './bridge.ts'
-import type { Etcd, Keys } from './etcd.ts'
+import type { Etcd, DataSetKeys } from './etcd.ts'
 import type { FenceDevice } from './fence-device.ts'
 import type { Provisioner } from './provisioner.ts'
-import { Waits } from '../waits.ts'
-import { lsnNumber } from './wal.ts'
+import { WaitQueue } from '../waits.ts'
+import { parseLsn } from './wal.ts'
 
 type ReceivedHeartbeat = Extract<Input, { readonly kind: 'agent-heartbeat' | 'controller-heartbeat' }>
 
-/** A store without a model always answers. */
-const allAnswer = { app: true, ...ofStores(storeNames, () => true) }
+/** Stores that are not modelled are always healthy. */
+const allHealthy = { app: true, ...mapStores(storeNames, () => true) }
 
 export type Phase = 'idle' | 'suspecting' | 'holding' | 'steered' | NonNullable<State['move']>['phase']
 
@@ -49,16 +54,16 @@ export interface ControllerPorts {
   readonly tickMs: number
   readonly network: Network
   readonly timeline: Timeline
-  readonly chance: Chance
+  readonly random: SeededRandom
   readonly clocks: Clocks
   readonly coverage: Coverage
-  readonly checker: Checker
+  readonly checker: InvariantChecker
   readonly etcd: Etcd
-  readonly keys: Keys
+  readonly keys: DataSetKeys
   readonly fence: FenceDevice
   readonly provisioner: Provisioner
-  /** Those of the other data sets in the same container. */
-  readonly gatesBeside: (gate: Gate) => readonly Gate[]
+  /** The other data sets' gates in the same container. */
+  readonly colocatedGates: (gate: Gate) => readonly Gate[]
   readonly controllers: () => readonly Controller[]
   readonly agents: () => readonly Agent[]
   readonly gates: () => readonly Gate[]
@@ -73,30 +78,30 @@ export class Controller {
   readonly region: Region
   readonly #ports: ControllerPorts
   #state: State
-  #lateness = new Lateness()
+  #lateness = new LatenessTracker()
   #extraTickMs = Infinity
   #incarnation = 0
   #seq = 0
   #phase: Phase = 'idle'
   #order = new HeartbeatOrder()
-  /** When this run last heard each node say that it is a primary and answers, in simulated time. */
-  #heardMs = new Map<Region, number>()
-  /** Up to when the old primary of the present failover served, in simulated time: it was heard by whoever was asked, and acked. */
+  /** Simulated time at which this incarnation last received each node's report that it is a responsive primary. */
+  #primaryReportMs = new Map<Region, number>()
+  /** Simulated time until which the old primary of the current failover was both reachable and acknowledging writes. */
   #lostMs = Number.NEGATIVE_INFINITY
   #isReading = false
   #isRenewing = false
-  readonly #commands: Simulated<ControllerCommands>
-  readonly #waits: Waits
+  readonly #commands: SimulatedCommands<ControllerCommands>
+  readonly #waits: WaitQueue
   #lease: LeaseSteps
-  readonly #leaseCommands: Simulated<LeaseCommands>
+  readonly #leaseCommands: SimulatedCommands<LeaseCommands>
 
   constructor(ports: ControllerPorts) {
     this.#ports = ports
     this.region = regionAt(ports.settings.electorate, ports.site)
-    this.process = new Process(ports.site, `controller.${this.region}`, ports.timeline, ports.chance)
+    this.process = new Process(ports.site, `controller.${this.region}`, ports.timeline, ports.random)
     this.#state = initialState(this.#settings(), 0)
     this.#commands = this.#simulated()
-    this.#waits = new Waits(this.process)
+    this.#waits = new WaitQueue(this.process)
     this.#lease = this.#newLease()
     this.#leaseCommands = this.#simulatedLease()
   }
@@ -124,10 +129,10 @@ export class Controller {
   boot(): void {
     this.#incarnation += 1
     this.#state = initialState(this.#settings(), this.#now())
-    this.#lateness = new Lateness()
+    this.#lateness = new LatenessTracker()
     this.#extraTickMs = Infinity
     this.#order = new HeartbeatOrder()
-    this.#heardMs = new Map()
+    this.#primaryReportMs = new Map()
     this.#waits.forget()
     this.#lease = this.#newLease()
     this.#isReading = false
@@ -137,7 +142,7 @@ export class Controller {
       heartbeat: () => this.#heartbeat(),
       probe: () => this.#probe(),
       lease: () => this.#renewLease(),
-      leader: () => this.#askLeader(),
+      leader: () => this.#readEtcdLeader(),
       read: () => this.#read(),
     }
     this.process.onBeat(({ lateMs, isDue }) => {
@@ -158,7 +163,7 @@ export class Controller {
     const goal = state.move?.goal
     if (goal?.kind === 'failover' && goal !== before.move?.goal)
       this.#lostMs = Math.min(this.#lastHeardMs(goal.old), this.#ports.checker.acks.at(-1)?.ackedMs ?? 0)
-    if (state.move !== before.move || state.hold !== before.hold || state.suspicion !== before.suspicion)
+    if (state.move !== before.move || state.leadership !== before.leadership || state.suspicion !== before.suspicion)
       this.#notePhase()
     for (const effect of effects) this.#perform(effect)
     const atMs = nextTickMs(this.#state, this.#now(), this.#ports.tickMs)
@@ -170,14 +175,14 @@ export class Controller {
   }
 
   #notePhase(): void {
-    const { move, hold, suspicion } = this.#state
+    const { move, leadership, suspicion } = this.#state
     const phase: Phase =
       move?.phase ??
-      (hold === null
+      (leadership === null
         ? suspicion === null
           ? 'idle'
           : 'suspecting'
-        : hold.steered && hold.active
+        : leadership.steered && leadership.active
           ? 'steered'
           : 'holding')
     if (suspicion !== null) this.#ports.coverage.count('suspicion', suspicion.rule)
@@ -195,20 +200,22 @@ export class Controller {
     const from = input.kind === 'agent-heartbeat' ? 'agent' : 'controller'
     if (!this.#order.accept({ from, region, incarnation, seq })) return
     if (input.kind === 'agent-heartbeat' && input.status.state === 'primary' && input.status.responsive)
-      this.#heardMs.set(region, this.process.now)
+      this.#primaryReportMs.set(region, this.process.now)
     this.take(input)
   }
 
-  /** By this controller and by those that it hears. */
+  /** The latest heartbeat from `old` received by this controller or any controller that it can reach. */
   #lastHeardMs(old: Region | null): number {
     if (old === null) return Number.NEGATIVE_INFINITY
-    const isHeard = ({ region, state }: Controller): boolean => {
+    const isReachable = ({ region, state }: Controller): boolean => {
       const view = this.#state.controllers[region]
       const isSameRun = view?.heartbeat.incarnation === state.settings.incarnation
       return isSameRun && this.#now() - view.receivedMs <= timings.reachableMs
     }
-    const asked = this.#ports.controllers().filter((each) => each.region !== old && (each === this || isHeard(each)))
-    return Math.max(...asked.map((each) => each.#heardMs.get(old) ?? Number.NEGATIVE_INFINITY))
+    const observers = this.#ports
+      .controllers()
+      .filter((each) => each.region !== old && (each === this || isReachable(each)))
+    return Math.max(...observers.map((each) => each.#primaryReportMs.get(old) ?? Number.NEGATIVE_INFINITY))
   }
 
   #heartbeat(): void {
@@ -226,10 +233,10 @@ export class Controller {
 
   #probe(): void {
     const { site } = this.#ports
-    const app = inSite(this.#ports.gates(), site)?.process.isAtWork === true
-    const kafka = inSite(this.#ports.bridges(), site)?.process.isAtWork === true
-    const postgres = isPostgresWell(this.#state, this.#now())
-    this.take({ kind: 'local', probes: { ...allAnswer, app, kafka, postgres } })
+    const app = findBySite(this.#ports.gates(), site)?.process.isRunning === true
+    const kafka = findBySite(this.#ports.bridges(), site)?.process.isRunning === true
+    const postgres = isPostgresHealthy(this.#state, this.#now())
+    this.take({ kind: 'local', probes: { ...allHealthy, app, kafka, postgres } })
   }
 
   // ---- etcd
@@ -238,16 +245,16 @@ export class Controller {
     if (this.#isReading) return
     this.#isReading = true
     const askedMs = this.#now()
-    this.#ports.etcd.read(this.process, this.#ports.keys, callLimits.etcdMs, (reading, reason) => {
+    this.#ports.etcd.read(this.process, this.#ports.keys, callTimeouts.etcdMs, (reading, reason) => {
       this.#isReading = false
       if (reading === null) this.take({ kind: 'record-unreadable', reason })
       else this.take({ kind: 'record', askedMs, ...reading })
     })
   }
 
-  #askLeader(): void {
+  #readEtcdLeader(): void {
     const done = (leader: Region | null): void => this.take({ kind: 'etcd-leader', leader })
-    this.#ports.etcd.askLeader(this.process, callLimits.etcdMs, done)
+    this.#ports.etcd.readLeader(this.process, callTimeouts.etcdMs, done)
   }
 
   #renewLease(): void {
@@ -265,14 +272,14 @@ export class Controller {
     )
   }
 
-  #simulatedLease(): Simulated<LeaseCommands> {
+  #simulatedLease(): SimulatedCommands<LeaseCommands> {
     const { etcd, keys } = this.#ports
     const { process } = this
-    const { etcdMs } = callLimits
+    const { etcdMs } = callTimeouts
     const orFail =
-      <Reply>(end: Ending<Reply>) =>
+      <Reply>(end: CommandCallback<Reply>) =>
       (reply: Reply | null): void =>
-        reply === null ? end.failed(new Error('etcd did not answer')) : end(reply)
+        reply === null ? end.failed(new Error('etcd did not respond')) : end(reply)
     return {
       grant: (end) => etcd.grant(process, etcdMs, orFail(end)),
       keepAlive: (end, leaseId) => etcd.keepAlive(process, leaseId, etcdMs, orFail(end)),
@@ -288,15 +295,15 @@ export class Controller {
     coverage.count('effect', effect.kind)
     checker.effect(effect, this.#state.settings.incarnation)
     if (effect.kind === 'promote') this.#notePromotion(effect)
-    if (isTold(effect)) return this.#tell(effect)
+    if (isNotification(effect)) return this.#notify(effect)
     const taken = (input: Input | null): void => {
       if (input !== null) this.take(input)
     }
-    // A call that fails ends what is done, and its rounds repeat it.
-    simulate(obey(effect), this.#commands, taken, () => undefined)
+    // Ignore failures: the core retries periodically.
+    simulate(executeEffect(effect), this.#commands, taken, () => undefined)
   }
 
-  #tell(effect: Told): void {
+  #notify(effect: NotificationEffect): void {
     const { coverage, site, trace } = this.#ports
     switch (effect.kind) {
       case 'announce':
@@ -311,21 +318,22 @@ export class Controller {
     }
   }
 
-  #simulated(): Simulated<ControllerCommands> {
+  #simulated(): SimulatedCommands<ControllerCommands> {
     const { etcd, keys, fence, network, provisioner, settings } = this.#ports
     const { process } = this
-    const { confirmMs, etcdMs, fenceMs, followMs, permitMs, promiseMs, promoteMs, reachGraceMs, undrainMs } = callLimits
+    const { confirmMs, etcdMs, fenceMs, followMs, permitMs, promiseMs, promoteMs, reachGraceMs, undrainMs } =
+      callTimeouts
     return {
       claim: (end, record, expect) => simulate(this.#lease.claim(record, expect), this.#leaseCommands, end),
       activate: (end, record, expect) => simulate(this.#lease.activate(record, expect), this.#leaseCommands, end),
-      attachHolder: (end, epoch, revision) =>
-        simulate(this.#lease.attachHolder(epoch, this.region, revision), this.#leaseCommands, () => end()),
-      releaseHolder: (_end, epoch) => etcd.removeHolder(process, keys, epoch, etcdMs),
+      attachLeaderKey: (end, epoch, revision) =>
+        simulate(this.#lease.attachLeaderKey(epoch, this.region, revision), this.#leaseCommands, () => end()),
+      releaseLeaderKey: (_end, epoch) => etcd.removeLeaderKey(process, keys, epoch, etcdMs),
       readRecord: () => this.#read(),
-      askLeader: () => this.#askLeader(),
+      readEtcdLeader: () => this.#readEtcdLeader(),
       moveLeader: (_end, _from, to) => etcd.moveLeader(process, to, 2 * etcdMs),
       promise: (end, region, epoch) =>
-        this.#ask<PromiseReply>(region, promiseMs, (agent, answer) => agent.promise(epoch, answer), end),
+        this.#callAgent<PromiseReply>(region, promiseMs, (agent, respond) => agent.promise(epoch, respond), end),
       original: (_end, region, disk) => {
         const agent = this.#agent(region)
         network.message(this.#ports.site, agent.process.site, 'postgres', () =>
@@ -333,25 +341,30 @@ export class Controller {
         )
       },
       promote: (end, region, epoch, disk) =>
-        this.#ask<{ history: History }>(
+        this.#callAgent<{ history: History }>(
           region,
           promoteMs,
-          (agent, answer) => agent.promote({ epoch, disk }, answer),
+          (agent, respond) => agent.promote({ epoch, disk }, respond),
           end,
         ),
-      follow: (end, region, { ahead = false, ...order }) =>
-        this.#ask<FollowReply>(region, followMs, (agent, answer) => agent.follow({ ...order, ahead }, answer), end),
-      confirm: (end, region, order) =>
-        this.#ask<{ confirmed: true }>(
+      follow: (end, region, { ahead = false, ...command }) =>
+        this.#callAgent<FollowReply>(
+          region,
+          followMs,
+          (agent, respond) => agent.follow({ ...command, ahead }, respond),
+          end,
+        ),
+      confirm: (end, region, command) =>
+        this.#callAgent<{ confirmed: true }>(
           region,
           confirmMs,
-          (agent, answer) => agent.confirm(order, answer),
+          (agent, respond) => agent.confirm(command, respond),
           (outcome) => end('confirmed' in outcome),
         ),
       reach: (end, region, lsn) => {
         const { drainMs } = timings
-        const serve = (answer: (reached: boolean) => void): void =>
-          this.#agent(region).reach(lsnNumber(lsn), drainMs, answer)
+        const serve = (respond: (reached: boolean) => void): void =>
+          this.#agent(region).reach(parseLsn(lsn), drainMs, respond)
         const to = this.#agent(region).process
         const route = { network, from: process, to, kind: 'postgres', timeoutMs: drainMs + reachGraceMs } as const
         call<boolean>({ ...route, serve, done: (reached) => end(reached === true) })
@@ -359,43 +372,48 @@ export class Controller {
       drain: (end, region, epoch, forwardTo) => {
         const { dataSet } = settings
         const request = { dataSet, epoch, forwardTo, holdMs: timings.drainHoldMs }
-        this.#tellGate<{ lsn: string } | { reason: string }>(
+        this.#callGate<{ lsn: string } | { reason: string }>(
           region,
           timings.drainMs,
-          (gate, answer) => gate.drain(request, answer),
+          (gate, respond) => gate.drain(request, respond),
           (outcome, reason) => end(outcome ?? { reason }),
         )
       },
       undrain: (end, region) =>
-        this.#tellGate<void>(
+        this.#callGate<void>(
           region,
           undrainMs,
-          (gate, answer) => answer(gate.undrain()),
+          (gate, respond) => respond(gate.undrain()),
           () => end(),
         ),
       requestPermit: (end, region) =>
-        this.#tellGate<PermitRequest>(
+        this.#callGate<PermitRequest>(
           region,
           permitMs,
-          (gate, answer) => answer(gate.requestPermit()),
+          (gate, respond) => respond(gate.requestPermit()),
           (request, reason) => (request === null ? end.failed(new Error(reason)) : end(request)),
         ),
       givePermit: (end, permit) => {
-        const given = { dataSet: settings.dataSet, ...permit }
-        this.#tellGate<PermitRequest | null>(
+        const fullPermit = { dataSet: settings.dataSet, ...permit }
+        this.#callGate<PermitRequest | null>(
           permit.region,
           permitMs,
-          (gate, answer) => answer(gate.takePermit(given) ? gate.requestPermit() : null),
+          (gate, respond) => respond(gate.takePermit(fullPermit) ? gate.requestPermit() : null),
           (next, reason) => (next === null ? end.failed(new Error(reason)) : end(next)),
         )
       },
       fence: (end, region, epoch) =>
-        fence.order(process, 'fence', region, epoch, network, fenceMs, (fenced, reason) => end({ fenced, reason })),
-      unfence: (end, region, epoch) => fence.order(process, 'unfence', region, epoch, network, fenceMs, () => end()),
-      restore: (end, region, order) =>
-        this.#ask<RestoreReply>(region, callLimits.restoreMs, (agent, answer) => agent.restore(order, answer), end),
+        fence.request(process, 'fence', region, epoch, network, fenceMs, (fenced, reason) => end({ fenced, reason })),
+      unfence: (end, region, epoch) => fence.request(process, 'unfence', region, epoch, network, fenceMs, () => end()),
+      restore: (end, region, command) =>
+        this.#callAgent<RestoreReply>(
+          region,
+          callTimeouts.restoreMs,
+          (agent, respond) => agent.restore(command, respond),
+          end,
+        ),
       provision: (end, region, epoch) =>
-        provisioner.ask(process, settings.electorate.indexOf(region), epoch, callLimits.provisionMs, end),
+        provisioner.requestFullSize(process, settings.electorate.indexOf(region), epoch, callTimeouts.provisionMs, end),
     }
   }
 
@@ -409,35 +427,35 @@ export class Controller {
     const { clocks, site } = this.#ports
     const suspectedMs =
       goal.kind === 'failover' ? Math.max(this.#lostMs, clocks.simulatedMs(site, goal.suspectedMs)) : this.process.now
-    this.#ports.checker.promoteOrdered(fence.claim.epoch, goal, suspectedMs, acceptsLoss)
+    this.#ports.checker.promoteSent(fence.claim.epoch, goal, suspectedMs, acceptsLoss)
   }
 
   #agent(region: Region): Agent {
     return this.#ports.agents()[this.#ports.settings.regions.indexOf(region)] as Agent
   }
 
-  #tellGate<Reply>(
+  #callGate<Reply>(
     region: Region,
     timeoutMs: number,
-    serve: (gate: Gate, answer: (reply: Reply) => void) => void,
+    serve: (gate: Gate, respond: (reply: Reply) => void) => void,
     done: (reply: Reply | null, reason: string) => void,
   ): void {
     const gate = this.#ports.gates()[this.#ports.settings.regions.indexOf(region)] as Gate
     const route = { network: this.#ports.network, from: this.process, to: gate.process, kind: 'control' } as const
-    call<Reply>({ ...route, timeoutMs, serve: (answer) => serve(gate, answer), done })
+    call<Reply>({ ...route, timeoutMs, serve: (respond) => serve(gate, respond), done })
   }
 
   #writeRegion(epoch: number, region: Region): void {
     const { network, settings } = this.#ports
-    const told = { dataSet: settings.dataSet, epoch, region }
+    const update = { dataSet: settings.dataSet, epoch, region }
     for (const each of settings.regions) {
-      this.#tellGate<boolean>(
+      this.#callGate<boolean>(
         each,
-        callLimits.writeRegionMs,
-        (gate, answer) => {
-          // As if it came to the wrong port as well: no other data set may take it.
-          for (const other of this.#ports.gatesBeside(gate)) other.takeWriteRegion(told)
-          answer(gate.takeWriteRegion(told))
+        callTimeouts.writeRegionMs,
+        (gate, respond) => {
+          // Also deliver the update to the other data sets' gates, which must reject it.
+          for (const other of this.#ports.colocatedGates(gate)) other.takeWriteRegion(update)
+          respond(gate.takeWriteRegion(update))
         },
         (isTaken) => {
           if (isTaken === true && each === region) this.take({ kind: 'steered', epoch, region })
@@ -450,11 +468,10 @@ export class Controller {
     }
   }
 
-  /** Calls to an agent, whose answers the core waits for. */
-  #ask<Reply extends object>(
+  #callAgent<Reply extends object>(
     region: Region,
     timeoutMs: number,
-    serve: (agent: Agent, answer: (reply: Reply | Refused) => void) => void,
+    serve: (agent: Agent, respond: (reply: Reply | Refused) => void) => void,
     done: (outcome: Reply | Failure) => void,
   ): void {
     const agent = this.#agent(region)
@@ -462,7 +479,7 @@ export class Controller {
     call<Reply | Refused>({
       ...route,
       timeoutMs,
-      serve: (answer) => serve(agent, answer),
+      serve: (respond) => serve(agent, respond),
       done: (reply, reason) => {
         if (reply instanceof Refused) done({ promised: reply.promised, reason: reply.message })
         else done(reply ?? { promised: null, reason })

@@ -1,31 +1,31 @@
-// What a node has on disk of its promise, history and markers: once `save` has returned it outlasts everything but the disk.
-import { type Kept, newDisk } from '#orchestrator/agent/core/decisions.ts'
+// Model of a node's state file. Saved state survives every fault except disk loss.
+import { type PersistedState, newDisk } from '#orchestrator/agent/core/decisions.ts'
 
 export class Disk {
   readonly #region: string
   #count = 1
-  #kept: Kept
+  #state: PersistedState
 
   constructor(region: string) {
     this.#region = region
-    this.#kept = this.#made()
+    this.#state = this.#initialState()
   }
 
-  #made(): Kept {
+  #initialState(): PersistedState {
     return newDisk(`${this.#region}-disk-${this.#count}`)
   }
 
-  save(kept: Kept): void {
-    this.#kept = kept
+  save(state: PersistedState): void {
+    this.#state = state
   }
 
-  load(): Kept {
-    return this.#kept
+  load(): PersistedState {
+    return this.#state
   }
 
-  /** All is gone, and a new one is in its place. */
+  /** Replaces the disk with an empty one. */
   lose(): void {
     this.#count += 1
-    this.#kept = this.#made()
+    this.#state = this.#initialState()
   }
 }

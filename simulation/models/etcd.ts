@@ -1,31 +1,31 @@
-// etcd as its clients see it: one linearizable record of keys, served only through a leader that has a quorum.
+// Model of etcd from a client's view: a linearizable key-value store that is available only while its leader has a quorum.
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { SwapOutcome } from '#orchestrator/controller/core/inputs.ts'
-import type { Change } from '#orchestrator/controller/core/lease-steps.ts'
+import type { RecordChange } from '#orchestrator/controller/core/lease-steps.ts'
 import { majorityOf, timings } from '#orchestrator/controller/core/settings.ts'
 import { call } from '../calls.ts'
-import type { Chance } from '#runtime/chance.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Clocks } from '../clocks.ts'
-import type { Checker } from '../invariants.ts'
+import type { InvariantChecker } from '../invariants.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'
 import type { Timeline } from '../timeline.ts'
 
-export interface Reading {
+export interface EtcdReadResult {
   readonly record: EpochRecord | null
   readonly revision: string
   readonly holders: readonly { readonly epoch: number; readonly leaseId: string }[]
 }
 
-/** What etcd keeps below the prefix of one data set. */
-export interface Keys {
+/** The keys under one data set's prefix. */
+export interface DataSetKeys {
   record: EpochRecord | null
   revision: number
-  /** The lease of each epoch's holder. */
+  /** Maps each epoch's leader key to its lease. */
   readonly holders: Map<number, string>
-  readonly checker: Checker
+  readonly checker: InvariantChecker
 }
 
 export interface EtcdPorts {
@@ -33,18 +33,18 @@ export interface EtcdPorts {
   readonly members: readonly Process[]
   readonly network: Network
   readonly timeline: Timeline
-  readonly chance: Chance
+  readonly random: SeededRandom
   readonly clocks: Clocks
   readonly trace: (site: number, text: string) => void
 }
 
-const lookMs = 100
+const pollMs = 100
 const electionMs = 1000
-/** Seen by fuzz: a member whose links are back hangs for up to so long. */
-const longestCatchUpMs = 2000
-/** A read that its member doesn't answer is asked of another one as well. */
+/** Measured in fuzz runs: a reconnected member can be unresponsive for this long. */
+const maxCatchUpMs = 2000
+/** A read without a response after this long is also sent to another member. */
 const hedgeMs = 250
-/** A request that found no leader waits in its member for one. */
+/** Retry interval of a request that is waiting for a leader. */
 const waitForLeaderMs = 100
 
 export class Etcd {
@@ -53,30 +53,30 @@ export class Etcd {
   #isServing = true
   #leaderLostMs: number | null = null
   #revision = 0
-  readonly #keys: Keys[] = []
-  /** When a member that had lost its leader serves again; null: it is out of the leader's sight. */
+  readonly #keys: DataSetKeys[] = []
+  /** When each member can serve requests again; null while it cannot reach the leader. */
   readonly #readyMs: (number | null)[]
-  /** Of a member that has lost its disk: it votes for nothing until it has been removed and added again. When that is done; null: not yet. */
+  /** Members that lost their disk and cannot vote, with the time when they will be re-added (null if not scheduled). */
   readonly #lost = new Map<number, number | null>()
   readonly #leases = new Map<string, number>()
   #leaseCount = 0
-  /** The answers of so many next changes get lost. */
-  losesAnswers = 0
+  /** The number of upcoming responses to drop. */
+  responsesToDrop = 0
 
   constructor(ports: EtcdPorts) {
     this.#ports = ports
-    this.#leader = ports.chance.between(0, ports.regions.length - 1)
+    this.#leader = ports.random.between(0, ports.regions.length - 1)
     this.#readyMs = ports.regions.map(() => 0)
-    const look = (): void => {
-      this.#look()
-      ports.timeline.at(lookMs, look)
+    const poll = (): void => {
+      this.#poll()
+      ports.timeline.at(pollMs, poll)
     }
-    look()
+    poll()
   }
 
-  /** For one more data set. @param checker is told each change of its record */
-  addKeys(checker: Checker): Keys {
-    const keys: Keys = { record: null, revision: 0, holders: new Map(), checker }
+  /** Adds a data set. @param checker notified of each change to its record */
+  addKeys(checker: InvariantChecker): DataSetKeys {
+    const keys: DataSetKeys = { record: null, revision: 0, holders: new Map(), checker }
     this.#keys.push(keys)
     return keys
   }
@@ -87,11 +87,11 @@ export class Etcd {
 
   #hasQuorum(member: number): boolean {
     const { members, network } = this.#ports
-    if (members[member]?.isAtWork !== true || this.#lost.has(member)) return false
+    if (members[member]?.isRunning !== true || this.#lost.has(member)) return false
     const received = members.filter(
       (each, at) =>
         at === member ||
-        (each.isAtWork &&
+        (each.isRunning &&
           !this.#lost.has(at) &&
           network.isUp(member, at, 'control') &&
           network.isUp(at, member, 'control')),
@@ -99,9 +99,9 @@ export class Etcd {
     return received.length >= majorityOf(members.length)
   }
 
-  /** A leader that has lost its quorum serves nothing; after the election time-out another one is found, if any can be. */
-  #look(): void {
-    const { chance, timeline, regions, trace } = this.#ports
+  /** A leader without a quorum stops serving. After the election timeout, a member with a quorum replaces it. */
+  #poll(): void {
+    const { random, timeline, regions, trace } = this.#ports
     this.#noteReturns()
     this.#replaceLost()
     if (this.#hasQuorum(this.#leader)) {
@@ -111,41 +111,41 @@ export class Etcd {
     }
     this.#isServing = false
     this.#leaderLostMs ??= timeline.now
-    if (timeline.now - this.#leaderLostMs < electionMs + chance.between(0, electionMs)) return
+    if (timeline.now - this.#leaderLostMs < electionMs + random.between(0, electionMs)) return
     const able = regions.map((_, at) => at).filter((at) => this.#hasQuorum(at))
     if (able.length === 0) return
-    this.#elect(chance.pick(able))
-    trace(this.#leader, `etcd: ${regions[this.#leader]} leads; every lease is refilled`)
+    this.#elect(random.pick(able))
+    trace(this.#leader, `etcd: ${regions[this.#leader]} is the new leader; all leases are renewed`)
   }
 
-  get isWhole(): boolean {
+  get hasAllMembers(): boolean {
     return this.#lost.size === 0
   }
 
-  /** Only of a minority: a majority of members keeps what they have acknowledged. */
+  /** Ignored if it would leave fewer than a majority of members intact. */
   loseDisk(member: number): void {
     const { length } = this.#ports.members
     if (length - (this.#lost.size + 1) < majorityOf(length)) return
     this.#lost.set(member, null)
   }
 
-  /** Removed and added again, which the others agree on, and then filled. */
+  /** Re-adds members that lost their disk, which requires a quorum and takes time. */
   #replaceLost(): void {
-    const { chance, members, timeline } = this.#ports
+    const { random, members, timeline } = this.#ports
     for (const [member, doneMs] of this.#lost) {
-      const isAble = this.#isServing && members[member]?.isAtWork === true && this.#reaches(member)
+      const isAble = this.#isServing && members[member]?.isRunning === true && this.#reaches(member)
       if (!isAble) this.#lost.set(member, null)
-      else if (doneMs === null) this.#lost.set(member, timeline.now + chance.between(500, longestCatchUpMs))
+      else if (doneMs === null) this.#lost.set(member, timeline.now + random.between(500, maxCatchUpMs))
       else if (doneMs <= timeline.now) this.#lost.delete(member)
     }
   }
 
   /** A member that finds its leader again catches up before it serves. */
   #noteReturns(): void {
-    const { chance, members, timeline } = this.#ports
+    const { random, members, timeline } = this.#ports
     for (const at of this.#readyMs.keys()) {
-      if (members[at]?.isAtWork !== true || this.#lost.has(at) || !this.#reaches(at)) this.#readyMs[at] = null
-      else this.#readyMs[at] ??= timeline.now + chance.between(0, longestCatchUpMs)
+      if (members[at]?.isRunning !== true || this.#lost.has(at) || !this.#reaches(at)) this.#readyMs[at] = null
+      else this.#readyMs[at] ??= timeline.now + random.between(0, maxCatchUpMs)
     }
   }
 
@@ -156,7 +156,7 @@ export class Etcd {
     for (const lease of this.#leases.keys()) this.#leases.set(lease, this.#ports.timeline.now + this.#ttlMs())
   }
 
-  /** By the leader's clock. */
+  /** The lease TTL in simulated time, adjusted for the leader's clock drift. */
   #ttlMs(): number {
     return timings.leaseTtlMs / this.#ports.clocks.rate(this.#leader)
   }
@@ -172,38 +172,38 @@ export class Etcd {
   }
 
   /**
-   * The own member is asked, or, if that is down, another one. `work` runs at the instant at which the request takes effect, which
-   * may be after its caller has given up.
+   * Sends a request to the local member, or to a random one if that is down. `work` runs when the request takes effect,
+   * which may be after the caller has timed out.
    */
-  #ask<Reply>(
+  #request<Reply>(
     from: Process,
     timeoutMs: number,
     work: () => Reply,
     done: (reply: Reply | null, reason: string) => void,
   ): void {
-    const { members, chance } = this.#ports
+    const { members, random } = this.#ports
     const own = members[from.site] as Process
-    this.#askMember(own.isUp ? own : chance.pick(members), from, timeoutMs, work, done)
+    this.#requestFrom(own.isUp ? own : random.pick(members), from, timeoutMs, work, done)
   }
 
-  #askMember<Reply>(
+  #requestFrom<Reply>(
     member: Process,
     from: Process,
     timeoutMs: number,
     work: () => Reply,
     done: (reply: Reply | null, reason: string) => void,
   ): void {
-    const { network, chance, timeline } = this.#ports
-    const waitsUntilMs = timeline.now + timeoutMs * (chance.is(0.3) ? 3 : 1)
-    const losesAnswer = this.losesAnswers > 0
-    if (losesAnswer) this.losesAnswers -= 1
+    const { network, random, timeline } = this.#ports
+    const waitsUntilMs = timeline.now + timeoutMs * (random.withProbability(0.3) ? 3 : 1)
+    const losesAnswer = this.responsesToDrop > 0
+    if (losesAnswer) this.responsesToDrop -= 1
     call<Reply>({
       network,
       from,
       to: member,
       kind: 'control',
       timeoutMs,
-      serve: (answer) => {
+      serve: (respond) => {
         const attempt = (): void => {
           const readyMs = this.#readyMs[member.site] ?? null
           const isReady = readyMs !== null && readyMs <= timeline.now && this.#reaches(member.site)
@@ -213,7 +213,7 @@ export class Etcd {
             timeline.at(toLeader + this.#quorumMs(), () => {
               this.#expire()
               const reply = work()
-              if (!losesAnswer) timeline.at(toLeader, () => answer(reply))
+              if (!losesAnswer) timeline.at(toLeader, () => respond(reply))
             })
           } else if (timeline.now < waitsUntilMs) member.after(waitForLeaderMs, attempt)
         }
@@ -229,23 +229,28 @@ export class Etcd {
   }
 
   #quorumMs(): number {
-    return 80 + this.#ports.chance.between(0, 10)
+    return 80 + this.#ports.random.between(0, 10)
   }
 
-  read(from: Process, keys: Keys, timeoutMs: number, done: (reading: Reading | null, reason: string) => void): void {
-    this.#ask(
+  read(
+    from: Process,
+    keys: DataSetKeys,
+    timeoutMs: number,
+    done: (reading: EtcdReadResult | null, reason: string) => void,
+  ): void {
+    this.#request(
       from,
       hedgeMs,
       () => this.#reading(keys),
       (reading, reason) => {
         const others = this.#ports.members.filter((each) => each.site !== from.site)
         if (reading !== null || others.length === 0) return done(reading, reason)
-        this.#askMember(this.#ports.chance.pick(others), from, timeoutMs - hedgeMs, () => this.#reading(keys), done)
+        this.#requestFrom(this.#ports.random.pick(others), from, timeoutMs - hedgeMs, () => this.#reading(keys), done)
       },
     )
   }
 
-  #reading({ record, revision, holders }: Keys): Reading {
+  #reading({ record, revision, holders }: DataSetKeys): EtcdReadResult {
     return {
       record,
       revision: String(revision),
@@ -253,12 +258,18 @@ export class Etcd {
     }
   }
 
-  /** Compare-and-swap on the record; with `holder`, this lease's holder key is put in the same transaction. */
-  swap(from: Process, keys: Keys, change: Change, timeoutMs: number, done: (outcome: SwapOutcome) => void): void {
-    const { expect, record, holder, leaseId } = change
+  /** Compare-and-swap on the record. If requested, writes the leader key in the same transaction. */
+  swap(
+    from: Process,
+    keys: DataSetKeys,
+    change: RecordChange,
+    timeoutMs: number,
+    done: (outcome: SwapOutcome) => void,
+  ): void {
+    const { expect, record, leaderEpoch, leaseId } = change
     const work = (): SwapOutcome => {
-      // A key can't hang on a lease that has run out: the whole transaction fails.
-      if (holder !== null && !this.#leases.has(leaseId)) return { result: 'unknown', reason: 'lease not found' }
+      // Attaching a key to an expired lease fails the whole transaction.
+      if (leaderEpoch !== null && !this.#leases.has(leaseId)) return { result: 'unknown', reason: 'lease not found' }
       if (String(keys.revision) !== expect) return { result: 'lost' }
       this.#revision += 1
       if (record !== null) {
@@ -266,10 +277,10 @@ export class Etcd {
         keys.record = record
         keys.revision = this.#revision
       }
-      if (holder !== null) keys.holders.set(holder, leaseId)
+      if (leaderEpoch !== null) keys.holders.set(leaderEpoch, leaseId)
       return { result: 'won', revision: String(keys.revision), leaseId }
     }
-    this.#ask(from, timeoutMs, work, (outcome, reason) => done(outcome ?? { result: 'unknown', reason }))
+    this.#request(from, timeoutMs, work, (outcome, reason) => done(outcome ?? { result: 'unknown', reason }))
   }
 
   grant(from: Process, timeoutMs: number, done: (leaseId: string | null) => void): void {
@@ -279,21 +290,21 @@ export class Etcd {
       this.#leases.set(leaseId, this.#ports.timeline.now + this.#ttlMs())
       return leaseId
     }
-    this.#ask(from, timeoutMs, work, done)
+    this.#request(from, timeoutMs, work, done)
   }
 
-  /** False: the lease has run out. */
+  /** `done` receives false if the lease has expired, and null if etcd did not respond. */
   keepAlive(from: Process, leaseId: string, timeoutMs: number, done: (isAlive: boolean | null) => void): void {
     const work = (): boolean => {
       if (!this.#leases.has(leaseId)) return false
       this.#leases.set(leaseId, this.#ports.timeline.now + this.#ttlMs())
       return true
     }
-    this.#ask(from, timeoutMs, work, done)
+    this.#request(from, timeoutMs, work, done)
   }
 
-  removeHolder(from: Process, keys: Keys, epoch: number, timeoutMs: number): void {
-    this.#ask(
+  removeLeaderKey(from: Process, keys: DataSetKeys, epoch: number, timeoutMs: number): void {
+    this.#request(
       from,
       timeoutMs,
       () => keys.holders.delete(epoch),
@@ -303,7 +314,7 @@ export class Etcd {
 
   moveLeader(from: Process, to: Region, timeoutMs: number): void {
     const member = this.#ports.regions.indexOf(to)
-    this.#ask(
+    this.#request(
       from,
       timeoutMs,
       () => {
@@ -313,7 +324,7 @@ export class Etcd {
     )
   }
 
-  askLeader(from: Process, timeoutMs: number, done: (leader: Region | null) => void): void {
-    this.#ask(from, timeoutMs, () => regionAt(this.#ports.regions, this.#leader), done)
+  readLeader(from: Process, timeoutMs: number, done: (leader: Region | null) => void): void {
+    this.#request(from, timeoutMs, () => regionAt(this.#ports.regions, this.#leader), done)
   }
 }

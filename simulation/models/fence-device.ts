@@ -1,16 +1,16 @@
-// The fence device of the network: cuts a region off, refuses lower epochs, does not answer a site whose control links are down.
+// Model of the fence device. It isolates a region, rejects lower epochs, and is unreachable without control links.
 import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'
 
-const orderMs = 5
+const requestDelayMs = 5
 
 export class FenceDevice {
   readonly #regions: readonly Region[]
   readonly #fenced = new Map<Region, number>()
   #highest = 0
-  /** `silent` swallows orders, `refuse` answers that it is out of order. */
+  /** `silent` drops requests; `refuse` responds with an error. */
   broken: 'silent' | 'refuse' | null = null
 
   constructor(regions: readonly Region[]) {
@@ -21,7 +21,7 @@ export class FenceDevice {
     return [...this.#fenced.keys()]
   }
 
-  order(
+  request(
     from: Process,
     kind: 'fence' | 'unfence',
     region: Region,
@@ -36,7 +36,7 @@ export class FenceDevice {
       isDone = true
     }
     from.after(timeoutMs, () => end(false, 'The fence device failed: time-out'))
-    from.after(orderMs, () => {
+    from.after(requestDelayMs, () => {
       if (this.isCut(from.site, network) || this.broken === 'silent') return
       if (this.broken === 'refuse') return end(false, 'The fence device failed: it is out of order')
       if (epoch < this.#highest) return end(false, 'The fence device failed: a higher epoch was seen')
@@ -49,12 +49,12 @@ export class FenceDevice {
     })
   }
 
-  /** By faults or by a fence of its own: what is cut only because the other end is fenced doesn't count. */
+  /** Whether the site is fenced or partitioned. Links that are down only because the other end is fenced do not count. */
   isCut(site: number, network: Network): boolean {
     if (this.#fenced.has(regionAt(this.#regions, site))) return true
     return this.#regions.every((region, other) => {
-      const ofFence = this.#fenced.has(region) ? 1 : 0
-      return other === site || network.cuts(site, other, 'control') > ofFence
+      const fenceCuts = this.#fenced.has(region) ? 1 : 0
+      return other === site || network.cuts(site, other, 'control') > fenceCuts
     })
   }
 

@@ -1,24 +1,31 @@
-// The gate of one region: the steps that ship (services/gate/core/gate-steps.ts), and what they meet: the region's app and Postgres, the other
-// regions' gates, controllers.
-import type { Answer, GateCommands, GatePorts, HandedOver, Served, Steps } from '#services/gate/core/gate-commands.ts'
+// Model of a region's gate. Runs the production procedures (services/gate/core/gate-steps.ts) against a simulated app
+// and Postgres.
+import type {
+  WriteResponse,
+  GateCommands,
+  GatePorts,
+  ForwardResult,
+  AppWriteResult,
+  Steps,
+} from '#services/gate/core/gate-commands.ts'
 import { checkIntervalMs, GateSteps } from '#services/gate/core/gate-steps.ts'
 import type { DrainRequest } from '#services/gate/core/drain.ts'
 import type { Permit, PermitRequest, WriteRegion } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import { call } from '../calls.ts'
-import { type Ending, simulate, type Simulated } from '../carry-out.ts'
-import type { Chance } from '#runtime/chance.ts'
+import { type CommandCallback, simulate, type SimulatedCommands } from '../run-procedure.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Clocks } from '../clocks.ts'
 import type { Coverage } from '../coverage.ts'
 import type { Network } from '../network.ts'
 import { Process } from '../process.ts'
 import type { Timeline } from '../timeline.ts'
-import { Waits } from '../waits.ts'
+import { WaitQueue } from '../waits.ts'
 import type { Agent } from './agent.ts'
 import { serveWrite } from './shop.ts'
-import { lookAt, Transaction } from './transaction.ts'
-import { lsnText } from './wal.ts'
+import { inspectPostgres, Transaction } from './transaction.ts'
+import { formatLsn } from './wal.ts'
 
 export interface GateModelPorts {
   readonly regions: readonly Region[]
@@ -28,7 +35,7 @@ export interface GateModelPorts {
   readonly commit: CommitMode
   readonly network: Network
   readonly timeline: Timeline
-  readonly chance: Chance
+  readonly random: SeededRandom
   readonly clocks: Clocks
   readonly coverage: Coverage
   readonly agent: Agent
@@ -38,22 +45,22 @@ export interface GateModelPorts {
   readonly trace: (site: number, text: string) => void
 }
 
-const answerTimeoutMs = 1000
+const responseTimeoutMs = 1000
 
 export class Gate {
   readonly process: Process
   readonly region: Region
   readonly #ports: GateModelPorts
-  readonly #waits: Waits
-  readonly #commands: Simulated<GateCommands<string>>
+  readonly #waits: WaitQueue
+  readonly #commands: SimulatedCommands<GateCommands<string>>
   #steps: GateSteps<string>
   #probe: Transaction | null = null
 
   constructor(ports: GateModelPorts) {
     this.#ports = ports
     this.region = ports.region
-    this.process = new Process(ports.site, `gate.${this.region}`, ports.timeline, ports.chance)
-    this.#waits = new Waits(this.process)
+    this.process = new Process(ports.site, `gate.${this.region}`, ports.timeline, ports.random)
+    this.#waits = new WaitQueue(this.process)
     this.#commands = this.#simulated()
     this.#steps = this.#newSteps()
   }
@@ -78,7 +85,7 @@ export class Gate {
         if (kind === 'ready') this.#ports.ready()
       },
       warn: () => {},
-      decided: (what, kind) => coverage.count(what, kind),
+      decided: (decision, kind) => coverage.count(decision, kind),
     }
     return new GateSteps(ports)
   }
@@ -89,22 +96,22 @@ export class Gate {
 
   boot(): void {
     this.#waits.forget()
-    // Postgres takes back what the last run has begun and did not commit, and its lock. What the app does goes on.
-    if (this.#probe?.isAtWork === true) this.#probe.end()
-    this.#ports.agent.postgres.holdsWrites = false
+    // Postgres rolls back the previous incarnation's open transaction and releases its lock. App sessions continue.
+    if (this.#probe?.mayStillWrite === true) this.#probe.end()
+    this.#ports.agent.postgres.blocksWrites = false
     this.#probe = null
     this.#steps = this.#newSteps()
     this.#run(this.#steps.watch(), () => {})
   }
 
-  /** What the process reads as monotonic time; permits are measured by it. */
+  /** The local monotonic clock, on which permits expire. */
   #nowMs(): number {
     return this.#ports.clocks.monotonicMs(this.#ports.site, this.process.now)
   }
 
-  // ---- what others see of it
+  // ---- status
 
-  /** The epoch of a permit that is valid now, while it may write; null: its relay keeps still. */
+  /** The epoch of the current permit; null if the gate may not write, which also pauses its relay. */
   get permittedEpoch(): number | null {
     return this.#steps.mayWrite ? this.#steps.permittedEpoch : null
   }
@@ -117,7 +124,7 @@ export class Gate {
     return this.#steps.readiness().ready
   }
 
-  // ---- what it is told
+  // ---- incoming requests
 
   requestPermit(): PermitRequest {
     return this.#steps.requestPermit()
@@ -127,19 +134,19 @@ export class Gate {
     return this.#counted('permit', this.#steps.takePermit(permit))
   }
 
-  takeWriteRegion(told: WriteRegion): boolean {
-    return this.#counted('write region', this.#steps.takeWriteRegion(told))
+  takeWriteRegion(update: WriteRegion): boolean {
+    return this.#counted('write region', this.#steps.takeWriteRegion(update))
   }
 
-  #counted(what: string, isTaken: boolean): boolean {
-    this.#ports.coverage.count('authority', `${what} ${isTaken ? 'taken' : 'refused'}`)
+  #counted(decision: string, isTaken: boolean): boolean {
+    this.#ports.coverage.count('authority', `${decision} ${isTaken ? 'taken' : 'refused'}`)
     return isTaken
   }
 
   drain(request: DrainRequest, answer: (reply: { lsn: string } | { reason: string }) => void): void {
     const drained = (lsn: string | null): void => {
       this.#ports.coverage.count('drain', lsn === null ? 'refused' : 'accepted')
-      answer(lsn === null ? { reason: 'refused: the epoch is known already' } : { lsn })
+      answer(lsn === null ? { reason: 'refused: the epoch is not newer than the current one' } : { lsn })
     }
     this.#run(this.#steps.drain(request), drained, ({ message }) => answer({ reason: message }))
   }
@@ -148,37 +155,37 @@ export class Gate {
     this.#steps.undrain()
   }
 
-  /** @param holdMs above 0: another gate has handed the write over */
-  write(key: string, holdMs: number, answer: (answer: Answer) => void): void {
+  /** @param holdMs positive if another gate forwarded the write */
+  write(key: string, holdMs: number, answer: (answer: WriteResponse) => void): void {
     this.#run(this.#steps.write(key, holdMs), answer)
   }
 
-  // ---- what the steps ask for
+  // ---- GateCommands
 
-  #simulated(): Simulated<GateCommands<string>> {
+  #simulated(): SimulatedCommands<GateCommands<string>> {
     const { agent, regions } = this.#ports
     const { postgres } = agent
     return {
-      lookAtPostgres: (end) =>
+      pollPostgres: (end) =>
         this.#query(
           end,
-          answerTimeoutMs,
-          (answer) => answer(lookAt(postgres, regions)),
+          responseTimeoutMs,
+          (answer) => answer(inspectPostgres(postgres, regions)),
           () => end(null),
         ),
-      beginProbe: (end) => this.#begin(end, answerTimeoutMs, (transaction) => (this.#probe = transaction)),
+      beginProbe: (end) => this.#begin(end, responseTimeoutMs, (transaction) => (this.#probe = transaction)),
       endProbe: (end, commits) => {
         const probe = this.#probe as Transaction
         if (commits)
           return this.#query(end, Number.MAX_SAFE_INTEGER, (answer) =>
-            probe.commit((way) => answer(way === 'confirmed')),
+            probe.commit((outcome) => answer(outcome === 'confirmed')),
           )
         probe.end()
         end(false)
       },
       settle: (end, deadlineMs) => this.#settle(end, deadlineMs),
       reopen: (end) => {
-        postgres.holdsWrites = false
+        postgres.blocksWrites = false
         end()
       },
       serve: (end, key, deadlineMs) => this.#serve(end, key, deadlineMs),
@@ -189,43 +196,42 @@ export class Gate {
     }
   }
 
-  /** Postgres is in the region: BEGIN takes no time, unless it hangs. */
-  #begin(end: Ending<void>, withinMs: number, begun: (transaction: Transaction) => void): void {
+  /** Postgres is local, so BEGIN is instantaneous unless Postgres is frozen. */
+  #begin(end: CommandCallback<void>, withinMs: number, onStarted: (transaction: Transaction) => void): void {
     const { agent } = this.#ports
-    if (agent.process.isFrozen)
-      return this.process.after(withinMs, () => end.failed(new Error('BEGIN is not answered')))
+    if (agent.process.isFrozen) return this.process.after(withinMs, () => end.failed(new Error('BEGIN timed out')))
     try {
-      begun(new Transaction(agent.postgres))
+      onStarted(new Transaction(agent.postgres))
     } catch (error) {
       return end.failed(error as Error)
     }
     end()
   }
 
-  /** The app is in the region, and its Postgres too: one call stands for all between them. */
-  #serve(end: Ending<Served>, key: string, deadlineMs: number): void {
-    const { agent, chance, commit, network, regions, region } = this.#ports
-    const done = (served: Served | null, reason: string): void => {
+  /** The app and Postgres are both local, so a single call models the whole exchange. */
+  #serve(end: CommandCallback<AppWriteResult>, key: string, deadlineMs: number): void {
+    const { agent, random, commit, network, regions, region } = this.#ports
+    const done = (served: AppWriteResult | null, reason: string): void => {
       if (served !== null) end(served)
       else end({ kind: reason === 'connection refused' ? 'not-done' : 'unanswered', reason })
     }
     const route = { network, from: this.process, to: agent.process, kind: 'postgres' } as const
     const timeoutMs = Math.max(1, deadlineMs - this.#nowMs())
-    call<Served>({
+    call<AppWriteResult>({
       ...route,
       timeoutMs,
       serve: (answer) =>
-        serveWrite({ postgres: agent.postgres, process: agent.process, chance, commit, regions, region }, key, answer),
+        serveWrite({ postgres: agent.postgres, process: agent.process, random, commit, regions, region }, key, answer),
       done,
     })
   }
 
-  /** @param late what to do when no answer has come in time; absent: it fails */
+  /** @param late called on timeout; by default the query fails */
   #query<Reply>(
-    end: Ending<Reply>,
+    end: CommandCallback<Reply>,
     withinMs: number,
     serve: (answer: (reply: Reply | Error) => void) => void,
-    late: () => void = () => end.failed(new Error('expected an answer of Postgres, saw none')),
+    late: () => void = () => end.failed(new Error('the Postgres query timed out')),
   ): void {
     const { agent, network } = this.#ports
     const answering = (answer: (reply: Reply | Error) => void): void => {
@@ -245,31 +251,31 @@ export class Gate {
     call<Reply | Error>({ ...route, timeoutMs: withinMs, serve: answering, done })
   }
 
-  #settle(end: Ending<string>, deadlineMs: number): void {
+  #settle(end: CommandCallback<string>, deadlineMs: number): void {
     const { postgres } = this.#ports.agent
-    postgres.holdsWrites = true
-    const look = (): void => {
+    postgres.blocksWrites = true
+    const poll = (): void => {
       const isAtRest =
-        postgres.flushedLsn === postgres.endLsn && [...postgres.transactions].every((each) => !each.isAtWork)
+        postgres.flushedLsn === postgres.endLsn && [...postgres.transactions].every((each) => !each.mayStillWrite)
       if (!postgres.isUp) end.failed(new Error('Postgres is down'))
-      // As pg_logical_emit_message has it (XLogBeginInsert).
+      // The error that pg_logical_emit_message raises on a standby (XLogBeginInsert).
       else if (postgres.role !== 'primary') end.failed(new Error('cannot make new WAL entries during recovery'))
-      else if (isAtRest) end(lsnText(postgres.flushedLsn))
-      else if (this.#nowMs() > deadlineMs) end.failed(new Error('still at work'))
-      else this.process.after(5, look)
+      else if (isAtRest) end(formatLsn(postgres.flushedLsn))
+      else if (this.#nowMs() > deadlineMs) end.failed(new Error('writes are still in progress'))
+      else this.process.after(5, poll)
     }
-    this.process.after(1, look)
+    this.process.after(1, poll)
   }
 
-  #handOver(end: Ending<HandedOver>, to: Region, key: string, holdMs: number, deadlineMs: number): void {
+  #handOver(end: CommandCallback<ForwardResult>, to: Region, key: string, holdMs: number, deadlineMs: number): void {
     const { gates, network, regions } = this.#ports
     const other = gates()[regions.indexOf(to)] as Gate
-    const done = (answer: Answer | null): void => {
+    const done = (answer: WriteResponse | null): void => {
       if (answer === null) end({ kind: 'lost' })
       else end(answer.status === 503 ? { kind: 'refused' } : { kind: 'answered', answer })
     }
     const route = { network, from: this.process, to: other.process, kind: 'app' } as const
     const timeoutMs = Math.max(1, deadlineMs - this.#nowMs())
-    call<Answer>({ ...route, timeoutMs, serve: (answer) => other.write(key, holdMs, answer), done })
+    call<WriteResponse>({ ...route, timeoutMs, serve: (answer) => other.write(key, holdMs, answer), done })
   }
 }

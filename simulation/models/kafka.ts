@@ -1,4 +1,4 @@
-// One region's Kafka: a log of events that may be lost as a whole, and is then another topic.
+// Model of a region's Kafka: an event log that can be lost entirely, after which it has a new topic ID.
 import { ordersPartitions } from '#protocol/bus.ts'
 
 export interface KafkaEvent {
@@ -14,23 +14,23 @@ const emptyPartitions = (): KafkaEvent[][] => Array.from({ length: ordersPartiti
 export class Kafka {
   readonly region: string
   partitions = emptyPartitions()
-  /** Ids of what is in the log. */
+  /** IDs of the events in the log. */
   ids = new Set<string>()
-  /** Whether it holds all that a full one held when its present log was begun. */
+  /** False after data loss, until the log has been refilled from a complete Kafka. */
   isFull = true
-  /** Topics of the Kafkas that were full then; null: it was never lost. */
+  /** Topic IDs of the clusters that were complete when this one lost its data. Null if it has never lost data. */
   #filledFrom: ReadonlySet<string> | null = null
-  #made = 1
+  #generation = 1
   topicId: string
   /** Called after each append. */
   readonly listeners = new Set<() => void>()
 
   constructor(region: string) {
     this.region = region
-    this.topicId = `${region}-${this.#made}`
+    this.topicId = `${region}-${this.#generation}`
   }
 
-  /** @returns the offset of the last one */
+  /** @returns the offset of the last event */
   append(partition: number, events: readonly Omit<KafkaEvent, 'offset'>[]): number {
     const log = this.partitions[partition] as KafkaEvent[]
     for (const { id, epoch, headers } of events) {
@@ -46,23 +46,25 @@ export class Kafka {
     this.ids = new Set()
     this.isFull = false
     this.#filledFrom = new Set(others.filter((each) => each.isFull).map((each) => each.topicId))
-    this.#made += 1
-    this.topicId = `${this.region}-${this.#made}`
+    this.#generation += 1
+    this.topicId = `${this.region}-${this.#generation}`
   }
 
-  /** All that the other one held has been brought. */
+  /** Call when all events of the given Kafka have been copied. */
   filled({ topicId }: Kafka): void {
     if (this.#filledFrom?.has(topicId) === true) this.isFull = true
   }
 
-  /** Whether it is promised to hold the event: two lost at a time are filled from the third, unless that is lost before they are full. */
-  mustHold(id: string, others: readonly Kafka[]): boolean {
+  /**
+   * Whether this Kafka is guaranteed to have the event. After data loss, that requires a surviving source that has it.
+   */
+  mustContain(id: string, others: readonly Kafka[]): boolean {
     const from = this.#filledFrom
     return from === null || others.some((each) => from.has(each.topicId) && each.ids.has(id))
   }
 }
 
-/** Whether each of these events is in every Kafka that must hold it. */
-export function holdAll(kafkas: readonly Kafka[], ids: readonly string[]): boolean {
-  return ids.every((id) => kafkas.every((kafka) => kafka.ids.has(id) || !kafka.mustHold(id, kafkas)))
+/** Whether each of these events is in every Kafka that must contain it. */
+export function containAllEvents(kafkas: readonly Kafka[], ids: readonly string[]): boolean {
+  return ids.every((id) => kafkas.every((kafka) => kafka.ids.has(id) || !kafka.mustContain(id, kafkas)))
 }

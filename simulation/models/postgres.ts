@@ -1,19 +1,28 @@
-// One Postgres: WAL that is written, flushed, received and replayed apart; walsenders, walreceiver, synchronous replication.
-// What it promises to nobody it doesn't keep here either: see "Postgres facts" of the project's notes on what was seen on the real one.
-import { canonicalLsn, type Fork, type TurnedAway } from '#orchestrator/agent/core/decisions.ts'
-import type { Chance } from '#runtime/chance.ts'
+// Model of Postgres with separate write, flush and replay positions, and with streaming and synchronous replication.
+// It deliberately gives no guarantees beyond those of the real one.
+import { canonicalLsn, type Fork, type StreamRejection } from '#orchestrator/agent/core/decisions.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'
 import type { Transaction } from './transaction.ts'
-import { currentTimeline, divergence, endOf, indexAbove, lsnText, recordBytes, serves, type WalRecord } from './wal.ts'
+import {
+  currentTimeline,
+  findDivergenceLsn,
+  endLsnOf,
+  indexAbove,
+  formatLsn,
+  recordBytes,
+  canStreamFrom,
+  type WalRecord,
+} from './wal.ts'
 
-/** How a commit ended that waited for its standbys. `unconfirmed`: success, with the warning that nobody was waited for. */
-export type CommitEnd = 'confirmed' | 'unconfirmed' | 'broken'
+/** `unconfirmed`: the commit succeeded with a warning, because its wait for the standbys was cancelled. */
+export type CommitOutcome = 'confirmed' | 'unconfirmed' | 'broken'
 
-interface Waiting {
+interface PendingCommit {
   readonly lsn: number
-  readonly done: (end: CommitEnd) => void
-  /** What the commit makes visible to others, whether it was confirmed or not. */
+  readonly done: (end: CommitOutcome) => void
+  /** Makes the commit visible to other sessions, whether or not it was confirmed. */
   readonly show: () => void
 }
 
@@ -22,13 +31,13 @@ interface Stream {
   readonly name: string
   readonly source: Postgres
   readonly sink: Postgres
-  /** In the source's WAL. */
+  /** Index of the next record to send from the source's WAL. */
   next: number
   lastDeliveryMs: number
-  /** What is on its way, in order: a stream of bytes, whatever becomes of its packets. */
+  /** Batches in transit. TCP delivers them in order. */
   readonly inFlight: (readonly WalRecord[])[]
   flushLsn: number
-  /** As far as the walsender knows: what its walreceiver said before it ended still counts. */
+  /** The walsender's view. Status updates from a walreceiver that has since exited still count. */
   isOpen: boolean
   isRetrying: boolean
   blockedSinceMs: number | null
@@ -38,10 +47,10 @@ export interface PostgresPorts {
   readonly site: number
   readonly process: Process
   readonly network: Network
-  readonly chance: Chance
-  /** WAL is removed but for the last records, so many; null: never. */
+  readonly random: SeededRandom
+  /** Number of WAL records to retain. Null retains all. */
   readonly walKept: number | null
-  /** The epoch in which this node may take WAL is watched. */
+  /** Called when WAL arrives, so that the checker can compare its epoch with the node's promise. */
   readonly appended: (postgres: Postgres, streamName: string, count: number) => void
   readonly flushed: () => void
   readonly changed: () => void
@@ -58,39 +67,39 @@ export class Postgres {
   replayedCount = 0
   isUp = false
   role: 'standby' | 'primary' = 'standby'
-  /** By whom commits are confirmed; no names: by the local disk. */
+  /** Parsed `synchronous_standby_names`. Without names, a local flush confirms a commit. */
   #quorum: { readonly needed: number; readonly names: ReadonlySet<string> } = { needed: 0, names: new Set() }
   standbyNames = ''
-  /** The name under which the node itself confirms its commits; null: it does not. */
+  /** Standby name of the node's self-confirmation connection; null if there is none. */
   #ownName: string | null = null
-  /** The epoch that the followers confirm who are named now; 0 without names. */
+  /** The epoch in the current standby names; 0 if there are none. */
   confirmingEpoch = 0
-  /** Every flush takes so much longer. */
+  /** Additional latency of each flush. */
   slowDiskMs = 0
   replayPausedUntilMs = 0
-  #waiting: Waiting[] = []
+  #waiting: PendingCommit[] = []
   #isFlushing = false
   #replayDue = false
   #senders: Stream[] = []
   #receiver: Stream | null = null
-  turnedAway: TurnedAway | null = null
-  /** Rewound, but the source had removed WAL from there on: it never gets consistent. */
+  streamRejection: StreamRejection | null = null
+  /** The source has removed WAL that this rewound node needs, so it can never become consistent. */
   hasGap = false
   #source: { readonly postgres: Postgres; readonly name: string } | null = null
-  /** Rows that sessions see: key to record; and the latest epoch that is seen. */
+  /** Visible rows by key. */
   readonly rows = new Map<string, WalRecord>()
   readonly outbox = new Map<string, number>()
-  seenEpoch: { readonly epoch: number; readonly region: number } = { epoch: 0, region: -1 }
-  /** A gate keeps the app from beginning writes. */
-  holdsWrites = false
-  /** Of the app's sessions and its gate's. */
+  visibleEpoch: { readonly epoch: number; readonly region: number } = { epoch: 0, region: -1 }
+  /** Set while the gate blocks new writes. */
+  blocksWrites = false
+  /** Open transactions of the app and the gate. */
   readonly transactions = new Set<Transaction>()
-  /** By key: who waits for the transaction that writes it. */
+  /** Row locks: the waiters for each key. */
   readonly locks = new Map<string, (() => void)[]>()
   /** Ids of transactions that have written something. */
   readonly openIds = new Set<number>()
   lastId = 0
-  /** Of the sequence that numbers the outbox: part of the database, and so of what a promoted standby has. */
+  /** Last value of the outbox sequence. It is replicated, so a promoted standby continues from it. */
   #lastSeq = 0
 
   constructor(ports: PostgresPorts) {
@@ -102,15 +111,15 @@ export class Postgres {
   }
 
   get endLsn(): number {
-    return endOf(this.wal, this.wal.length)
+    return endLsnOf(this.wal, this.wal.length)
   }
 
   get flushedLsn(): number {
-    return endOf(this.wal, this.flushedCount)
+    return endLsnOf(this.wal, this.flushedCount)
   }
 
   get replayedLsn(): number {
-    return endOf(this.wal, this.replayedCount)
+    return endLsnOf(this.wal, this.replayedCount)
   }
 
   get timeline(): number {
@@ -125,9 +134,9 @@ export class Postgres {
     return this.#senders.filter((each) => each.isOpen)
   }
 
-  // ---- start and end
+  // ---- start and stop
 
-  /** Recovery to the end of what is on disk: the unacknowledged tail is there again. */
+  /** Replays all WAL on disk, including commits that were never acknowledged. */
   start(): void {
     this.isUp = true
     this.role = 'standby'
@@ -135,11 +144,11 @@ export class Postgres {
     this.replayedCount = this.wal.length
   }
 
-  /** @param losesUnflushed the machine's power is gone, or the process was killed in the midst of a write */
+  /** @param losesUnflushed true for a crash or power loss, which drops a random part of the unflushed WAL */
   stop(losesUnflushed: boolean): void {
     if (losesUnflushed) {
-      const kept = this.#ports.chance.between(this.flushedCount, this.wal.length)
-      this.wal.length = kept
+      const survivingCount = this.#ports.random.between(this.flushedCount, this.wal.length)
+      this.wal.length = survivingCount
     }
     this.flushedCount = this.wal.length
     this.replayedCount = Math.min(this.replayedCount, this.wal.length)
@@ -147,7 +156,7 @@ export class Postgres {
     this.#isFlushing = false
     this.#replayDue = false
     this.#source = null
-    this.turnedAway = null
+    this.streamRejection = null
     this.#ownName = null
     this.closeReceiver()
     for (const stream of this.#senders) this.#close(stream)
@@ -156,14 +165,14 @@ export class Postgres {
     const waiting = this.#waiting
     this.#waiting = []
     for (const each of waiting) each.done('broken')
-    this.holdsWrites = false
+    this.blocksWrites = false
     this.transactions.clear()
     this.locks.clear()
     this.openIds.clear()
     this.#ports.changed()
   }
 
-  /** As from the image: what was on disk is gone. */
+  /** Resets the node to an empty cluster. */
   empty(): void {
     this.hasGap = false
     this.wal = []
@@ -172,9 +181,9 @@ export class Postgres {
     this.replayedCount = 0
   }
 
-  /** A new timeline, with an id above all that this node knows of: another node may take the same one. */
+  /** Starts the next timeline after those known locally. Another node may choose the same ID. */
   promote(epoch: number): Fork {
-    const fork = { timeline: this.timeline + 1, forkLsn: canonicalLsn(lsnText(this.endLsn)) }
+    const fork = { timeline: this.timeline + 1, forkLsn: canonicalLsn(formatLsn(this.endLsn)) }
     this.forks = [...this.forks, fork]
     this.role = 'primary'
     this.#readTables()
@@ -186,7 +195,7 @@ export class Postgres {
   #readTables(): void {
     this.rows.clear()
     this.outbox.clear()
-    this.seenEpoch = { epoch: 0, region: -1 }
+    this.visibleEpoch = { epoch: 0, region: -1 }
     this.#lastSeq = 0
     for (const record of this.wal) {
       this.#lastSeq = Math.max(this.#lastSeq, record.seq)
@@ -201,7 +210,7 @@ export class Postgres {
         this.outbox.set(key, record.seq)
       }
     } else if (record.kind === 'done') for (const key of record.keys) this.outbox.delete(key)
-    else if (record.kind === 'epoch') this.seenEpoch = { epoch: record.epoch, region: Number(record.keys[0]) }
+    else if (record.kind === 'epoch') this.visibleEpoch = { epoch: record.epoch, region: Number(record.keys[0]) }
   }
 
   // ---- the settings
@@ -213,25 +222,25 @@ export class Postgres {
     const names = match?.[2]?.split(', ').map((name) => name.slice(1, -1)) ?? []
     this.#quorum = { needed: Number(match?.[1] ?? 0), names: new Set(names) }
     this.confirmingEpoch = Number(names[0]?.slice(names[0].lastIndexOf('-') + 1) ?? 0)
-    this.#answerWaiting()
+    this.#releaseCommits()
   }
 
-  /** A connection of the node's own that says at once what is flushed; null: it ends. */
+  /** Opens the self-confirmation connection under `name`, or closes it if null. */
   confirmItself(name: string | null): void {
     this.#ownName = name
-    this.#answerWaiting()
+    this.#releaseCommits()
   }
 
   // ---- writing
 
-  drawTransactionId(): number {
+  nextTransactionId(): number {
     this.lastId += 1
     this.openIds.add(this.lastId)
     return this.lastId
   }
 
-  /** The outbox's next number: drawn when a row is inserted, which others may see only after rows with later ones. */
-  drawSeq(): number {
+  /** Outbox numbers are assigned on insert, so rows may become visible out of order. */
+  nextSeq(): number {
     this.#lastSeq += 1
     return this.#lastSeq
   }
@@ -252,20 +261,20 @@ export class Postgres {
     return record
   }
 
-  /** Waits for what `synchronous_standby_names` asks for. */
-  commit(record: WalRecord, done: (end: CommitEnd) => void): void {
+  /** Waits for the standbys in `synchronous_standby_names`. */
+  commit(record: WalRecord, done: (end: CommitOutcome) => void): void {
     this.#waiting.push({ lsn: record.endLsn, done, show: () => this.#show(record) })
-    this.#answerWaiting()
+    this.#releaseCommits()
   }
 
-  /** `synchronous_commit = local`: the own disk is enough. */
+  /** Commits with `synchronous_commit = local`. */
   commitLocally(record: WalRecord): void {
     this.#show(record)
   }
 
   /**
-   * An administrator ends the waits of sessions: by cancel they answer success with a warning, by terminate they break. A commit whose own
-   * flush has not ended can't be interrupted (xact.c: XLogFlush comes before SyncRepWaitForLSN), nor be seen.
+   * Cancels (`unconfirmed`) or terminates (`broken`) the sessions that are waiting for standbys. A commit that is not yet
+   * flushed locally is neither interruptible nor visible (xact.c: XLogFlush precedes SyncRepWaitForLSN).
    */
   endWaits(end: 'unconfirmed' | 'broken'): void {
     const waiting = this.#waiting.filter((each) => each.lsn <= this.flushedLsn)
@@ -286,7 +295,7 @@ export class Postgres {
     if (!this.isUp) return
     this.#isFlushing = false
     this.flushedCount = this.wal.length
-    if (this.role === 'primary') this.#answerWaiting()
+    if (this.role === 'primary') this.#releaseCommits()
     else {
       this.#replaySoon()
       this.#reply()
@@ -310,7 +319,7 @@ export class Postgres {
     })
   }
 
-  #answerWaiting(): void {
+  #releaseCommits(): void {
     if (this.#waiting.length === 0 || this.role !== 'primary') return
     const upTo = Math.min(this.flushedLsn, this.confirmedLsn())
     const done = this.#waiting.filter((each) => each.lsn <= upTo)
@@ -322,25 +331,25 @@ export class Postgres {
     }
   }
 
-  /** Up to where enough of the named standbys have said that they flushed. */
+  /** The highest LSN that a quorum of synchronous standbys has flushed. */
   confirmedLsn(): number {
     const { needed, names } = this.#quorum
     if (needed === 0) return Number.POSITIVE_INFINITY
     if (this.#ownName !== null && names.has(this.#ownName)) return Number.POSITIVE_INFINITY
     const flushed = this.#senders.filter((each) => each.isOpen && names.has(each.name))
     if (flushed.length < needed) return 0
-    if (needed === 1) return flushed.reduce((most, each) => Math.max(most, each.flushLsn), 0)
+    if (needed === 1) return flushed.reduce((max, each) => Math.max(max, each.flushLsn), 0)
     return flushed.map((each) => each.flushLsn).sort((left, right) => right - left)[needed - 1] ?? 0
   }
 
   // ---- streaming: the receiving side
 
-  /** @param source whom the walreceiver asks, and under which name; null: nobody */
+  /** @param source the upstream node and this standby's name there; null disconnects */
   setSource(source: { readonly postgres: Postgres; readonly name: string } | null): void {
     this.#source = source
-    this.turnedAway = null
+    this.streamRejection = null
     this.closeReceiver()
-    if (source !== null && this.isUp) this.#connectSoon(this.#ports.chance.between(0, 20))
+    if (source !== null && this.isUp) this.#connectSoon(this.#ports.random.between(0, 20))
   }
 
   closeReceiver(): void {
@@ -349,7 +358,7 @@ export class Postgres {
     if (stream === null) return
     const { source } = stream
     this.#ports.network.message(this.site, source.site, 'postgres', () => source.#close(stream), streamTimeoutMs)
-    // Where no word gets through, the walsender's own time-out ends it.
+    // If the close message is lost, the walsender times out.
     source.#ports.process.after(streamTimeoutMs, () => source.#close(stream))
     this.#ports.changed()
   }
@@ -360,7 +369,7 @@ export class Postgres {
     stream.isOpen = false
     const { sink } = stream
     this.#ports.network.message(this.site, sink.site, 'postgres', () => sink.#streamEnded(stream), streamTimeoutMs)
-    // Where no word gets through, the walreceiver's own time-out ends it.
+    // If the close message is lost, the walreceiver times out.
     sink.#ports.process.after(streamTimeoutMs, () => sink.#streamEnded(stream))
   }
 
@@ -378,7 +387,7 @@ export class Postgres {
     })
   }
 
-  /** Startup, IDENTIFY_SYSTEM, START_REPLICATION: some round trips, after which the walsender begins where the standby stands. */
+  /** Simulates the round trips of the replication handshake, then streams from the standby's flush position. */
   #connect(wanted: { readonly postgres: Postgres; readonly name: string }): void {
     const { network, process } = this.#ports
     const { postgres: source, name } = wanted
@@ -392,14 +401,14 @@ export class Postgres {
     process.after(roundTrips, () => {
       if (this.#source !== wanted || !this.isUp || this.#receiver !== null) return
       const isReached =
-        network.isUp(this.site, source.site, 'postgres') && source.isUp && source.#ports.process.isAtWork
+        network.isUp(this.site, source.site, 'postgres') && source.isUp && source.#ports.process.isRunning
       if (!isReached) return again()
       const isRemoved = source.hasRemoved(this.flushedLsn)
-      if (isRemoved || !serves(source.forks, this.forks, this.wal.at(-1)?.timeline ?? 1)) {
-        this.turnedAway = { sinceMs: this.turnedAway?.sinceMs ?? process.now, isRemoved }
+      if (isRemoved || !canStreamFrom(source.forks, this.forks, this.wal.at(-1)?.timeline ?? 1)) {
+        this.streamRejection = { sinceMs: this.streamRejection?.sinceMs ?? process.now, isRemoved }
         return again()
       }
-      this.turnedAway = null
+      this.streamRejection = null
       const stream: Stream = {
         name,
         source,
@@ -418,12 +427,12 @@ export class Postgres {
       source.#senders.push(stream)
       source.#pump(stream)
       this.#reply()
-      source.#answerWaiting()
+      source.#releaseCommits()
       this.#ports.changed()
     })
   }
 
-  /** Timelines that fork off below what this node holds are another line's, and Postgres would not follow them. */
+  /** Adds the source's timelines. As in Postgres, an existing history file with the same ID is not replaced. */
   #learnForks(forks: Fork[]): void {
     const known = new Map(this.forks.map((fork) => [fork.timeline, fork]))
     for (const fork of forks) if (!known.has(fork.timeline)) known.set(fork.timeline, fork)
@@ -450,7 +459,7 @@ export class Postgres {
       source.#ports.process.deliver(() => {
         if (!stream.isOpen || lsn <= stream.flushLsn) return
         stream.flushLsn = lsn
-        source.#answerWaiting()
+        source.#releaseCommits()
       }),
     )
   }
@@ -484,7 +493,7 @@ export class Postgres {
     })
   }
 
-  /** Whether WAL from `lsn` on is no more here as a whole. */
+  /** Whether any WAL after `lsn` has been removed. */
   hasRemoved(lsn: number): boolean {
     return this.#isRemoved(indexAbove(this.wal, lsn))
   }
@@ -494,11 +503,11 @@ export class Postgres {
     return walKept !== null && index < this.flushedCount - walKept
   }
 
-  // ---- being recreated
+  // ---- rebuilding
 
-  /** pg_rewind against a running primary. Null: it saw nothing to do, since the timeline ids are equal. */
+  /** Simulates pg_rewind. Returns null if the timeline IDs are equal, in which case pg_rewind does nothing. */
   rewind(source: Postgres): number | null {
-    const at = divergence(this.forks, source.forks, this.endLsn)
+    const at = findDivergenceLsn(this.forks, source.forks, this.endLsn)
     if (at === null) return null
     const own = this.wal.slice(0, indexAbove(this.wal, at))
     this.hasGap = source.hasRemoved(at)

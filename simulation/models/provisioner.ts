@@ -1,5 +1,5 @@
-// The provisioner and the guard behind it: it refuses lower epochs, and starts and stops the containers of a region one after another
-// (services/wan/provisioner.ts, chaos/guard/provision.ts).
+// Model of the provisioner and the watchdog that executes its requests. Rejects lower epochs, and starts or stops a
+// region's containers one at a time (services/wan/provisioner.ts, chaos/watchdog/provision.ts).
 import type { ProvisionOutcome } from '#orchestrator/controller/core/inputs.ts'
 import type { StandbySize } from '#protocol/patterns/pattern.ts'
 import type { ProvisionRequest } from '#protocol/provisioner.ts'
@@ -7,12 +7,12 @@ import type { RegionHost } from '#protocol/sites.ts'
 import type { Process } from '../process.ts'
 import type { Container, World } from '../world.ts'
 
-interface Order extends Pick<ProvisionRequest, 'size' | 'epoch'> {
+interface ScalingRequest extends Pick<ProvisionRequest, 'size' | 'epoch'> {
   readonly site: number
   isDone: boolean
 }
 
-/** Those that have a model. A region's Kafka and its bridge are one here. */
+/** The hosts that are modelled. Kafka and its bridge share one simulated container. */
 const containerOf: Readonly<Partial<Record<RegionHost, Container>>> = {
   gate: 'gate',
   postgres: 'postgres',
@@ -21,8 +21,8 @@ const containerOf: Readonly<Partial<Record<RegionHost, Container>>> = {
 const modelled = (hosts: readonly string[] = []): readonly Container[] =>
   hosts.flatMap((host) => containerOf[host as RegionHost] ?? [])
 
-const orderMs = 5
-/** What runs on a share of a processor is late by up to so much. */
+const requestDelayMs = 5
+/** Maximum scheduling delay of a process with a reduced CPU limit. */
 const smallLagMs = 20
 
 export class Provisioner {
@@ -30,8 +30,8 @@ export class Provisioner {
   readonly #stopped: readonly Container[]
   readonly #emptied: readonly Container[]
   readonly #small: readonly Container[]
-  /** The one in force, by site. */
-  readonly #orders = new Map<number, Order>()
+  /** The current request for each site. */
+  readonly #requests = new Map<number, ScalingRequest>()
   #highest = 0
   #isBusy = false
   #isDown = false
@@ -40,11 +40,11 @@ export class Provisioner {
     this.#world = world
     this.#stopped = modelled(standby?.stopped)
     this.#emptied = modelled(standby?.emptied)
-    // The lag of a Postgres is that of its disk and its links.
-    this.#small = modelled(Object.keys(standby?.processors ?? {})).filter((each) => each !== 'postgres')
+    // Postgres latency is modelled by its disk and links instead.
+    this.#small = modelled(Object.keys(standby?.cpus ?? {})).filter((each) => each !== 'postgres')
   }
 
-  /** While it is down it takes no order, and carries none out. */
+  /** While down, the provisioner neither accepts nor executes requests. */
   setDown(isDown: boolean): void {
     this.#isDown = isDown
     this.#work()
@@ -55,74 +55,80 @@ export class Provisioner {
   }
 
   isAtStandby(site: number): boolean {
-    return this.#orders.get(site)?.size === 'standby'
+    return this.#requests.get(site)?.size === 'standby'
   }
 
-  /** Stopped on purpose: no heal starts it. */
+  /** Whether the container is stopped deliberately, so that healing a fault must not start it. */
   isDormant(container: Container, site: number): boolean {
     return this.isAtStandby(site) && this.#stopped.includes(container)
   }
 
-  /** A controller's order. It asks again to learn whether that is done. */
-  ask(from: Process, site: number, epoch: number, timeoutMs: number, done: (outcome: ProvisionOutcome) => void): void {
-    from.after(orderMs, () => {
+  /** A controller's request for full size. The controller repeats it to poll for completion. */
+  requestFullSize(
+    from: Process,
+    site: number,
+    epoch: number,
+    timeoutMs: number,
+    done: (outcome: ProvisionOutcome) => void,
+  ): void {
+    from.after(requestDelayMs, () => {
       if (this.#world.fence.isCut(from.site, this.#world.network))
         from.after(timeoutMs, () => done({ stage: 'refused', reason: 'time-out' }))
-      else done(this.order(site, 'full', epoch))
+      else done(this.request(site, 'full', epoch))
     })
   }
 
-  order(site: number, size: Order['size'], epoch: number): ProvisionOutcome {
+  request(site: number, size: ScalingRequest['size'], epoch: number): ProvisionOutcome {
     const { coverage } = this.#world
     const reason = this.#isDown ? 'down' : epoch < this.#highest ? 'old-epoch' : null
     coverage.count('provisioner', reason ?? size)
     if (reason !== null) return { stage: 'refused', reason }
     this.#highest = epoch
-    const last = this.#orders.get(site)
+    const last = this.#requests.get(site)
     if (size === 'full' && last?.size !== 'standby') return { stage: last?.isDone === false ? 'taken' : 'done' }
-    this.#world.trace(site, `provisioner: takes the order for ${size} size in epoch ${epoch}`)
-    this.#orders.set(site, { site, size, epoch, isDone: false })
+    this.#world.trace(site, `provisioner: accepted the request for ${size} size in epoch ${epoch}`)
+    this.#requests.set(site, { site, size, epoch, isDone: false })
     this.#work()
     return { stage: 'taken' }
   }
 
   /** Scaling up comes first: clients wait for it. */
-  #due(): Order | undefined {
-    const open = [...this.#orders.values()].filter(({ isDone }) => !isDone)
+  #due(): ScalingRequest | undefined {
+    const open = [...this.#requests.values()].filter(({ isDone }) => !isDone)
     return open.find(({ size }) => size === 'full') ?? open[0]
   }
 
   #work(): void {
-    const order = this.#due()
-    if (this.#isBusy || this.#isDown || order === undefined) return
+    const request = this.#due()
+    if (this.#isBusy || this.#isDown || request === undefined) return
     this.#isBusy = true
     for (const container of this.#small)
-      for (const each of this.#world.processesIn(container, order.site))
-        each.lagMs = order.size === 'full' ? 0 : smallLagMs
-    this.#carryOut(order, this.#stopped)
+      for (const each of this.#world.processesIn(container, request.site))
+        each.lagMs = request.size === 'full' ? 0 : smallLagMs
+    this.#execute(request, this.#stopped)
   }
 
-  /** A failover must not wait behind a scale-down; but a stop that has begun is not taken back. */
-  #carryOut(order: Order, [container, ...rest]: readonly Container[]): void {
-    const { timeline, chance } = this.#world
-    if (container === undefined || (order.size === 'standby' && (this.#isDown || this.#due() !== order))) {
-      order.isDone = container === undefined
+  /** A scale-down yields to a failover, but only between containers. */
+  #execute(request: ScalingRequest, [container, ...rest]: readonly Container[]): void {
+    const { timeline, random } = this.#world
+    if (container === undefined || (request.size === 'standby' && (this.#isDown || this.#due() !== request))) {
+      request.isDone = container === undefined
       this.#isBusy = false
       return this.#work()
     }
-    timeline.at(chance.between(100, 1200), () => {
-      this.#change(order, container)
-      this.#carryOut(order, rest)
+    timeline.at(random.between(100, 1200), () => {
+      this.#change(request, container)
+      this.#execute(request, rest)
     })
   }
 
-  /** What a fault holds is left alone. */
-  #change({ site, size }: Order, container: Container): void {
+  /** Skips containers that a fault has claimed. */
+  #change({ site, size }: ScalingRequest, container: Container): void {
     const world = this.#world
     const runs = world.processesIn(container, site).some(({ isUp }) => isUp)
-    if (runs === (size === 'full') || world.isHeld(container, site)) return
+    if (runs === (size === 'full') || world.isClaimedByFault(container, site)) return
     world.trace(site, `provisioner: ${runs ? 'stops' : 'starts'} ${container}`)
-    if (runs) world.putToRest(container, site, this.#emptied.includes(container))
+    if (runs) world.deprovision(container, site, this.#emptied.includes(container))
     else world.start(container, site)
   }
 }

@@ -1,13 +1,18 @@
-// The relay in the app's process: the steps that ship (services/gate/core/relay-steps.ts), between a modelled Postgres and a modelled Kafka.
+// Model of the outbox relay. Runs the production procedures (services/gate/core/relay-steps.ts).
 import type { Confirmations } from '#services/gate/core/confirmations.ts'
-import { type OutboxLook, type Place, type RelayCommands, RelaySteps } from '#services/gate/core/relay-steps.ts'
+import {
+  type OutboxBatch,
+  type RecordPosition,
+  type RelayCommands,
+  RelaySteps,
+} from '#services/gate/core/relay-steps.ts'
 import type { PositionsReply } from '#protocol/bus.ts'
 import { eventHeaders } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import { call } from '../calls.ts'
-import { type Ending, simulate, type Simulated } from '../carry-out.ts'
-import type { Checker } from '../invariants.ts'
+import { type CommandCallback, simulate, type SimulatedCommands } from '../run-procedure.ts'
+import type { InvariantChecker } from '../invariants.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'
 import type { Agent } from './agent.ts'
@@ -21,9 +26,9 @@ export interface RelayPorts {
   readonly network: Network
   readonly process: Process
   readonly agent: Agent
-  readonly checker: Checker
+  readonly checker: InvariantChecker
   readonly bridges: () => readonly Bridge[]
-  /** The epoch of the permit that is valid now, while the door is open; null: keep still. */
+  /** The epoch of the current permit; null if the gate may not write, which pauses the relay. */
   readonly permittedEpoch: () => number | null
 }
 
@@ -32,15 +37,15 @@ interface Row {
   readonly key: string
 }
 
-/** Nothing wakes the relay here: it looks by itself as often. */
-const lookMs = 300
+/** The simulated relay is never notified of new rows, so it polls. */
+const pollMs = 300
 
 export class Relay {
   readonly #ports: RelayPorts
-  readonly #commands: Simulated<RelayCommands<Row>>
-  /** By their numbers, of the rows that were sent. */
+  readonly #commands: SimulatedCommands<RelayCommands<Row>>
+  /** Keys of the sent rows, by sequence number. */
   #keys = new Map<string, string>()
-  /** Of the Kafka that it is connected to: the connection ends with it. */
+  /** Topic ID at connection time. The connection breaks if the topic is recreated. */
   #topicId = ''
 
   constructor(ports: RelayPorts) {
@@ -62,46 +67,46 @@ export class Relay {
       nowMs: () => process.now,
       isStopped: () => false,
       permittedEpoch,
-      askPositions: (confirmations) => this.#askPositions(confirmations),
+      askPositions: (confirmations) => this.#requestPositions(confirmations),
       close: () => {},
       interrupted: () => {},
     })
     simulate(steps.run(), this.#commands, () => {})
   }
 
-  #simulated(): Simulated<RelayCommands<Row>> {
+  #simulated(): SimulatedCommands<RelayCommands<Row>> {
     const { process, agent } = this.#ports
     const { postgres } = agent
     const kafka = (): Kafka => this.#bridge(this.#ports.region).kafka
-    const pause = (end: Ending<void>, ms: number): void => process.after(ms, end)
+    const pause = (end: CommandCallback<void>, ms: number): void => process.after(ms, end)
     return {
       openKafka: (end) => {
         this.#topicId = kafka().topicId
-        this.#near(() => this.#topicId)(end)
+        this.#localCall(() => this.#topicId)(end)
       },
-      areKept: this.#near((places) =>
+      areKept: this.#localCall((places) =>
         [...places.values()].every(({ offset, eventId }) => kafka().partitions[0]?.[offset]?.id === eventId),
       ),
-      openOutbox: this.#near(() => {}),
-      look: this.#near((settled, without) => this.#look(settled, without)),
-      isConfirmed: this.#near((flushed) => postgres.confirmedLsn() >= Number(flushed)),
-      produce: this.#near((rows, epoch) => this.#produce(rows, epoch)),
-      topicId: this.#near(() => kafka().topicId),
-      beginDeletion: this.#near(() => {}),
-      endDeletion: this.#near((seqs, epoch) => this.#delete(seqs, epoch)),
-      idle: (end, ms) => pause(end, Math.min(ms, lookMs)),
+      openOutbox: this.#localCall(() => {}),
+      scan: this.#localCall((settled, without) => this.#readOutbox(settled, without)),
+      isConfirmed: this.#localCall((flushed) => postgres.confirmedLsn() >= Number(flushed)),
+      produce: this.#localCall((rows, epoch) => this.#produce(rows, epoch)),
+      topicId: this.#localCall(() => kafka().topicId),
+      beginDeletion: this.#localCall(() => {}),
+      endDeletion: this.#localCall((seqs, epoch) => this.#delete(seqs, epoch)),
+      idle: (end, ms) => pause(end, Math.min(ms, pollMs)),
       pause,
     }
   }
 
-  /** Both ends are in the region: an answer takes no time, and who is not there fails at once. */
-  #near<Args extends readonly unknown[], Result>(work: (...args: Args) => Result) {
-    return (end: Ending<Result>, ...args: Args): void => {
+  /** Wraps a call within the region: it completes instantly, or fails instantly if Postgres or Kafka is down. */
+  #localCall<Args extends readonly unknown[], Result>(work: (...args: Args) => Result) {
+    return (end: CommandCallback<Result>, ...args: Args): void => {
       const { agent, region } = this.#ports
-      const isPrimary = agent.process.isAtWork && agent.postgres.isUp && agent.postgres.role === 'primary'
+      const isPrimary = agent.process.isRunning && agent.postgres.isUp && agent.postgres.role === 'primary'
       const { kafka, process } = this.#bridge(region)
-      if (isPrimary && process.isAtWork && kafka.topicId === this.#topicId) end(work(...args))
-      else end.failed(new Error('Postgres or Kafka does not answer'))
+      if (isPrimary && process.isRunning && kafka.topicId === this.#topicId) end(work(...args))
+      else end.failed(new Error('Postgres or Kafka is unavailable'))
     }
   }
 
@@ -109,8 +114,8 @@ export class Relay {
     return this.#ports.bridges()[this.#ports.regions.indexOf(region)] as Bridge
   }
 
-  #look(settled: bigint, without: readonly bigint[]): OutboxLook<Row> {
-    const { outbox, openIds, lastId, flushedLsn, seenEpoch } = this.#ports.agent.postgres
+  #readOutbox(settled: bigint, without: readonly bigint[]): OutboxBatch<Row> {
+    const { outbox, openIds, lastId, flushedLsn, visibleEpoch } = this.#ports.agent.postgres
     const from = Number(settled)
     const rows: Row[] = []
     for (const [key, seq] of outbox)
@@ -118,10 +123,10 @@ export class Relay {
     rows.sort((left, right) => Number(left.seq) - Number(right.seq))
     const above = lastId + 1
     const xmin = BigInt(Math.min(above, ...openIds))
-    return { epoch: seenEpoch.epoch, rows, xmin, xmax: BigInt(above), flushed: String(flushedLsn) }
+    return { epoch: visibleEpoch.epoch, rows, xmin, xmax: BigInt(above), flushed: String(flushedLsn) }
   }
 
-  #produce(rows: readonly Row[], epoch: number): ReadonlyMap<number, Place> {
+  #produce(rows: readonly Row[], epoch: number): ReadonlyMap<number, RecordPosition> {
     const { checker, region } = this.#ports
     const offset = this.#bridge(region).kafka.append(
       0,
@@ -136,7 +141,7 @@ export class Relay {
 
   #delete(seqs: readonly string[], epoch: number): void {
     const { postgres } = this.#ports.agent
-    if (seqs.length === 0 || postgres.seenEpoch.epoch !== epoch) return
+    if (seqs.length === 0 || postgres.visibleEpoch.epoch !== epoch) return
     const keys = seqs.map((seq) => this.#keys.get(seq) ?? '')
     postgres.commitLocally(postgres.insert('done', keys, epoch))
   }
@@ -150,7 +155,7 @@ export class Relay {
     return { id, epoch, headers }
   }
 
-  #askPositions(confirmations: Confirmations): void {
+  #requestPositions(confirmations: Confirmations): void {
     const { network, process, region, regions } = this.#ports
     for (const other of regions) {
       if (other === region) continue

@@ -1,27 +1,27 @@
-// An app that keeps its contract (docs/how-to/bring-your-own-app.md), as services/shop/shop.ts does: one transaction for each write, answered after
-// its COMMIT.
+// Model of an app that follows the contract in docs/how-to/bring-your-own-app.md, like services/shop/shop.ts: it uses one
+// transaction per write and responds after COMMIT.
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
-import type { Chance } from '#runtime/chance.ts'
-import type { Served } from '#services/gate/core/gate-commands.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { AppWriteResult } from '#services/gate/core/gate-commands.ts'
 import type { Process } from '../process.ts'
-import type { CommitEnd, Postgres } from './postgres.ts'
+import type { CommitOutcome, Postgres } from './postgres.ts'
 import { Transaction } from './transaction.ts'
 
 export interface ShopPorts {
   readonly postgres: Postgres
   readonly process: Process
-  readonly chance: Chance
+  readonly random: SeededRandom
   readonly commit: CommitMode
   readonly regions: readonly Region[]
   readonly region: Region
 }
 
-/** Between its statements, on a machine that has other work. */
-const longestPauseMs = 5
+/** Delay between statements on a busy machine. */
+const maxPauseMs = 5
 
-export function serveWrite(ports: ShopPorts, key: string, answer: (served: Served) => void): void {
-  const { chance, commit, postgres, process, regions, region } = ports
+export function serveWrite(ports: ShopPorts, key: string, answer: (served: AppWriteResult) => void): void {
+  const { random, commit, postgres, process, regions, region } = ports
   const notDone = (error: Error): void => answer({ kind: 'not-done', reason: error.message })
   let transaction: Transaction
   let epoch: number
@@ -36,7 +36,7 @@ export function serveWrite(ports: ShopPorts, key: string, answer: (served: Serve
     transaction.end()
     return notDone(error as Error)
   }
-  const committed = (isNew: boolean): Served => ({
+  const committed = (isNew: boolean): AppWriteResult => ({
     kind: 'committed',
     status: isNew ? 201 : 200,
     reply: { id: key, region, epoch },
@@ -44,8 +44,8 @@ export function serveWrite(ports: ShopPorts, key: string, answer: (served: Serve
   transaction.writeOrder(key, epoch, (written) => {
     if (written instanceof Error) return notDone(written)
     const { isNew } = written
-    const ended = (end: CommitEnd): void =>
+    const ended = (end: CommitOutcome): void =>
       answer(end === 'confirmed' ? committed(isNew) : { kind: 'unanswered', reason: `the commit is ${end}` })
-    process.after(chance.between(0, longestPauseMs), () => transaction.commit(ended))
+    process.after(random.between(0, maxPauseMs), () => transaction.commit(ended))
   })
 }

@@ -1,26 +1,26 @@
-// What statements of the app and its gate do in one Postgres: see services/postgres/schema.sql and services/gate/postgres-watch.ts.
+// Model of the SQL that the app and the gate run (services/postgres/schema.sql, services/gate/postgres-watch.ts).
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
-import type { Seen } from '#services/gate/core/gate-commands.ts'
-import type { CommitEnd, Postgres } from './postgres.ts'
-import { lsnText } from './wal.ts'
+import type { PostgresSnapshot } from '#services/gate/core/gate-commands.ts'
+import type { CommitOutcome, Postgres } from './postgres.ts'
+import { formatLsn } from './wal.ts'
 
-function lastEpoch({ seenEpoch }: Postgres, regions: readonly Region[]): Pick<Seen, 'epoch' | 'region'> {
-  return { epoch: seenEpoch.epoch, region: regions[seenEpoch.region] ?? null }
+function lastEpoch({ visibleEpoch }: Postgres, regions: readonly Region[]): Pick<PostgresSnapshot, 'epoch' | 'region'> {
+  return { epoch: visibleEpoch.epoch, region: regions[visibleEpoch.region] ?? null }
 }
 
 /** @throws if Postgres is down */
-export function lookAt(postgres: Postgres, regions: readonly Region[]): Seen {
+export function inspectPostgres(postgres: Postgres, regions: readonly Region[]): PostgresSnapshot {
   if (!postgres.isUp) throw new Error('Postgres is down')
   return {
     ...lastEpoch(postgres, regions),
     isPrimary: postgres.role === 'primary',
-    replayed: lsnText(postgres.replayedLsn),
+    replayed: formatLsn(postgres.replayedLsn),
     confirmingEpoch: postgres.confirmingEpoch,
   }
 }
 
-/** One transaction; it ends with the run of Postgres that it was begun in. */
+/** A transaction. It is aborted when Postgres stops. */
 export class Transaction {
   readonly #postgres: Postgres
   #write: { readonly key: string; readonly epoch: number; readonly seq: number; readonly isNew: boolean } | null = null
@@ -40,22 +40,22 @@ export class Transaction {
     if (role !== 'primary') throw new Error('cannot execute in a read-only transaction')
   }
 
-  /** `firedrill.begin_write()`. @throws as it fails, or if the connection has ended */
+  /** Models `firedrill.begin_write()`. @throws Error if this region may not write or the connection has closed */
   beginWrite(commit: CommitMode, own: Region, regions: readonly Region[]): number {
     const postgres = this.#postgres
     this.#expectPrimary()
-    if (postgres.holdsWrites) throw new Error('writes are being handed over')
+    if (postgres.blocksWrites) throw new Error('writes are being handed over')
     const { confirmingEpoch, standbyNames } = postgres
-    const seen = lastEpoch(postgres, regions)
-    const current = confirmingEpoch > seen.epoch ? { epoch: confirmingEpoch, region: own } : seen
+    const latest = lastEpoch(postgres, regions)
+    const current = confirmingEpoch > latest.epoch ? { epoch: confirmingEpoch, region: own } : latest
     if (current.region !== own) throw new Error(`the last epoch is ${current.epoch}, of ${current.region}`)
     if (commit === 'quorum' && standbyNames === '') throw new Error('the primary names no synchronous standbys')
     return current.epoch
   }
 
   /**
-   * An order and its event, or a touch of the order that has the key. Another transaction that holds the key is waited for, as by ON CONFLICT.
-   * Answers with an error if the connection has ended, or Postgres is no primary.
+   * Inserts an order and its event, or touches the existing row. Like ON CONFLICT, waits for a concurrent writer of the key.
+   * Responds with an error if the connection has closed or Postgres is not a primary.
    */
   writeOrder(key: string, epoch: number, answer: (written: { readonly isNew: boolean } | Error) => void): void {
     const postgres = this.#postgres
@@ -72,12 +72,12 @@ export class Transaction {
     }
     locks.set(key, [])
     const isNew = !postgres.rows.has(key)
-    this.#write = { key, epoch, seq: postgres.drawSeq(), isNew }
-    this.#id = postgres.drawTransactionId()
+    this.#write = { key, epoch, seq: postgres.nextSeq(), isNew }
+    this.#id = postgres.nextTransactionId()
     answer({ isNew })
   }
 
-  /** Whoever waits for its key goes on. Without a commit, what it has done is gone. */
+  /** Releases the row lock. Uncommitted changes are discarded. */
   end(): void {
     const { locks, openIds, transactions } = this.#postgres
     if (!transactions.delete(this) || this.#write === null) return
@@ -89,7 +89,7 @@ export class Transaction {
   }
 
   /** @param done `broken` at once if the connection has ended */
-  commit(done: (end: CommitEnd) => void): void {
+  commit(done: (end: CommitOutcome) => void): void {
     const postgres = this.#postgres
     try {
       this.#expectPrimary()
@@ -97,7 +97,7 @@ export class Transaction {
       return done('broken')
     }
     const { epoch, key, isNew, seq } = this.#write ?? {
-      epoch: postgres.seenEpoch.epoch,
+      epoch: postgres.visibleEpoch.epoch,
       key: null,
       isNew: false,
       seq: 0,
@@ -111,8 +111,8 @@ export class Transaction {
     this.#isCommitting = true
   }
 
-  /** Something may still be written: a commit that only waits for its standbys has nothing left to write. */
-  get isAtWork(): boolean {
+  /** False once the commit has started, because the transaction writes no more WAL after that. */
+  get mayStillWrite(): boolean {
     return !this.#isCommitting
   }
 }

@@ -1,28 +1,28 @@
-// WAL as a list of records, with what Postgres knows of timelines: their ids, which may collide, and where each began.
+// Models WAL as a list of records. As in Postgres, timelines have a fork point and an ID that need not be unique.
 import type { Fork } from '#orchestrator/agent/core/decisions.ts'
 import { lsnToBigInt } from '#protocol/epoch.ts'
 
 export interface WalRecord {
   readonly startLsn: number
   readonly endLsn: number
-  /** Of the primary that wrote it. */
+  /** Epoch of the primary that wrote the record. */
   readonly epoch: number
   readonly timeline: number
   /** `epoch`: an epoch's first commit. `done`: events that are in every region's Kafka are deleted from the outbox. */
   readonly kind: 'recovery' | 'epoch' | 'write' | 'touch' | 'probe' | 'done'
-  /** Idempotency keys that it is about. */
+  /** Idempotency keys of the affected orders. */
   readonly keys: readonly string[]
-  /** Of a write: its event's number in the outbox. */
+  /** For a write, the outbox sequence number of its event. */
   readonly seq: number
 }
 
 export const firstLsn = 0x1000
 export const recordBytes = 0x80
 
-/** All schedules use the same few thousand positions. */
+/** Cache of formatted LSNs. All schedules use the same few thousand positions. */
 const texts = new Map<number, string>()
 
-export function lsnText(lsn: number): string {
+export function formatLsn(lsn: number): string {
   let text = texts.get(lsn)
   if (text === undefined) {
     text = `0/${lsn.toString(16).toUpperCase()}`
@@ -31,11 +31,11 @@ export function lsnText(lsn: number): string {
   return text
 }
 
-export function lsnNumber(text: string): number {
+export function parseLsn(text: string): number {
   return Number(lsnToBigInt(text))
 }
 
-export function endOf(wal: readonly WalRecord[], count: number): number {
+export function endLsnOf(wal: readonly WalRecord[], count: number): number {
   return wal[count - 1]?.endLsn ?? firstLsn
 }
 
@@ -55,19 +55,19 @@ export function currentTimeline(forks: readonly Fork[]): number {
   return forks.reduce((newest, fork) => Math.max(newest, fork.timeline), 1)
 }
 
-/** Where `timeline` ends in this line of timelines: where the next one forked off; null if it is the last. */
+/** The LSN at which the next timeline forks from `timeline`; null if it is the last. */
 export function endOfTimeline(forks: readonly Fork[], timeline: number): number | null {
   const next = forks.filter((fork) => fork.timeline > timeline).sort((left, right) => left.timeline - right.timeline)[0]
-  return next === undefined ? null : lsnNumber(next.forkLsn)
+  return next === undefined ? null : parseLsn(next.forkLsn)
 }
 
 /**
- * Whether a walsender serves a standby, by what Postgres goes by: the standby's timeline must be one of the source's, by its id. The
- * beginning that it asks for is that of a segment, so a standby whose tail is longer than the source's is not refused.
+ * Like Postgres, checks only that the source has the standby's timeline ID. Streaming starts at a segment boundary, so a
+ * standby with divergent WAL beyond the fork is not rejected.
  */
-export function serves(source: readonly Fork[], standby: readonly Fork[], timeline: number): boolean {
+export function canStreamFrom(source: readonly Fork[], standby: readonly Fork[], timeline: number): boolean {
   if (timeline !== 1 && !source.some((fork) => fork.timeline === timeline)) return false
-  // A history file of a later timeline that says something else keeps the standby from going on to it.
+  // A conflicting history file for a later timeline stops the standby from switching to it.
   return !standby.some(
     (fork) =>
       fork.timeline > timeline &&
@@ -75,8 +75,8 @@ export function serves(source: readonly Fork[], standby: readonly Fork[], timeli
   )
 }
 
-/** Where pg_rewind sees two lines of timelines part, by ids and beginnings; null: it sees nothing to do. */
-export function divergence(own: readonly Fork[], source: readonly Fork[], ownLsn: number): number | null {
+/** The divergence point that pg_rewind computes from timeline IDs and fork points; null if it finds none. */
+export function findDivergenceLsn(own: readonly Fork[], source: readonly Fork[], ownLsn: number): number | null {
   if (currentTimeline(own) === currentTimeline(source)) return null
   let common = 1
   for (const fork of own)

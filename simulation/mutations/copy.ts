@@ -1,13 +1,13 @@
-// A copy of what the simulator runs, with a mutation in it: in a folder of its own, removed afterwards.
+// Creates a temporary copy of the simulated source code with a mutation applied.
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { type Mutation, patched } from './mutation.ts'
+import { type Mutation, applyPatch } from './mutation.ts'
 
 export const root = fileURLToPath(new URL('../..', import.meta.url))
 
-/** `package.json` says what #protocol and its like mean, so that in the copy they mean the copy. */
+/** Includes `package.json`, so that subpath imports such as #protocol resolve inside the copy. */
 const parts = [
   'package.json',
   'protocol',
@@ -22,12 +22,18 @@ const parts = [
 export function patchedFiles({ name, patches }: Mutation): ReadonlyMap<string, string> {
   const texts = new Map<string, string>()
   for (const patch of patches)
-    texts.set(patch.file, patched(name, patch, texts.get(patch.file) ?? readFileSync(join(root, patch.file), 'utf8')))
+    texts.set(
+      patch.file,
+      applyPatch(name, patch, texts.get(patch.file) ?? readFileSync(join(root, patch.file), 'utf8')),
+    )
   return texts
 }
 
-/** @param work is given the folder of the copy */
-export async function withCopy<Result>(mutation: Mutation, work: (folder: string) => Promise<Result>): Promise<Result> {
+/** @param work receives the path of the copy, which is deleted afterwards */
+export async function withMutatedCopy<Result>(
+  mutation: Mutation,
+  work: (folder: string) => Promise<Result>,
+): Promise<Result> {
   const texts = patchedFiles(mutation)
   const folder = mkdtempSync(join(tmpdir(), 'firedrill-mutation-'))
   try {

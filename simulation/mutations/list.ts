@@ -1,9 +1,9 @@
-// Every mutation that must be found, in the order of the protocol.
-import { appMutations } from './of-apps.ts'
-import { diskMutations } from './of-disks.ts'
-import { pairMutations } from './of-pairs.ts'
-import { patternMutations } from './of-patterns.ts'
-import { promiseMutations } from './of-promises.ts'
+// All mutations that the simulator must detect, in protocol order.
+import { appMutations } from './app-mutations.ts'
+import { diskMutations } from './disk-mutations.ts'
+import { pairMutations } from './pair-mutations.ts'
+import { patternMutations } from './pattern-mutations.ts'
+import { promiseMutations } from './promise-mutations.ts'
 import type { Mutation } from './mutation.ts'
 
 export const mutations: readonly Mutation[] = [

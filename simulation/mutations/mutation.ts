@@ -1,46 +1,46 @@
-// A mutation: one safety rule taken out of a copy of the real code, by exact text. What ships has no switch for it.
-import type { DrawOptions } from '../draw.ts'
+// A mutation removes one safety rule from a copy of the source by text replacement, so production code needs no test switches.
+import type { ScheduleOptions } from '../schedule.ts'
 import type { Invariant } from '../violation.ts'
 
 export interface Patch {
-  /** From the root of the checkout. */
+  /** Path relative to the repository root. */
   readonly file: string
-  /** Must occur exactly once in the file: a rule that has moved is not silently left in place. */
+  /** Must occur exactly once in the file, so that an outdated patch fails loudly. */
   readonly before: string
   readonly after: string
 }
 
 export interface Mutation {
   readonly name: string
-  /** What the mutated code does, in one sentence. */
+  /** One sentence on how the mutated code behaves. */
   readonly what: string
   /** The rule that it breaks, and the page that states it. */
   readonly breaks: string
   readonly patches: readonly Patch[]
-  /** The invariants that may rightly be the first to show it. */
+  /** The invariants that are expected to detect the mutation. Any of them may fail first. */
   readonly namedBy: readonly Invariant[]
-  /** What schedules are drawn with: a rule of one commit mode is searched for in that mode, most in the smallest world. */
-  readonly draw: DrawOptions
+  /** Restricts the search to worlds in which the rule applies, usually the smallest. */
+  readonly scheduleOptions: ScheduleOptions
 }
 
-export const quorumOfThree: DrawOptions = { regionCount: 3, commit: 'quorum', hasWitness: false }
-export const quorumOfTwo: DrawOptions = { ...quorumOfThree, hasWitness: true }
-/** Files that mutations of several lists change. */
-export const decisions = 'orchestrator/agent/core/decisions.ts'
-export const steps = 'orchestrator/agent/core/node-steps.ts'
-export const evidence = 'orchestrator/controller/core/evidence.ts'
+export const quorumOfThree: ScheduleOptions = { regionCount: 3, commit: 'quorum', hasWitness: false }
+export const quorumOfTwo: ScheduleOptions = { ...quorumOfThree, hasWitness: true }
+/** Files that several groups of mutations patch. */
+export const decisionsFile = 'orchestrator/agent/core/decisions.ts'
+export const nodeStepsFile = 'orchestrator/agent/core/node-steps.ts'
+export const evidenceFile = 'orchestrator/controller/core/evidence.ts'
 
-/** Files that it changes; those below `simulation/` are models of what no process of ours decides. */
+/** The files that a mutation patches. Those under `simulation/` model the environment rather than production code. */
 export function filesOf({ patches }: Mutation): readonly string[] {
   return [...new Set(patches.map((each) => each.file))]
 }
 
 /** @throws Error that names mutation and file, unless `before` occurs exactly once */
-export function patched(name: string, { file, before, after }: Patch, text: string): string {
+export function applyPatch(name: string, { file, before, after }: Patch, text: string): string {
   const parts = text.split(before)
   if (parts.length !== 2)
     throw new Error(
-      `mutation ${name}: expected its text exactly once in ${file}, saw it ${parts.length - 1} times: ${JSON.stringify(before)}`,
+      `mutation ${name}: the text to replace must occur exactly once in ${file}, but occurs ${parts.length - 1} times: ${JSON.stringify(before)}`,
     )
   return parts.join(after)
 }

@@ -1,15 +1,15 @@
-// Mutations apply to the code as it is, or say which does not; and some that are quick to find are found.
+// Checks that all mutations apply to the current code, and that the simulator detects a few fast ones.
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { suite, test } from 'node:test'
 import { invariants } from '../violation.ts'
-import { patchedFiles, withCopy } from './copy.ts'
-import { hunt } from './hunt.ts'
+import { patchedFiles, withMutatedCopy } from './copy.ts'
+import { searchMutation } from './hunt.ts'
 import { mutations } from './list.ts'
-import { filesOf, type Mutation, patched } from './mutation.ts'
+import { filesOf, type Mutation, applyPatch } from './mutation.ts'
 
-/** What they break is no decision of ours: a disk that forgets, a device that lies, a clock that is set, an app that breaks its contract. */
-const ofEnvironment = [
+/** Mutations of the environment (disk, clock, fence device, app) rather than of production code. */
+const environmentMutations = [
   'promise-forgotten',
   'wall-clock',
   'fence-says-yes',
@@ -18,11 +18,11 @@ const ofEnvironment = [
   'unconfirmed-acked',
 ]
 
-/** Far more than each needs: a change of the models shifts which seed finds it. */
-const most = 400
+/** A generous limit, because any change to the models changes which seed detects a mutation. */
+const maxSchedules = 400
 
 suite('mutations', () => {
-  test('each applies to the code as it is, has a name of its own and an invariant that can name it', () => {
+  test('each applies to the current code and has a unique name and an expected invariant', () => {
     for (const mutation of mutations) {
       assert.ok(patchedFiles(mutation).size > 0)
       assert.ok(mutation.namedBy.length > 0)
@@ -31,28 +31,28 @@ suite('mutations', () => {
     assert.equal(new Set(mutations.map((each) => each.name)).size, mutations.length)
   })
 
-  test('each takes its rule out of what ships, but for those that are known not to', () => {
+  test('all except the environment mutations patch production code', () => {
     const others = mutations.filter((each) => filesOf(each).some((file) => file.startsWith('simulation/')))
-    assert.deepEqual(new Set(others.map((each) => each.name)), new Set(ofEnvironment))
+    assert.deepEqual(new Set(others.map((each) => each.name)), new Set(environmentMutations))
   })
 
   test('a patch whose text occurs twice or not at all names its mutation and its file', () => {
     const patch = { file: 'x.ts', before: 'one', after: 'two' }
-    assert.equal(patched('m', patch, 'a one b'), 'a two b')
+    assert.equal(applyPatch('m', patch, 'a one b'), 'a two b')
     assert.throws(
-      () => patched('m', patch, 'a b'),
-      /mutation m: expected its text exactly once in x\.ts, saw it 0 times/,
+      () => applyPatch('m', patch, 'a b'),
+      /mutation m: the text to replace must occur exactly once in x\.ts, but occurs 0 times/,
     )
-    assert.throws(() => patched('m', patch, 'one one'), /in x\.ts, saw it 2 times/)
+    assert.throws(() => applyPatch('m', patch, 'one one'), /in x\.ts, but occurs 2 times/)
   })
 
-  test('the copy is removed, whatever happens in it', async () => {
+  test('the temporary copy is removed after a failure', async () => {
     let copy = ''
     const work = async (folder: string): Promise<never> => {
       copy = folder
       return await Promise.reject(new Error(`failed in ${existsSync(folder)}`))
     }
-    await assert.rejects(withCopy(mutations[0] as Mutation, work), /failed in true/)
+    await assert.rejects(withMutatedCopy(mutations[0] as Mutation, work), /failed in true/)
     assert.equal(existsSync(copy), false)
   })
 
@@ -60,7 +60,7 @@ suite('mutations', () => {
     test(`${name} is found`, async () => {
       const mutation = mutations.find((each) => each.name === name)
       assert.ok(mutation)
-      const { found, isNamed } = await hunt(mutation, most, { workers: 1 })
-      assert.ok(isNamed, `expected ${mutation.namedBy.join(' or ')}, saw ${JSON.stringify(found)}`)
+      const { found, isNamed } = await searchMutation(mutation, maxSchedules, { workers: 1 })
+      assert.ok(isNamed, `expected ${mutation.namedBy.join(' or ')}, but found ${JSON.stringify(found)}`)
     })
 })

@@ -1,14 +1,14 @@
-// The product and the checker on the same generated histories: where they differ, and what each found of what was planted.
+// Runs the product and the independent checker on generated histories, and compares their results and detected anomalies.
 import { measure } from '#measure/measure.ts'
 import type { DrillRecord } from '#measure/record/record.ts'
-import { asFiles } from './as-files.ts'
-import { figuresOf, type Figures } from './figures.ts'
-import { isFound, type Shown } from './found.ts'
+import { toDrillFiles } from './as-files.ts'
+import { computeCheckerMetrics, type CheckerMetrics } from './metrics.ts'
+import { isDetected, type ReportedMetrics } from './detection.ts'
 import { generateHistory, type History } from './generate-history.ts'
-import { checkOf, differences, journalValues, type JournalFile } from './journal-figures.ts'
-import type { Planted, PlantedKind } from './planted.ts'
+import { checkStatusFor, differences, journalValues, type JournalFile } from './journal-metrics.ts'
+import type { PlantedAnomaly, AnomalyKind } from './planted.ts'
 
-export interface FoundOfKind {
+export interface DetectionCounts {
   planted: number
   byProduct: number
   byChecker: number
@@ -18,22 +18,22 @@ export interface Agreement {
   readonly histories: number
   readonly operations: number
   readonly different: readonly { readonly seed: number; readonly lines: readonly string[] }[]
-  readonly found: ReadonlyMap<PlantedKind, FoundOfKind>
-  /** `seed kind` of what one of the two did not find. */
+  readonly found: ReadonlyMap<AnomalyKind, DetectionCounts>
+  /** Planted anomalies that were not detected, each as `seed kind`. */
   readonly overlooked: { readonly byProduct: readonly string[]; readonly byChecker: readonly string[] }
 }
 
-/** Through text, as it is written and read. */
+/** Round-trips the journal through JSON, as if it had been read from disk. */
 function journalOf(record: DrillRecord): JournalFile {
   return JSON.parse(JSON.stringify(measure(record))) as JournalFile
 }
 
-/** What only a check tells, without a number, counts as found as it was planted if the check fails. */
-function shownBy(journal: JournalFile, planted: readonly Planted[]): Shown {
-  const told = (figure: string, kind: PlantedKind): number =>
-    checkOf(journal, figure) === 'fail' ? (planted.find((each) => each.kind === kind)?.count ?? 0) : 0
-  const shared = told('shared order ids', 'shared order ids')
-  const ended = told('faults ended before their heal', 'fault ended early')
+/** Some anomalies have a check but no count in the journal. If that check fails, the planted count is assumed. */
+function reportedMetrics(journal: JournalFile, planted: readonly PlantedAnomaly[]): ReportedMetrics {
+  const countIfFailed = (metric: string, kind: AnomalyKind): number =>
+    checkStatusFor(journal, metric) === 'fail' ? (planted.find((each) => each.kind === kind)?.count ?? 0) : 0
+  const shared = countIfFailed('shared order ids', 'shared order ids')
+  const ended = countIfFailed('faults ended before their heal', 'fault ended early')
   const isComplete = Object.values(journal.collection).every(({ missing }) => missing === 0)
   return {
     values: {
@@ -45,35 +45,37 @@ function shownBy(journal: JournalFile, planted: readonly Planted[]): Shown {
   }
 }
 
-/** Lines in order of area and number; those of one number stay in their order. */
-export function inOrder(record: DrillRecord): DrillRecord {
+/** Stable sort by area and sequence number. */
+export function withSortedOperations(record: DrillRecord): DrillRecord {
   const operations = record.operations.toSorted(
     (left, right) => left.area.localeCompare(right.area) || left.seq - right.seq,
   )
   return { ...record, operations }
 }
 
-/** A history as the checker sees it, and as the product does. */
-export interface Seen {
+/** A history with the checker's metrics and the product's journal. */
+export interface EvaluatedHistory {
   readonly history: History
-  readonly figures: Figures
+  readonly metrics: CheckerMetrics
   readonly journal: JournalFile
 }
 
-export function seeHistory(seed: number): Seen {
+export function evaluateHistory(seed: number): EvaluatedHistory {
   const history = generateHistory(seed)
-  return { history, figures: figuresOf(asFiles(history.record)), journal: journalOf(history.record) }
+  return { history, metrics: computeCheckerMetrics(toDrillFiles(history.record)), journal: journalOf(history.record) }
 }
 
-/** What neither of the two found among the planted is listed for both. */
-function lookFor({ history, figures, journal }: Seen, found: Map<PlantedKind, FoundOfKind>) {
+/** Updates the counts in `found` and returns the planted anomalies that each implementation missed. */
+function countDetections({ history, metrics, journal }: EvaluatedHistory, found: Map<AnomalyKind, DetectionCounts>) {
   const overlooked: { byProduct: string[]; byChecker: string[] } = { byProduct: [], byChecker: [] }
-  const product = shownBy(journal, history.planted)
+  const product = reportedMetrics(journal, history.planted)
   for (const planted of history.planted) {
     const of = found.get(planted.kind) ?? { planted: 0, byProduct: 0, byChecker: 0 }
-    const byChecker = isFound(planted, figures, history, () => figuresOf(asFiles(inOrder(history.record))))
-    const byProduct = isFound(planted, product, history, () =>
-      shownBy(journalOf(inOrder(history.record)), history.planted),
+    const byChecker = isDetected(planted, metrics, history, () =>
+      computeCheckerMetrics(toDrillFiles(withSortedOperations(history.record))),
+    )
+    const byProduct = isDetected(planted, product, history, () =>
+      reportedMetrics(journalOf(withSortedOperations(history.record)), history.planted),
     )
     if (!byChecker) overlooked.byChecker.push(`${history.plan.seed} ${planted.kind}`)
     if (!byProduct) overlooked.byProduct.push(`${history.plan.seed} ${planted.kind}`)
@@ -86,22 +88,22 @@ function lookFor({ history, figures, journal }: Seen, found: Map<PlantedKind, Fo
   return overlooked
 }
 
-/** Histories of the seeds 1 to `count`. `tell` is called after each. */
-export function compareHistories(count: number, tell: (seed: number) => void = () => {}): Agreement {
-  const found = new Map<PlantedKind, FoundOfKind>()
+/** Compares the histories generated from seeds 1 to `count`. */
+export function compareHistories(count: number, onProgress: (seed: number) => void = () => {}): Agreement {
+  const found = new Map<AnomalyKind, DetectionCounts>()
   const different: { seed: number; lines: readonly string[] }[] = []
   const overlooked: { byProduct: string[]; byChecker: string[] } = { byProduct: [], byChecker: [] }
   let operations = 0
   for (let seed = 1; seed <= count; seed += 1) {
-    const seen = seeHistory(seed)
-    const { history, figures, journal } = seen
+    const evaluated = evaluateHistory(seed)
+    const { history, metrics, journal } = evaluated
     operations += history.record.operations.length
-    const lines = differences(figures, journal, history.isClean)
+    const lines = differences(metrics, journal, history.isClean)
     if (lines.length > 0) different.push({ seed, lines })
-    const { byProduct, byChecker } = lookFor(seen, found)
+    const { byProduct, byChecker } = countDetections(evaluated, found)
     overlooked.byProduct.push(...byProduct)
     overlooked.byChecker.push(...byChecker)
-    tell(seed)
+    onProgress(seed)
   }
   return { histories: count, operations, different, found, overlooked }
 }

@@ -1,9 +1,9 @@
-// A record in memory as its files say it: what the checker reads.
+// Converts an in-memory record to the file format that the checker reads.
 import { finalReadsText, recordText } from '#measure/record/record-files.ts'
 import type { DrillRecord } from '#measure/record/record.ts'
 import type { DrillFiles, FinalReadsFile, RecordFile } from './files.ts'
 
-export function asFiles(record: DrillRecord): DrillFiles {
+export function toDrillFiles(record: DrillRecord): DrillFiles {
   return {
     record: JSON.parse(recordText(record)) as RecordFile,
     finalReads: JSON.parse(finalReadsText(record.finalReads)) as FinalReadsFile,

@@ -1,5 +1,5 @@
-// What begins incidents: rows of faults, and orders; and the times by which their outage may have ended.
-import { nanoseconds, type DrillFiles, type FaultOfRecord, type RecordFile } from './files.ts'
+// Finds the start of each incident (consecutive faults or an operator command) and the ends of its observation periods.
+import { nanoseconds, type DrillFiles, type RecordedFault, type RecordFile } from './files.ts'
 
 export interface Cause {
   readonly cause: 'fault' | 'outside' | 'switchover' | 'failover' | 'failback'
@@ -9,18 +9,18 @@ export interface Cause {
 
 type Step = RecordFile['runbook']['method'][number]
 
-/** The method itself and each branch of its parallel steps: lists of steps that follow one another. */
+/** Returns each sequential list of steps: the method and every parallel branch. */
 function branchesOf(method: readonly Step[]): readonly (readonly Step[])[] {
   const inner = method.flatMap((step) => step.parallel ?? [])
   return [method, ...inner.map((branch) => ('length' in branch ? branch : [branch]))]
 }
 
-/** Ids of each row. A fault that the method does not name is a row of its own. */
-function rowsOf(record: RecordFile): readonly (readonly FaultOfRecord[])[] {
+/** Groups consecutive faults. A fault that is not in the method forms its own group. */
+function faultGroups(record: RecordFile): readonly (readonly RecordedFault[])[] {
   const open = new Map(record.faults.map((fault) => [fault.id, fault]))
-  const rows: FaultOfRecord[][] = []
+  const rows: RecordedFault[][] = []
   for (const branch of branchesOf(record.runbook.method)) {
-    let row: FaultOfRecord[] = []
+    let row: RecordedFault[] = []
     rows.push(row)
     for (const step of branch) {
       const fault = step.fault === undefined ? undefined : open.get(step.fault.id)
@@ -39,20 +39,20 @@ function rowsOf(record: RecordFile): readonly (readonly FaultOfRecord[])[] {
   )
 }
 
-/** In order of time; what began when the load was over was seen by no client. */
+/** Returns causes in chronological order, excluding those after the load ended. */
 export function causesOf({ record }: DrillFiles, loadEnd: number): readonly Cause[] {
   const origin = BigInt(record.originNs)
   const at = (cause: Cause['cause'], t0Ns: string): Cause => ({ cause, t0Ns, t0: nanoseconds(t0Ns, origin) })
-  const ofFaults = rowsOf(record).map((row) => {
+  const ofFaults = faultGroups(record).map((row) => {
     const [first] = row.map(({ firstNs }) => firstNs).sort((left, right) => (BigInt(left) < BigInt(right) ? -1 : 1))
     return at(row.some(({ outside }) => outside === true) ? 'outside' : 'fault', first ?? '')
   })
-  const ofOrders = record.steps.flatMap(({ action, fromNs }) => (action === null ? [] : [at(action, fromNs)]))
-  return [...ofFaults, ...ofOrders].filter(({ t0 }) => t0 < loadEnd).sort((left, right) => left.t0 - right.t0)
+  const ofCommands = record.steps.flatMap(({ action, fromNs }) => (action === null ? [] : [at(action, fromNs)]))
+  return [...ofFaults, ...ofCommands].filter(({ t0 }) => t0 < loadEnd).sort((left, right) => left.t0 - right.t0)
 }
 
-/** The times by which service is asked for, in order; the last is the end of the load. */
-export function horizonsOf(
+/** Candidate ends of an incident's observation period, ascending. The last is the end of the load. */
+export function observationEnds(
   { record }: DrillFiles,
   causes: readonly Cause[],
   t0: number,
@@ -67,8 +67,8 @@ export function horizonsOf(
       )
       return ends.length === 0 ? [] : [Math.min(...ends)]
     })
-  const struck = rowsOf(record).map((row) => row.map(({ firstNs }) => nanoseconds(firstNs, origin)))
-  const last = Math.max(t0, ...(struck.find((row) => Math.min(...row) === t0) ?? []))
+  const injectionTimes = faultGroups(record).map((row) => row.map(({ firstNs }) => nanoseconds(firstNs, origin)))
+  const last = Math.max(t0, ...(injectionTimes.find((row) => Math.min(...row) === t0) ?? []))
   const inside = [...heals.filter((each) => each - last >= 3e9), ...causes.map((each) => each.t0)].filter(
     (each) => each > t0 && each < loadEnd,
   )

@@ -1,4 +1,4 @@
-// Which of the planned operations are there, and where others are missing.
+// Determines which planned operations were collected and which are missing.
 import { toOp, type DrillFiles, type Op } from './files.ts'
 
 const lateNs = 100e6
@@ -10,21 +10,21 @@ export interface Span {
 
 export interface AreaOperations {
   readonly planned: number
-  /** Each planned number once, in order of number; none of which lines say different things. */
+  /** Deduplicated and sorted by sequence number. Excludes duplicates that contradict each other. */
   readonly operations: readonly Op[]
   readonly missing: number
-  /** Lines beyond the first of a number. */
+  /** Number of duplicate records. */
   readonly repeated: number
-  /** Lines of numbers that were not planned, or intended outside of the load. */
+  /** Number of records with an unplanned sequence number or a time outside the load period. */
   readonly outside: number
   readonly late: number
   readonly shed: number
-  /** For each run of missing numbers: between what times they were intended. */
+  /** The time range of each run of missing operations. */
   readonly missingSpans: readonly Span[]
 }
 
-/** They share more than a point. */
-export function meets(left: Span, right: Span): boolean {
+/** Spans that only touch do not overlap. */
+export function overlaps(left: Span, right: Span): boolean {
   return left.from < right.to && right.from < left.to
 }
 
@@ -32,7 +32,7 @@ export function isLate(op: Op): boolean {
   return op.started !== null && op.started - op.intended > lateNs
 }
 
-/** `operations` in order of their numbers. */
+/** `operations` must be sorted by sequence number. */
 function spansOfMissing(operations: readonly Op[], planned: number, load: Span): readonly Span[] {
   const ends = [...operations, { seq: planned, intended: load.to }]
   return ends.flatMap(({ seq, intended }, index) => {
@@ -41,7 +41,7 @@ function spansOfMissing(operations: readonly Op[], planned: number, load: Span):
   })
 }
 
-/** Such a line can't be true: it counts as not there. */
+/** Detects an inconsistent record, which is treated as missing. */
 function isImpossible({ intended, started, sent, done, outcome, isWrite, orderId, epoch }: Op): boolean {
   const turned = started ?? intended
   const written = sent ?? turned
@@ -50,13 +50,13 @@ function isImpossible({ intended, started, sent, done, outcome, isWrite, orderId
   return outcome === 'ok' && lacks
 }
 
-/** An area whose plan the record does not tell: everything may be missing. */
+/** Without a planned count, the entire load of an area counts as missing. */
 export function collectUnplanned(count: number, load: Span): AreaOperations {
   const nothing = { repeated: 0, outside: 0, late: 0, shed: 0 }
   return { planned: count, operations: [], missing: count, ...nothing, missingSpans: [load] }
 }
 
-/** What lies outside the plan (its number, or its intended time outside of the load) counts nowhere. */
+/** Excludes operations whose sequence number or scheduled time is outside the plan. */
 export function collectArea(area: string, planned: number, files: DrillFiles, load: Span): AreaOperations {
   const origin = BigInt(files.record.originNs)
   const bySeq = new Map<number, Op>()

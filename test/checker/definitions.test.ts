@@ -1,19 +1,19 @@
-// Each definition of docs/reference/measuring.md on a few operations whose figures can be told by hand. Times in ms.
+// Tests each definition in docs/reference/measuring.md on examples small enough to verify by hand. Times in ms.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { causesOf } from './causes.ts'
 import type { Ack, DrillFiles, FinalReadsFile, Op, OperationLine } from './files.ts'
-import { figuresOf } from './figures.ts'
+import { computeCheckerMetrics } from './metrics.ts'
 import { longestGap } from './gaps.ts'
-import { incidentOf, sharedIds, splitBrain, windowOf } from './loss.ts'
-import { restoredIn, type AreaQuestion } from './restored.ts'
+import { incidentOf, countDuplicateIds, splitBrain, lossWindowOf } from './loss.ts'
+import { computeRecovery, type RecoveryQuery } from './restored.ts'
 
 const ns = (ms: number): number => Math.round(ms * 1e6)
 
 function op(intendedMs: number, more: Partial<Op> = {}): Op {
   const intended = ns(intendedMs)
   const common = { area: 'na', seq: 0, isWrite: true, key: `k${intendedMs}`, started: intended, sent: intended }
-  const answer = {
+  const response = {
     done: intended + ns(10),
     outcome: 'ok' as const,
     status: 201,
@@ -21,14 +21,14 @@ function op(intendedMs: number, more: Partial<Op> = {}): Op {
     epoch: 1,
     shed: false,
   }
-  return { ...common, intended, ...answer, ...more }
+  return { ...common, intended, ...response, ...more }
 }
 const failed = (intendedMs: number): Op => op(intendedMs, { outcome: 'failed', orderId: null, epoch: null })
 const ack = (intendedMs: number, epoch: number, more: Partial<Op> = {}): Ack =>
   op(intendedMs, { epoch, ...more }) as Ack
 
-/** From t0 = 10 s on, one each 500 ms; those in [10 s, 12 s) fail. */
-function question(more: Partial<AreaQuestion> = {}): AreaQuestion {
+/** One operation every 500 ms from t0 = 10 s. Operations before 12 s fail. */
+function query(more: Partial<RecoveryQuery> = {}): RecoveryQuery {
   const operations = Array.from({ length: 20 }, (_, index) => 10_250 + index * 500).map((at) =>
     at < 12_000 ? failed(at) : op(at),
   )
@@ -45,37 +45,37 @@ function question(more: Partial<AreaQuestion> = {}): AreaQuestion {
 
 const topology = { regions: ['a', 'b', 'c'] }
 
-void test('service came back between the last bad operation and the first good one', () => {
-  const restored = restoredIn(question())
+void test('recovery lies between the last bad operation and the first good one', () => {
+  const restored = computeRecovery(query())
   assert.deepEqual(restored, { kind: 'time', at: ns(2000), from: ns(1750), to: ns(2250), horizon: ns(20_000) })
 })
 
-void test('service that was never gone is back at once, as far as operations tell', () => {
-  const operations = question().operations.map((each) => op(each.intended / 1e6))
-  const restored = restoredIn(question({ operations }))
+void test('uninterrupted service has a recovery time of 0, bounded by the first operation', () => {
+  const operations = query().operations.map((each) => op(each.intended / 1e6))
+  const restored = computeRecovery(query({ operations }))
   assert.deepEqual(restored, { kind: 'time', at: 0, from: 0, to: ns(250), horizon: ns(20_000) })
 })
 
 void test('an outage that outlasts the heal is measured to its end', () => {
-  const restored = restoredIn(question({ horizons: [ns(11_500), ns(14_000), ns(20_000)] }))
+  const restored = computeRecovery(query({ horizons: [ns(11_500), ns(14_000), ns(20_000)] }))
   assert.equal(restored.kind === 'time' && restored.at, ns(2000))
   assert.equal(restored.kind === 'time' && restored.horizon, ns(20_000))
 })
 
-void test('service that is bad to the end is still out, and too few operations tell nothing', () => {
-  const operations = question().operations.map((each) => failed(each.intended / 1e6))
-  assert.deepEqual(restoredIn(question({ operations })), { kind: 'out', atLeast: ns(9750) })
-  assert.deepEqual(restoredIn(question({ operations: operations.slice(0, 4) })), { kind: 'few' })
+void test('failures until the end mean still down, and too few operations mean unknown', () => {
+  const operations = query().operations.map((each) => failed(each.intended / 1e6))
+  assert.deepEqual(computeRecovery(query({ operations })), { kind: 'out', atLeast: ns(9750) })
+  assert.deepEqual(computeRecovery(query({ operations: operations.slice(0, 4) })), { kind: 'few' })
 })
 
-void test('one bad operation and a few good ones after it do not make an outage that never ends', () => {
+void test('one failure followed by a few successes is not an ongoing outage', () => {
   const operations = [failed(10_500), op(12_000), op(14_000), op(16_000), op(18_000)]
-  assert.deepEqual(restoredIn(question({ operations })), { kind: 'few' })
+  assert.deepEqual(computeRecovery(query({ operations })), { kind: 'few' })
 })
 
-void test('an area is not back before its own first ack under the new epoch', () => {
+void test('an area is not restored before its own first ack in the new epoch', () => {
   const newAcks = [op(12_250, { epoch: 2, done: ns(12_400), area: 'eu' }), op(13_000, { epoch: 2, done: ns(13_100) })]
-  const restored = restoredIn(question({ newAcks }))
+  const restored = computeRecovery(query({ newAcks }))
   assert.deepEqual(restored, {
     kind: 'time',
     at: ns(3100),
@@ -85,7 +85,7 @@ void test('an area is not back before its own first ack under the new epoch', ()
   })
 })
 
-void test('a gap that is open at the end of the load is the longest, and ends nowhere else', () => {
+void test('an open gap extends to the end of the load', () => {
   const operations = [op(1000), op(2000), failed(3500), failed(8000)]
   const span = { from: 0, to: ns(9000) }
   assert.deepEqual(longestGap(operations, span, ns(9000)), {
@@ -102,14 +102,14 @@ void test('a gap that began before a span counts from its beginning, and is cut 
   assert.deepEqual([gap?.from, gap?.to, gap?.isOpen], [ns(1010), ns(4000), false])
 })
 
-void test('a lost write belongs to the fault or order that replaced its epoch', () => {
+void test('a lost write is attributed to the fault or command that ended its epoch', () => {
   const causes = [10_000, 20_000].map((at) => ({ cause: 'fault' as const, t0Ns: `${ns(at)}`, t0: ns(at) }))
   const acks = [ack(8000, 1), ack(9000, 1), ack(12_000, 2), ack(19_500, 2), ack(20_200, 2), ack(25_000, 3)]
   const [first, , , late, later] = acks as [Ack, Ack, Ack, Ack, Ack, Ack]
   assert.equal(incidentOf(first, acks, causes), causes[0])
   assert.equal(incidentOf(late, acks, causes), causes[1])
-  assert.equal(windowOf([first], ns(10_000), acks.slice(1), causes), ns(10_000 - 8010))
-  assert.equal(windowOf([late, later], ns(20_000), acks.slice(0, 3), causes), ns(700))
+  assert.equal(lossWindowOf([first], ns(10_000), acks.slice(1), causes), ns(10_000 - 8010))
+  assert.equal(lossWindowOf([late, later], ns(20_000), acks.slice(0, 3), causes), ns(700))
   assert.equal(incidentOf(ack(30_000, 3), acks, causes), causes[1])
   assert.equal(incidentOf(ack(15_000, 3), acks, causes), causes[1])
 })
@@ -117,7 +117,7 @@ void test('a lost write belongs to the fault or order that replaced its epoch', 
 void test('split brain and shared ids are counted', () => {
   const acks = [ack(1000, 1), ack(2000, 2), ack(2005, 1), ack(2011, 1), ack(3000, 1, { orderId: 'o1000' })]
   assert.equal(splitBrain(acks), 2)
-  assert.equal(sharedIds(acks), 1)
+  assert.equal(countDuplicateIds(acks), 1)
 })
 
 const noReads: FinalReadsFile = { postgres: { ids: [], keys: [] }, kafka: null, redis: null }
@@ -158,8 +158,10 @@ function drill(
   return { record, finalReads: noReads, operations, timeline: [] }
 }
 
-void test('what is missing makes lost writes unknown, and what was found is told as at least', () => {
-  const { values, atLeast } = figuresOf(drill([line(0, 1000), line(0, 1000), line(2, 3000), line(5, 12_000)], 3))
+void test('missing operations make the loss unknown, with a lower bound', () => {
+  const { values, atLeast } = computeCheckerMetrics(
+    drill([line(0, 1000), line(0, 1000), line(2, 3000), line(5, 12_000)], 3),
+  )
   assert.deepEqual(
     ['planned', 'collected', 'missing', 'repeated'].map((name) => values[`collection.na.${name}`]),
     [3, 2, 1, 1],
@@ -167,11 +169,11 @@ void test('what is missing makes lost writes unknown, and what was found is told
   assert.equal(values['rpo.postgres.lostCount'], null)
   assert.equal(atLeast['rpo.postgres.lostCount'], 2)
   assert.equal(values['rpo.kafka.lostCount'], null)
-  // The missing one may have been acked in it.
+  // The missing write may have been acked during the gap.
   assert.equal(values['outage.longestMs'], null)
 })
 
-void test('a row goes on over background faults, and ends at any other step', () => {
+void test('a fault group continues across background faults and ends at any other step', () => {
   const fault = (id: string, at: number, background = false) => ({
     id,
     background,
@@ -217,17 +219,17 @@ void test('a row goes on over background faults, and ends at any other step', ()
   )
 })
 
-void test('a fault that ended before its heal is told, one that was meant to run out or never whole is not', () => {
+void test('a fault that ended before its heal is counted, unless it expired as planned or was never verified', () => {
   const early = (more: object, heal: string | null = 'f', isRollback = false): number | null | undefined => {
     const fault = { id: 'f', background: false, firstNs: `${ns(1000)}`, healBeganNs: `${ns(5000)}`, endedNs: null }
     const steps = heal === null ? [] : [{ parallel: [[{ heal }]] }]
     const rest = { topology, 'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 }, load: { timeout: 3000 } }
     const runbook = { method: isRollback ? [] : steps, rollback: isRollback ? steps : [], ...rest }
-    return figuresOf(drill([], 0, { runbook, faults: [{ ...fault, ...more }] })).values[
+    return computeCheckerMetrics(drill([], 0, { runbook, faults: [{ ...fault, ...more }] })).values[
       'faults ended before their heal'
     ]
   }
-  const ended = { endedNs: `${ns(3000)}`, endedBy: 'its time was over (2 s)' }
+  const ended = { endedNs: `${ns(3000)}`, endedBy: 'it expired (2 s)' }
   assert.equal(early({}), 0)
   assert.equal(early(ended), 1)
   assert.equal(early({ ...ended, healBeganNs: `${ns(3000)}` }), 0)

@@ -1,15 +1,15 @@
-// Checks every drill folder below a folder: what scenario tests leave. `node test/checker/every-drill.ts FOLDER`
+// Checks all drills under a folder, such as the output of scenario tests: `node test/checker/every-drill.ts FOLDER`.
 import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { checkFolder } from './check-record.ts'
 
-export interface DrillChecked {
+export interface DrillCheckResult {
   readonly folder: string
-  /** A line for each figure in which the journal and the checker differ, or why it could not be checked. */
+  /** One message per metric on which the journal and the checker disagree, or the error that prevented the check. */
   readonly differences: readonly string[]
 }
 
-/** What is asked of a journal before its drill is checked. */
+/** Journal fields used to select the drills to check. */
 export interface JournalHead {
   readonly world: string
   /** ISO 8601, in UTC. */
@@ -20,17 +20,17 @@ async function headOf(folder: string): Promise<JournalHead> {
   return JSON.parse(await readFile(join(folder, 'journal.json'), 'utf8')) as JournalHead
 }
 
-/** Folders with a journal, by name; links are not followed. A folder that can't be checked counts as different. */
+/** Checks each folder that has a journal, without following links. An error is reported as a difference. */
 export async function checkEveryDrill(
   below: string,
   isWanted: (head: JournalHead) => boolean = () => true,
-): Promise<readonly DrillChecked[]> {
+): Promise<readonly DrillCheckResult[]> {
   const entries = await readdir(below, { recursive: true, withFileTypes: true })
   const folders = entries
     .filter((entry) => entry.isFile() && entry.name === 'journal.json')
     .map((entry) => dirname(join(entry.parentPath, entry.name)))
     .sort()
-  const checked: DrillChecked[] = []
+  const checked: DrillCheckResult[] = []
   for (const folder of folders) {
     if (!isWanted(await headOf(folder))) continue
     const result = await checkFolder(folder).catch((error: unknown) => ({ differences: [String(error)] }))

@@ -1,15 +1,15 @@
-// What is no record is not checked: the checker names the file, the line and the field.
+// The checker rejects invalid drill files and names the file, line and field.
 import assert from 'node:assert/strict'
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { goodRecord } from '../fixtures/histories.ts'
-import { asFiles } from './as-files.ts'
+import { toDrillFiles } from './as-files.ts'
 import { checkFolder } from './check-record.ts'
 import { readDrill } from './files.ts'
 
-const { record, finalReads, operations, timeline } = asFiles(goodRecord())
+const { record, finalReads, operations, timeline } = toDrillFiles(goodRecord())
 const lines = (all: readonly unknown[]): string => all.map((each) => `${JSON.stringify(each)}\n`).join('')
 let folder = ''
 
@@ -30,7 +30,7 @@ async function withFile(name: string, text: string): Promise<string> {
   return other
 }
 
-void test('a drill that was kept whole is read as it was written', async () => {
+void test('a complete drill is read back unchanged', async () => {
   const files = await readDrill(folder)
   assert.equal(files.operations.length, operations.length)
   assert.deepEqual(files.finalReads, finalReads)
@@ -51,7 +51,7 @@ for (const [name, text, expected] of [
   ['ops.ndjson', lines([null]), /^Error: ops\.ndjson:1: /],
   ['timeline.ndjson', lines([{ ...timeline[0], kind: null }]), /^Error: timeline\.ndjson:1: kind: /],
 ] as const)
-  void test(`${name} that is not as it must be is named: ${String(expected)}`, async () => {
+  void test(`an invalid ${name} is reported: ${String(expected)}`, async () => {
     const broken = await withFile(name, text)
     try {
       await assert.rejects(readDrill(broken), expected)

@@ -1,4 +1,4 @@
-// What the checker reads of a drill: the files of its folder as they are, and the same in whole nanoseconds since the drill's origin.
+// The checker's own parsers for drill files. Times are converted to integer nanoseconds since the drill's origin.
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
@@ -26,12 +26,12 @@ export type OperationLine = z.infer<typeof operationLine>
 
 const singleStep = z.object({ heal: text.optional(), fault: z.object({ id: text }).optional() })
 const step = singleStep.extend({ parallel: z.array(z.union([singleStep, z.array(singleStep)])).optional() })
-export type StepOfMethod = z.infer<typeof step>
+export type MethodStep = z.infer<typeof step>
 
 const fault = z.object({
   id: text,
   background: z.boolean(),
-  /** Somebody else's, beside the drill. */
+  /** The fault was not injected by the drill. */
   outside: z.boolean().optional(),
   firstNs: monotonic,
   healBeganNs: monotonic.nullable(),
@@ -41,12 +41,11 @@ const fault = z.object({
   momentary: z.boolean().optional(),
   blindMs: z.number().optional(),
 })
-export type FaultOfRecord = z.infer<typeof fault>
+export type RecordedFault = z.infer<typeof fault>
 
-/** record.json, as far as figures follow from it. */
+/** The fields of record.json that affect metrics. */
 const recordFile = z.object({
   runbook: z.object({
-    /** Older ones had three regions, and did not say so. */
     topology: z
       .object({
         regions: z.array(text).default(['a', 'b', 'c']),
@@ -89,7 +88,6 @@ const finalReadsFile = z.object({
       z.object({ orderIds: z.array(text), applied: z.object({ count: natural, distinct: natural }).nullable() }),
     )
     .nullable(),
-  /** Older drills lack it. */
   objects: z.record(text, z.object({ orderIds: z.array(text) })).nullish(),
 })
 export type FinalReadsFile = z.infer<typeof finalReadsFile>
@@ -105,7 +103,7 @@ export interface DrillFiles {
   readonly timeline: readonly EventLine[]
 }
 
-/** Times in nanoseconds since the origin: whole numbers, exact for a hundred days. */
+/** An operation. Times are integer nanoseconds since the origin, which are exact for up to 100 days. */
 export interface Op {
   readonly area: string
   readonly seq: number
@@ -155,8 +153,8 @@ export function isAck(op: Op): op is Ack {
   return op.isWrite && op.outcome === 'ok' && op.orderId !== null && op.epoch !== null
 }
 
-/** @throws Error that names the place and what is wrong there */
-function shaped<Value>(place: string, schema: z.ZodType<Value>, json: string): Value {
+/** @throws Error with the location and the problem */
+function parseJson<Value>(place: string, schema: z.ZodType<Value>, json: string): Value {
   let value: unknown
   try {
     value = JSON.parse(json)
@@ -170,27 +168,27 @@ function shaped<Value>(place: string, schema: z.ZodType<Value>, json: string): V
   throw new Error(`${place}: ${field}${issue?.message ?? 'not as expected'}`)
 }
 
-/** @throws Error if a file is missing, is no JSON or has another shape: it names the file, the line and the field */
-export async function readFileOf<Value>(folder: string, name: string, schema: z.ZodType<Value>): Promise<Value> {
-  return shaped(name, schema, await readFile(join(folder, name), 'utf8'))
+/** @throws Error if the file is missing, is not JSON or does not match the schema */
+export async function readJsonFile<Value>(folder: string, name: string, schema: z.ZodType<Value>): Promise<Value> {
+  return parseJson(name, schema, await readFile(join(folder, name), 'utf8'))
 }
 
-/** @throws Error as `readFileOf` does */
-export async function linesOf<Value>(
+/** @throws Error as `readJsonFile` does */
+export async function readJsonLines<Value>(
   folder: string,
   name: string,
   schema: z.ZodType<Value>,
 ): Promise<readonly Value[]> {
   const all = (await readFile(join(folder, name), 'utf8')).split('\n')
-  return all.flatMap((line, at) => (line.trim() === '' ? [] : [shaped(`${name}:${at + 1}`, schema, line)]))
+  return all.flatMap((line, at) => (line.trim() === '' ? [] : [parseJson(`${name}:${at + 1}`, schema, line)]))
 }
 
-/** @throws Error as `readFileOf` does */
+/** @throws Error as `readJsonFile` does */
 export async function readDrill(folder: string): Promise<DrillFiles> {
   return {
-    record: await readFileOf(folder, 'record.json', recordFile),
-    finalReads: await readFileOf(folder, 'final-reads.json', finalReadsFile),
-    operations: await linesOf(folder, 'ops.ndjson', operationLine),
-    timeline: await linesOf(folder, 'timeline.ndjson', eventLine),
+    record: await readJsonFile(folder, 'record.json', recordFile),
+    finalReads: await readJsonFile(folder, 'final-reads.json', finalReadsFile),
+    operations: await readJsonLines(folder, 'ops.ndjson', operationLine),
+    timeline: await readJsonLines(folder, 'timeline.ndjson', eventLine),
   }
 }

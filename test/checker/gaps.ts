@@ -1,14 +1,14 @@
-// The longest time without an acked write that meets a span.
+// Finds the longest period without an acknowledged write that overlaps a span.
 import { isAck, type Op } from './files.ts'
 import type { Span } from './collected.ts'
 
 export interface Gap extends Span {
-  /** How much shorter the outage behind all gaps of the span may have been. */
+  /** How much shorter than this gap the true outage may have been. */
   readonly resolution: number
   readonly isOpen: boolean
 }
 
-/** For gaps in order of time: from the first write intended in each to its end; nothing where there was none. */
+/** For each gap (sorted by time), returns the time from its first scheduled write to its end, or 0 without a write. */
 function waitedIn(writes: readonly Op[], gaps: readonly Span[]): readonly number[] {
   const intended = writes.map((op) => op.intended).sort((left, right) => left - right)
   let next = 0
@@ -19,8 +19,8 @@ function waitedIn(writes: readonly Op[], gaps: readonly Span[]): readonly number
 }
 
 /**
- * A gap that began before the span counts as a whole; it is cut where the span ends, unless the load ends there too and an ack came after
- * that. Null: no write was intended in the span, so nothing can be told. Operations of all areas.
+ * A gap that starts before the span counts in full. The last gap ends with the span or, at the end of the load, with
+ * the next ack. Returns null if no write was scheduled in the span.
  */
 export function longestGap(operations: readonly Op[], span: Span, loadEnd: number): Gap | null {
   const writes = operations.filter(({ isWrite }) => isWrite)
@@ -35,7 +35,7 @@ export function longestGap(operations: readonly Op[], span: Span, loadEnd: numbe
   const gaps = ends.slice(1).map((to, index) => ({ from: ends[index] ?? to, to }))
   const longest = gaps.reduce((best, gap) => (gap.to - gap.from > best.to - best.from ? gap : best))
   const waited = waitedIn(writes, gaps)
-  const least = waited.reduce((most, each) => Math.max(most, each), 0)
+  const lowerBound = waited.reduce((max, each) => Math.max(max, each), 0)
   const isOpen = !isClosed && longest === gaps.at(-1) && (waited.at(-1) ?? 0) > 0
-  return { ...longest, resolution: longest.to - longest.from - least, isOpen }
+  return { ...longest, resolution: longest.to - longest.from - lowerBound, isOpen }
 }

@@ -1,29 +1,35 @@
-// Whole records of drills from a seed, with faults planted in them, and what is true of each.
+// Generates complete drill records from a seed, with planted anomalies and their expected results.
 import { standardLayout } from '#protocol/layout.ts'
 import { runbook as runbookShape, type Runbook } from '#protocol/runbook.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { allWell } from '../fixtures/histories.ts'
-import type { DrillRecord, FinalReads, StepTaken } from '#measure/record/record.ts'
-import { inside, makeOperations, toLine, type ClientTrouble, type MadeOperation } from './history-operations.ts'
+import { passingChecks } from '../fixtures/histories.ts'
+import type { DrillRecord, FinalReads, ExecutedStep } from '#measure/record/record.ts'
 import {
-  Draw,
-  drawPlan,
+  isInSpan,
+  generateOperations,
+  toLine,
+  type ClientOverload,
+  type GeneratedOperation,
+} from './history-operations.ts'
+import {
+  SeededRandom,
+  generatePlan,
   outageLength,
-  second,
+  nsPerSecond,
   type HistoryPlan,
   type PlannedCause,
   type PlannedFault,
 } from './history-plan.ts'
 import {
-  drawTrouble,
-  isMadeAck,
-  plantAll,
-  plantedKinds,
-  type Draft,
-  type Planted,
-  type PlantedKind,
+  generateClientOverload,
+  isGeneratedAck,
+  plantAnomalies,
+  anomalyKinds,
+  type HistoryDraft,
+  type PlantedAnomaly,
+  type AnomalyKind,
 } from './planted.ts'
 
 const { regions } = standardLayout
@@ -31,31 +37,31 @@ const { regions } = standardLayout
 export interface History {
   readonly record: DrillRecord
   readonly plan: HistoryPlan
-  readonly planted: readonly Planted[]
+  readonly planted: readonly PlantedAnomaly[]
   readonly origin: bigint
-  /** False: operations fail for no reason here and there. */
+  /** False if some operations fail at random. */
   readonly isClean: boolean
 }
 
 interface Action {
   readonly at: number
-  readonly steps: readonly { readonly spec: Record<string, unknown>; readonly action: StepTaken['action'] }[]
+  readonly steps: readonly { readonly spec: Record<string, unknown>; readonly action: ExecutedStep['action'] }[]
 }
 
-const faultWords = { kind: 'container-kill', target: 'app.a' }
+const faultSpec = { kind: 'container-kill', target: 'app.a' }
 
 function faultStep(fault: PlannedFault): Action['steps'][number] {
-  return { spec: { fault: { id: fault.id, background: fault.background, ...faultWords } }, action: null }
+  return { spec: { fault: { id: fault.id, background: fault.background, ...faultSpec } }, action: null }
 }
 
 function causeAction({ kind, t0, faults }: PlannedCause): Action {
   if (kind === 'fault') return { at: t0, steps: faults.map((fault) => faultStep(fault)) }
   if (kind === 'outside') return { at: t0, steps: [] }
-  const words = kind === 'switchover' ? { kind, to: 'b' } : { kind }
-  return { at: t0, steps: [{ spec: { action: words }, action: kind }] }
+  const actionSpec = kind === 'switchover' ? { kind, to: 'b' } : { kind }
+  return { at: t0, steps: [{ spec: { action: actionSpec }, action: kind }] }
 }
 
-/** Those that the runbook injects. */
+/** Causes that come from the runbook, excluding external faults. */
 function ownCauses({ causes }: HistoryPlan): readonly PlannedCause[] {
   return causes.filter(({ kind }) => kind !== 'outside')
 }
@@ -102,7 +108,7 @@ function runbookOf(plan: HistoryPlan, attachments: boolean): Runbook {
 
 type Ns = (at: number) => string
 
-function stepsOf(plan: HistoryPlan, ns: Ns): readonly StepTaken[] {
+function stepsOf(plan: HistoryPlan, ns: Ns): readonly ExecutedStep[] {
   const { background, end } = plan
   const causes = ownCauses(plan)
   const faults = causes.flatMap((cause) => cause.faults)
@@ -117,7 +123,7 @@ function stepsOf(plan: HistoryPlan, ns: Ns): readonly StepTaken[] {
     .flatMap(({ at, steps }) =>
       steps.map(({ spec, action }) => {
         const kind = Object.keys(spec)[0] ?? ''
-        return { at: '', title: kind, kind, fromNs: ns(at), toNs: ns(at + second), failed: null, action }
+        return { at: '', title: kind, kind, fromNs: ns(at), toNs: ns(at + nsPerSecond), failed: null, action }
       }),
     )
 }
@@ -126,13 +132,13 @@ function faultsOf({ causes, background }: HistoryPlan, ns: Ns): readonly FaultRe
   const outside = new Set(causes.filter(({ kind }) => kind === 'outside').flatMap(({ faults }) => faults))
   return [...causes.flatMap(({ faults }) => faults), ...background].map((fault) => ({
     id: outside.has(fault) ? `docker-kill.${fault.id}` : fault.id,
-    ...faultWords,
+    ...faultSpec,
     background: fault.background,
     outside: outside.has(fault),
     firstNs: ns(fault.at),
     lastNs: ns(fault.at + 20e6),
     proof: 'gone',
-    healedNs: ns(fault.healAt + 0.5 * second),
+    healedNs: ns(fault.healAt + 0.5 * nsPerSecond),
     healProof: 'back',
     healBeganNs: ns(fault.healAt),
     momentary: false,
@@ -157,8 +163,8 @@ function eventsOf({ epochs }: HistoryPlan, ns: Ns): readonly TimelineEvent[] {
   )
 }
 
-function finalReadsOf(draft: Draft, everything: readonly MadeOperation[]): FinalReads {
-  const acked = [...everything, ...draft.operations].filter((each) => isMadeAck(each))
+function finalReadsOf(draft: HistoryDraft, everything: readonly GeneratedOperation[]): FinalReads {
+  const acked = [...everything, ...draft.operations].filter((each) => isGeneratedAck(each))
   const present = acked.filter(({ orderId }) => !draft.lostEverywhere.has(orderId ?? ''))
   const ids = new Set(present.map(({ orderId }) => orderId ?? ''))
   const keys = new Set([...present.map(({ key }) => key), ...draft.refusedKeys])
@@ -187,22 +193,26 @@ function finalReadsOf(draft: Draft, everything: readonly MadeOperation[]): Final
 }
 
 /**
- * What the plan itself brings along of the kinds. An outage counts where it must be seen: with operations enough, none of which fails
- * for no reason, and a share of them that the hypothesis does not allow.
+ * Lists the anomalies that are inherent in the plan. An outage is listed only if it must be detectable, which requires
+ * enough load, no random failures and a strict success rate threshold.
  */
-function plantedByPlan(plan: HistoryPlan, made: readonly MadeOperation[], trouble: ClientTrouble): readonly Planted[] {
-  const late = made.filter(
-    (each) => !each.shed && trouble.late?.area === each.area && inside(each.intended, trouble.late),
+function plantedByPlan(
+  plan: HistoryPlan,
+  generated: readonly GeneratedOperation[],
+  overload: ClientOverload,
+): readonly PlantedAnomaly[] {
+  const late = generated.filter(
+    (each) => !each.shed && overload.late?.area === each.area && isInSpan(each.intended, overload.late),
   ).length
-  const shed = made.filter((each) => each.shed).length
+  const shed = generated.filter((each) => each.shed).length
   const [first = 0, other = 0] = plan.causes.map((cause) => outageLength(plan, cause))
   const isPlain = plan.noise === 0 && plan.successRate >= 99 && plan.rate >= 10 && late + shed === 0
-  const isWorse = isPlain && plan.rate >= 20 && !plan.causes[1]?.isEndless && other > 2 * first + 3 * second
+  const isWorse = isPlain && plan.rate >= 20 && !plan.causes[1]?.isEndless && other > 2 * first + 3 * nsPerSecond
   const endless = plan.causes.filter(
     (each) => isPlain && each.isEndless && outageLength({ ...plan, reads: 1 }, each) > 0,
   ).length
   const ended = plan.causes.flatMap(({ faults }) => faults).filter(({ endedAt }) => endedAt !== null).length
-  const found: readonly (readonly [PlantedKind, number])[] = [
+  const found: readonly (readonly [AnomalyKind, number])[] = [
     ['late client', late],
     ['shed', shed],
     ['ties', plan.grid > 1 ? 1 : 0],
@@ -216,17 +226,17 @@ function plantedByPlan(plan: HistoryPlan, made: readonly MadeOperation[], troubl
   return found.filter(([, count]) => count > 0).map(([kind, count]) => ({ kind, count }))
 }
 
-function drawKinds(draw: Draw): ReadonlySet<PlantedKind> {
-  return new Set(draw.some(plantedKinds, draw.one([0, 1, 2, 3, 4])))
+function pickKinds(random: SeededRandom): ReadonlySet<AnomalyKind> {
+  return new Set(random.some(anomalyKinds, random.one([0, 1, 2, 3, 4])))
 }
 
-function draftOf(plan: HistoryPlan, operations: readonly MadeOperation[], draw: Draw): Draft {
+function draftOf(plan: HistoryPlan, operations: readonly GeneratedOperation[], random: SeededRandom): HistoryDraft {
   return {
     plan,
     operations,
     keep: new Set(),
     lostEverywhere: new Set(),
-    lostIn: { store: draw.one(['kafka', 'redis'] as const), region: draw.one(regions), ids: new Set() },
+    lostIn: { store: random.one(['kafka', 'redis'] as const), region: random.one(regions), ids: new Set() },
     lostObjects: plan.seed % 2 === 0 ? new Map(regions.map((region) => [region, new Set()])) : null,
     unreadObjects: [],
     eventsTwice: null,
@@ -236,10 +246,15 @@ function draftOf(plan: HistoryPlan, operations: readonly MadeOperation[], draw: 
   }
 }
 
-function recordOf(plan: HistoryPlan, draft: Draft, made: readonly MadeOperation[], origin: bigint): DrillRecord {
+function recordOf(
+  plan: HistoryPlan,
+  draft: HistoryDraft,
+  generated: readonly GeneratedOperation[],
+  origin: bigint,
+): DrillRecord {
   const { seed, end, areas } = plan
   const ns: Ns = (at) => (origin + BigInt(Math.round(at))).toString()
-  const planned = (area: string): number => made.filter((each) => each.area === area).length
+  const planned = (area: string): number => generated.filter((each) => each.area === area).length
   const load = areas.map((area) => [area, { planned: planned(area), sent: planned(area), reason: null }])
   return {
     drill: `history-${seed}`,
@@ -260,8 +275,8 @@ function recordOf(plan: HistoryPlan, draft: Draft, made: readonly MadeOperation[
     exports: [],
     faults: faultsOf(plan, ns),
     steps: stepsOf(plan, ns),
-    finalReads: finalReadsOf(draft, made),
-    ...allWell,
+    finalReads: finalReadsOf(draft, generated),
+    ...passingChecks,
     stalls: draft.stalls.map(({ from, to }) => ({
       part: 'machine',
       kind: 'suspend',
@@ -276,27 +291,27 @@ function recordOf(plan: HistoryPlan, draft: Draft, made: readonly MadeOperation[
   }
 }
 
-/** The record of a plan, with these kinds planted in it where there is room for them. */
-export function historyOf(plan: HistoryPlan, kinds: ReadonlySet<PlantedKind>): History {
-  const draw = new Draw(plan.seed, 2)
-  const origin = 1_000_000_000n * BigInt(draw.whole(1, 100_000))
-  const trouble = drawTrouble(plan, kinds, draw)
-  const made = makeOperations(plan, trouble)
+/** Builds the record for a plan, planting each of `kinds` where possible. */
+export function historyOf(plan: HistoryPlan, kinds: ReadonlySet<AnomalyKind>): History {
+  const random = new SeededRandom(plan.seed, 2)
+  const origin = 1_000_000_000n * BigInt(random.integer(1, 100_000))
+  const overload = generateClientOverload(plan, kinds, random)
+  const generated = generateOperations(plan, overload)
   const before = draftOf(
     plan,
-    made.toSorted((left, right) => left.done - right.done),
-    draw,
+    generated.toSorted((left, right) => left.done - right.done),
+    random,
   )
-  const { draft, planted } = plantAll(before, kinds, draw)
+  const { draft, planted } = plantAnomalies(before, kinds, random)
   return {
-    record: recordOf(plan, draft, made, origin),
+    record: recordOf(plan, draft, generated, origin),
     plan,
-    planted: [...plantedByPlan(plan, made, trouble), ...planted],
+    planted: [...plantedByPlan(plan, generated, overload), ...planted],
     origin,
     isClean: plan.noise === 0,
   }
 }
 
 export function generateHistory(seed: number): History {
-  return historyOf(drawPlan(seed), drawKinds(new Draw(seed, 3)))
+  return historyOf(generatePlan(seed), pickKinds(new SeededRandom(seed, 3)))
 }

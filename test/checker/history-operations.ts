@@ -1,11 +1,11 @@
-// The operations that clients see of a plan: what each sent, when it was answered, and under which epoch.
+// Generates the client operations for a plan, with their response times, outcomes and epochs.
 import type { Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { Span } from './collected.ts'
-import { Draw, second, type EpochPlanned, type HistoryPlan, type Outage } from './history-plan.ts'
+import { SeededRandom, nsPerSecond, type PlannedEpoch, type HistoryPlan, type Outage } from './history-plan.ts'
 
-/** An operation while its history is made: as `Operation`, with times as numbers. */
-export interface MadeOperation {
+/** Like `Operation`, but with numeric times. */
+export interface GeneratedOperation {
   readonly area: Area
   readonly seq: number
   readonly isWrite: boolean
@@ -22,53 +22,59 @@ export interface MadeOperation {
   readonly shed: boolean
 }
 
-/** Spans in which an area's client itself is late, or sheds. */
-export interface ClientTrouble {
+/** Periods in which a load client sends late or sheds operations. */
+export interface ClientOverload {
   readonly late: (Span & { readonly area: Area; readonly by: number }) | null
   readonly shed: (Span & { readonly area: Area }) | null
 }
 
-interface Answer {
+interface SimulatedResponse {
   readonly done: number
   readonly outcome: Operation['outcome']
   readonly status: number | null
-  /** When it was accepted; null: it was not. */
+  /** Time at which the service accepted the request; null if it never did. */
   readonly accepted: number | null
 }
 
-export function inside(at: number, span: Span): boolean {
+export function isInSpan(at: number, span: Span): boolean {
   return at >= span.from && at < span.to
 }
 
-export function epochAt(epochs: readonly EpochPlanned[], at: number): EpochPlanned {
-  return epochs.findLast((each) => each.at <= at) as EpochPlanned
+export function epochAt(epochs: readonly PlannedEpoch[], at: number): PlannedEpoch {
+  return epochs.findLast((each) => each.at <= at) as PlannedEpoch
 }
 
-function answerIn(outage: Outage, sent: number, timeout: number, draw: Draw): Answer {
-  const waited = outage.to + Math.round(draw.between(2, 30) * 1e6)
+function responseDuringOutage(outage: Outage, sent: number, timeout: number, random: SeededRandom): SimulatedResponse {
+  const waited = outage.to + Math.round(random.between(2, 30) * 1e6)
   if (outage.mode === 'fail')
-    return { done: sent + Math.round(draw.between(2, 60) * 1e6), outcome: 'failed', status: 503, accepted: null }
+    return { done: sent + Math.round(random.between(2, 60) * 1e6), outcome: 'failed', status: 503, accepted: null }
   if (outage.mode === 'hang' || waited - sent >= timeout)
     return { done: sent + timeout, outcome: 'unknown', status: null, accepted: null }
   return { done: waited, outcome: 'ok', status: 201, accepted: outage.to }
 }
 
-function answerTo(plan: HistoryPlan, outages: readonly Outage[], sent: number, isWrite: boolean, draw: Draw): Answer {
-  const outage = outages.find((each) => inside(sent, each) && (isWrite || !each.writesOnly))
-  if (outage !== undefined) return answerIn(outage, sent, plan.timeout, draw)
-  const latency = Math.round(draw.between(5, 60) * 1e6)
+function simulateResponse(
+  plan: HistoryPlan,
+  outages: readonly Outage[],
+  sent: number,
+  isWrite: boolean,
+  random: SeededRandom,
+): SimulatedResponse {
+  const outage = outages.find((each) => isInSpan(sent, each) && (isWrite || !each.writesOnly))
+  if (outage !== undefined) return responseDuringOutage(outage, sent, plan.timeout, random)
+  const latency = Math.round(random.between(5, 60) * 1e6)
   const accepted = sent + latency / 2
-  const cut = outages.some((each) => inside(accepted, each) && (isWrite || !each.writesOnly))
+  const cut = outages.some((each) => isInSpan(accepted, each) && (isWrite || !each.writesOnly))
   if (cut) return { done: sent + plan.timeout, outcome: 'unknown', status: null, accepted: null }
-  if (draw.chance(plan.noise)) {
-    const slow = Math.round(draw.between(100, 1200) * 1e6)
-    if (draw.chance(0.5)) return { done: sent + slow, outcome: 'failed', status: 503, accepted: null }
+  if (random.chance(plan.noise)) {
+    const slow = Math.round(random.between(100, 1200) * 1e6)
+    if (random.chance(0.5)) return { done: sent + slow, outcome: 'failed', status: 503, accepted: null }
     return { done: sent + slow, outcome: 'ok', status: 201, accepted }
   }
   return { done: sent + latency, outcome: 'ok', status: isWrite ? 201 : 200, accepted }
 }
 
-/** What the area sees of all outages, with those that nothing explains. */
+/** All outages that affect an area, including unexplained ones. */
 function outagesOf({ causes, breakdown, aftermath }: HistoryPlan, area: Area): readonly Outage[] {
   const known = causes.flatMap(({ outages }) => outages).filter((each) => each.area === area)
   const others = [breakdown, aftermath].filter((span) => span !== null)
@@ -78,50 +84,62 @@ function outagesOf({ causes, breakdown, aftermath }: HistoryPlan, area: Area): r
 function makeOperation(
   plan: HistoryPlan,
   outages: readonly Outage[],
-  trouble: ClientTrouble,
-  draw: Draw,
+  overload: ClientOverload,
+  random: SeededRandom,
   at: { readonly area: Area; readonly seq: number; readonly intended: number; readonly readable: readonly string[] },
-): MadeOperation {
+): GeneratedOperation {
   const { area, seq, intended, readable } = at
-  const isRead = draw.chance(plan.reads) && (readable.length > 0 || plan.reads === 1)
-  const kind = { isWrite: !isRead, key: isRead ? draw.one([...readable, 'seeded']) : `drill-${area}-${seq}` }
+  const isRead = random.chance(plan.reads) && (readable.length > 0 || plan.reads === 1)
+  const kind = { isWrite: !isRead, key: isRead ? random.one([...readable, 'seeded']) : `drill-${area}-${seq}` }
   const common = { area, seq, ...kind, intended, region: null, epoch: null, orderId: null, shed: false }
-  const lateBy = trouble.late?.area === area && inside(intended, trouble.late) ? trouble.late.by : 0
-  if (trouble.shed?.area === area && inside(intended, trouble.shed))
+  const lateBy = overload.late?.area === area && isInSpan(intended, overload.late) ? overload.late.by : 0
+  if (overload.shed?.area === area && isInSpan(intended, overload.shed))
     return { ...common, started: intended, sent: null, done: intended, outcome: 'failed', status: null, shed: true }
   const started = intended + 50_000 + lateBy
-  const sent = started + Math.round(draw.between(0.05, 1) * 1e6)
-  const answer = answerTo(plan, outages, sent, kind.isWrite, draw)
-  const { outcome, status } = answer
-  const seen = { ...common, started, sent, done: Math.ceil(answer.done / plan.grid) * plan.grid, outcome, status }
-  if (isRead || answer.accepted === null) return seen
-  const { epoch, region } = epochAt(plan.epochs, answer.accepted)
-  return { ...seen, epoch, region, orderId: `order-${area}-${seq}` }
+  const sent = started + Math.round(random.between(0.05, 1) * 1e6)
+  const response = simulateResponse(plan, outages, sent, kind.isWrite, random)
+  const { outcome, status } = response
+  const completed = {
+    ...common,
+    started,
+    sent,
+    done: Math.ceil(response.done / plan.grid) * plan.grid,
+    outcome,
+    status,
+  }
+  if (isRead || response.accepted === null) return completed
+  const { epoch, region } = epochAt(plan.epochs, response.accepted)
+  return { ...completed, epoch, region, orderId: `order-${area}-${seq}` }
 }
 
-function makeArea(plan: HistoryPlan, area: Area, trouble: ClientTrouble): readonly MadeOperation[] {
-  const draw = new Draw(plan.seed, 10 + plan.areas.indexOf(area))
+function makeArea(plan: HistoryPlan, area: Area, overload: ClientOverload): readonly GeneratedOperation[] {
+  const random = new SeededRandom(plan.seed, 10 + plan.areas.indexOf(area))
   const outages = outagesOf(plan, area)
   const perSecond = plan.rate / plan.areas.length
-  const made: MadeOperation[] = []
+  const generated: GeneratedOperation[] = []
   const readable: string[] = []
   let at = 0
   for (;;) {
-    at += (-Math.log(1 - draw.share()) / perSecond) * second
+    at += (-Math.log(1 - random.fraction()) / perSecond) * nsPerSecond
     const intended = Math.round(at / plan.grid) * plan.grid
-    if (intended >= plan.end) return made
-    const operation = makeOperation(plan, outages, trouble, draw, { area, seq: made.length, intended, readable })
-    made.push(operation)
-    if (operation.orderId !== null && operation.done < intended + second) readable.push(operation.orderId)
+    if (intended >= plan.end) return generated
+    const operation = makeOperation(plan, outages, overload, random, {
+      area,
+      seq: generated.length,
+      intended,
+      readable,
+    })
+    generated.push(operation)
+    if (operation.orderId !== null && operation.done < intended + nsPerSecond) readable.push(operation.orderId)
     if (readable.length > 3) readable.shift()
   }
 }
 
-export function makeOperations(plan: HistoryPlan, trouble: ClientTrouble): readonly MadeOperation[] {
-  return plan.areas.flatMap((area) => makeArea(plan, area, trouble))
+export function generateOperations(plan: HistoryPlan, overload: ClientOverload): readonly GeneratedOperation[] {
+  return plan.areas.flatMap((area) => makeArea(plan, area, overload))
 }
 
-export function toLine(each: MadeOperation, origin: bigint): Operation {
+export function toLine(each: GeneratedOperation, origin: bigint): Operation {
   const ns = (at: number): string => (origin + BigInt(Math.round(at))).toString()
   return {
     area: each.area,

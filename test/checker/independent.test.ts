@@ -1,4 +1,4 @@
-// The checker shares no code with the product, and its histories are the same each time. What it finds in them: agreement.test.ts.
+// The checker must share no code with the product, and its histories must be reproducible.
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,7 +9,7 @@ void test('a seed gives the same history each time', () => {
   assert.deepEqual(generateHistory(17).record, generateHistory(17).record)
 })
 
-void test('the checker uses nothing of the product', () => {
+void test('the checker imports no product code', () => {
   const files = [
     'files',
     'collected',
@@ -18,14 +18,14 @@ void test('the checker uses nothing of the product', () => {
     'gaps',
     'loss',
     'incidents',
-    'figures',
-    'journal-figures',
+    'metrics',
+    'journal-metrics',
     'verdicts',
     'check-record',
   ]
   const allowed = /^(node:|\.\/|zod$)/
   for (const file of files) {
-    assert.ok(readdirSync(import.meta.dirname).includes(`${file}.ts`), `expected ${file}.ts beside this test`)
+    assert.ok(readdirSync(import.meta.dirname).includes(`${file}.ts`), `${file}.ts is missing from this folder`)
     const text = readFileSync(join(import.meta.dirname, `${file}.ts`), 'utf8')
     const imported = [...text.matchAll(/from '([^']+)'/g)].map(([, from]) => from ?? '')
     const ownFiles = imported.filter((from) => from.startsWith('./')).map((from) => from.slice(2, -3))

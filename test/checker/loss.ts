@@ -1,39 +1,39 @@
-// Acked writes that are gone, by store and by incident; writes acked under an epoch that was over; ids that several keys share.
+// Finds lost writes by store and incident, split-brain writes, and IDs returned for more than one write.
 import type { Cause } from './causes.ts'
 import type { Ack, FinalReadsFile } from './files.ts'
 
 export const stores = ['postgres', 'kafka', 'redis', 'objects'] as const
 export type Store = (typeof stores)[number]
 
-interface Placed {
+interface StorePlacement {
   readonly regions: readonly string[]
   readonly stores?: Readonly<Record<string, readonly string[]>> | undefined
   readonly attachments?: boolean | undefined
 }
 
-function regionsWith(store: Store, placed: Placed): readonly string[] {
-  return store === 'objects' && placed.attachments !== true ? [] : (placed.stores?.[store] ?? placed.regions)
+function regionsWith(store: Store, placement: StorePlacement): readonly string[] {
+  return store === 'objects' && placement.attachments !== true ? [] : (placement.stores?.[store] ?? placement.regions)
 }
 
-export function isNowhere(store: Store, placed: Placed): boolean {
-  return regionsWith(store, placed).length === 0
+export function isAbsentFromTopology(store: Store, placement: StorePlacement): boolean {
+  return regionsWith(store, placement).length === 0
 }
 
 /** Postgres is read in the primary, the others in every region that has them. */
-export function isWholeRead(store: Store, reads: FinalReadsFile, placed: Placed): boolean {
+export function wasFullyRead(store: Store, reads: FinalReadsFile, placement: StorePlacement): boolean {
   if (store === 'postgres') return reads.postgres !== null
-  return regionsWith(store, placed).every((region) => reads[store]?.[region] !== undefined)
+  return regionsWith(store, placement).every((region) => reads[store]?.[region] !== undefined)
 }
 
-/** Null: the store is in no region; or it, or that of a region, was not read. */
+/** Returns null if the store is not in the topology or was not read in every region. */
 export function lostWrites(
   store: Store,
   acks: readonly Ack[],
   reads: FinalReadsFile,
-  placed: Placed,
+  placement: StorePlacement,
 ): readonly Ack[] | null {
   const file = reads[store] ?? null
-  if (file === null || isNowhere(store, placed) || !isWholeRead(store, reads, placed)) return null
+  if (file === null || isAbsentFromTopology(store, placement) || !wasFullyRead(store, reads, placement)) return null
   const held = 'ids' in file ? [new Set(file.ids as readonly string[])] : regionsOf(file)
   return acks.filter(({ orderId }) => held.some((ids) => !ids.has(orderId)))
 }
@@ -46,7 +46,7 @@ export function firstAckAbove(acks: readonly Ack[], epoch: number): number {
   return acks.reduce((first, ack) => (ack.epoch > epoch ? Math.min(first, ack.done) : first), Infinity)
 }
 
-/** The fault or order by which the write was lost; undefined: there was none. @param all that the store lost */
+/** Finds the fault or command that caused a write's loss, if any. @param all every write that the store lost */
 export function incidentOf(
   lost: Ack,
   acks: readonly Ack[],
@@ -56,23 +56,23 @@ export function incidentOf(
   const replaced = firstAckAbove(acks, lost.epoch)
   if (replaced !== Infinity) return causes.findLast(({ t0 }) => t0 <= replaced)
   const gone = new Set(all)
-  const kept = acks.reduce(
+  const nextSurvivingAck = acks.reduce(
     (next, ack) => (gone.has(ack) || ack.done < lost.done ? next : Math.min(next, ack.done)),
     Infinity,
   )
-  const last = all.reduce((latest, { done }) => (done < kept ? Math.max(latest, done) : latest), lost.done)
+  const last = all.reduce((latest, { done }) => (done < nextSurvivingAck ? Math.max(latest, done) : latest), lost.done)
   return causes.find(({ t0 }) => t0 >= last) ?? causes.at(-1)
 }
 
 /**
- * From the ack of the oldest to that of the newest or, if that is later, to the t0 of the first fault or order after the oldest; to the
- * incident's own t0 where a write was kept that was acked in between.
+ * Returns the RPO window: from the oldest lost ack to the newest one or to the next cause, whichever is later. If a write
+ * acked between those two survived, the incident's own `t0` is used instead of the next cause.
  */
-export function windowOf(lost: readonly Ack[], t0: number, acks: readonly Ack[], causes: readonly Cause[]): number {
+export function lossWindowOf(lost: readonly Ack[], t0: number, acks: readonly Ack[], causes: readonly Cause[]): number {
   if (lost.length === 0) return 0
   const times = lost.map(({ done }) => done)
-  const oldest = times.reduce((least, each) => Math.min(least, each))
-  const newest = times.reduce((most, each) => Math.max(most, each))
+  const oldest = times.reduce((min, each) => Math.min(min, each))
+  const newest = times.reduce((max, each) => Math.max(max, each))
   const next = causes.reduce((first, cause) => (cause.t0 >= oldest ? Math.min(first, cause.t0) : first), t0)
   const isServing = acks.some(({ done }) => done > newest && done <= next)
   return Math.max(isServing ? t0 : next, newest) - oldest
@@ -87,7 +87,7 @@ export function splitBrain(acks: readonly Ack[]): number {
   return acks.filter((ack) => begins.some(({ epoch, at }) => epoch > ack.epoch && ack.sent > at)).length
 }
 
-export function sharedIds(acks: readonly Ack[]): number {
+export function countDuplicateIds(acks: readonly Ack[]): number {
   const keys = new Map<string, Set<string>>()
   for (const { orderId, key } of acks) keys.set(orderId, (keys.get(orderId) ?? new Set()).add(key))
   return [...keys.values()].filter(({ size }) => size > 1).length
@@ -95,13 +95,13 @@ export function sharedIds(acks: readonly Ack[]): number {
 
 export function duplicates(
   reads: FinalReadsFile,
-  placed: Placed,
+  placement: StorePlacement,
 ): {
   delivered: number | null
   appliedTwice: number | null
 } {
-  const kafka = isWholeRead('kafka', reads, placed) ? reads.kafka : null
-  const redis = isWholeRead('redis', reads, placed) ? (reads.redis ?? {}) : null
+  const kafka = wasFullyRead('kafka', reads, placement) ? reads.kafka : null
+  const redis = wasFullyRead('redis', reads, placement) ? (reads.redis ?? {}) : null
   const sum = (counts: readonly number[]): number => counts.reduce((total, each) => total + each, 0)
   const applied = redis === null ? [null] : Object.values(redis).map((region) => region.applied)
   return {

@@ -1,11 +1,11 @@
-// Faults of a record, planted in a generated history: each kind changes operations or final reads and tells what must be found.
+// Plants anomalies in a generated history by changing its operations or final reads, and records the expected result.
 import type { Region } from '#protocol/sites.ts'
 import type { StoreName } from '#protocol/stores.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import type { ClientTrouble, MadeOperation } from './history-operations.ts'
-import { outageLength, type Draw, second, type HistoryPlan, type PlannedCause } from './history-plan.ts'
+import type { ClientOverload, GeneratedOperation } from './history-operations.ts'
+import { outageLength, type SeededRandom, nsPerSecond, type HistoryPlan, type PlannedCause } from './history-plan.ts'
 
-export const plantedKinds = [
+export const anomalyKinds = [
   'missing span',
   'missing single',
   'missing tail',
@@ -33,18 +33,18 @@ export const plantedKinds = [
   'attachment lost',
   'object store not read',
 ] as const
-export type PlantedKind = (typeof plantedKinds)[number]
+export type AnomalyKind = (typeof anomalyKinds)[number]
 
-/** What the drill left, while it is made. Lines may hold an operation twice, and in any order. */
-export interface Draft {
+/** A record under construction. Operations may be duplicated and in any order. */
+export interface HistoryDraft {
   readonly plan: HistoryPlan
-  readonly operations: readonly MadeOperation[]
-  /** By area and number: those that carry a planted fault and must stay. */
+  readonly operations: readonly GeneratedOperation[]
+  /** `area-seq` keys of operations that carry an anomaly and must not be removed. */
   readonly keep: Set<string>
-  /** Ids that stores lack: in all of them, or in one region of one. */
+  /** IDs missing from every store. `lostIn` lists those missing from one store in one region. */
   readonly lostEverywhere: Set<string>
   readonly lostIn: { readonly store: 'kafka' | 'redis'; readonly region: Region; readonly ids: Set<string> }
-  /** Null: orders have no attachments. By region, the orders whose attachment it lacks. */
+  /** Orders with a missing attachment, by region; null if attachments are disabled. */
   readonly lostObjects: ReadonlyMap<Region, Set<string>> | null
   readonly unreadObjects: readonly Region[]
   readonly eventsTwice: { readonly region: Region; readonly count: number } | null
@@ -53,48 +53,52 @@ export interface Draft {
   readonly stalls: readonly { readonly from: number; readonly to: number }[]
 }
 
-/** What must be found of one planted fault: figures by name, in the words of the checker. */
-export interface Planted {
-  readonly kind: PlantedKind
+/** A planted anomaly and the values that measurement must report for it. */
+export interface PlantedAnomaly {
+  readonly kind: AnomalyKind
   readonly count: number
-  /** Of the incident to which a lost write belongs. */
+  /** The cause to which the lost writes must be attributed. */
   readonly cause?: PlannedCause
-  /** From the oldest lost write's ack to the incident's t0 or the newest one's. */
+  /** Expected RPO window, in ns. */
   readonly window?: number
 }
 
 export interface Step {
-  readonly draft: Draft
-  readonly planted: Planted | null
+  readonly draft: HistoryDraft
+  readonly planted: PlantedAnomaly | null
 }
 
-export const placeOf = ({ area, seq }: MadeOperation): string => `${area}-${seq}`
+export const operationKey = ({ area, seq }: GeneratedOperation): string => `${area}-${seq}`
 
-interface MadeAck extends MadeOperation {
+interface GeneratedAck extends GeneratedOperation {
   readonly sent: number
   readonly orderId: string
   readonly epoch: number
 }
 
-export function isMadeAck(each: MadeOperation): each is MadeAck {
+export function isGeneratedAck(each: GeneratedOperation): each is GeneratedAck {
   return each.isWrite && each.outcome === 'ok' && each.orderId !== null
 }
 
-const nothing = (draft: Draft): Step => ({ draft, planted: null })
+const nothing = (draft: HistoryDraft): Step => ({ draft, planted: null })
 
-/** Late or shedding clients are part of how operations are made. */
-export function drawTrouble(plan: HistoryPlan, kinds: ReadonlySet<PlantedKind>, draw: Draw): ClientTrouble {
-  const area = draw.one(plan.areas)
-  const from = Math.round(draw.between(0.1, 0.8) * plan.end)
-  const span = { area, from, to: from + Math.round(draw.between(1, 6) * second) }
+/** Lateness and shedding must be chosen first, because they affect how operations are generated. */
+export function generateClientOverload(
+  plan: HistoryPlan,
+  kinds: ReadonlySet<AnomalyKind>,
+  random: SeededRandom,
+): ClientOverload {
+  const area = random.one(plan.areas)
+  const from = Math.round(random.between(0.1, 0.8) * plan.end)
+  const span = { area, from, to: from + Math.round(random.between(1, 6) * nsPerSecond) }
   return {
-    late: kinds.has('late client') ? { ...span, by: Math.round(draw.between(150, 700) * 1e6) } : null,
+    late: kinds.has('late client') ? { ...span, by: Math.round(random.between(150, 700) * 1e6) } : null,
     shed: kinds.has('shed') ? span : null,
   }
 }
 
-/** Who asks for a lost order once the epoch has changed is told that there is none. */
-function notFound({ operations, lostEverywhere }: Draft, since: number): readonly MadeOperation[] {
+/** Makes reads of lost orders return 404 after the epoch change. */
+function notFound({ operations, lostEverywhere }: HistoryDraft, since: number): readonly GeneratedOperation[] {
   return operations.map((each) =>
     !each.isWrite && each.outcome === 'ok' && lostEverywhere.has(each.key) && (each.sent ?? 0) > since
       ? { ...each, outcome: 'failed' as const, status: 404 }
@@ -102,9 +106,9 @@ function notFound({ operations, lostEverywhere }: Draft, since: number): readonl
   )
 }
 
-function lose(draft: Draft, kind: PlantedKind, draw: Draw): Step {
+function lose(draft: HistoryDraft, kind: AnomalyKind, random: SeededRandom): Step {
   const { plan, operations } = draft
-  const acks = operations.filter((each) => isMadeAck(each))
+  const acks = operations.filter((each) => isGeneratedAck(each))
   const moves = plan.causes.flatMap((cause, index) => {
     const next = plan.causes[index + 1]?.t0 ?? Infinity
     const epoch = plan.epochs.find(({ at }) => at > cause.t0 && at < next)
@@ -120,17 +124,17 @@ function lose(draft: Draft, kind: PlantedKind, draw: Draw): Step {
     )
     return first > cause.t0 && first < next ? [{ cause, old, first }] : []
   })
-  const move = moves.length === 0 ? undefined : draw.one(moves)
+  const move = moves.length === 0 ? undefined : random.one(moves)
   if (move === undefined) return nothing(draft)
   const { t0 } = move.cause
   const candidates = move.old.filter(({ done }) =>
-    kind === 'lost before t0' ? done <= t0 && done > t0 - 3 * second : done > t0,
+    kind === 'lost before t0' ? done <= t0 && done > t0 - 3 * nsPerSecond : done > t0,
   )
-  const lost = draw.some(candidates, draw.whole(1, 4))
+  const lost = random.some(candidates, random.integer(1, 4))
   if (lost.length === 0) return nothing(draft)
   for (const each of lost) {
     draft.lostEverywhere.add(each.orderId)
-    draft.keep.add(placeOf(each))
+    draft.keep.add(operationKey(each))
   }
   const times = lost.map(({ done }) => done)
   return {
@@ -140,107 +144,107 @@ function lose(draft: Draft, kind: PlantedKind, draw: Draw): Step {
 }
 
 /** Some writes that were sent after an epoch's first ack are acked under the epoch before it. */
-function splitBrain(draft: Draft, draw: Draw): Step {
+function splitBrain(draft: HistoryDraft, random: SeededRandom): Step {
   const { plan, operations } = draft
-  const change = draw.one(plan.epochs)
+  const change = random.one(plan.epochs)
   const before = plan.epochs[plan.epochs.indexOf(change) - 1]
   const [opening] = operations
-    .filter((each) => isMadeAck(each))
+    .filter((each) => isGeneratedAck(each))
     .filter((each) => each.epoch >= change.epoch)
     .sort((left, right) => left.done - right.done)
   if (before === undefined || opening === undefined) return nothing(draft)
   const first = opening.done
   const sentAfter = operations.filter(
-    (each) => isMadeAck(each) && each.sent > first && !draft.lostEverywhere.has(each.orderId),
+    (each) => isGeneratedAck(each) && each.sent > first && !draft.lostEverywhere.has(each.orderId),
   )
-  const chosen = new Set(draw.some(sentAfter, draw.whole(1, 3)).map((each) => placeOf(each)))
+  const chosen = new Set(random.some(sentAfter, random.integer(1, 3)).map((each) => operationKey(each)))
   if (chosen.size === 0) return nothing(draft)
-  for (const place of [...chosen, placeOf(opening)]) draft.keep.add(place)
+  for (const place of [...chosen, operationKey(opening)]) draft.keep.add(place)
   const changed = operations.map((each) =>
-    chosen.has(placeOf(each)) ? { ...each, epoch: before.epoch, region: before.region } : each,
+    chosen.has(operationKey(each)) ? { ...each, epoch: before.epoch, region: before.region } : each,
   )
   return { draft: { ...draft, operations: changed }, planted: { kind: 'split brain', count: chosen.size } }
 }
 
-function shareIds(draft: Draft, draw: Draw): Step {
-  const acks = draft.operations.filter((each) => isMadeAck(each) && !draft.lostEverywhere.has(each.orderId))
-  const sharing = draw.some(acks, draw.whole(2, 3))
+function shareIds(draft: HistoryDraft, random: SeededRandom): Step {
+  const acks = draft.operations.filter((each) => isGeneratedAck(each) && !draft.lostEverywhere.has(each.orderId))
+  const sharing = random.some(acks, random.integer(2, 3))
   const id = sharing[0]?.orderId
   if (sharing.length < 2 || id === undefined) return nothing(draft)
-  const places = new Set(sharing.map((each) => placeOf(each)))
+  const places = new Set(sharing.map((each) => operationKey(each)))
   for (const place of places) draft.keep.add(place)
-  const operations = draft.operations.map((each) => (places.has(placeOf(each)) ? { ...each, orderId: id } : each))
+  const operations = draft.operations.map((each) => (places.has(operationKey(each)) ? { ...each, orderId: id } : each))
   return { draft: { ...draft, operations }, planted: { kind: 'shared order ids', count: 1 } }
 }
 
-function refuse(draft: Draft, draw: Draw): Step {
+function refuse(draft: HistoryDraft, random: SeededRandom): Step {
   const refused = draft.operations.filter((each) => each.isWrite && each.outcome === 'failed' && !each.shed)
-  const chosen = draw.some(refused, draw.whole(1, 2))
+  const chosen = random.some(refused, random.integer(1, 2))
   if (chosen.length === 0) return nothing(draft)
   for (const each of chosen) {
     draft.refusedKeys.add(each.key)
-    draft.keep.add(placeOf(each))
+    draft.keep.add(operationKey(each))
   }
   return { draft, planted: { kind: 'refused but present', count: chosen.length } }
 }
 
-/** Some acked writes that Postgres has, each with an id of its own. */
-function someKept(draft: Draft, draw: Draw): readonly MadeAck[] {
+/** Picks acknowledged writes that are in Postgres and have a unique ID. */
+function pickSurvivingWrites(draft: HistoryDraft, random: SeededRandom): readonly GeneratedAck[] {
   const ids = draft.operations.flatMap((each) =>
-    isMadeAck(each) && !draft.lostEverywhere.has(each.orderId) ? [each] : [],
+    isGeneratedAck(each) && !draft.lostEverywhere.has(each.orderId) ? [each] : [],
   )
   const byId = Map.groupBy(ids, ({ orderId }) => orderId)
   const unshared = ids.filter(({ orderId }) => byId.get(orderId)?.length === 1)
-  return draw.some(unshared, draw.whole(1, 3))
+  return random.some(unshared, random.integer(1, 3))
 }
 
-function loseEvents(draft: Draft, draw: Draw): Step {
-  const chosen = someKept(draft, draw)
+function loseEvents(draft: HistoryDraft, random: SeededRandom): Step {
+  const chosen = pickSurvivingWrites(draft, random)
   if (chosen.length === 0) return nothing(draft)
   for (const each of chosen) {
     draft.lostIn.ids.add(each.orderId)
-    draft.keep.add(placeOf(each))
+    draft.keep.add(operationKey(each))
   }
   return { draft, planted: { kind: 'event missing in one region', count: chosen.length } }
 }
 
-/** Each in one region, in two or in all: it counts once. */
-function loseAttachments(draft: Draft, kind: PlantedKind, draw: Draw): Step {
+/** Removes each attachment from one to three regions. It must count as one loss in every case. */
+function loseAttachments(draft: HistoryDraft, kind: AnomalyKind, random: SeededRandom): Step {
   const { lostObjects } = draft
   if (lostObjects === null) return nothing(draft)
-  const chosen = someKept(draft, draw)
+  const chosen = pickSurvivingWrites(draft, random)
   for (const each of chosen) {
-    for (const ids of draw.some([...lostObjects.values()], draw.whole(1, 3))) ids.add(each.orderId)
-    draft.keep.add(placeOf(each))
+    for (const ids of random.some([...lostObjects.values()], random.integer(1, 3))) ids.add(each.orderId)
+    draft.keep.add(operationKey(each))
   }
   return chosen.length === 0 ? nothing(draft) : { draft, planted: { kind, count: chosen.length } }
 }
 
-function leaveObjectsUnread(draft: Draft, kind: PlantedKind, draw: Draw): Step {
+function leaveObjectsUnread(draft: HistoryDraft, kind: AnomalyKind, random: SeededRandom): Step {
   if (draft.lostObjects === null) return nothing(draft)
-  return { draft: { ...draft, unreadObjects: draw.some([a, b, c], draw.one([1, 3])) }, planted: { kind, count: 1 } }
+  return { draft: { ...draft, unreadObjects: random.some([a, b, c], random.one([1, 3])) }, planted: { kind, count: 1 } }
 }
 
-/** After all else that marks operations: what is missing is none of those. */
-function lack(draft: Draft, kind: PlantedKind, draw: Draw): Step {
-  const area = draw.one(draft.plan.areas)
+/** Must run after the steps that add to `keep`, so that it does not remove their operations. */
+function removeOperations(draft: HistoryDraft, kind: AnomalyKind, random: SeededRandom): Step {
+  const area = random.one(draft.plan.areas)
   const all = draft.operations.filter((each) => each.area === area)
-  const from = draw.whole(0, Math.max(0, all.length - 2))
+  const from = random.integer(0, Math.max(0, all.length - 2))
   const wanted = {
-    'missing span': all.slice(from, from + draw.whole(2, Math.max(2, Math.ceil(all.length / 8)))),
-    'missing tail': all.slice(all.length - draw.whole(1, Math.max(1, Math.ceil(all.length / 6)))),
-    'missing single': draw.some(all, draw.whole(1, 2)),
+    'missing span': all.slice(from, from + random.integer(2, Math.max(2, Math.ceil(all.length / 8)))),
+    'missing tail': all.slice(all.length - random.integer(1, Math.max(1, Math.ceil(all.length / 6)))),
+    'missing single': random.some(all, random.integer(1, 2)),
   }[kind as 'missing span' | 'missing tail' | 'missing single']
-  const gone = new Set(wanted.map((each) => placeOf(each)).filter((place) => !draft.keep.has(place)))
+  const gone = new Set(wanted.map((each) => operationKey(each)).filter((place) => !draft.keep.has(place)))
   if (gone.size === 0) return nothing(draft)
-  const operations = draft.operations.filter((each) => !gone.has(placeOf(each)))
+  const operations = draft.operations.filter((each) => !gone.has(operationKey(each)))
   return { draft: { ...draft, operations }, planted: { kind, count: gone.size } }
 }
 
-/** The second line of some says something else than the first: then nothing of them is known. */
-function contradict(draft: Draft, draw: Draw): Step {
-  const free = draft.operations.filter((each) => each.outcome === 'ok' && !draft.keep.has(placeOf(each)))
-  const chosen = draw.some(free, draw.whole(1, 3))
+/** Adds contradictory duplicates, which must make those operations count as missing. */
+function contradict(draft: HistoryDraft, random: SeededRandom): Step {
+  const free = draft.operations.filter((each) => each.outcome === 'ok' && !draft.keep.has(operationKey(each)))
+  const chosen = random.some(free, random.integer(1, 3))
   if (chosen.length === 0) return nothing(draft)
   const others = chosen.map((each) => ({
     ...each,
@@ -255,8 +259,8 @@ function contradict(draft: Draft, draw: Draw): Step {
   }
 }
 
-function repeat(draft: Draft, draw: Draw): Step {
-  const again = draw.some(draft.operations, draw.whole(1, 6))
+function repeat(draft: HistoryDraft, random: SeededRandom): Step {
+  const again = random.some(draft.operations, random.integer(1, 6))
   if (again.length === 0) return nothing(draft)
   return {
     draft: { ...draft, operations: [...draft.operations, ...again] },
@@ -264,73 +268,75 @@ function repeat(draft: Draft, draw: Draw): Step {
   }
 }
 
-/** First lines stay first: those of one number keep their order. */
-function reorder(draft: Draft, draw: Draw): Step {
+/** Shuffles the operations, preserving the relative order of duplicates. */
+function reorder(draft: HistoryDraft, random: SeededRandom): Step {
   const shuffled = draft.operations
-    .map((each) => ({ each, by: draw.share() }))
+    .map((each) => ({ each, by: random.fraction() }))
     .sort((left, right) => left.by - right.by)
-  const inOrder = Map.groupBy(draft.operations, (each) => placeOf(each))
-  const operations = shuffled.map(({ each }) => inOrder.get(placeOf(each))?.shift() ?? each)
+  const inOrder = Map.groupBy(draft.operations, (each) => operationKey(each))
+  const operations = shuffled.map(({ each }) => inOrder.get(operationKey(each))?.shift() ?? each)
   return { draft: { ...draft, operations }, planted: { kind: 'reordered', count: operations.length } }
 }
 
-/** So long that nothing can be said of the incident: the first half of its outage. */
-function stall(draft: Draft, draw: Draw): Step {
+/** Plants a stall over the first half of an outage, long enough to make its duration unknown. */
+function stall(draft: HistoryDraft, random: SeededRandom): Step {
   const isPlain = draft.plan.noise === 0 && draft.plan.successRate >= 99 && draft.plan.rate >= 10
   const sheds = draft.operations.some(({ shed }) => shed)
-  const seen = draft.plan.causes.filter(
+  const visible = draft.plan.causes.filter(
     (cause) =>
       isPlain &&
       !sheds &&
       cause.outages.every(({ writesOnly }) => !writesOnly) &&
-      outageLength(draft.plan, cause) > second,
+      outageLength(draft.plan, cause) > nsPerSecond,
   )
-  const cause = seen.length === 0 ? undefined : draw.one(seen)
+  const cause = visible.length === 0 ? undefined : random.one(visible)
   if (cause === undefined) return nothing(draft)
   const from = cause.t0 + 1e6
   const to = Math.round(from + Math.min(outageLength(draft.plan, cause), draft.plan.end - from) / 2)
   return { draft: { ...draft, stalls: [{ from, to }] }, planted: { kind: 'stalled', count: 1, cause } }
 }
 
-/** Kinds in the order in which they are planted; those that are absent here are part of the plan. */
-const plants: Readonly<Partial<Record<PlantedKind, (draft: Draft, kind: PlantedKind, draw: Draw) => Step>>> = {
+/** In planting order. Kinds not listed here come from the plan. */
+const plants: Readonly<
+  Partial<Record<AnomalyKind, (draft: HistoryDraft, kind: AnomalyKind, random: SeededRandom) => Step>>
+> = {
   'lost before t0': lose,
   'lost after t0': lose,
-  'split brain': (draft, _, draw) => splitBrain(draft, draw),
-  'shared order ids': (draft, _, draw) => shareIds(draft, draw),
-  'refused but present': (draft, _, draw) => refuse(draft, draw),
-  'event missing in one region': (draft, _, draw) => loseEvents(draft, draw),
-  'event twice': (draft, _, draw) => {
-    if (!draft.operations.some((each) => isMadeAck(each))) return nothing(draft)
-    const count = draw.whole(1, 3)
-    const eventsTwice = { region: draw.one([a, b, c]), count }
+  'split brain': (draft, _, random) => splitBrain(draft, random),
+  'shared order ids': (draft, _, random) => shareIds(draft, random),
+  'refused but present': (draft, _, random) => refuse(draft, random),
+  'event missing in one region': (draft, _, random) => loseEvents(draft, random),
+  'event twice': (draft, _, random) => {
+    if (!draft.operations.some((each) => isGeneratedAck(each))) return nothing(draft)
+    const count = random.integer(1, 3)
+    const eventsTwice = { region: random.one([a, b, c]), count }
     return { draft: { ...draft, eventsTwice }, planted: { kind: 'event twice', count } }
   },
-  'store not read': (draft, _, draw) => ({
-    draft: { ...draft, unread: draw.one(['postgres', 'kafka', 'redis'] as const) },
+  'store not read': (draft, _, random) => ({
+    draft: { ...draft, unread: random.one(['postgres', 'kafka', 'redis'] as const) },
     planted: { kind: 'store not read', count: 1 },
   }),
   'attachment lost': loseAttachments,
   'object store not read': leaveObjectsUnread,
-  stalled: (draft, _, draw) => stall(draft, draw),
-  'missing span': lack,
-  'missing single': lack,
-  'missing tail': lack,
-  contradicted: (draft, _, draw) => contradict(draft, draw),
-  twice: (draft, _, draw) => repeat(draft, draw),
-  reordered: (draft, _, draw) => reorder(draft, draw),
+  stalled: (draft, _, random) => stall(draft, random),
+  'missing span': removeOperations,
+  'missing single': removeOperations,
+  'missing tail': removeOperations,
+  contradicted: (draft, _, random) => contradict(draft, random),
+  twice: (draft, _, random) => repeat(draft, random),
+  reordered: (draft, _, random) => reorder(draft, random),
 }
 
-export function plantAll(
-  draft: Draft,
-  kinds: ReadonlySet<PlantedKind>,
-  draw: Draw,
-): { draft: Draft; planted: readonly Planted[] } {
+export function plantAnomalies(
+  draft: HistoryDraft,
+  kinds: ReadonlySet<AnomalyKind>,
+  random: SeededRandom,
+): { draft: HistoryDraft; planted: readonly PlantedAnomaly[] } {
   let changed = draft
-  const planted: Planted[] = []
-  for (const [kind, plant] of Object.entries(plants) as [PlantedKind, NonNullable<(typeof plants)[PlantedKind]>][]) {
+  const planted: PlantedAnomaly[] = []
+  for (const [kind, plant] of Object.entries(plants) as [AnomalyKind, NonNullable<(typeof plants)[AnomalyKind]>][]) {
     if (!kinds.has(kind)) continue
-    const step = plant(changed, kind, draw)
+    const step = plant(changed, kind, random)
     changed = step.draft
     if (step.planted !== null) planted.push(step.planted)
   }

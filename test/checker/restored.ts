@@ -1,10 +1,10 @@
-// When service was back in one area, by windows of its operations. Every window is looked at, by itself.
+// Computes one client area's recovery time by evaluating every window independently.
 import { isAck, type Op } from './files.ts'
 import type { Span } from './collected.ts'
 
 const windowNs = 3e9
-const fewest = 5
-/** Service that was there for so long has come back for good. */
+const minWindowOperations = 5
+/** After this long of continuous good service, recovery is final. */
 const settledNs = 30e9
 
 export interface Thresholds {
@@ -15,14 +15,14 @@ export interface Thresholds {
 interface Window {
   readonly begin: number
   readonly first: number
-  /** When its last operation was intended. */
+  /** Scheduled time of the last operation. */
   readonly last: number
   readonly end: number
   readonly isGood: boolean
 }
 
-/** `at` (ns since t0), and the true time lies in [from, to]. `horizon`: by when that is known. */
-export type Restored =
+/** `at` is the estimate and [from, to] its bounds, in ns since t0. `horizon` is the end of the observation period. */
+export type RecoveryResult =
   | {
       readonly kind: 'time'
       readonly at: number
@@ -33,40 +33,39 @@ export type Restored =
   | { readonly kind: 'out'; readonly atLeast: number }
   | { readonly kind: 'few' }
 
-/** What of one area's operations is looked at for one incident; in order of intended time. */
-export interface AreaQuestion {
+/** Inputs for one area and one incident. Operations are sorted by scheduled time. */
+export interface RecoveryQuery {
   readonly operations: readonly Op[]
-  /** All of the area's operations, those before t0 and those that the client was late with among them. */
+  /** All operations of the area, including late ones and those before t0. */
   readonly writes: readonly Op[]
   readonly t0: number
   readonly horizons: readonly number[]
-  /** Those of them at which another fault or order began. */
+  /** Start times of faults and operator commands. */
   readonly begins?: readonly number[]
   readonly thresholds: Thresholds
-  /** Acks of all areas under an epoch above the one in force at t0, of any time after t0. */
+  /** Acks in a new epoch after t0, from all areas. */
   readonly newAcks: readonly Op[]
 }
 
-export function isBad(op: Op, { p99 }: Thresholds): boolean {
+export function isFailedOrSlow(op: Op, { p99 }: Thresholds): boolean {
   return op.outcome !== 'ok' || op.done - op.intended > p99
 }
 
 /**
- * The window of operations from index `first` on. It meets the hypothesis if enough are ok, and at least 99 of 100 of those that are ok
- * took at most the bound (nearest rank).
+ * Evaluates the window that starts at index `first` against the success rate and the p99 limit (nearest rank).
  */
 function windowAt(operations: readonly Op[], first: number, begin: number, thresholds: Thresholds): Window {
   let [all, ok, inTime, last] = [0, 0, 0, begin]
   for (let index = first; index < operations.length; index += 1) {
     const op = operations[index] as Op
     const isNear = op.intended - begin < windowNs
-    if (!isNear && all >= fewest && op.intended > last) break
+    if (!isNear && all >= minWindowOperations && op.intended > last) break
     all += 1
     last = op.intended
     if (op.outcome === 'ok') ok += 1
-    if (!isBad(op, thresholds)) inTime += 1
+    if (!isFailedOrSlow(op, thresholds)) inTime += 1
   }
-  const end = all < fewest ? Infinity : Math.max(begin + windowNs, last)
+  const end = all < minWindowOperations ? Infinity : Math.max(begin + windowNs, last)
   return {
     begin,
     first,
@@ -86,22 +85,22 @@ export function windowsOf(operations: readonly Op[], t0: number, thresholds: Thr
   return windows
 }
 
-/** When it was known how the operation went: done, or slower than the hypothesis allows. */
-export function decided({ intended, done }: Op, { p99 }: Thresholds): number {
+/** Time at which the operation completed or exceeded the latency limit, whichever came first. */
+export function outcomeTime({ intended, done }: Op, { p99 }: Thresholds): number {
   return Math.min(done, intended + p99)
 }
 
-/** Windows that are good, but for what is bad alone: service came back between `from` and `to` (ns since t0). */
+/** A run of good windows, apart from isolated errors. Service recovered between `from` and `to` (ns since t0). */
 interface Stretch extends Span {
   readonly at: number
-  /** The end of the first window that broke it; Infinity: none did by the horizon. */
+  /** End of the first failing window after the run; Infinity if there is none. */
   readonly broken: number
 }
 
-/** What was not decided yet when another fault or order began; none at any other horizon. */
-function firstOpen({ operations, begins = [], thresholds }: AreaQuestion, horizon: number): Op | undefined {
+/** If another incident starts at `horizon`, returns the first operation still pending then. */
+function firstOpen({ operations, begins = [], thresholds }: RecoveryQuery, horizon: number): Op | undefined {
   if (!begins.includes(horizon)) return undefined
-  return operations.find((op) => op.intended < horizon && decided(op, thresholds) >= horizon)
+  return operations.find((op) => op.intended < horizon && outcomeTime(op, thresholds) >= horizon)
 }
 
 /** Neighbouring windows that are all good, or all bad. */
@@ -118,41 +117,41 @@ function groupsOf(windows: readonly Window[]): readonly Group[] {
   }))
 }
 
-/** What the hypothesis allows on average, and twice its deviation; one at least. */
+/** Whether `count` exceeds both 1 and the allowed average plus two standard deviations. */
 function isTooMuch(count: number, allowed: number): boolean {
   return count > 1 && count > allowed + 2 * Math.sqrt(allowed)
 }
 
-/** No other is bad within 3 s, and its kind was served less than a second before or after. @param known what was intended since t0 and before the horizon */
-function isAlone(bad: Op, known: readonly Op[], thresholds: Thresholds): boolean {
-  const near = known.filter((op) => Math.abs(op.intended - bad.intended) <= windowNs && isBad(op, thresholds))
+/** Whether no other bad operation is within 3 s, and the neighbours of the same kind are at most 1 s apart. */
+function isIsolated(bad: Op, known: readonly Op[], thresholds: Thresholds): boolean {
+  const near = known.filter((op) => Math.abs(op.intended - bad.intended) <= windowNs && isFailedOrSlow(op, thresholds))
   const times = known.filter((op) => op.isWrite === bad.isWrite).map(({ intended }) => intended)
   const before = times.findLast((at) => at < bad.intended) ?? -Infinity
   const after = times.find((at) => at > bad.intended) ?? Infinity
   return near.length === 1 && after - before <= 1e9
 }
 
-/** Whether a stretch that began with a window goes on in spite of bad ones. @param to when the last operation that counts was intended */
-function isBorne(group: Group, since: Window, known: readonly Op[], to: number, thresholds: Thresholds): boolean {
+/** Whether a healthy period continues through a group of bad windows. @param to scheduled time of the last operation to count */
+function isTolerated(group: Group, since: Window, known: readonly Op[], to: number, thresholds: Thresholds): boolean {
   const all = known.slice(since.first).filter(({ intended }) => intended <= to)
   const failed = all.filter(({ outcome }) => outcome !== 'ok').length
-  const bad = all.filter((op) => isBad(op, thresholds))
+  const bad = all.filter((op) => isFailedOrSlow(op, thresholds))
   if (isTooMuch(failed, (1 - thresholds.successRate) * all.length)) return false
   if (isTooMuch(bad.length - failed, (all.length - failed) / 100)) return false
   const from = known[group.windows[0]?.first ?? 0]?.intended ?? Infinity
-  return bad.every((op) => op.intended < from || isAlone(op, known, thresholds))
+  return bad.every((op) => op.intended < from || isIsolated(op, known, thresholds))
 }
 
-/** As far as windows up to the horizon tell, in order of time. */
+/** Returns the healthy periods before `horizon`, in chronological order. */
 function stretchesBy(
   all: readonly Window[],
-  question: AreaQuestion,
+  query: RecoveryQuery,
   horizon: number,
   isLast: boolean,
 ): readonly Stretch[] {
-  const { operations, thresholds, begins = [] } = question
-  // How this one went was not known yet when something else began: nothing is said of it, nor of what came after it.
-  const open = firstOpen(question, horizon)
+  const { operations, thresholds, begins = [] } = query
+  // Ignore everything from the first operation that was still pending when the next incident started.
+  const open = firstOpen(query, horizon)
   const groups = groupsOf(
     all.filter(({ last, end }) => end <= (open?.intended ?? horizon) && last < (open?.intended ?? Infinity)),
   )
@@ -168,28 +167,28 @@ function stretchesBy(
       const isOpen = index === groups.length - 1
       const mayGoOn = isOpen && !isLast && !begins.includes(horizon)
       const to = isOpen ? Infinity : (group.windows.at(-1)?.last ?? Infinity)
-      if (mayGoOn || !isBorne(group, current.begin, known, to, thresholds)) current.broken = first.end
+      if (mayGoOn || !isTolerated(group, current.begin, known, to, thresholds)) current.broken = first.end
     }
   }
-  return found.map(({ begin, broken }) => stretchFrom(begin, broken, question))
+  return found.map(({ begin, broken }) => stretchFrom(begin, broken, query))
 }
 
-function stretchFrom(begin: Window, broken: number, { operations, t0, thresholds }: AreaQuestion): Stretch {
+function stretchFrom(begin: Window, broken: number, { operations, t0, thresholds }: RecoveryQuery): Stretch {
   let next = begin.first
-  while (next < operations.length && isBad(operations[next] as Op, thresholds)) next += 1
-  const shows = operations[next]
-  const to = (shows?.started ?? shows?.intended ?? Infinity) - t0
+  while (next < operations.length && isFailedOrSlow(operations[next] as Op, thresholds)) next += 1
+  const firstGood = operations[next]
+  const to = (firstGood?.started ?? firstGood?.intended ?? Infinity) - t0
   if (next === 0) return { from: 0, to, at: 0, broken }
   const from = (operations[next - 1]?.intended ?? t0) - t0
   return { from, to, at: (from + to) / 2, broken }
 }
 
 /**
- * The area's first ack under a new epoch of a write sent since t0, and the latest of its writes sent before that which was not acked under one: between
- * the two it was back. `at` 0: it needs none. Null: it needs one and has none by the horizon.
+ * Bounds an area's write recovery: `at` is its first ack in a new epoch, and `after` is its last unsuccessful attempt
+ * before that. Returns zeros if no such ack is required, and null if one is required but missing by `horizon`.
  */
 function ownAck(
-  { writes, t0, newAcks }: AreaQuestion,
+  { writes, t0, newAcks }: RecoveryQuery,
   horizon: number,
   isLast: boolean,
 ): { at: number; after: number } | null {
@@ -200,56 +199,56 @@ function ownAck(
     (earliest, ack) => (earliest === null || ack.done < earliest.done ? ack : earliest),
     null,
   )
-  if (first !== null) return { at: first.done - t0, after: latestNotNew(writes, newAcks, t0, first) - t0 }
+  if (first !== null) return { at: first.done - t0, after: newEpochLowerBound(writes, newAcks, t0, first) - t0 }
   const firstAnywhere = Math.min(...known.map(({ done }) => done))
   const tried = writes.some((op) => op.isWrite && op.sent !== null && op.sent > firstAnywhere && op.intended <= horizon)
   return tried ? null : { at: 0, after: 0 }
 }
 
-/** When the latest write before the ack's was sent that is not among the new acks; t0 if there was none since. */
-export function latestNotNew(operations: readonly Op[], newAcks: readonly Op[], t0: number, first: Op): number {
+/** Send time of the last write before `first` that was not acked in a new epoch; t0 if there is none. */
+export function newEpochLowerBound(operations: readonly Op[], newAcks: readonly Op[], t0: number, first: Op): number {
   const isNew = new Set(newAcks)
   return operations
     .filter((op) => op.isWrite && op.sent !== null && op.sent > t0 && op.sent < (first.sent ?? 0) && !isNew.has(op))
     .reduce((latest, { sent }) => Math.max(latest, sent ?? 0), t0)
 }
 
-/** Whether one of the writes sent since the stretch's beginning and before the horizon was acked, if there was any. */
-function hasWrites(stretch: Stretch, { writes, t0 }: AreaQuestion, until: number, horizon: number): boolean {
+/** True if no write was sent during the healthy period, or if at least one was acked by `horizon`. */
+function hasWrites(stretch: Stretch, { writes, t0 }: RecoveryQuery, until: number, horizon: number): boolean {
   const sent = writes.filter((op) => op.isWrite && op.sent !== null && op.sent > t0 + stretch.from && op.sent <= until)
   return sent.length === 0 || sent.some((op) => isAck(op) && op.done <= horizon)
 }
 
-/** Still out: the hypothesis was not met to the end, and an operation in the load's last 3 s was bad; or no write was served. */
-function notBack(
+/** Reports an ongoing outage if an operation in the last 3 s was bad or writes never resumed. */
+function unrecovered(
   windows: readonly Window[],
-  { operations, t0, horizons, thresholds }: AreaQuestion,
+  { operations, t0, horizons, thresholds }: RecoveryQuery,
   isWriteless: boolean,
-): Restored {
+): RecoveryResult {
   const loadEnd = horizons.at(-1) ?? t0
-  const lastBad = operations.findLast((op) => isBad(op, thresholds))
+  const lastBad = operations.findLast((op) => isFailedOrSlow(op, thresholds))
   const hasWindow = windows.some(({ end }) => end <= loadEnd)
   if (!hasWindow || lastBad === undefined) return { kind: 'few' }
   if (loadEnd - lastBad.intended > windowNs && !isWriteless) return { kind: 'few' }
   return { kind: 'out', atLeast: lastBad.intended - t0 }
 }
 
-/** The end of 30 s in which service was there, before the horizon; null: there are none. */
-function settledAt(stretch: Stretch, question: AreaQuestion, horizon: number): number | null {
-  const { t0 } = question
+/** Returns the time at which service had been healthy for 30 s; null if that is not before `horizon`. */
+function settledAt(stretch: Stretch, query: RecoveryQuery, horizon: number): number | null {
+  const { t0 } = query
   const back = t0 + stretch.to
   const limit = Math.min(horizon, stretch.broken)
   if (back + settledNs >= limit) return null
-  const own = ownAck(question, back + settledNs, false)
-  const there = Math.max(back, t0 + (own?.at ?? 0))
-  const end = there + settledNs
+  const own = ownAck(query, back + settledNs, false)
+  const recoveredAt = Math.max(back, t0 + (own?.at ?? 0))
+  const end = recoveredAt + settledNs
   if (end >= limit) return null
-  const writes = question.writes.filter((op) => op.isWrite && op.sent !== null && op.sent > there && op.sent <= end)
+  const writes = query.writes.filter((op) => op.isWrite && op.sent !== null && op.sent > recoveredAt && op.sent <= end)
   return writes.length === 0 || writes.some((op) => isAck(op) && op.done <= end) ? end : null
 }
 
-function restoredBy(stretch: Stretch, question: AreaQuestion, horizon: number, isLast: boolean): Restored | null {
-  const ack = ownAck(question, horizon, isLast)
+function restoredBy(stretch: Stretch, query: RecoveryQuery, horizon: number, isLast: boolean): RecoveryResult | null {
+  const ack = ownAck(query, horizon, isLast)
   if (ack === null) return null
   const later = (left: number, right: number): number => (left > right ? left : right)
   return {
@@ -261,25 +260,25 @@ function restoredBy(stretch: Stretch, question: AreaQuestion, horizon: number, i
   }
 }
 
-export function restoredIn(question: AreaQuestion): Restored {
-  const windows = windowsOf(question.operations, question.t0, question.thresholds)
+export function computeRecovery(query: RecoveryQuery): RecoveryResult {
+  const windows = windowsOf(query.operations, query.t0, query.thresholds)
   let isWriteless = false
-  for (const horizon of question.horizons) {
-    const isLast = horizon === question.horizons.at(-1)
-    const until = firstOpen(question, horizon)?.intended ?? horizon
-    for (const stretch of stretchesBy(windows, question, horizon, isLast)) {
-      const settled = settledAt(stretch, question, horizon)
-      const early = settled === null ? null : restoredBy(stretch, question, settled, false)
+  for (const horizon of query.horizons) {
+    const isLast = horizon === query.horizons.at(-1)
+    const until = firstOpen(query, horizon)?.intended ?? horizon
+    for (const stretch of stretchesBy(windows, query, horizon, isLast)) {
+      const settled = settledAt(stretch, query, horizon)
+      const early = settled === null ? null : restoredBy(stretch, query, settled, false)
       if (early !== null) return early
       if (stretch.broken !== Infinity) continue
-      isWriteless = !hasWrites(stretch, question, until, isLast ? Infinity : horizon)
-      const late = isWriteless ? null : restoredBy(stretch, question, horizon, isLast)
+      isWriteless = !hasWrites(stretch, query, until, isLast ? Infinity : horizon)
+      const late = isWriteless ? null : restoredBy(stretch, query, horizon, isLast)
       if (late !== null) return late
     }
   }
-  return notBack(windows, question, isWriteless)
+  return unrecovered(windows, query, isWriteless)
 }
 
-export function newAcksOf(operations: readonly Op[], t0: number, isNew: (epoch: number) => boolean): readonly Op[] {
+export function newEpochAcks(operations: readonly Op[], t0: number, isNew: (epoch: number) => boolean): readonly Op[] {
   return operations.filter((op) => isAck(op) && op.done > t0 && isNew(op.epoch))
 }

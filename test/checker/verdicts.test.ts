@@ -3,14 +3,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure } from '#measure/measure.ts'
 import { abandonedRecord, goodRecord, starvedSamples } from '../fixtures/histories.ts'
-import { asFiles } from './as-files.ts'
+import { toDrillFiles } from './as-files.ts'
 import { unsupportedVerdicts } from './verdicts.ts'
 
 void test('finds an excuse that the samples do not support', () => {
   const good = goodRecord()
   const runbook = { ...good.runbook, objectives: { rto: 500, 'longest-gap': 500 } }
   const record = { ...good, runbook, samples: starvedSamples(5000, 7000) }
-  const [files, journal] = [asFiles(record), measure(record)]
+  const [files, journal] = [toDrillFiles(record), measure(record)]
   assert.deepEqual(unsupportedVerdicts(files, record.samples, journal), [])
   for (const samples of [[], starvedSamples(5000, 7000, 30), starvedSamples(10_000, 30_000)])
     assert.equal(unsupportedVerdicts(files, samples, journal).length, 2)
@@ -18,7 +18,7 @@ void test('finds an excuse that the samples do not support', () => {
 
 void test('finds an RTO that only the cleanup met', () => {
   const record = abandonedRecord('60s', 17_000)
-  const [files, journal] = [asFiles(record), measure(record)]
+  const [files, journal] = [toDrillFiles(record), measure(record)]
   assert.deepEqual(unsupportedVerdicts(files, [], journal), [])
   for (const result of journal.objectives.flatMap(({ incidents }) => incidents)) result.status = 'met'
   assert.deepEqual(unsupportedVerdicts(files, [], journal), [

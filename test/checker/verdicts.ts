@@ -1,8 +1,8 @@
 // Audits the two verdicts that could hide a failure: an RTO reported as met, and a missed time attributed to CPU starvation.
-// These are necessary conditions from docs/reference/measuring.md. They use the journal's times, which journal-figures.ts verifies.
+// These are necessary conditions from docs/reference/measuring.md. They use the journal's times, which journal-metrics.ts verifies.
 import { z } from 'zod'
 import type { Span } from './collected.ts'
-import { lookAt } from './figures.ts'
+import { indexDrill } from './metrics.ts'
 import { nanoseconds, type DrillFiles } from './files.ts'
 import { longestGap } from './gaps.ts'
 
@@ -15,7 +15,7 @@ export const sampleLine = z.object({
 })
 type Samples = readonly z.infer<typeof sampleLine>[]
 
-export const judgedJournal = z.object({
+export const journalVerdictsSchema = z.object({
   objectives: z.array(result.extend({ name: text, incidents: z.array(result.extend({ id: text })) })),
   outage: z.object({ longestMs: ms, resolutionMs: ms }),
   incidents: z.array(z.object({ id: text, t0: z.object({ ns: text }), restoredMs: ms, resolutionMs: ms })),
@@ -43,7 +43,7 @@ function cleanupHeals({ steps, faults }: DrillFiles['record'], origin: bigint): 
 export function unsupportedVerdicts(
   files: DrillFiles,
   samples: Samples,
-  journal: z.infer<typeof judgedJournal>,
+  journal: z.infer<typeof journalVerdictsSchema>,
 ): readonly string[] {
   const { record } = files
   const origin = BigInt(record.originNs)
@@ -64,7 +64,7 @@ export function unsupportedVerdicts(
     if (rto.status === 'met' && cleanupHeals(record, origin).some((at) => at > from && at < from + lowMs * 1e6))
       lines.push(`rto: reported as met, but ${id} lasted until the cleanup`)
   }
-  const { operations, load } = lookAt(files)
+  const { operations, load } = indexDrill(files)
   const gap = longestGap(operations, load, load.to)
   const { longestMs, resolutionMs } = journal.outage
   if (gap !== null && longestMs !== null)

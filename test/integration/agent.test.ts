@@ -1,5 +1,5 @@
-// The agent and real Postgres: each rule of docs/explanation/safety.md as far as it lives in the node, and two stories that were seen on
-// real Postgres. The nodes are one set; each test leaves them streaming from a primary.
+// Tests the agent against real Postgres: the node-side rules of docs/explanation/safety.md and two failure scenarios
+// observed in practice. The tests share one set of nodes and run in order.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { clusterOf } from '#orchestrator/agent/paths.ts'
@@ -7,7 +7,7 @@ import { exportedTail } from '#protocol/agent.ts'
 import { lsnToBigInt, type History } from '#protocol/epoch.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { ordersDataSet, a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
-import { AgentNodes, failOverTo, located, writeAlone, type AgentNode } from '../rigs/agent-nodes.ts'
+import { AgentNodes, failOverTo, promiseWithPosition, writeAlone, type AgentNode } from '../rigs/agent-nodes.ts'
 import { eventually } from '../rigs/rig.ts'
 
 let nodes: AgentNodes | undefined
@@ -46,7 +46,7 @@ void test('three fresh nodes: promise, promote, follow, and a quorum commit', as
   await failOver(a)
   await a.order('first')
   assert.deepEqual(await a.keys(), ['first'])
-  const status = await eventually('both followers to be seen', async () => {
+  const status = await eventually('both followers to connect', async () => {
     const status = await a.status()
     return status.followers.length === 2 && status
   })
@@ -55,7 +55,7 @@ void test('three fresh nodes: promise, promote, follow, and a quorum commit', as
   assert.equal(await a.sql('SELECT epoch, region FROM firedrill.epoch'), '1|a')
 })
 
-void test('rule 1: after a promise not a byte of WAL is taken, and nothing is acknowledged by both who promised', async () => {
+void test('rule 1: after a promise, a node receives no WAL and confirms no commit', async () => {
   epoch += 1
   const [fromB, fromC] = await Promise.all([b.promise(epoch), c.promise(epoch)])
   await writeAlone(a, 'CREATE TABLE unseen ()')
@@ -69,14 +69,14 @@ void test('rule 1: after a promise not a byte of WAL is taken, and nothing is ac
     'the commit to wait',
     async () => (await a.sql(`SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`)) === '1',
   )
-  const fromA = await located(a, epoch)
+  const fromA = await promiseWithPosition(a, epoch)
   assert.equal((await a.status()).state, 'standby')
   assert.doesNotMatch(await waiting, /INSERT/)
   assert.ok(fromB.position !== null)
   assert.ok(lsnToBigInt(fromA.position.lsn) > lsnToBigInt(fromB.position.lsn))
 })
 
-void test('rule 1: a promise is kept over a kill of the whole node, and a lower one is refused', async () => {
+void test('rule 1: a promise survives a kill of the node, and a lower epoch is refused', async () => {
   await b.kill()
   await b.start()
   const status = await b.status()
@@ -87,20 +87,20 @@ void test('rule 1: a promise is kept over a kill of the whole node, and a lower 
   await assert.rejects(b.follow(epoch - 1, regionA, history), isRefused)
 })
 
-void test('rule 2: a node is promoted only under exactly its promise, and never twice under one epoch', async () => {
+void test('rule 2: a node is promoted only in the promised epoch, and only once per epoch', async () => {
   await assert.rejects(b.promote(epoch - 1), isRefused)
   await assert.rejects(b.promote(epoch + 1), isRefused)
   assert.equal((await b.status()).state, 'standby')
-  // A candidate stalled after the promise; another came by with a higher epoch.
+  // One candidate stalls after the promise, and another overtakes it with a higher epoch.
   await Promise.all(all.map((node) => node.promise(epoch + 1)))
   await assert.rejects(b.promote(epoch), isRefused)
   epoch += 1
 })
 
-void test('story 2: the longer unacked tail of an old primary counts for nothing; it is exported and rewound', async () => {
-  const [, fromB] = await Promise.all([located(a, epoch), located(b, epoch)])
+void test('scenario 2: the unacknowledged WAL of an old primary is exported and rewound', async () => {
+  const [, fromB] = await Promise.all([promiseWithPosition(a, epoch), promiseWithPosition(b, epoch)])
   const next = [...fromB.history, { epoch, startLsn: fromB.position.lsn }]
-  // c stays unplugged: only a could be the quorum, and a holds more WAL than b, of which b knows nothing.
+  // c stays disconnected, so the quorum needs a, which has WAL that b does not have.
   const promoted = b.promote(epoch)
   const follow = await a.follow(epoch, regionB, next)
   assert.equal(follow.way, 'rewind')
@@ -130,15 +130,15 @@ void test('rule 2: a promotion that has no quorum does not block a higher promis
   await eventually('c to wait for its quorum', async () => (await c.status()).state === 'primary')
   assert.equal((await c.status()).epochCommitted, false)
   epoch += 1
-  const reply = await located(c, epoch)
+  const reply = await promiseWithPosition(c, epoch)
   await assert.rejects(stuck, isRefused)
-  // Rule 3: c's WAL is now of the epoch that it began, whoever confirmed it.
+  // Rule 3: c's position is in the epoch that it started, even though no standby confirmed it.
   assert.equal(reply.position.epoch, epoch - 1)
 })
 
-void test('story 1: two promoted unaware of each other on one timeline id; the one is no prefix of the other', async () => {
-  // c began the last epoch alone; b, which knows nothing of it, is promoted at the same place, on the same timeline id.
-  const [fromB] = await Promise.all([located(b, epoch), a.promise(epoch)])
+void test('scenario 1: two nodes promoted independently with the same timeline ID have diverged', async () => {
+  // c started the last epoch alone. b is now promoted at the same LSN and gets the same timeline ID.
+  const [fromB] = await Promise.all([promiseWithPosition(b, epoch), a.promise(epoch)])
   history = [...fromB.history, { epoch, startLsn: fromB.position.lsn }]
   const promoted = b.promote(epoch)
   assert.equal((await c.follow(epoch, regionB, history)).way, 'rewind')
@@ -152,7 +152,7 @@ void test('story 1: two promoted unaware of each other on one timeline id; the o
 
 void test('rule 4: following adopts the epoch first, and one epoch has one primary', async () => {
   const adopted = epoch + 1
-  const next = [...history, { epoch: adopted, startLsn: (await located(b, adopted)).position.lsn }]
+  const next = [...history, { epoch: adopted, startLsn: (await promiseWithPosition(b, adopted)).position.lsn }]
   assert.equal((await a.follow(adopted, regionB, next)).way, 'attach')
   assert.equal((await a.status()).promised, adopted)
   await assert.rejects(a.promise(epoch), isRefused)
@@ -167,12 +167,12 @@ void test('rule 4: following adopts the epoch first, and one epoch has one prima
 void test('rule 4: a follower of an earlier epoch does not confirm, even if it streams', async () => {
   await failOver(b)
   epoch += 1
-  // c is not reached: it goes on streaming from b under the old epoch, right through b's next promotion.
-  const [fromB] = await Promise.all([located(b, epoch), a.promise(epoch)])
+  // c is not contacted, so it keeps streaming from b under the old epoch during b's promotion.
+  const [fromB] = await Promise.all([promiseWithPosition(b, epoch), a.promise(epoch)])
   const next = [...fromB.history, { epoch, startLsn: fromB.position.lsn }]
   const promoted = b.promote(epoch)
   await eventually(
-    'c to stream from b all the same',
+    'c to keep streaming from b',
     async () =>
       (await b.sql(
         `SELECT count(*) FROM pg_stat_replication WHERE application_name LIKE 'c-%' AND state = 'streaming'`,
@@ -187,13 +187,13 @@ void test('rule 4: a follower of an earlier epoch does not confirm, even if it s
   await c.streams(regionB)
 })
 
-void test('rule 5: an incomplete node counts for nothing, also after a restart, and a higher promise ends the copying', async () => {
-  // A tail on a makes a rewind necessary; its source is not there yet, then cut short.
+void test('rule 5: an incomplete node has no vote, even after a restart, and a higher promise aborts its rebuild', async () => {
+  // Diverged WAL on a forces a rewind, which is then interrupted.
   await failOver(a)
   epoch += 1
   await Promise.all([b.promise(epoch), c.promise(epoch)])
   await writeAlone(a, 'CREATE TABLE tail ()')
-  const [, fromB] = await Promise.all([a.promise(epoch), located(b, epoch)])
+  const [, fromB] = await Promise.all([a.promise(epoch), promiseWithPosition(b, epoch)])
   history = [...fromB.history, { epoch, startLsn: fromB.position.lsn }]
   const promoted = b.promote(epoch)
   await c.follow(epoch, regionB, history)
@@ -207,35 +207,35 @@ void test('rule 5: an incomplete node counts for nothing, also after a restart, 
   assert.equal(reply.position, null)
   await assert.rejects(a.promote(epoch + 1), isRefused)
   epoch += 1
-  const [again] = await Promise.all([located(b, epoch), c.promise(epoch)])
+  const [again] = await Promise.all([promiseWithPosition(b, epoch), c.promise(epoch)])
   history = [...again.history, { epoch, startLsn: again.position.lsn }]
   await Promise.all([b.promote(epoch), c.follow(epoch, regionB, history)])
   assert.equal((await a.follow(epoch, regionB, history)).way, 'basebackup')
   await a.streams(regionB)
 })
 
-void test('kill -9 of the postmaster: seen at once, nothing starts by itself, an order revives it', async () => {
+void test('kill -9 of the postmaster is detected, and Postgres restarts only on a command', async () => {
   await b.run('sh', '-c', 'kill -9 $(head -1 /var/lib/firedrill/postgres/data/postmaster.pid)')
-  await eventually('the crash to be told', async () => (await b.status()).state === 'crashed')
+  await eventually('the crash to be reported', async () => (await b.status()).state === 'crashed')
   epoch += 1
-  // Asked many times before Postgres is up, it looks once for the end of its WAL: each look opens a session.
+  // Concurrent promises must share one search for the end of the WAL, because each search opens a session.
   const down = await Promise.all(Array.from({ length: 8 }, () => b.promise(epoch)))
   assert.ok(down.every(({ position }) => position === null))
-  await Promise.all([c.promise(epoch), located(a, epoch), located(b, epoch)])
+  await Promise.all([c.promise(epoch), promiseWithPosition(a, epoch), promiseWithPosition(b, epoch)])
   const sessions = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'agent' AND pid <> pg_backend_pid()"
   assert.equal(await b.sql(sessions), '1')
   assert.equal((await b.status()).state, 'standby')
   await failOver(a)
 })
 
-void test('Postgres starts though the lock of its socket names a process that lives: after a restart that is one of another data set', async () => {
+void test('Postgres starts even if its stale socket lock names a live process, such as that of another data set', async () => {
   const lock = '/var/run/postgresql/.s.PGSQL.5432.lock'
   const other = 'setpriv --reuid=postgres --clear-groups sleep 1000 >/dev/null 2>&1 &'
   await c.run('sh', '-c', `${other} kill -9 $(head -1 ${cluster.data}/postmaster.pid); echo $! > ${lock}`)
   await failOver(a)
 })
 
-void test('an epoch that was begun is not begun again after a restart, and who began it says so', async () => {
+void test('a node reports the epoch that it started, and does not start it again after a restart', async () => {
   await a.kill()
   await a.start()
   await assert.rejects(a.promote(epoch), isRefused)
@@ -245,7 +245,7 @@ void test('an epoch that was begun is not begun again after a restart, and who b
   await failOver(b)
 })
 
-void test('malformed and unauthorised orders get one clear line', async () => {
+void test('malformed and unauthorized commands are rejected', async () => {
   await assert.rejects(a.promise(0), (error) => error instanceof CallRefused && error.status === 400)
   await assert.rejects(a.follow(epoch + 1, regionB, [{ epoch: 2, startLsn: '0/1' }]), isRefused)
   await assert.rejects(
@@ -254,7 +254,7 @@ void test('malformed and unauthorised orders get one clear line', async () => {
   )
 })
 
-void test('rule 1: while replay hangs the end of the WAL is not known, and a promise has no weight; what was seen last is no position', async () => {
+void test('rule 1: while replay is stalled, a promise reports no position instead of an outdated one', async () => {
   await failOver(a)
   const startup = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'"
   const replay = await c.sql(startup)
@@ -266,19 +266,19 @@ void test('rule 1: while replay hangs the end of the WAL is not known, and a pro
     const written = lsnToBigInt(await a.sql('SELECT pg_current_wal_flush_lsn()'))
     await eventually('c to have flushed it', async () => (await received()) >= written)
     epoch += 1
-    // The first asks while replay hangs; the second finds the promise made and asks for its position again.
+    // The first call makes the promise. The second finds it already made and retries the position.
     for (const reply of [await c.promise(epoch), await c.promise(epoch)]) {
       assert.equal(reply.consistent, true)
       assert.equal(reply.position, null)
     }
     await assert.rejects(c.promote(epoch), isRefused)
-    // The search fails; whoever asks again begins another.
+    // Make the search fail, so that the next promise has to start a new one.
     await c.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'agent'")
   } finally {
     await c.run('kill', '-CONT', replay)
   }
-  const fromC = await located(c, epoch)
-  await located(a, epoch)
+  const fromC = await promiseWithPosition(c, epoch)
+  await promiseWithPosition(a, epoch)
   history = [...fromC.history, { epoch, startLsn: fromC.position.lsn }]
   const promoted = c.promote(epoch)
   await b.follow(epoch, regionC, history)
@@ -288,17 +288,17 @@ void test('rule 1: while replay hangs the end of the WAL is not known, and a pro
   await Promise.all([a.streams(regionC), b.streams(regionC)])
 })
 
-void test('a node that was attached to a standby ahead of its promotion gives its position, should the promotion be given up', async () => {
+void test('a node attached to a standby before its promotion still reports its position', async () => {
   await failOver(a)
   await a.order('before the move')
   epoch += 1
   const ahead = await c.follow(epoch, regionB, history, true)
   assert.equal(ahead.way, 'attach')
   await c.streams(regionB)
-  // The old primary is gone in the midst of the move: these two must be a majority, whose positions count.
-  const fromB = await located(b, epoch)
+  // The old primary disappears during the switchover, so these two must form a majority with valid positions.
+  const fromB = await promiseWithPosition(b, epoch)
   await eventually('c to have all that b has', async () => (await c.status()).position?.lsn === fromB.position.lsn)
-  const fromC = await located(c, epoch)
+  const fromC = await promiseWithPosition(c, epoch)
   assert.equal(fromC.consistent, true)
   assert.deepEqual([fromC.position, fromC.history], [fromB.position, fromB.history])
   const next = [...fromB.history, { epoch, startLsn: fromB.position.lsn }]
@@ -308,14 +308,14 @@ void test('a node that was attached to a standby ahead of its promotion gives it
   assert.ok((await b.keys()).includes('before the move'))
 })
 
-void test('a node that lost its disk has no weight, takes no order that was meant for the lost one, and is consistent again as a copy', async () => {
+void test('a node that lost its disk has no vote, rejects commands for the old disk, and recovers through a base backup', async () => {
   await failOver(a)
   await a.order('confirmed by c')
   const { disk } = c
   await c.loseDisk()
   await c.start()
   assert.notEqual(c.disk, disk)
-  const promise = await located(c, epoch)
+  const promise = await promiseWithPosition(c, epoch)
   assert.deepEqual([promise.empty, promise.disk, promise.position.epoch, promise.begun], [true, c.disk, 0, 0])
   await assert.rejects(c.promote(epoch, 'quorum', disk), isRefused)
   await assert.rejects(c.follow(epoch, regionA, history, false, disk), isRefused)
@@ -323,28 +323,28 @@ void test('a node that lost its disk has no weight, takes no order that was mean
   assert.equal((await c.follow(epoch, regionA, history)).way, 'basebackup')
   await c.streams(regionA)
   assert.ok((await c.keys()).includes('confirmed by c'))
-  // What was filled stays so.
+  // The node must not count as empty after a restart.
   await c.kill()
   await c.start()
   assert.equal((await c.status()).empty, false)
   await failOver(a)
 })
 
-void test('a promise does not wait for an order to follow that asks a dead primary whether it is at work', async () => {
+void test('a promise does not wait for a follow command that is blocked on a dead primary', async () => {
   await failOver(a)
   await a.kill()
   await eventually('b to have lost its stream', async () => !(await b.status()).streaming)
-  const follow = assert.rejects(b.follow(epoch, regionA, history), /was promised meanwhile|promised/)
+  const follow = assert.rejects(b.follow(epoch, regionA, history), /superseded by a promise|promised/)
   epoch += 1
-  assert.equal((await located(b, epoch)).epoch, epoch)
+  assert.equal((await promiseWithPosition(b, epoch)).epoch, epoch)
   await follow
   await a.start()
   await failOver(b)
 })
 
-void test('a new primary soon has a checkpoint of its own: pg_rewind reads back to the last one, and no WAL is removed without', async () => {
+void test('a new primary completes a checkpoint promptly, which pg_rewind and WAL removal depend on', async () => {
   await failOver(a)
-  // A spread checkpoint rests after each of these pages while it is in time.
+  // Dirty many pages, because a spread checkpoint sleeps after each one while it is on schedule.
   await a.sql(`CREATE TABLE pages AS SELECT repeat(md5(n::text), 60) AS page FROM generate_series(1, 6000) AS n`)
   await failOver(b)
   await eventually('a checkpoint on the new timeline', async () => {

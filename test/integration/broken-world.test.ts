@@ -1,12 +1,12 @@
-// What each command says of a world that is not there, half gone, cut off or unwilling: one clear line and exit code 3. The world is
-// played by an HTTP server that answers as Docker, as the WAN's gateway and as the controllers behind it.
+// Commands must print one clear line and exit with code 3 if the world is missing, incomplete, unreachable or refuses.
+// One HTTP server fakes Docker, the WAN gateway and the controllers.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { connect, type AddressInfo, type Socket } from 'node:net'
 import { after, afterEach, before, describe, test } from 'node:test'
-import type { Ended } from '#world/host/child-process.ts'
-import { describeSelf } from '#world/holds/holder.ts'
+import type { ProcessResult } from '#world/host/child-process.ts'
+import { createLockOwner } from '#world/locks/lock-owner.ts'
 import { firedrillInProcess } from '../rigs/in-process.ts'
 
 const world = 'test-broken'
@@ -20,14 +20,14 @@ const status = {
   agents: [],
   busy: null,
 }
-/** Commands find it guarded: here, what they say of the world itself is of interest. */
-const guarded = {
+/** Reports a running watchdog, so that commands do not start one. */
+const locks = {
   driver: { state: 'free', holder: null },
-  guard: { state: 'held', holder: describeSelf('guard of a test') },
+  watchdog: { state: 'held', holder: createLockOwner('test watchdog') },
 }
 type State = 'running' | 'exited' | 'paused'
 
-/** A tar with one file, as Docker's archive call gives it. */
+/** Builds a single-file tar archive, as returned by Docker's archive API. */
 function tarOf(text: string): Buffer {
   const header = Buffer.alloc(512)
   header.write(`${Buffer.byteLength(text).toString(8).padStart(11, '0')}\0`, 124)
@@ -36,15 +36,15 @@ function tarOf(text: string): Buffer {
 
 class BrokenWorld {
   containers: { service: string; site: string; state: State }[] = []
-  /** What a controller does with an order: nothing (the connection breaks), or an answer. */
-  ordered: ((response: ServerResponse) => void) | null = null
-  readonly asked: string[] = []
+  /** Handler for operator commands; null drops the connection. */
+  onCommand: ((response: ServerResponse) => void) | null = null
+  readonly requests: string[] = []
   readonly #server: Server = createServer((request, response) => this.#answer(request, response))
   readonly #open = new Set<Socket>()
 
   async listen(): Promise<void> {
     this.#server.on('connection', (socket: Socket) => this.#open.add(socket))
-    // Every host of every site is this server itself.
+    // Tunnel every host back to this server.
     this.#server.on('connect', (_request: IncomingMessage, near: Socket) => {
       near.write('HTTP/1.1 200 OK\r\n\r\n')
       const far = connect(this.port, '127.0.0.1')
@@ -52,12 +52,12 @@ class BrokenWorld {
       far.on('error', () => near.destroy())
       near.pipe(far).pipe(near)
     })
-    this.#server.on('upgrade', (_request: IncomingMessage, holder: Socket) => {
-      holder.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: firedrill-hold\r\n\r\n')
-      holder.on('error', () => holder.destroy())
-      holder.on('data', (asked) => {
-        if (asked.includes('take')) holder.write('{"taken":true,"from":null}\n')
-        else holder.end('{"released":true}\n')
+    this.#server.on('upgrade', (_request: IncomingMessage, lockSocket: Socket) => {
+      lockSocket.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: firedrill-lock\r\n\r\n')
+      lockSocket.on('error', () => lockSocket.destroy())
+      lockSocket.on('data', (chunk) => {
+        if (chunk.includes('take')) lockSocket.write('{"taken":true,"from":null}\n')
+        else lockSocket.end('{"released":true}\n')
       })
     })
     this.#server.listen(0, '127.0.0.1')
@@ -75,14 +75,14 @@ class BrokenWorld {
 
   #answer(request: IncomingMessage, response: ServerResponse): void {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://docker')
-    this.asked.push(`${request.method} ${pathname}`)
+    this.requests.push(`${request.method} ${pathname}`)
     const json = (body: unknown, code = 200): unknown =>
       response.writeHead(code, { 'content-type': 'application/json' }).end(JSON.stringify(body))
     if (pathname === '/version') return void json({ Version: '27.0.1', Arch: 'amd64' })
     if (pathname === '/info') return void json({ OSType: 'linux', MemTotal: 1, NCPU: 1 })
     if (pathname === '/networks') return void json([])
     if (pathname === '/volumes') return void json({ Volumes: [] })
-    if (pathname === '/holds') return void json(guarded)
+    if (pathname === '/locks') return void json(locks)
     if (pathname === '/healed/taken') return void json({ sentences: [] })
     if (pathname.startsWith('/images/')) return void json({})
     if (pathname === '/containers/create') return void json({ Id: 'maker' })
@@ -93,8 +93,8 @@ class BrokenWorld {
     }
     if (pathname === '/status') return void json(status)
     if (pathname === '/failover' || pathname === '/switchover') {
-      if (this.ordered === null) return void request.socket.destroy()
-      return this.ordered(response)
+      if (this.onCommand === null) return void request.socket.destroy()
+      return this.onCommand(response)
     }
     const [, noun, id = '', act = ''] = pathname.split('/')
     const container = this.containers.find((each) => `${each.service}.${each.site}` === id)
@@ -127,7 +127,7 @@ class BrokenWorld {
   }
 }
 
-describe('a world that is not as it should be', () => {
+describe('a broken world', () => {
   const broken = new BrokenWorld()
   before(async () => {
     await broken.listen()
@@ -136,10 +136,11 @@ describe('a world that is not as it should be', () => {
   after(() => broken.close())
   afterEach(() => {
     broken.containers = []
-    broken.ordered = null
+    broken.onCommand = null
   })
 
-  const firedrill = (...argv: readonly string[]): Promise<Ended> => firedrillInProcess(...argv, '--world', world)
+  const firedrill = (...argv: readonly string[]): Promise<ProcessResult> =>
+    firedrillInProcess(...argv, '--world', world)
   async function oneLine(argv: readonly string[], expected: RegExp): Promise<void> {
     const { exitCode, stdout, stderr } = await firedrill(...argv)
     assert.match(stderr, expected)
@@ -159,14 +160,14 @@ describe('a world that is not as it should be', () => {
   ] as const
   for (const argv of commands)
     test(`${argv.join(' ')} without a world says how to bring one up`, () =>
-      oneLine(argv, /world test-broken is not up; bring it up: \.\/firedrill up --world test-broken/))
+      oneLine(argv, /world test-broken is not up; start it: \.\/firedrill up --world test-broken/))
 
   for (const argv of [['failover'], ['failback']] as const)
-    test(`${argv.join(' ')} of a world without a WAN says that it is half gone`, () => {
+    test(`${argv.join(' ')} of a world without a WAN reports the missing container`, () => {
       broken.containers = [postgres('running')]
       return oneLine(
         argv,
-        /world test-broken has no container wan.*bring it back: \.\/firedrill heal --world test-broken, or recreate it: \.\/firedrill up --recreate --world test-broken/,
+        /world test-broken has no container wan.*repair it: \.\/firedrill heal --world test-broken, or recreate it: \.\/firedrill up --recreate --world test-broken/,
       )
     })
 
@@ -176,19 +177,22 @@ describe('a world that is not as it should be', () => {
       return oneLine(argv, /the WAN of world test-broken is exited.*\.\/firedrill heal --world test-broken/)
     })
 
-  test('status without a WAN shows what Docker knows, and how to bring one', async () => {
+  test('status without a WAN shows the container states and how to restore the WAN', async () => {
     broken.containers = [postgres('running')]
     const { exitCode, stdout, stderr } = await firedrill('status')
     assert.equal(exitCode, 0, stderr)
-    assert.match(stdout, /Docker has no WAN of it; start it: \.\/firedrill heal --world test-broken/)
+    assert.match(stdout, /the WAN container is missing; start it: \.\/firedrill heal --world test-broken/)
   })
 
-  test('status through a dead WAN shows what Docker knows, and how to start it', async () => {
+  test('status with a stopped WAN shows the container states and how to start the WAN', async () => {
     broken.containers = [wan('exited'), postgres('running')]
     const { exitCode, stdout, stderr } = await firedrill('status')
     assert.equal(exitCode, 0, stderr)
     assert.match(stdout, /1 of 37 containers run/)
-    assert.match(stdout, /Docker has no .*postgres\.b.* of it; bring it back: \.\/firedrill heal --world test-broken/)
+    assert.match(
+      stdout,
+      /missing containers: .*postgres\.b.*; to recreate them, run \.\/firedrill heal --world test-broken/,
+    )
     assert.match(stdout, /wan \(EXITED\)/)
     assert.match(stdout, /the WAN is exited.*\.\/firedrill heal --world test-broken/)
   })
@@ -204,33 +208,36 @@ describe('a world that is not as it should be', () => {
       assert.deepEqual(await firedrill('logs', target), { exitCode: 0, stdout: 'words\n', stderr: '' })
   })
 
-  test('connect to a container that does not run says so', () => {
+  test('connect reports that the container is not running', () => {
     broken.containers = [wan('exited'), postgres('exited')]
-    return oneLine(['connect', 'postgres.a'], /postgres\.a of world test-broken is exited, expected it to run/)
+    return oneLine(['connect', 'postgres.a'], /postgres\.a of world test-broken is not running \(exited\)/)
   })
 
-  test('what Docker refuses is told in one line', () => {
+  test('a Docker error is reported in one line', () => {
     broken.containers = [wan('running'), postgres('running')]
-    return oneLine(['connect', 'postgres.a'], /Docker refused: .*exec is refused/)
+    return oneLine(['connect', 'postgres.a'], /Docker error: .*exec is refused/)
   })
 
   for (const argv of [['failover', '--to', 'b'], ['failback']] as const) {
     test(`${argv.join(' ')} that is refused says why`, async () => {
       broken.containers = [wan('running')]
       const reply = { done: false, epoch: 4, primary: 'b', reason: 'b is the primary already' }
-      broken.ordered = (response) => void response.writeHead(409).end(JSON.stringify(reply))
-      await oneLine(argv, /was not done, controller [ab] says: b is the primary already; .*\.\/firedrill status/)
+      broken.onCommand = (response) => void response.writeHead(409).end(JSON.stringify(reply))
+      await oneLine(argv, /failed: controller [ab] reported: b is the primary already; .*\.\/firedrill status/)
     })
 
     test(`${argv.join(' ')} whose outcome is not received says that it is unknown`, async () => {
       broken.containers = [wan('running')]
-      await oneLine(argv, /controller [ab] did not say how the .* ended \(.*\); it may still be done: .*status --world/)
+      await oneLine(
+        argv,
+        /controller [ab] did not report the outcome of the .* \(.*\)\. It may still complete; .*status --world/,
+      )
     })
 
-    test(`${argv.join(' ')} that is answered in other words says so`, async () => {
+    test(`${argv.join(' ')} reports a malformed response`, async () => {
       broken.containers = [wan('running')]
-      broken.ordered = (response) => void response.end('{"fine":true}')
-      await oneLine(argv, /controller [ab] did not say how the .* ended \(.*unexpected answer/)
+      broken.onCommand = (response) => void response.end('{"fine":true}')
+      await oneLine(argv, /controller [ab] did not report the outcome of the .* \(.*unexpected response/)
     })
   }
 })

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { shippedTopologies } from '#runbook/topology-file.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { run } from '#world/host/child-process.ts'
+import { runProcess } from '#world/host/child-process.ts'
 import { firedrillInProcess as firedrill } from '../rigs/in-process.ts'
 
 const commands = [
@@ -36,7 +36,7 @@ const commands = [
   'test',
 ]
 
-test('every command has a help of its own', async () => {
+test('every command has its own help', async () => {
   for (const command of commands) {
     const { exitCode, stdout } = await firedrill(command, '--help')
     assert.equal(exitCode, 0, command)
@@ -52,60 +52,66 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
   [['up', '--home', 'd'], /home: expected one of a, b, c, found "d"/],
   [['up', '--set', 'max-loss=soon'], /max-loss/],
   [['up', '--set', 'colour=red'], /colour/],
-  [['up', '--world', '../other'], /--world: expected a world's name .* found "\.\.\/other"/],
-  [['down', '--world', ''], /--world: expected a world's name .* found ""/],
-  // What a variable that is not set leaves must not mean the default.
-  [['compose', '--topology', ''], /--topology: expected one of .* found ""/],
+  [['up', '--world', '../other'], /--world: invalid world name "\.\.\/other"/],
+  [['down', '--world', ''], /--world: invalid world name ""/],
+  // An empty value, as from an unset shell variable, must not select the default.
+  [['compose', '--topology', ''], /--topology: "" was not found\. Use one of .*standard/],
   [['compose', '--set', 'app='], /app: expected the name of an image.* found ""/],
   [['validate', 'region-loss', '--set', 'topology.app='], /app: expected the name of an image.* found ""/],
   [['compose', '--set', 'app=x@'], /app: expected the name of an image/],
-  [['compose', '--set', 'regions[1]=d'], /--set: expected key=value with a key of the topology/],
+  [['compose', '--set', 'regions[1]=d'], /--set must be key=value with a topology key/],
   [['validate', '--topology', 'standard', '--set', 'commit=maybe'], /commit: expected .*quorum/],
-  [['up', '--world', 'nobody-has-this-one', '--dry-run', '--set', 'app=never-built'], /expected the image never-built/],
-  [['logs', 'postgres.d'], /unknown target "postgres\.d"; expected one of wan, app\.a/],
+  [
+    ['up', '--world', 'nobody-has-this-one', '--dry-run', '--set', 'app=never-built'],
+    /the app image never-built does not exist/,
+  ],
+  [['logs', 'postgres.d'], /unknown target "postgres\.d"; use one of wan, app\.a/],
   [['connect', 'mysql.a'], /unknown target/],
   [['logs'], /missing required argument 'target'/],
   [['run', 'no-such-runbook'], /no-such-runbook/],
-  [['run', 'region-loss', '--otlp', 'collector'], /--otlp: expected an address such as .* saw "collector"/],
-  [['run', 'region-loss', '--dry-run', '--json'], /expected --dry-run or --json, saw both/],
-  [['init', ''], /expected a folder, saw ""/],
+  [['run', 'region-loss', '--otlp', 'collector'], /--otlp must be a URL such as .* not "collector"/],
+  [['run', 'region-loss', '--dry-run', '--json'], /--dry-run cannot be combined with --json/],
+  [['init', ''], /the folder name is empty/],
   [['validate', '/nonexistent.yaml'], /nonexistent/],
-  [['lint', '/nonexistent.yml'], /nonexistent\.yml: expected a readable YAML file/],
+  [['lint', '/nonexistent.yml'], /nonexistent\.yml: cannot read the file/],
   [['lint', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up/],
   [['bench', 'luck'], /bench|kind/],
-  [['fuzz', '--runs', '0'], /--runs: expected a whole number from 1 to 10000, saw "0"/],
-  [['fuzz', '--seed', 'luck'], /--seed: expected a whole number from 0 to 2147483647, saw "luck"/],
-  [['fuzz', '--seed', ''], /--seed: expected a whole number from 0 to 2147483647, saw ""/],
+  [['fuzz', '--runs', '0'], /--runs must be an integer from 1 to 10000, not "0"/],
+  [['fuzz', '--seed', 'luck'], /--seed must be an integer from 0 to 2147483647, not "luck"/],
+  [['fuzz', '--seed', ''], /--seed must be an integer from 0 to 2147483647, not ""/],
   [['\u001b]0;title\u0007'], /unknown command '\\u001b\]0;title\\u0007'/],
-  [['fuzz', '--only', '1.5'], /--only: expected a whole number from 1 to 10000, saw "1\.5"/],
+  [['fuzz', '--only', '1.5'], /--only must be an integer from 1 to 10000, not "1\.5"/],
   [['fuzz', '--commit', 'maybe'], /--commit <mode>.*quorum, async/],
-  [['fuzz', '--world', '...'], /--world: expected a world's name .* found "\.\.\."/],
+  [['fuzz', '--world', '...'], /--world: invalid world name "\.\.\."/],
   [['status', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up.*\.\/firedrill up/],
   [['dashboard', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up/],
   [['report', 'no-such-drill'], /no-such-drill/],
-  [['chaos', 'list', 'luck'], /expected a kind of power-loss, .* saw "luck"/],
-  [['chaos', 'inject', 'luck', 'region', 'a'], /expected a kind of power-loss, /],
-  [['chaos', 'inject', 'disk-slow', 'postgres.a'], /disk-slow is not offered: .*block device/],
-  [['chaos', 'list', 'disk-read-only'], /disk-read-only is not offered: .*privileged/],
+  [['list', 'faults', 'luck'], /unknown fault kind "luck".*list faults/],
+  [['chaos', 'inject', 'luck', 'region', 'a'], /unknown fault kind "luck".*list faults/],
+  [['chaos', 'inject', 'disk-slow', 'postgres.a'], /disk-slow is not supported: .*privileged container/],
+  [['list', 'faults', 'disk-read-only'], /disk-read-only is not supported: .*privileged/],
   [
     ['chaos', 'inject', 'region-freeze', 'region', 'd'],
-    /target: expected "region X" with X one of a, b, c, found "region d"/,
+    /target: expected "region X" where X is one of a, b, c, found "region d"/,
   ],
   [['chaos', 'inject', 'region-freeze', 'region', 'a', '--for', '2h'], /for: expected at most 1h/],
   [
     ['chaos', 'inject', 'link-degrade', 'all', '--set', 'loss=much'],
-    /loss: expected a share from 0 to 1, such as 0.05, found "much"/,
+    /loss: expected a fraction from 0 to 1, such as 0.05, found "much"/,
   ],
   [['chaos', 'inject', 'partition', 'a,b|b,c'], /target: expected .*found .*b/],
   [
     ['chaos', 'inject', 'link-degrade', 'a -> b'],
     /expected at least one of delay, jitter, loss, reorder, bandwidth, found none/,
   ],
-  [['chaos', 'inject', 'link-degrade', 'all', '--set', 'lost=1'], /lost: expected a key of .* found the key "lost"/],
-  [['chaos', 'inject', 'link-degrade', 'all', '--set', 'id=x'], /--set: expected key=value/],
+  [
+    ['chaos', 'inject', 'link-degrade', 'all', '--set', 'lost=1'],
+    /lost: expected one of the keys .* found the key "lost"/,
+  ],
+  [['chaos', 'inject', 'link-degrade', 'all', '--set', 'id=x'], /invalid --set "id=x"; use key=value/],
   [['chaos', 'status', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up.*\.\/firedrill up/],
-  [['heal', 'cut-1', '--all'], /expected the fault cut-1 or --all, saw both/],
-  [['bench', 'guard', '--kind', 'luck'], /--kind: expected one of power-loss, .* saw "luck"/],
+  [['heal', 'cut-1', '--all'], /specify either the fault cut-1 or --all, not both/],
+  [['bench', 'watchdog', '--kind', 'luck'], /unknown fault kind "luck".*list faults/],
 ]
 
 for (const [argv, expected] of badInputs) {
@@ -118,31 +124,31 @@ for (const [argv, expected] of badInputs) {
   })
 }
 
-test('up --dry-run tells which world was asked for', async () => {
+test('up --dry-run prints the requested topology', async () => {
   const { stdout } = await firedrill('up', '--world', 'nobody-has-this-one', '--dry-run', '--pattern', 'cold-standby')
-  assert.match(stdout, /it would be made\nasked for: .*pattern cold-standby.*commit async/)
+  assert.match(stdout, /does not exist and would be created\nrequested: .*pattern cold-standby.*commit async/)
 })
 
-test('run --all takes every topology that ships, and names the runbooks that it leaves out', async () => {
+test('run --all accepts every built-in topology and lists the runbooks that it skips', async () => {
   for (const name of await shippedTopologies()) {
     const { exitCode, stderr } = await firedrill('run', '--all', '--dry-run', '--topology', name)
     assert.equal(exitCode, 0, stderr)
-    assert.match(stderr, /left out, since they are for another topology: /)
+    assert.match(stderr, /skipping runbooks that need another topology: /)
   }
 })
 
-test('a compose file that would fill the memory, or take for ever, is refused by lint in one line', async (context) => {
+test('lint rejects, in one line, a compose file that would exhaust memory or time', async (context) => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-lint-'))
   context.after(() => rm(folder, { recursive: true }))
   const doubled = Array.from({ length: 30 }, (_, at) => `x${at + 1}: &x${at + 1} { <<: [*x${at}, *x${at}] }`)
   const nasty: readonly (readonly [string, RegExp])[] = [
-    ['services: { s: &a { <<: *a } }', /nasty\.yml:1:\d+: expected no value inside itself/],
+    ['services: { s: &a { <<: *a } }', /nasty\.yml:1:\d+: the alias \*a is circular/],
     [
       `x0: &x0 { a: b }\n${doubled.join('\n')}\nservices: { s: *x30 }`,
-      /nasty\.yml:1:1: expected a compose file of some/,
+      /nasty\.yml:1:1: the aliases expand to too much data/,
     ],
-    ['x'.repeat(300_000), /nasty\.yml: expected a compose file of at most 256 KiB/],
-    ['services: [', /nasty\.yml:1:\d+: expected YAML/],
+    ['x'.repeat(300_000), /nasty\.yml: the file is too large; the limit for a compose file is 256 KiB/],
+    ['services: [', /nasty\.yml:1:\d+: invalid YAML/],
   ]
   const file = join(folder, 'nasty.yml')
   for (const [text, expected] of nasty) {
@@ -152,13 +158,16 @@ test('a compose file that would fill the memory, or take for ever, is refused by
     assert.match(stderr, expected)
     assert.equal(stderr.trim().split('\n').length, 1, stderr)
   }
-  assert.match((await firedrill('lint', '/dev/zero')).stderr, /expected a compose file of at most 256 KiB/)
+  assert.match(
+    (await firedrill('lint', '/dev/zero')).stderr,
+    /the file is too large; the limit for a compose file is 256 KiB/,
+  )
 })
 
-test('Docker that does not answer is named with what mends it', async () => {
-  const ended = await run([process.execPath, join(checkout, 'cli', 'main.ts'), 'status'], {
+test('an unreachable Docker daemon is reported with a fix', async () => {
+  const ended = await runProcess([process.execPath, join(checkout, 'cli', 'main.ts'), 'status'], {
     environment: { ...process.env, DOCKER_HOST: 'unix:///nonexistent/docker.sock' },
   })
   assert.equal(ended.exitCode, 3)
-  assert.match(ended.stderr, /Docker at unix:\/\/\/nonexistent\/docker\.sock .* does not answer; /)
+  assert.match(ended.stderr, /Docker at unix:\/\/\/nonexistent\/docker\.sock .* is not responding; /)
 })

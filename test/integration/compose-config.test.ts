@@ -1,4 +1,4 @@
-// What a valid topology becomes, read by compose itself (`config` starts nothing): each container is given what its own reader takes.
+// Checks with `docker compose config` that a valid topology gives every container an environment that it can parse.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,10 +8,10 @@ import { parse } from 'yaml'
 import { sitesOf, standardLayout } from '#protocol/layout.ts'
 import { topology } from '#protocol/topology.ts'
 import { loadHostConfig, loadWorldConfig } from '#runtime/config.ts'
-import { run } from '#world/host/child-process.ts'
-import { bringCompose } from '#world/docker/compose.ts'
+import { runProcess } from '#world/host/child-process.ts'
+import { ensureCompose } from '#world/docker/compose.ts'
 import { composeText } from '#world/docker/compose-text.ts'
-import { designedRole, roleLabel } from '#world/failover-roles.ts'
+import { configuredRole, roleLabel } from '#world/failover-roles.ts'
 import { topologyOf, worldVariables } from '#world/topology-environment.ts'
 import { loadSiteConfig } from '../fixtures/layouts.ts'
 
@@ -24,16 +24,16 @@ interface Effective {
   >
 }
 
-for (const words of [
+for (const settings of [
   {},
   { commit: 'async', 'max-loss': '0s', 'dns-ttl': '0s', 'accept-data-loss': true },
   { home: 'c', steering: 'dns', 'dns-ttl': '24h', 'max-loss': '24h', 'fence-path': 'out-of-band', disk: '64GiB' },
   { 'max-loss': '33.3s', 'dns-ttl': '1h', disk: '0.3GiB' },
 ])
-  test(`compose and every container take ${JSON.stringify(words)}`, async () => {
+  test(`compose and every container accept ${JSON.stringify(settings)}`, async () => {
     const folder = await mkdtemp(join(tmpdir(), 'firedrill-compose-'))
     try {
-      const wanted = topology.parse(words)
+      const wanted = topology.parse(settings)
       const prefixes = sitesOf(standardLayout).map((_, index) => `198.18.${index}`)
       const variables = worldVariables({
         made: 'x',
@@ -48,8 +48,8 @@ for (const words of [
       await writeFile(join(folder, '.env'), lines.join(''))
       await writeFile(join(folder, 'compose.yml'), composeText(wanted))
       const config = loadHostConfig()
-      const { command } = await bringCompose(config, () => {})
-      const ended = await run(
+      const { command } = await ensureCompose(config, () => {})
+      const ended = await runProcess(
         [...command, '--env-file', join(folder, '.env'), '-f', join(folder, 'compose.yml'), 'config'],
         { environment: config.environment },
       )
@@ -63,10 +63,10 @@ for (const words of [
       }
       for (const region of standardLayout.regions) {
         const { labels } = volumes[`postgres-${region}`] ?? {}
-        assert.equal(labels?.[roleLabel], designedRole(region, wanted.home))
+        assert.equal(labels?.[roleLabel], configuredRole(region, wanted.home))
         assert.equal(labels?.['firedrill.made'], 'x')
       }
-      // A full disk in memory must not be what a container is killed for.
+      // A full tmpfs disk must not get the container killed for exceeding its memory limit.
       for (const name of ['wan', 'postgres-b'])
         assert.equal(Number(services[name]?.mem_limit ?? 0) === 0, wanted.disk !== null, name)
       if (wanted.disk !== null) assert.equal(volumes['postgres-a']?.driver_opts?.o, `size=${wanted.disk},mode=0755`)

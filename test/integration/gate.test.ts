@@ -1,18 +1,24 @@
-// A gate before the order service, with real Postgres and Redis: what they acknowledge, and what they say when they can't.
+// Tests the gate and the order service with real Postgres and Redis: acknowledgements, errors, drains and readiness.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import type { FastifyInstance } from 'fastify'
-import { errorReply, misdirected, order } from '#protocol/order.ts'
+import { errorReply, misdirectedStatus, order } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { Gate } from '#services/gate/gate.ts'
 import { openPools, type Pools } from '#services/shop/pools.ts'
-import { createShop, warmUp } from '#services/shop/shop.ts'
+import { createShop, warmUpSql } from '#services/shop/shop.ts'
 import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
-import { PostgresBox, RedisBox } from '../rigs/bus-rig.ts'
-import { createOtherGate, forwarded, nowhere, readsElsewhere, silent } from '../rigs/other-gate.ts'
+import { PostgresContainer, RedisContainer } from '../rigs/bus-rig.ts'
+import {
+  createOtherGate,
+  forwardedWrites,
+  missingOrderId,
+  forwardedReads,
+  unavailableOrderId,
+} from '../rigs/other-gate.ts'
 import { eventually } from '../rigs/rig.ts'
 
 const token = 'c'.repeat(32)
@@ -21,8 +27,8 @@ const body = { customer: 'Ada', item: 'lamp', quantity: 2 }
 const portOf = (server: FastifyInstance): number => (server.addresses()[0] as { port: number }).port
 
 describe('the order service behind its gate', () => {
-  let postgres: PostgresBox
-  let redis: RedisBox
+  let postgres: PostgresContainer
+  let redis: RedisContainer
   let gate: Gate
   let notifiedReady = false
   let shop: FastifyInstance
@@ -31,11 +37,11 @@ describe('the order service behind its gate', () => {
   let epoch = 1
 
   before(async () => {
-    ;[postgres, redis] = await Promise.all([PostgresBox.run(), RedisBox.run()])
+    ;[postgres, redis] = await Promise.all([PostgresContainer.run(), RedisContainer.run()])
     await postgres.startVoter()
     otherGate = createOtherGate(body)
     await otherGate.listen({ host: '127.0.0.1', port: 0 })
-    pools = openPools(postgres.database, warmUp)
+    pools = openPools(postgres.database, warmUpSql)
     shop = createShop(pools)
     await shop.listen({ host: '127.0.0.1', port: 0 })
     gate = new Gate({
@@ -66,7 +72,7 @@ describe('the order service behind its gate', () => {
     await Promise.all([postgres?.[Symbol.asyncDispose](), redis?.[Symbol.asyncDispose]()])
   })
   beforeEach(async () => {
-    // Each test begins as primary of an epoch of its own, with its quorum.
+    // Each test starts as the primary of a new epoch, with a quorum.
     if (!(await postgres.hasVoter())) await postgres.startVoter()
     epoch += 1
     await postgres.sql(
@@ -85,7 +91,7 @@ describe('the order service behind its gate', () => {
     })
   const get = async (path: string, headers = {}) =>
     await gate.publicListener.inject({ method: 'GET', url: path, headers })
-  /** Postgres of this region begins the next epoch, and the app is not told yet. */
+  /** Starts the next epoch in Postgres without notifying the gate. */
   const begin = async (): Promise<void> => {
     epoch += 1
     await postgres.sql(
@@ -93,7 +99,7 @@ describe('the order service behind its gate', () => {
     )
   }
   const publish = async (region: Region) => await control('PUT', '/write-region', { dataSet: 'orders', epoch, region })
-  /** Longer than any test takes. */
+  /** Starts a drain that outlasts any test. */
   const drain = async (forwardTo: Region) =>
     await control('POST', '/drain', { dataSet: 'orders', epoch: epoch + 1, forwardTo, holdMs: 60_000 })
   const control = async (method: 'PUT' | 'POST' | 'DELETE' | 'GET', path: string, payload?: object) =>
@@ -113,15 +119,15 @@ describe('the order service behind its gate', () => {
       ...more,
     })
 
-  test('tells where a user is at home who has moved away, to a write and to a read', async () => {
+  test('returns the new home of a moved user on writes and reads', async () => {
     await postgres.sql("SELECT firedrill.mark_home('Gone', 1, 'stock', 'away')")
     for (const reply of [await post(randomUUID(), { ...body, customer: 'Gone' }), await get('/customers/Gone/total')]) {
       const { outcome, home } = errorReply.parse(reply.json())
-      assert.deepEqual([reply.statusCode, outcome, home], [misdirected, 'failed', 'stock'])
+      assert.deepEqual([reply.statusCode, outcome, home], [misdirectedStatus, 'failed', 'stock'])
     }
   })
 
-  test('takes an order with its event, and gives it back', async () => {
+  test('stores an order with its event and reads it back', async () => {
     const taken = await post()
     assert.equal(taken.statusCode, 201, taken.body)
     const { id, ...confirmed } = taken.json<{ id: string; region: string; epoch: number }>()
@@ -133,7 +139,7 @@ describe('the order service behind its gate', () => {
     assert.deepEqual(order.parse(event?.['payload']), found.json())
   })
 
-  test('answers a known key with the stored id, after a commit of its own', async () => {
+  test('returns the stored ID for a repeated key, after a new commit', async () => {
     const key = randomUUID()
     const first = await post(key)
     const touched = async () =>
@@ -150,7 +156,7 @@ describe('the order service behind its gate', () => {
     assert.equal(other.json().outcome, 'failed')
   })
 
-  test('a write that a terminated session was waiting for is unknown, and a retry waits for a quorum of its own', async () => {
+  test('reports a write as unknown if its session is terminated in the commit, and a retry also waits for a quorum', async () => {
     await postgres.stopVoter()
     const key = randomUUID()
     const answer = post(key)
@@ -162,16 +168,16 @@ describe('the order service behind its gate', () => {
     assert.equal((await answer).statusCode, 504)
     assert.equal((await answer).json().outcome, 'unknown')
     const rows = await postgres.sql(`SELECT id FROM orders WHERE idempotency_key = '${key}'`)
-    assert.equal(rows.length, 1, 'the row is visible, though nobody confirmed it')
+    assert.equal(rows.length, 1, 'the row is visible although no standby confirmed it')
     const retry = await post(key)
-    assert.equal(retry.statusCode, 504, 'seeing the row is no acknowledgement')
+    assert.equal(retry.statusCode, 504, 'a visible row must not count as an acknowledgement')
     await postgres.startVoter()
     const last = await post(key)
     assert.equal(last.statusCode, 200)
     assert.equal(last.json().id, rows[0]?.['id'])
   })
 
-  test('a commit whose wait was cancelled answers success to Postgres, and unknown to the client', async () => {
+  test('reports a commit with a cancelled replication wait as unknown, although Postgres reports success', async () => {
     await postgres.stopVoter()
     const answer = post()
     const [pid] = await eventually('a session in the commit', async () => {
@@ -184,12 +190,12 @@ describe('the order service behind its gate', () => {
     await postgres.startVoter()
   })
 
-  test('without a quorum every write is answered in time, and the first one after it succeeds', async () => {
+  test('responds to every write in time without a quorum, and recovers when the quorum returns', async () => {
     await postgres.stopVoter()
     const answers = await Promise.all(Array.from({ length: 100 }, async () => await post()))
     const statuses = answers.map((answer) => answer.statusCode)
     const unknown = statuses.filter((status) => status === 504).length
-    assert.ok(unknown > 0 && unknown <= 40, `no more than there are sessions are unknown, saw ${unknown}`)
+    assert.ok(unknown > 0 && unknown <= 40, `${unknown} writes are unknown, but it should be 1 to 40 (one per session)`)
     assert.equal(statuses.filter((status) => status === 503).length, 100 - unknown)
     assert.ok(answers.every((answer) => answer.json().outcome === (answer.statusCode === 504 ? 'unknown' : 'failed')))
     await postgres.startVoter()
@@ -203,7 +209,7 @@ describe('the order service behind its gate', () => {
     assert.equal((await post()).statusCode, 201)
   })
 
-  test('refuses lower epochs, hands writes on for a while when the write region has moved, then sends them away', async () => {
+  test('refuses lower epochs, and after the write region moves, first forwards and then rejects writes', async () => {
     assert.equal((await permit({ epoch: epoch - 1 })).statusCode, 409)
     assert.equal((await permit({ region: 'b' })).statusCode, 409)
     epoch += 1
@@ -219,10 +225,10 @@ describe('the order service behind its gate', () => {
     assert.deepEqual([refused.json().outcome, refused.json().primary], ['failed', 'b'])
     const stale = await control('PUT', '/write-region', { dataSet: 'orders', epoch: epoch - 1, region: 'a' })
     assert.equal(stale.statusCode, 409)
-    assert.equal((await get('/readyz')).statusCode, 203, 'reads go on, and may be old: this Postgres is deposed')
+    assert.equal((await get('/readyz')).statusCode, 203, 'a deposed primary still serves reads, marked as stale')
   })
 
-  test('is ready for writes within one look once it is told of an epoch that Postgres has committed', async () => {
+  test('becomes ready for writes after learning of an epoch that Postgres has committed', async () => {
     epoch += 1
     await control('PUT', '/write-region', { dataSet: 'orders', epoch, region: 'b' })
     epoch += 1
@@ -233,17 +239,17 @@ describe('the order service behind its gate', () => {
     await eventually('readiness', async () => (await get('/readyz?for=writes')).statusCode === 200)
   })
 
-  test('takes no order before the region has an epoch of its own', async () => {
+  test('rejects orders until the region has started its own epoch', async () => {
     await postgres.sql(
       `SET synchronous_commit = local; INSERT INTO firedrill.epoch (epoch, region) VALUES (${epoch + 1}, 'b')`,
     )
     const refused = await post()
     assert.equal(refused.statusCode, 503)
-    assert.match(refused.json().reason, /has not begun an epoch/)
+    assert.match(refused.json().reason, /has not started its own epoch/)
     epoch += 1
   })
 
-  test('touches Redis only under a permit, and does without it when it is gone', async () => {
+  test('uses Redis only with a permit, and works without Redis', async () => {
     const { id } = (await post()).json()
     const read = async () => {
       const { headers, statusCode } = await get(`/orders/${id}`)
@@ -260,7 +266,7 @@ describe('the order service behind its gate', () => {
     await redis.start()
   })
 
-  test('a cached order of an earlier epoch is not believed', async () => {
+  test('ignores an order cached in an earlier epoch', async () => {
     const { id } = (await post()).json()
     await permit()
     const source = async () => (await get(`/orders/${id}`)).headers['x-firedrill-source']
@@ -270,8 +276,8 @@ describe('the order service behind its gate', () => {
     assert.equal(await source(), 'app')
   })
 
-  test('drains: answers with the WAL position of what is in flight, then hands writes over', async () => {
-    forwarded.length = 0
+  test('a drain returns an LSN that covers in-flight writes, then forwards new writes', async () => {
+    forwardedWrites.length = 0
     await postgres.stopVoter()
     const inFlight = post()
     await eventually('a session in the commit', async () => (await postgres.waiting()).length > 0)
@@ -289,28 +295,28 @@ describe('the order service behind its gate', () => {
     assert.equal(row?.['covers'], true)
     const held = await post('a-held-write')
     assert.deepEqual([held.statusCode, held.json().region], [201, 'b'])
-    assert.equal(forwarded.length, 2, 'the first answer, certainly not done, was tried again')
-    assert.equal(forwarded[0]?.key, 'a-held-write')
+    assert.equal(forwardedWrites.length, 2, 'the refused first attempt was retried')
+    assert.equal(forwardedWrites[0]?.key, 'a-held-write')
     await postgres.startVoter()
     assert.equal((await inFlight).statusCode, 201)
     await control('DELETE', '/drain')
     assert.equal((await post()).statusCode, 201)
   })
 
-  test('from a drain on writes nothing to Postgres, and answers reads from elsewhere', async () => {
+  test('during a drain, writes nothing to Postgres and forwards reads', async () => {
     const { id } = (await post()).json()
     assert.equal((await drain(b)).statusCode, 200)
     const transactions = async () => (await postgres.sql('SELECT pg_current_snapshot()::text AS seen'))[0]?.['seen']
     const before = await transactions()
-    readsElsewhere.length = 0
+    forwardedReads.length = 0
     assert.equal((await get('/readyz')).statusCode, 503)
     const read = await get(`/orders/${id}`)
     assert.deepEqual([read.statusCode, read.headers['x-firedrill-source'], read.json().region], [200, 'forwarded', 'b'])
-    assert.deepEqual(readsElsewhere, ['1'])
-    assert.equal((await get(`/orders/${nowhere}`)).statusCode, 404)
+    assert.deepEqual(forwardedReads, ['1'])
+    assert.equal((await get(`/orders/${missingOrderId}`)).statusCode, 404)
     assert.equal((await get(`/orders/${id}`, { 'x-firedrill-forwarded': '1' })).headers['x-firedrill-source'], 'app')
-    // Longer than between two probe commits.
-    for (let looks = 0; looks < 60; looks += 1) {
+    // Wait longer than the interval between probe commits.
+    for (let polls = 0; polls < 60; polls += 1) {
       assert.equal(await transactions(), before)
       await new Promise((resolve) => setTimeout(resolve, 20))
     }
@@ -319,11 +325,11 @@ describe('the order service behind its gate', () => {
     await eventually('a probe commit', async () => (await transactions()) !== before)
   })
 
-  test('a drain does not wait for writes that wait for a session: they are handed over', async () => {
-    forwarded.length = 1
+  test('a drain forwards queued writes instead of waiting for them', async () => {
+    forwardedWrites.length = 1
     await postgres.stopVoter()
     const full = new AbortController()
-    // A busy machine opens fewer sessions than these in the time that a write waits for one.
+    // Retry, because on a busy machine a write can time out before all 40 sessions are open.
     const inFlight = Array.from({ length: 40 }, async () => {
       let answer = await post()
       while (answer.statusCode === 503 && !full.signal.aborted) answer = await post()
@@ -340,7 +346,7 @@ describe('the order service behind its gate', () => {
     await control('DELETE', '/drain')
   })
 
-  test('keeps the writes of a drain to itself until the next epoch is there, though nobody takes the drain back', async () => {
+  test('a drain to the same region delays writes until the next epoch, which ends the drain', async () => {
     assert.equal((await drain(a)).statusCode, 200)
     const held = post()
     await begin()
@@ -349,8 +355,8 @@ describe('the order service behind its gate', () => {
     assert.equal((await get('/readyz')).statusCode, 200)
   })
 
-  test('a later epoch of another region takes the writes of a drain along, though nobody takes the drain back', async () => {
-    forwarded.length = 1
+  test('a later epoch in another region ends the drain and receives the delayed writes', async () => {
+    forwardedWrites.length = 1
     await drain(a)
     const held = post()
     epoch += 1
@@ -358,7 +364,7 @@ describe('the order service behind its gate', () => {
     assert.deepEqual([(await held).statusCode, (await held).json().region], [201, 'b'])
   })
 
-  test('takes what was handed over as soon as Postgres is promoted, and confirms it once the quorum stands', async () => {
+  test('starts a forwarded write as soon as Postgres is promoted, and acknowledges it once there is a quorum', async () => {
     epoch += 1
     await publish(b)
     await postgres.stopVoter()
@@ -376,16 +382,16 @@ describe('the order service behind its gate', () => {
     await postgres.promoteIn(null)
   })
 
-  test('asks the write region for an order that is not here yet, and calls none missing that nobody could be asked for', async () => {
+  test('forwards the read of a missing order to the write region, and returns 503 instead of 404 if none responds', async () => {
     const id = randomUUID()
-    assert.equal((await get(`/orders/${id}`)).statusCode, 404, 'the primary knows')
+    assert.equal((await get(`/orders/${id}`)).statusCode, 404, 'the primary is authoritative')
     epoch += 1
     await publish(b)
     const found = await get(`/orders/${id}`)
     assert.deepEqual([found.statusCode, found.headers['x-firedrill-source']], [200, 'forwarded'])
-    assert.equal((await get(`/orders/${nowhere}`)).statusCode, 404)
+    assert.equal((await get(`/orders/${missingOrderId}`)).statusCode, 404)
     assert.equal((await get(`/orders/${id}`, { 'x-firedrill-forwarded': '1' })).statusCode, 404)
-    assert.equal((await get(`/orders/${silent}`)).statusCode, 503)
+    assert.equal((await get(`/orders/${unavailableOrderId}`)).statusCode, 503)
     // A standby may not know yet that a user has come back.
     const back = randomUUID()
     await postgres.sql(`INSERT INTO firedrill.homes VALUES ('Back', 1, 'stock', 'away');
@@ -393,7 +399,7 @@ describe('the order service behind its gate', () => {
     assert.equal((await get(`/orders/${back}`)).statusCode, 200)
   })
 
-  test('says that reads may be stale while commits have no quorum, and answers them', async () => {
+  test('serves reads but reports them as stale while commits have no quorum', async () => {
     const { id } = (await post()).json()
     await postgres.stopVoter()
     await eventually('stale reads', async () => (await get('/readyz')).statusCode === 203)
@@ -402,7 +408,7 @@ describe('the order service behind its gate', () => {
     await eventually('fresh reads', async () => (await get('/readyz')).statusCode === 200)
   })
 
-  test('a late drain, for an epoch that is known already, is refused', async () => {
+  test('refuses a drain for a stale epoch', async () => {
     const late = await control('POST', '/drain', { dataSet: 'orders', epoch, forwardTo: 'b', holdMs: 5000 })
     assert.equal(late.statusCode, 409)
   })
@@ -418,7 +424,7 @@ describe('the order service behind its gate', () => {
     assert.equal((await get('/readyz?for=writes')).statusCode, 200)
   })
 
-  test('keeps a forwarded write until it may write', async () => {
+  test('delays a forwarded write until the region may write', async () => {
     epoch += 1
     await control('PUT', '/write-region', { dataSet: 'orders', epoch, region: 'b' })
     const held = post(randomUUID(), body, { 'x-firedrill-hold-ms': '1000' })
@@ -431,9 +437,9 @@ describe('the order service behind its gate', () => {
     assert.equal((await held).json().epoch, epoch)
   })
 
-  test('says what is wrong with a bad request, in one shape', async () => {
+  test('reports every invalid request in the same error format', async () => {
     const cases: [Awaited<ReturnType<typeof post>>, number, RegExp][] = [
-      [await post('short'), 400, /idempotency-key: expected 8 to 128 printable characters, saw "short"/],
+      [await post('short'), 400, /idempotency-key: expected 8 to 128 printable characters, found "short"/],
       [await post(randomUUID(), { ...body, quantity: 0 }), 400, /quantity must be >= 1/],
       [await post(randomUUID(), { ...body, extra: 1 }), 400, /additional properties/],
       [await post(randomUUID(), '{"customer":'), 400, /JSON/],
@@ -449,12 +455,12 @@ describe('the order service behind its gate', () => {
     }
   })
 
-  test('tells its metrics', async () => {
+  test('exposes metrics', async () => {
     const { body: text } = await get('/metrics')
     assert.match(text, /firedrill_writes_total\{outcome="ok"\} \d+/)
   })
 
-  test('without its app a region is ready for nothing, and a write has certainly failed', async () => {
+  test('without its app, the region is not ready and writes are reported as failed', async () => {
     const port = portOf(shop)
     await shop.close()
     assert.equal((await post()).json().outcome, 'failed')
@@ -466,10 +472,10 @@ describe('the order service behind its gate', () => {
     await eventually('readiness', async () => (await statuses()).every((status) => status === 200))
   })
 
-  // The last one: its Postgres does not come back.
-  test('without Postgres, reads are answered from elsewhere, and writes go to the next write region', async () => {
+  // This test must be last, because it does not restart Postgres.
+  test('without Postgres, forwards reads to other regions and writes to the next write region', async () => {
     const { id } = (await post()).json()
-    forwarded.length = 1
+    forwardedWrites.length = 1
     await postgres.kill()
     const held = post()
     epoch += 1

@@ -1,14 +1,14 @@
-// docs/reference/metrics.md and the Grafana dashboard against the code: every metric is on the page, and the dashboard asks for no other.
+// Checks docs/reference/metrics.md and the Grafana dashboard against the metrics defined in the code.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
-import { everyMetric } from '../rigs/every-metric.ts'
+import { describeAllMetrics } from '../rigs/every-metric.ts'
 
 const readDoc = (name: string): string => readFileSync(join(checkout, 'docs', name), 'utf8')
-const metrics = await everyMetric()
-/** Labels that the whole page adds to the samples of services. */
+const metrics = await describeAllMetrics()
+/** Labels that the aggregated /metrics endpoint adds to each service's samples. */
 const added = ['service', 'site']
 
 interface Panel {
@@ -36,17 +36,17 @@ function metricOf(sample: string): string {
   return metrics.get(base)?.type === 'histogram' && base !== sample ? base : sample
 }
 
-test('the page tells every metric, with its type, labels and meaning, and no other', () => {
+test('the page documents exactly the existing metrics, with type, labels and help text', () => {
   const rows = [...readDoc('reference/metrics.md').matchAll(/^\| `(\w+)` \| (\w+) \| (.*?) \| (.*) \|$/gm)]
-  const told = rows.map(([, name = '', type, labels = '', help]) => {
+  const documented = rows.map(([, name = '', type, labels = '', help]) => {
     return [name, { type, help, labels: [...labels.matchAll(/`(\w+)`/g)].map((label) => label[1]) }] as const
   })
   const byName = (left: readonly [string, unknown], right: readonly [string, unknown]): number =>
     left[0].localeCompare(right[0])
-  assert.deepEqual(told.toSorted(byName), [...metrics].toSorted(byName))
+  assert.deepEqual(documented.toSorted(byName), [...metrics].toSorted(byName))
 })
 
-test('names are as Prometheus has them: a prefix, base units, _total for counters and nothing else', () => {
+test('names follow Prometheus conventions: a prefix, base units, and _total only for counters', () => {
   for (const [name, { type }] of metrics) {
     assert.match(name, /^firedrill_[a-z_]+[a-z]$/)
     assert.equal(name.endsWith('_total'), type === 'counter', name)
@@ -55,7 +55,7 @@ test('names are as Prometheus has them: a prefix, base units, _total for counter
   }
 })
 
-test('every metric and label that the dashboard asks for is told', () => {
+test('every metric and label that the dashboard queries exists', () => {
   assert.ok(expressions.length > 20)
   for (const expression of expressions) {
     const names = [...expression.matchAll(/\bfiredrill_\w+/g)].map(([sample]) => metricOf(sample))
@@ -68,7 +68,7 @@ test('every metric and label that the dashboard asks for is told', () => {
   }
 })
 
-test('legends name labels that their expressions leave', () => {
+test('legends use only labels that their expressions return', () => {
   for (const { title, targets = [] } of dashboard.panels)
     for (const { expr, legendFormat } of targets) {
       const groups = /\bby \(([^)]*)\)/.exec(expr)?.[1]?.split(/,\s*/)
@@ -79,7 +79,7 @@ test('legends name labels that their expressions leave', () => {
     }
 })
 
-test('the dashboard has what is asked of it, each panel in a place of its own', () => {
+test('the dashboard has the required panels, and none overlap', () => {
   assert.ok(Number.isInteger(dashboard.schemaVersion) && dashboard.schemaVersion >= 30)
   assert.ok(dashboard.templating.list.some(({ name, type }) => name === 'datasource' && type === 'datasource'))
   assert.equal(new Set(dashboard.panels.map(({ id }) => id)).size, dashboard.panels.length)

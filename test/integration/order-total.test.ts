@@ -1,15 +1,15 @@
-// What a customer has ordered in all, as the order service tells it. The workload `counter` is made of it.
+// The order service's customer total, on which the `counter` workload is built.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { test } from 'node:test'
 import { openPools } from '#services/shop/pools.ts'
-import { createShop, warmUp } from '#services/shop/shop.ts'
-import { PostgresBox } from '../rigs/bus-rig.ts'
+import { createShop, warmUpSql } from '#services/shop/shop.ts'
+import { PostgresContainer } from '../rigs/bus-rig.ts'
 
-test('each order is in the total of its customer at once, and a repeated one only once', async () => {
-  await using postgres = await PostgresBox.run()
+test('an order is added to the total of its customer immediately, and a repeated order only once', async () => {
+  await using postgres = await PostgresContainer.run()
   await postgres.startVoter()
-  const pools = openPools(postgres.database, warmUp)
+  const pools = openPools(postgres.database, warmUpSql)
   const shop = createShop(pools)
   const order = async (customer: string, quantity: number, key: string = randomUUID()): Promise<string> => {
     const payload = { customer, item: 'lamp', quantity }
@@ -18,8 +18,8 @@ test('each order is in the total of its customer at once, and a repeated one onl
   }
   const total = async (): Promise<unknown> => (await shop.inject('/customers/Ada/total')).json()
   try {
-    // Nobody else would notice that it is no valid SQL.
-    await pools.writes.query(warmUp)
+    // The pool ignores warm-up errors, so only this test would catch invalid SQL.
+    await pools.writes.query(warmUpSql)
     assert.deepEqual(await total(), { total: 0, latest: null })
     await order('Ada', 2)
     await order('Bob', 7)

@@ -5,7 +5,7 @@ import { after, before, describe, it } from 'node:test'
 import * as dnsPacket from 'dns-packet'
 import type { Packet, StringAnswer } from 'dns-packet'
 import { request } from 'undici'
-import { lastOctet, nearestRegion, siteIndex, standardLayout, valueOf } from '#protocol/layout.ts'
+import { lastOctet, nearestRegion, siteIndex, standardLayout, valueForSite } from '#protocol/layout.ts'
 import { type Area, type Region, regionHosts } from '#protocol/sites.ts'
 import { a, b, c, eu, na } from '#test/fixtures/layouts.ts'
 import { eventually, type StartedRigContainer } from '../rigs/rig.ts'
@@ -18,8 +18,8 @@ function encodeQuestion(name: string, type: 'A' | 'SOA'): Buffer {
   return dnsPacket.encode({ type: 'query', id: 1, flags: 0x100, questions: [{ type, name }] })
 }
 
-/** One datagram there and back; null if nothing came within a second. */
-async function askByUdp(authority: string, name: string): Promise<Packet | null> {
+/** Returns null if there is no response within a second. */
+async function queryUdp(authority: string, name: string): Promise<Packet | null> {
   const [host, port] = authority.split(':')
   const socket = createSocket('udp4')
   const { promise, resolve } = Promise.withResolvers<Packet | null>()
@@ -33,21 +33,22 @@ async function askByUdp(authority: string, name: string): Promise<Packet | null>
   return reply
 }
 
-async function askByTcp(authority: string, name: string): Promise<Packet | null> {
+async function queryTcp(authority: string, name: string): Promise<Packet | null> {
   const [host, port] = authority.split(':')
   const socket = connect(Number(port), host)
   socket.setTimeout(2000, () => socket.destroy())
   const question = encodeQuestion(name, 'A')
   const length = Buffer.alloc(2)
   length.writeUInt16BE(question.length)
-  // In three pieces: a message may come in any.
+  // Split the message, because TCP does not preserve message boundaries.
   socket.write(length)
   socket.write(question.subarray(0, 5))
   socket.write(question.subarray(5))
-  let seen = Buffer.alloc(0)
+  let received = Buffer.alloc(0)
   for await (const chunk of socket) {
-    seen = Buffer.concat([seen, chunk as Buffer])
-    if (seen.length >= 2 && seen.length >= 2 + seen.readUInt16BE(0)) return dnsPacket.decode(seen.subarray(2))
+    received = Buffer.concat([received, chunk as Buffer])
+    if (received.length >= 2 && received.length >= 2 + received.readUInt16BE(0))
+      return dnsPacket.decode(received.subarray(2))
   }
   return null
 }
@@ -67,11 +68,11 @@ void describe('names through an area’s resolver', () => {
   /** All sites' containers share one network here, so each region sees the same octets; the areas' own prefixes differ. */
   const nets = ['', '', '', '198.19.35', '198.19.36', '198.19.37']
   const fakes: Record<Region, FakeApp> = {}
-  const fake = (region: Region): FakeApp => valueOf(fakes, region)
+  const fake = (region: Region): FakeApp => valueForSite(fakes, region)
   const servers: Record<Region, StartedRigContainer> = {}
-  const server = (region: Region): StartedRigContainer => valueOf(servers, region)
+  const server = (region: Region): StartedRigContainer => valueForSite(servers, region)
   const resolvers: Record<Area, { readonly udp: string; readonly tcp: string }> = {}
-  const resolver = (area: Area): { readonly udp: string; readonly tcp: string } => valueOf(resolvers, area)
+  const resolver = (area: Area): { readonly udp: string; readonly tcp: string } => valueForSite(resolvers, area)
   const appOf = (region: Region, area: Area): string =>
     `${nets[siteIndex(standardLayout, area)]}.${lastOctet(standardLayout, region, regionHosts.gate)}`
   const orders = 'orders.firedrill.test'
@@ -85,7 +86,7 @@ void describe('names through an area’s resolver', () => {
   /** The write region as the DNS server of `region` sees it. */
   const writeRegionOf = async (region: Region): Promise<Region> => (await statusOf(region)).writeRegion
 
-  /** Tells the DNS server of c; the status of its answer. */
+  /** Publishes a write region to the DNS server of c and returns the HTTP status. */
   const publish = async (epoch: number, region: Region): Promise<number> => {
     const response = await request(`http://${await server(c).at(9000)}/write-region`, {
       method: 'PUT',
@@ -122,43 +123,43 @@ void describe('names through an area’s resolver', () => {
   })
   after(async () => rig?.[Symbol.asyncDispose]())
 
-  void it('are answered with addresses of the asker’s own site, by UDP and by TCP', async () => {
+  void it('resolve to addresses in the subnet of the client, over UDP and TCP', async () => {
     for (const area of [na, eu]) {
       const { udp, tcp } = resolver(area)
-      await eventually(`${area} is told a`, async () => addressIn(await askByUdp(udp, orders)) === appOf(a, area))
-      assert.equal(addressIn(await askByTcp(tcp, orders)), appOf(a, area))
+      await eventually(`${area} resolves to a`, async () => addressIn(await queryUdp(udp, orders)) === appOf(a, area))
+      assert.equal(addressIn(await queryTcp(tcp, orders)), appOf(a, area))
     }
     for (const area of [na, eu]) {
       await eventually(`${area} reads from ${nearestRegion(standardLayout, area)}`, async () => {
-        const reply = await askByUdp(resolver(area).udp, 'reads.orders.firedrill.test')
+        const reply = await queryUdp(resolver(area).udp, 'reads.orders.firedrill.test')
         return addressIn(reply) === appOf(nearestRegion(standardLayout, area), area)
       })
     }
   })
 
-  void it('follow the write region when their TTL has ended, and not before', async () => {
-    let kept: Packet | null = null
+  void it('follow the write region only after their TTL expires', async () => {
+    let cachedAnswer: Packet | null = null
     await eventually('a fresh answer', async () => {
-      kept = await askByUdp(resolver(na).udp, orders)
-      return ttlIn(kept) === ttlS
+      cachedAnswer = await queryUdp(resolver(na).udp, orders)
+      return ttlIn(cachedAnswer) === ttlS
     })
-    const askedMs = performance.now()
+    const queriedMs = performance.now()
     await Promise.all([fake(a).set({ writes: false }), fake(b).set({ writes: true })])
-    const movedMs = await eventually('na is told b', async () => {
-      const reply = await askByUdp(resolver(na).udp, orders)
+    const movedMs = await eventually('na resolves to b', async () => {
+      const reply = await queryUdp(resolver(na).udp, orders)
       if (addressIn(reply) === appOf(b, na)) return performance.now()
       assert.equal(addressIn(reply), appOf(a, na))
       return null
     })
-    assert.ok(movedMs - askedMs > (ttlS - 1) * 1000, `moved after ${movedMs - askedMs} ms`)
+    assert.ok(movedMs - queriedMs > (ttlS - 1) * 1000, `moved after ${movedMs - queriedMs} ms`)
   })
 
-  void it('follow a published write region once it is ready, and never trust a lower epoch', async () => {
+  void it('follow a published write region once it is ready, and ignore lower epochs', async () => {
     assert.equal(await publish(5, c), 200)
     assert.equal(await publish(4, a), 409)
     assert.equal(await publish(5, c), 200)
     const direct = (): Promise<unknown> => writeRegionOf(c)
-    // Published, but not ready: it is not steered to.
+    // c is published but not ready, so it gets no traffic.
     assert.equal(await direct(), 'b')
     await fake(c).set({ writes: true })
     await eventually('c is the write region', async () => (await direct()) === 'c')
@@ -171,7 +172,7 @@ void describe('names through an area’s resolver', () => {
     assert.equal((await fake(c).counts()).connections, 0)
   })
 
-  void it('stop leading to a silent region, and return when it answers again', async () => {
+  void it('avoid an unresponsive region until it recovers', async () => {
     const reads = async (): Promise<string | undefined> => lastHealth(await server(c).log(), a)?.reads
     await fake(a).pause()
     await eventually('a is down', async () => (await reads()) === 'none')
@@ -183,7 +184,10 @@ void describe('names through an area’s resolver', () => {
     for (const region of regions) {
       await eventually(`${region} knows b as last`, async () => (await writeRegionOf(region)) === b)
     }
-    await eventually('na is told b', async () => addressIn(await askByUdp(resolver(na).udp, orders)) === appOf(b, na))
+    await eventually(
+      'na resolves to b',
+      async () => addressIn(await queryUdp(resolver(na).udp, orders)) === appOf(b, na),
+    )
     await Promise.all(regions.map((region) => fake(region).set({ writes: false, reads: false })))
     await eventually('every server has seen it', async () => {
       const logs = await Promise.all(regions.map((region) => server(region).log()))
@@ -191,25 +195,25 @@ void describe('names through an area’s resolver', () => {
     })
     const began = performance.now()
     await eventually('the TTL has ended', async () => performance.now() - began > (ttlS + 1) * 1000)
-    const kept = await eventually('an answer', () => askByUdp(resolver(na).udp, orders))
-    assert.equal(addressIn(kept), appOf(b, na))
-    const reads = await eventually('an answer', () => askByUdp(resolver(eu).udp, 'reads.orders.firedrill.test'))
+    const cachedAnswer = await eventually('an answer', () => queryUdp(resolver(na).udp, orders))
+    assert.equal(addressIn(cachedAnswer), appOf(b, na))
+    const reads = await eventually('an answer', () => queryUdp(resolver(eu).udp, 'reads.orders.firedrill.test'))
     assert.notEqual(addressIn(reads), null)
     await Promise.all(regions.map((region) => fake(region).set({ writes: region === b, reads: true })))
   })
 
-  void it('are answered while authoritative servers are silent', async () => {
+  void it('still resolve while some authoritative servers are unresponsive', async () => {
     for (const silent of [a, b]) await server(silent).pause()
     const began = performance.now()
     while (performance.now() - began < 3 * ttlS * 1000) {
-      const reply = await eventually('an answer', () => askByUdp(resolver(na).udp, orders), 5000)
+      const reply = await eventually('an answer', () => queryUdp(resolver(na).udp, orders), 5000)
       assert.equal((reply as unknown as { rcode: string }).rcode, 'NOERROR')
     }
     for (const silent of [a, b]) await server(silent).unpause()
   })
 
   void it('outside the zone are refused', async () => {
-    const reply = await askByUdp(resolver(na).udp, 'example.org')
+    const reply = await queryUdp(resolver(na).udp, 'example.org')
     assert.equal((reply as unknown as { rcode: string }).rcode, 'REFUSED')
   })
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { Agent, request } from 'undici'
-import { lastOctet, standardLayout, valueOf } from '#protocol/layout.ts'
+import { lastOctet, standardLayout, valueForSite } from '#protocol/layout.ts'
 import { siteHosts, type Region } from '#protocol/sites.ts'
 import { a, b, c, eu } from '#test/fixtures/layouts.ts'
 import { eventually, type StartedRigContainer } from '../rigs/rig.ts'
@@ -9,12 +9,12 @@ import { type FakeApp, SteeringRig } from '../rigs/steering-rig.ts'
 
 const { regions } = standardLayout
 
-void describe('the point of presence of eu', () => {
+void describe('the load balancer of eu', () => {
   let rig: SteeringRig
   let glb: StartedRigContainer
   let authority: string
   const fakes: Record<Region, FakeApp> = {}
-  const fake = (region: Region): FakeApp => valueOf(fakes, region)
+  const fake = (region: Region): FakeApp => valueForSite(fakes, region)
   const connections = new Agent({ keepAliveTimeout: 1000 })
   let keys = 0
 
@@ -61,7 +61,7 @@ void describe('the point of presence of eu', () => {
       ports: [8080],
     })
     authority = await glb.at(8080)
-    await eventually('the point of presence answers', () => post().catch(() => null))
+    await eventually('the load balancer responds', () => post().catch(() => null))
   })
   after(async () => {
     await connections.destroy()
@@ -78,7 +78,7 @@ void describe('the point of presence of eu', () => {
     await eventually('writes reach c', async () => (await post()).region === 'c')
   })
 
-  void it('prefers the region that became ready last while an old one still calls itself ready', async () => {
+  void it('prefers the region that became ready last while an old one still reports ready', async () => {
     await untilReadiness(a, /readonly/)
     assert.equal((await post()).region, 'c')
     await fake(a).set({ writes: true })
@@ -117,7 +117,7 @@ void describe('the point of presence of eu', () => {
     await eventually('reads come back to b', async () => (await readRegion()) === 'b')
   })
 
-  void it('stops reading from a silent region, and returns when it answers again', async () => {
+  void it('avoids an unresponsive region for reads until it recovers', async () => {
     await fake(b).pause()
     await untilReadiness(b, /unreachable/)
     assert.equal(await readRegion(), 'a')
@@ -125,7 +125,7 @@ void describe('the point of presence of eu', () => {
     await eventually('reads come back to b', async () => (await readRegion()) === 'b')
   })
 
-  void it('tries the other regions in the order of the delays that a topology states', async () => {
+  void it('ranks the other regions by the link delays of the topology', async () => {
     const other = await rig.start({
       image: 'glb',
       octet: lastOctet(standardLayout, eu, siteHosts.bridge - 2),
@@ -140,7 +140,7 @@ void describe('the point of presence of eu', () => {
     await eventually('reads come back to b', async () => (await readRegion()) === 'b')
   })
 
-  void it('sends reads to a region that may be stale only if no other is ready, and to the nearest of them', async () => {
+  void it('sends reads to the nearest stale region only if no region is fresh', async () => {
     await fake(b).set({ stale: true })
     await eventually('reads reach a', async () => (await readRegion()) === 'a')
     await setAll({ stale: true })
@@ -155,7 +155,7 @@ void describe('the point of presence of eu', () => {
     await eventually('reads come back to b', async () => (await readRegion()) === 'b')
   })
 
-  void it('sends on to the last known regions when none is ready', async () => {
+  void it('keeps the last known routes when no region is ready', async () => {
     await eventually('reads reach b', async () => (await readRegion()) === 'b')
     await eventually('writes reach a', async () => (await post()).region === 'a')
     for (const region of [c, a, b]) {
@@ -169,7 +169,7 @@ void describe('the point of presence of eu', () => {
     await setAll({ reads: true })
   })
 
-  void it('never sends a write twice, and says what became of it', async () => {
+  void it('never retries a write, and reports its outcome', async () => {
     await eventually('writes reach a', async () => (await post()).region === 'a')
     for (const [behaviour, status, outcome] of [
       ['hang', 504, 'unknown'],
@@ -181,7 +181,7 @@ void describe('the point of presence of eu', () => {
       assert.equal((answered.body as { outcome: string }).outcome, outcome)
       assert.equal(await postsOf(answered.key), 1)
     }
-    // On a connection to the region that was used before, HAProxy passes the break on instead of answering 502.
+    // If a reused backend connection breaks, HAProxy closes the client connection instead of returning 502.
     await fake(a).set({ behaviour: 'break' })
     const broken = await post().catch((error: NodeJS.ErrnoException) => error.code)
     assert.ok(broken === 'UND_ERR_SOCKET' || (typeof broken === 'object' && broken.status === 502))
@@ -189,11 +189,11 @@ void describe('the point of presence of eu', () => {
     await fake(a).set({ behaviour: 'accept' })
   })
 
-  void it('calls a write failed that found no connection to any region', async () => {
+  void it('reports a write as failed if it cannot connect to any region', async () => {
     await setAll({ writes: false })
     await Promise.all(regions.map((region) => fake(region).kill()))
     const answered = await eventually('a write without a connection', async () => {
-      // The first ones may still be sent on connections that are just closing: then the answer breaks off.
+      // The first requests may still use a connection that is closing, and then get no response.
       const tried = await post().catch(() => null)
       return tried?.status === 503 ? tried : null
     })
@@ -201,11 +201,11 @@ void describe('the point of presence of eu', () => {
   })
 })
 
-void describe('a point of presence with a wrong environment', () => {
-  void it('ends and names the variable', async () => {
+void describe('a load balancer with an invalid environment', () => {
+  void it('exits and names the variable', async () => {
     await using rig = await SteeringRig.open()
     const glb = await rig.start({ image: 'glb', octet: 99, environment: { FIREDRILL_SITE: 'a' }, ports: [] })
-    const seen = await eventually('its last words', async () => (await glb.log()) || null)
-    assert.match(seen, /environment variable FIREDRILL_SITE: expected one of na, eu, ap, saw 'a'/)
+    const logText = await eventually('its error message', async () => (await glb.log()) || null)
+    assert.match(logText, /environment variable FIREDRILL_SITE: expected one of na, eu, ap, found 'a'/)
   })
 })

@@ -1,4 +1,4 @@
-// The WAN container for real: packets between bare hosts of six internal networks, the gateway, the fence device.
+// Tests the real WAN container: packets between hosts on six internal networks, the gateway and the fence device.
 import assert from 'node:assert/strict'
 import { request } from 'node:http'
 import type { Duplex } from 'node:stream'
@@ -65,26 +65,26 @@ fetch('http://' + address + ':' + port + path, { method: 'POST', headers, body, 
   .catch((error) => console.log(JSON.stringify({ status: 0, body: { name: error.name } })))
 `
 
-// One call of the fence device at the WAN's address in the host's own site; status 0: no answer.
+// Calls the fence device from a host, at the WAN's address in that host's site. Status 0 means no response.
 async function fence(
   from: string,
-  order: 'fence' | 'unfence',
+  command: 'fence' | 'unfence',
   body: unknown,
   { token = world.fenceToken, withinMs = 20_000 } = {},
 ) {
   const site = siteName.parse(from.split('.')[1])
   const address = world.address(`wan.${site}`, site)
-  const argv = [address, String(ports.control), `/${order}`, token, JSON.stringify(body), String(withinMs)]
+  const argv = [address, String(ports.control), `/${command}`, token, JSON.stringify(body), String(withinMs)]
   return JSON.parse(await world.exec(from, ['node', '-e', inSite, ...argv])) as { status: number; body: unknown }
 }
 
-/** Whether the fence device says nothing, for longer than it ever takes to answer. */
+/** Whether the fence device fails to respond within a generous timeout. */
 const isSilent = async (from: string, body: unknown): Promise<boolean> =>
   (await fence(from, 'fence', body, { withinMs: 3000 })).status === 0
 
-async function deadlinePoll(condition: () => Promise<boolean>, timeoutMs: number, what: string): Promise<void> {
+async function deadlinePoll(condition: () => Promise<boolean>, timeoutMs: number, description: string): Promise<void> {
   const deadline = performance.now() + timeoutMs
-  while (!(await condition())) assert.ok(performance.now() < deadline, `${what} within ${timeoutMs} ms`)
+  while (!(await condition())) assert.ok(performance.now() < deadline, `${description} within ${timeoutMs} ms`)
 }
 
 void describe('the WAN', { timeout: 180_000 }, () => {
@@ -93,7 +93,7 @@ void describe('the WAN', { timeout: 180_000 }, () => {
   })
   after(async () => world?.[Symbol.asyncDispose]())
 
-  void test('ping takes twice the delay of the link, the first one too', async () => {
+  void test('every ping, including the first, takes twice the link delay', async () => {
     for (const [from, to, oneWayMs] of [
       ['app.a', 'app.b', 40],
       ['client.na', 'app.a', 10],
@@ -102,17 +102,17 @@ void describe('the WAN', { timeout: 180_000 }, () => {
       const times = await ping(from, to)
       for (const time of times) {
         assert.ok(time !== null && time >= 2 * oneWayMs, `${from} to ${to}: ${times.join(', ')} ms`)
-        // Far below what a delayed ARP answer would add; not a measure of speed.
+        // This bound only detects a delayed ARP reply. It is not a performance test.
         assert.ok(time < 2 * oneWayMs + 300, `${from} to ${to}: ${times.join(', ')} ms`)
       }
     }
   })
 
-  void test('an ICMP error finds its way back to the socket that caused it', async () => {
+  void test('an ICMP error reaches the socket that caused it', async () => {
     assert.equal(await world.peer('app.a', 'udp', world.address('app.b', a), peerPorts.closed, 10), 'ECONNREFUSED')
   })
 
-  void test('a datagram of many fragments comes through both ways', async () => {
+  void test('a fragmented datagram is delivered in both directions', async () => {
     assert.equal(await world.peer('app.a', 'udp', world.address('app.b', a), peerPorts.udpEcho, 8000), 'echo')
   })
 
@@ -124,7 +124,7 @@ void describe('the WAN', { timeout: 180_000 }, () => {
     assert.equal(later.bytes - earlier.bytes, 3 * (20 + 64))
   })
 
-  void test('a cut of one class leaves the others, counts what it drops, and is healed by its id', async () => {
+  void test('cutting one class does not affect the others, counts dropped packets and is healed by ID', async () => {
     await change({ id: 'cut', from: [a], to: [b], class: 'control', set: { up: false } })
     const earlier = await counted(a, b, 'control')
     assert.deepEqual(await ping('controller.a', 'controller.b', 1), [null])
@@ -147,29 +147,32 @@ void describe('the WAN', { timeout: 180_000 }, () => {
     await heal('slow')
   })
 
-  void test('an open connection hangs while the link is down, and goes on when the change expires by itself', async () => {
+  void test('an open connection stalls while the link is down and resumes when the change expires', async () => {
     const running = world.peer('app.a', 'stream', world.address('app.b', a), 150)
     await deadlinePoll(async () => (await counted(a, b, 'app')).packets > 30, 10_000, 'the stream runs')
     const downMs = 1500
     await change({ id: 'down', from: [a, b], to: [a, b], set: { up: false }, expiresInMs: downMs })
-    const seen = (await running) as { inOrder: boolean; longestSilenceMs: number }
-    assert.ok(seen.inOrder)
-    assert.ok(seen.longestSilenceMs >= downMs, `longest silence ${seen.longestSilenceMs} ms`)
+    const result = (await running) as { inOrder: boolean; longestSilenceMs: number }
+    assert.ok(result.inOrder)
+    assert.ok(result.longestSilenceMs >= downMs, `longest silence ${result.longestSilenceMs} ms`)
     const links = linksReply.parse(await (await gateway('GET', '/links')).json())
     assert.deepEqual(links.layers, [])
   })
 
-  void test('the gateway: a wrong or missing token, malformed requests', async () => {
+  void test('the gateway rejects a wrong token and a malformed request', async () => {
     const refused = await gateway('GET', '/clock', undefined, 'wrong')
     assert.equal(refused.status, 401)
-    assert.match(await refused.text(), /expected the bearer token in \/var\/lib\/firedrill\/wan\/token/)
+    assert.match(
+      await refused.text(),
+      /missing or invalid token; send the bearer token in \/var\/lib\/firedrill\/wan\/token/,
+    )
     const body = { changes: [{ id: 'x', from: ['a'], to: ['mars'], set: { loss: 0.1 } }] }
     const malformed = await gateway('POST', '/links', body)
     assert.equal(malformed.status, 400)
-    assert.match(await malformed.text(), /field changes\.0\.to\.0: .*expected one of.*saw \\"mars\\"/)
+    assert.match(await malformed.text(), /field changes\.0\.to\.0: .*expected one of.*found \\"mars\\"/)
   })
 
-  void test('CONNECT reaches a host of any site without the links, with the token only', async () => {
+  void test('CONNECT reaches any host despite cut links, and requires the token', async () => {
     await change({ id: 'cut', from: [a, b, c, na], to: [a, b, c, na], set: { up: false } })
     const carried = await tunnel(`app.b:${peerPorts.tcpEcho}`, `Bearer ${world.gatewayToken}`)
     assert.equal(carried.status, 200)
@@ -188,7 +191,7 @@ void describe('the WAN', { timeout: 180_000 }, () => {
     await world.exec('app.a', ['ip', 'route', 'add', `${outOfBand}/32`, 'via', world.address('wan.a', a)])
     assert.equal(await world.peer('app.a', 'tcp', outOfBand, ports.gateway, 1000), 'timeout')
     assert.equal(await world.peer('app.a', 'tcp', world.address('wan.a', a), ports.gateway, 1000), 'ECONNREFUSED')
-    // Docker's own filters may already have stopped that connection, so the kernel's word on the route counts too.
+    // Docker's firewall rules could have blocked that connection, so also check the kernel's routing decision.
     const addresses = JSON.parse(await world.exec('wan', ['ip', '-json', '-4', 'address'])) as {
       ifname: string
       addr_info: { local: string }[]
@@ -200,7 +203,7 @@ void describe('the WAN', { timeout: 180_000 }, () => {
     for (const to of [outOfBand, '192.0.2.1']) await assert.rejects(route(to), /RTNETLINK answers/)
   })
 
-  void test('the ledger keeps its entries over a restart of the WAN', async () => {
+  void test('the ledger survives a restart of the WAN', async () => {
     const entry = {
       id: 'f1',
       drill: 'd',
@@ -219,35 +222,35 @@ void describe('the WAN', { timeout: 180_000 }, () => {
     assert.deepEqual([entries, past.map((each) => each.entry)], [[], [entry]])
   })
 
-  void test('the fence device wants its own token, cuts the region off, and refuses lower epochs after a restart too', async () => {
-    const order = { site: 'b', epoch: 5, dataSet: 'orders' }
-    assert.equal((await fence('app.a', 'fence', order, { token: 'wrong' })).status, 401)
-    const fenced = await fence('app.a', 'fence', order)
+  void test('the fence device requires its token, isolates the region, and refuses lower epochs even after a restart', async () => {
+    const command = { site: 'b', epoch: 5, dataSet: 'orders' }
+    assert.equal((await fence('app.a', 'fence', command, { token: 'wrong' })).status, 401)
+    const fenced = await fence('app.a', 'fence', command)
     assert.equal(fenced.status, 200)
     assert.equal(fenceReply.parse(fenced.body).fenced, true)
     assert.deepEqual(await ping('app.a', 'app.b', 1), [null])
     await world.restartWan()
     assert.deepEqual(await ping('app.a', 'app.b', 1), [null])
-    const lower = await fence('app.a', 'unfence', { ...order, epoch: 4 })
+    const lower = await fence('app.a', 'unfence', { ...command, epoch: 4 })
     assert.equal(lower.status, 409)
     assert.equal(fenceReply.parse(lower.body).epoch, 5)
-    assert.equal((await fence('app.a', 'fence', { ...order, site: 'na' })).status, 400)
-    assert.equal((await fence('app.a', 'unfence', order)).status, 200)
+    assert.equal((await fence('app.a', 'fence', { ...command, site: 'na' })).status, 400)
+    assert.equal((await fence('app.a', 'unfence', command)).status, 200)
     assert.notDeepEqual(await ping('app.a', 'app.b', 1), [null])
   })
 
-  void test('the fence device does not answer a site whose control links are down, nor when it is broken', async () => {
-    const order = { site: 'b', epoch: 9, dataSet: 'orders' }
+  void test('the fence device is unavailable to a site whose control links are down, and while it is broken', async () => {
+    const command = { site: 'b', epoch: 9, dataSet: 'orders' }
     await change({ id: 'cut', from: [a], to: [b, c], class: 'control', set: { up: false } })
-    assert.ok(await isSilent('app.a', order))
-    assert.equal((await fence('app.b', 'unfence', { ...order, site: 'a' })).status, 200)
+    assert.ok(await isSilent('app.a', command))
+    assert.equal((await fence('app.b', 'unfence', { ...command, site: 'a' })).status, 200)
     await heal('cut')
     await gateway('POST', '/fence/break', { mode: 'refuse' })
-    assert.equal((await fence('app.a', 'fence', order)).status, 503)
+    assert.equal((await fence('app.a', 'fence', command)).status, 503)
     await gateway('POST', '/fence/break', { mode: 'silent' })
-    assert.ok(await isSilent('app.a', order))
-    await gateway('POST', '/fence/mend')
-    assert.equal((await fence('app.a', 'fence', order)).status, 200)
+    assert.ok(await isSilent('app.a', command))
+    await gateway('POST', '/fence/repair')
+    assert.equal((await fence('app.a', 'fence', command)).status, 200)
     const cleared = fenceState.parse(await (await gateway('DELETE', '/fence/b')).json())
     assert.deepEqual(cleared.dataSets, [{ dataSet: 'orders', epoch: 9, fenced: [] }])
     assert.notDeepEqual(await ping('app.a', 'app.b', 1), [null])

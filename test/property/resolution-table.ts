@@ -1,5 +1,5 @@
 // The error of `restored` by rate, over 1,000 histories each: `node test/property/resolution-table.ts`. Times in ms.
-import { rates, tryRate } from './resolution.ts'
+import { rates, runTrials } from './resolution.ts'
 
 const histories = 1000
 
@@ -12,8 +12,8 @@ const largest = (values: readonly number[]): string => Math.max(...values).toFix
 
 process.stdout.write('rate/s      n  error median    max  resolution median    max  unknown  wrong\n')
 for (const rate of rates) {
-  const tried = tryRate(rate, histories)
-  const known = tried.filter(({ figureMs }) => figureMs !== null)
+  const tried = runTrials(rate, histories)
+  const known = tried.filter(({ measuredMs: figureMs }) => figureMs !== null)
   const errors = known.map(({ errorMs }) => errorMs)
   const resolutions = known.map(({ resolutionMs }) => resolutionMs)
   const wrong = tried.filter((each) => each.wrong !== null).length

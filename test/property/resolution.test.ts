@@ -1,19 +1,22 @@
-// A figure lies from the truth at most by the resolution that it states, at any rate; and an outage that ended is never said to last.
+// At every load rate, the measurement error must be within the reported uncertainty.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { rates, tryRate } from './resolution.ts'
+import { rates, runTrials } from './resolution.ts'
 
-/** `node test/property/resolution-table.ts` tries 1,000 at each rate; those of high rates take most of the time. */
+/** High rates are slow, so they get fewer histories. `node test/property/resolution-table.ts` runs 1,000 per rate. */
 const historiesAt = (rate: number): number => (rate <= 10 ? 500 : 100)
-/** Below 3/s an area's five operations take longer than drills have. */
+/** Below 3/s, a drill may end before an area fills a window of five operations. */
 const sometimesUnknown: readonly number[] = [1]
 
 for (const rate of rates)
   void test(`an outage of 1 s at ${rate}/s is found within the stated resolution`, () => {
     const histories = historiesAt(rate)
-    const tried = tryRate(rate, histories)
+    const tried = runTrials(rate, histories)
     assert.deepEqual(tried.flatMap(({ wrong }) => (wrong === null ? [] : [wrong])).slice(0, 5), [])
-    const known = tried.filter(({ figureMs }) => figureMs !== null)
-    const fewest = sometimesUnknown.includes(rate) ? histories / 2 : histories * 0.9
-    assert.ok(known.length >= fewest, `expected a figure in ${fewest} histories or more, saw ${known.length}`)
+    const known = tried.filter(({ measuredMs: figureMs }) => figureMs !== null)
+    const minKnown = sometimesUnknown.includes(rate) ? histories / 2 : histories * 0.9
+    assert.ok(
+      known.length >= minKnown,
+      `only ${known.length} histories have a measurement, but at least ${minKnown} are required`,
+    )
   })

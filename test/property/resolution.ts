@@ -1,42 +1,42 @@
-// Drills with one outage of which the length is known, at low and high rates: how far the figures lie from it, and what they say of that.
+// Measures generated outages of known length at several load rates, to verify the reported uncertainty.
 import { areasOf, standardLayout } from '#protocol/layout.ts'
 import { measure } from '#measure/measure.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { historyOf } from '../checker/generate-history.ts'
-import { Draw, second, type HistoryPlan, type Outage } from '../checker/history-plan.ts'
+import { SeededRandom, nsPerSecond, type HistoryPlan, type Outage } from '../checker/history-plan.ts'
 
 export const outageMs = 1000
 /** Operations per second, summed over the areas. */
 export const rates = [1, 3, 4, 6, 10, 30, 100] as const
-/** A generated client sends up to so long after the intended time, from which figures count. */
+/** Maximum delay between a generated operation's scheduled time and its send time. */
 const sentLateMs = 1.06
 
-/** Shares of reads, and how many areas there are: each rate is tried with all of them. */
+/** Combinations of read ratio and area count, tested at each rate. */
 const loads = [0, 0.5, 1].flatMap((reads) => [1, 3].map((areas) => ({ reads, areas })))
 
-export interface Tried {
+export interface Trial {
   readonly seed: number
-  /** Null: unknown. */
-  readonly figureMs: number | null
+  /** Null if unknown. */
+  readonly measuredMs: number | null
   readonly resolutionMs: number
   readonly errorMs: number
-  /** What is wrong with it; null: nothing. */
+  /** Describes an incorrect measurement; null if it is correct. */
   readonly wrong: string | null
 }
 
-/** One area must have enough operations after the outage, at any rate: the load goes on for as long as 30 of them take. */
+/** Continues the load after the outage until each area can be expected to have sent 30 operations. */
 function planOf(rate: number, reads: number, areaCount: number, seed: number): HistoryPlan {
-  const draw = new Draw(seed, 20)
+  const random = new SeededRandom(seed, 20)
   const areas = areasOf(standardLayout).slice(0, areaCount)
-  const t0 = Math.round(draw.between(4, 6) * second)
+  const t0 = Math.round(random.between(4, 6) * nsPerSecond)
   const to = t0 + outageMs * 1e6
-  const end = Math.round(to + Math.max(12, (30 * areaCount) / rate) * second)
-  const mode = draw.one(['fail', 'hang'] as const)
+  const end = Math.round(to + Math.max(12, (30 * areaCount) / rate) * nsPerSecond)
+  const mode = random.one(['fail', 'hang'] as const)
   const outages: readonly Outage[] = areas.map((area) => ({ area, mode, writesOnly: false, from: t0, to }))
-  const healAt = draw.chance(0.2) ? end + second : Math.round(draw.between(t0 + 0.5 * second, end))
+  const healAt = random.chance(0.2) ? end + nsPerSecond : Math.round(random.between(t0 + 0.5 * nsPerSecond, end))
   const fault = { id: 'outage', at: t0, background: false, healAt, endedAt: null }
-  const changesEpoch = draw.chance(0.5)
-  const before = { epoch: 1, region: a, at: -second }
+  const changesEpoch = random.chance(0.5)
+  const before = { epoch: 1, region: a, at: -nsPerSecond }
   return {
     seed,
     areas,
@@ -44,7 +44,7 @@ function planOf(rate: number, reads: number, areaCount: number, seed: number): H
     reads,
     successRate: 99,
     p99Ms: 500,
-    timeout: 3 * second,
+    timeout: 3 * nsPerSecond,
     end,
     causes: [{ kind: 'fault', t0, faults: [fault], outages, changesEpoch, isEndless: false }],
     background: [],
@@ -57,20 +57,21 @@ function planOf(rate: number, reads: number, areaCount: number, seed: number): H
   }
 }
 
-function wrongOf(
-  figureMs: number | null,
+function findProblem(
+  measuredMs: number | null,
   resolutionMs: number | null,
   stillOutMs: number | null,
   reason: string | undefined,
 ) {
-  if (stillOutMs !== null) return `still out after ${stillOutMs} ms, and the outage ended after ${outageMs}`
-  if (figureMs === null) return (reason ?? '') === '' ? 'unknown without a reason' : null
-  if (resolutionMs === null) return 'a figure without a resolution'
-  const errorMs = Math.abs(figureMs - outageMs)
-  return errorMs <= resolutionMs + sentLateMs ? null : `${figureMs} ms, give or take ${resolutionMs}`
+  if (stillOutMs !== null)
+    return `reported as still down after ${stillOutMs} ms, but the outage ended after ${outageMs} ms`
+  if (measuredMs === null) return (reason ?? '') === '' ? 'unknown without a reason' : null
+  if (resolutionMs === null) return 'a value without a resolution'
+  const errorMs = Math.abs(measuredMs - outageMs)
+  return errorMs <= resolutionMs + sentLateMs ? null : `${measuredMs} ms ± ${resolutionMs}`
 }
 
-export function tryOutage(rate: number, seed: number): Tried {
+export function runTrial(rate: number, seed: number): Trial {
   const load = loads[seed % loads.length] ?? { reads: 0.5, areas: 3 }
   const { record } = historyOf(planOf(rate, load.reads, load.areas, seed), new Set())
   const { incidents, unknown } = measure(record)
@@ -79,22 +80,27 @@ export function tryOutage(rate: number, seed: number): Tried {
   if (incident === undefined || incidents.length > 1)
     return {
       seed,
-      figureMs: null,
+      measuredMs: null,
       resolutionMs: 0,
       errorMs: 0,
       wrong: `${place}: ${incidents.length} incidents instead of one`,
     }
   const { restoredMs, resolutionMs, stillOutMs, areas } = incident
   const all = [
-    wrongOf(restoredMs, resolutionMs, stillOutMs, unknown['incidents[0].restoredMs']),
+    findProblem(restoredMs, resolutionMs, stillOutMs, unknown['incidents[0].restoredMs']),
     ...Object.entries(areas).map(([area, each]) =>
-      wrongOf(each.restoredMs, each.resolutionMs, each.stillOutMs, unknown[`incidents[0].areas.${area}.restoredMs`]),
+      findProblem(
+        each.restoredMs,
+        each.resolutionMs,
+        each.stillOutMs,
+        unknown[`incidents[0].areas.${area}.restoredMs`],
+      ),
     ),
   ]
   const wrong = all.find((each) => each !== null) ?? null
   return {
     seed,
-    figureMs: restoredMs,
+    measuredMs: restoredMs,
     resolutionMs: resolutionMs ?? 0,
     errorMs: restoredMs === null ? 0 : Math.abs(restoredMs - outageMs),
     wrong: wrong === null ? null : `${place}: ${wrong}`,
@@ -102,6 +108,6 @@ export function tryOutage(rate: number, seed: number): Tried {
 }
 
 /** Seeds 1 to `count`. */
-export function tryRate(rate: number, count: number): readonly Tried[] {
-  return Array.from({ length: count }, (_, index) => tryOutage(rate, index + 1))
+export function runTrials(rate: number, count: number): readonly Trial[] {
+  return Array.from({ length: count }, (_, index) => runTrial(rate, index + 1))
 }

@@ -1,11 +1,11 @@
-// Three Postgres nodes under their agents on one network, without controllers: the tests give the orders.
+// Three Postgres nodes with their agents on one network. There are no controllers; the tests send the commands.
 import assert from 'node:assert/strict'
 import { z } from 'zod'
 import {
   agentStatus,
   followReply,
-  orderFor,
-  originalReply,
+  agentCommandBody,
+  markOriginalReply,
   promiseReply,
   promoteReply,
   timelineReply,
@@ -37,7 +37,7 @@ export class AgentNode {
   readonly region: Region
   readonly #container: StartedRigContainer
   #authority = ''
-  /** The disk that its orders name. */
+  /** Disk ID to include in commands. */
   #disk = ''
 
   private constructor(region: Region, container: StartedRigContainer) {
@@ -54,7 +54,7 @@ export class AgentNode {
     const container = await rig
       .container('postgres')
       .withName(`${rig.name}-${region}`)
-      // Static, since a node lets its peers in by address.
+      // The address is static because nodes authorize their peers by address.
       .withAddress(network, address(region, 'postgres'))
       .withHosts(Object.fromEntries(hosts))
       .withEnvironment({
@@ -62,7 +62,7 @@ export class AgentNode {
         FIREDRILL_COMMIT: commit,
         FIREDRILL_NETS: Array.from({ length: 6 }, () => network.net).join(','),
         FIREDRILL_SECRETS: '/run/secrets.json',
-        // A busy machine must not decide what is asked.
+        // A long timeout keeps the result independent of machine load.
         FIREDRILL_TIMELINE_LOOK_MS: '10000',
       })
       .withCopyContentToContainer([{ content: JSON.stringify(secrets), target: '/run/secrets.json' }])
@@ -74,18 +74,18 @@ export class AgentNode {
     return node
   }
 
-  /** As a controller does that saw no epoch. */
+  /** Marks the disk as original, as a controller does when no epoch exists yet. */
   async original(disk = this.#disk): Promise<void> {
-    await this.#call('POST', '/original', { disk }, originalReply)
+    await this.#call('POST', '/original', { disk }, markOriginalReply)
   }
 
-  /** All that is on its disk goes, and the node with it. */
+  /** Erases the node's volume and kills the node. */
   async loseDisk(): Promise<void> {
     await this.run('sh', '-c', `rm -rf ${paths.volume}/*`)
     await this.kill()
   }
 
-  /** After a kill. */
+  /** Restarts the node after `kill`. */
   async start(): Promise<void> {
     await this.#container.start()
     await this.#untilStandby()
@@ -122,10 +122,10 @@ export class AgentNode {
     body: unknown,
     reply: Shape,
   ): Promise<z.infer<Shape>> {
-    const order = method === 'POST' ? orderFor('orders', body as object) : undefined
-    // A promotion is answered with its first quorum, which may wait for the rewind of another node.
+    const command = method === 'POST' ? agentCommandBody('orders', body as object) : undefined
+    // A promotion returns after its first quorum commit, which may have to wait for another node's rewind.
     const timeoutMs = 60_000
-    return call({ method, authority: this.#authority, path, token: secrets.control, body: order, reply, timeoutMs })
+    return call({ method, authority: this.#authority, path, token: secrets.control, body: command, reply, timeoutMs })
   }
 
   status(): Promise<AgentStatus> {
@@ -144,19 +144,19 @@ export class AgentNode {
     return this.#call('POST', '/promote', { epoch, disk, commit }, promoteReply)
   }
 
-  /** As a controller does: asked again while the node, whose Postgres is coming up, does not know where its WAL ends. */
+  /** Retries, like a controller, while Postgres is starting and the end of its WAL is unknown. */
   follow(epoch: number, primary: Region, history: History, ahead = false, disk = this.#disk): Promise<FollowReply> {
     return eventually(`${this.region} to know the end of its WAL`, async () => {
       try {
         return await this.#call('POST', '/follow', { epoch, disk, primary, history, ahead }, followReply)
       } catch (error) {
-        if (error instanceof CallRefused && error.message.includes('ask again')) return null
+        if (error instanceof CallRefused && error.message.includes('retry later')) return null
         throw error
       }
     })
   }
 
-  /** The word of a promotion, as the promoted node's agent tells it. */
+  /** Sends the notice that a promoted node's agent would send. */
   receive(notice: TimelineNotice): Promise<TimelineReply> {
     return this.#call('POST', '/timeline', notice, timelineReply)
   }
@@ -174,7 +174,7 @@ export class AgentNode {
     return this.run('psql', '-U', 'agent', '-d', 'firedrill', '-AtX', '-c', statement)
   }
 
-  /** Writes an order; the answer comes when the commit is confirmed. */
+  /** Inserts an order and waits for the commit to be confirmed. */
   order(key: string): Promise<string> {
     return this.sql(`INSERT INTO orders (id, idempotency_key, customer, item, quantity, region, epoch)
       VALUES (gen_random_uuid(), '${key}', 'c', 'i', 1, '${this.region}', 0)`)
@@ -243,8 +243,11 @@ export class AgentNodes implements AsyncDisposable {
   }
 }
 
-/** A promise with a position: asked for again, as a controller does, until the node knows where its WAL ends. */
-export async function located(node: AgentNode, epoch: number): Promise<PromiseReply & { position: Position }> {
+/** Requests a promise and retries, like a controller, until the reply includes the node's WAL position. */
+export async function promiseWithPosition(
+  node: AgentNode,
+  epoch: number,
+): Promise<PromiseReply & { position: Position }> {
   return eventually('a promise with a position', async () => {
     const reply = await node.promise(epoch)
     const { position } = reply
@@ -254,7 +257,10 @@ export async function located(node: AgentNode, epoch: number): Promise<PromiseRe
 
 /** An ordinary failover: all promise, one is promoted, the others follow it. Returns the epoch's history. */
 export async function failOverTo(epoch: number, primary: AgentNode, followers: AgentNode[]): Promise<History> {
-  const [own] = await Promise.all([located(primary, epoch), ...followers.map((node) => node.promise(epoch))])
+  const [own] = await Promise.all([
+    promiseWithPosition(primary, epoch),
+    ...followers.map((node) => node.promise(epoch)),
+  ])
   const history = [...own.history, { epoch, startLsn: own.position.lsn }]
   const [reply] = await Promise.all([
     primary.promote(epoch),
@@ -265,7 +271,7 @@ export async function failOverTo(epoch: number, primary: AgentNode, followers: A
   return history
 }
 
-/** Confirmed by its own disk alone. */
+/** Commits locally, without waiting for a standby. */
 export function writeAlone(node: AgentNode, statement: string): Promise<string> {
   return node.sql(`SET synchronous_commit = local; ${statement}`)
 }

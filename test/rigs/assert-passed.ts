@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import type { Journal } from '#protocol/journal.ts'
 
 /**
- * Whether the drill passed, but for the one thing that only a slow machine can cause: its clients were late with their own arrivals.
- * That drill's verdict is `unknown`, and so it has to be.
+ * Asserts that the drill passed. If its only problem is that clients fell behind schedule, which a slow machine
+ * causes, the verdict must be `unknown` instead.
  */
 export function assertPassed({ verdict, objectives, checks, interruption, drill }: Journal): void {
   const missed = objectives.filter(({ status }) => status !== 'met')
   const failed = checks.filter(({ status }) => status !== 'pass')
-  const isMachine =
+  const isSlowMachine =
     missed.length === 0 &&
     failed.length === 1 &&
     failed.every(
@@ -17,7 +17,7 @@ export function assertPassed({ verdict, objectives, checks, interruption, drill 
     )
   assert.equal(
     verdict,
-    isMachine ? 'unknown' : 'pass',
+    isSlowMachine ? 'unknown' : 'pass',
     JSON.stringify({ drill, interruption, missed, failed }, null, 1),
   )
 }

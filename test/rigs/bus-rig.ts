@@ -1,4 +1,4 @@
-// Real Postgres, Redis and Kafka, each alone in a container with a port on 127.0.0.1, for the tests of the app and the bus.
+// Standalone Postgres, Redis and Kafka containers, published on 127.0.0.1, for tests of the app and the event bus.
 import { Kafka, logLevel } from 'kafkajs'
 import { Client, type PoolConfig, type QueryResult } from 'pg'
 import { RandomPortGenerator, Wait } from 'testcontainers'
@@ -8,7 +8,7 @@ import type { Region } from '#protocol/sites.ts'
 import { KafkaError, type FetchedRecord, type KafkaSession } from '#runtime/kafka.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
 import { Session } from '#runtime/postgres.ts'
-import { untilAnswered } from '#runtime/wait.ts'
+import { retryUntilSuccess } from '#runtime/wait.ts'
 import { eventually, Rig, type ImageName, type RigContainer, type StartedRigContainer } from './rig.ts'
 
 const pickPort = new RandomPortGenerator()
@@ -16,12 +16,12 @@ const pickPort = new RandomPortGenerator()
 interface Recipe {
   readonly image: ImageName
   readonly innerPort: number
-  /** What it is given besides. */
+  /** Applies additional container settings. */
   readonly prepare: (container: RigContainer, port: number) => RigContainer
 }
 
-/** One container whose port is the same on 127.0.0.1 for as long as it lives, over kills and starts. */
-export class Box implements AsyncDisposable {
+/** A container whose published port on 127.0.0.1 stays the same across restarts. */
+export class StoreContainer implements AsyncDisposable {
   readonly authority: string
   readonly port: number
   readonly #rig: Rig
@@ -35,8 +35,8 @@ export class Box implements AsyncDisposable {
     this.#recipe = recipe
   }
 
-  /** @param isReady asked until it says so; else all is undone */
-  static async create<Kind extends Box>(
+  /** @param isReady resolves once the container is ready. If it rejects, the container is removed. */
+  static async create<Kind extends StoreContainer>(
     this: new (rig: Rig, port: number, recipe: Recipe) => Kind,
     recipe: Recipe,
     isReady: (box: Kind) => Promise<unknown>,
@@ -53,7 +53,7 @@ export class Box implements AsyncDisposable {
   }
 
   get #running(): StartedRigContainer {
-    if (this.#container === null) throw new Error('expected a container, saw none yet')
+    if (this.#container === null) throw new Error('the container has not been created yet')
     return this.#container
   }
 
@@ -65,7 +65,7 @@ export class Box implements AsyncDisposable {
     await this.#running.start()
   }
 
-  /** Another container with empty volumes at the same address. */
+  /** Replaces the container with a new one at the same address, with empty volumes. */
   async replace(): Promise<void> {
     await this.#container?.remove()
     const { image, innerPort, prepare } = this.#recipe
@@ -73,12 +73,12 @@ export class Box implements AsyncDisposable {
     this.#container = await prepare(fresh, this.port).run()
   }
 
-  /** Runs a shell command inside; resolves when it has begun. */
+  /** Starts a shell command in the container without waiting for it. */
   async begin(command: string): Promise<void> {
     await this.#running.exec(['sh', '-c', 'sh -c "$0" >/dev/null 2>&1 &', command], 'postgres')
   }
 
-  /** Runs a shell command inside, to its end. */
+  /** Runs a shell command in the container and waits for it to succeed. */
   async execute(command: string): Promise<void> {
     const { exitCode, output } = await this.#running.exec(['sh', '-c', command], 'root')
     if (exitCode !== 0) throw new Error(`${command}: ${output}`)
@@ -89,9 +89,9 @@ export class Box implements AsyncDisposable {
   }
 }
 
-export class KafkaBox extends Box {
-  static async run(): Promise<KafkaBox> {
-    return await KafkaBox.create(
+export class KafkaContainer extends StoreContainer {
+  static async run(): Promise<KafkaContainer> {
+    return await KafkaContainer.create(
       {
         image: 'kafka',
         innerPort: 9092,
@@ -113,7 +113,7 @@ export class KafkaBox extends Box {
     })
   }
 
-  /** Takes away all topics: their next ones have other ids, as those of a new Kafka, which takes far longer to start. */
+  /** Deletes all topics. Recreated topics get new IDs, so this simulates a new broker without the slow start. */
   async empty(): Promise<void> {
     const admin = new Kafka({ brokers: [this.authority], logLevel: logLevel.NOTHING }).admin()
     await admin.connect()
@@ -131,7 +131,7 @@ export class KafkaBox extends Box {
     }
   }
 
-  /** Makes the topic, and appends one event per id as the relay of `origin` would, or a bridge that copies, so many at a time. */
+  /** Creates the topic and appends one event per ID, as the relay of `origin` would or, with `isCopy`, a bridge. */
   async publish(
     origin: Region,
     epoch: number,
@@ -140,10 +140,10 @@ export class KafkaBox extends Box {
   ): Promise<void> {
     const trace = isCopy ? { [bridgeHeaders.topicId]: 'elsewhere', [bridgeHeaders.offset]: '0' } : {}
     await this.use(async (session) => {
-      // A busy broker leads a new topic later than one call waits.
+      // A busy broker may not elect the new topic's leader before a single call times out.
       const make = (): Promise<void> =>
         session.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
-      await untilAnswered(make, 60_000, new AbortController().signal)
+      await retryUntilSuccess(make, 60_000, new AbortController().signal)
       for (let at = 0; at < ids.length; at += atATime) {
         const records = ids.slice(at, at + atATime).map((id) => {
           const own = { [eventHeaders.id]: id, [eventHeaders.origin]: origin, [eventHeaders.epoch]: String(epoch) }
@@ -173,7 +173,7 @@ export class KafkaBox extends Box {
       }
       return found
     }).catch((error: unknown) => {
-      // A topic that was made a moment ago has no leader yet, and hence no records.
+      // A newly created topic has no leader yet, and hence no records.
       if (error instanceof KafkaError && error.code === 'not-ready') return []
       throw error
     })
@@ -183,8 +183,8 @@ export class KafkaBox extends Box {
     return (await this.records()).map((record) => record.headers[eventHeaders.id] ?? '')
   }
 
-  /** Waits until it has the events; then the ids of all that it has. */
-  async untilItHas(ids: readonly string[]): Promise<string[]> {
+  /** Waits until the topic contains the given events, then returns all event IDs. */
+  async waitForEvents(ids: readonly string[]): Promise<string[]> {
     return await eventually('the events', async () => {
       const found = await this.eventIds().catch((): string[] => [])
       return ids.every((id) => found.includes(id)) && found
@@ -205,9 +205,9 @@ export function eventOf(id: string) {
   return { type: 'order-placed', eventId: id, order }
 }
 
-export class RedisBox extends Box {
-  static async run(): Promise<RedisBox> {
-    return await RedisBox.create(
+export class RedisContainer extends StoreContainer {
+  static async run(): Promise<RedisContainer> {
+    return await RedisContainer.create(
       {
         image: 'redis',
         innerPort: 6379,
@@ -231,12 +231,12 @@ exec setpriv --reuid=postgres --regid=postgres --init-groups /usr/lib/postgresql
   -c ident_file=/tmp/data/pg_ident.conf -c fsync=off -c autovacuum=off`
 
 /**
- * A primary in epoch 1 of region a, whose only synchronous standby is a WAL receiver that the test starts and ends. It never vacuums by
- * itself, so that all that is written comes from the test.
+ * A primary in region a, epoch 1. Its only synchronous standby (the "voter") is a WAL receiver that the test controls.
+ * Autovacuum is off, so all WAL comes from the test.
  */
-export class PostgresBox extends Box {
-  static async run(): Promise<PostgresBox> {
-    return await PostgresBox.create(
+export class PostgresContainer extends StoreContainer {
+  static async run(): Promise<PostgresContainer> {
+    return await PostgresContainer.create(
       {
         image: 'postgres',
         innerPort: 5432,
@@ -249,7 +249,7 @@ export class PostgresBox extends Box {
     )
   }
 
-  /** As the superuser; its own commits wait for nobody if it says so. */
+  /** Runs SQL as the superuser and returns the rows of the last statement. */
   async sql(text: string): Promise<Record<string, unknown>[]> {
     const client = new Client({ host: '127.0.0.1', port: this.port, user: 'agent', database: 'firedrill' })
     client.on('error', () => undefined)
@@ -262,7 +262,7 @@ export class PostgresBox extends Box {
     }
   }
 
-  /** Where an app finds it. */
+  /** Connection settings for an app. */
   get database(): PoolConfig {
     return { host: '127.0.0.1', port: this.port, user: 'app', database: 'firedrill' }
   }
@@ -285,7 +285,7 @@ export class PostgresBox extends Box {
     await eventually('the voter to stream', async () => await this.hasVoter())
   }
 
-  /** Names the standbys as the agent does when it promotes in `epoch`, besides the voter; null: the voter alone. */
+  /** Sets `synchronous_standby_names` as a promotion in `epoch` does, plus the voter. With null, lists only the voter. */
   async promoteIn(epoch: number | null): Promise<void> {
     const names = epoch === null ? 'voter' : `voter, "b-${epoch}"`
     const setting = `synchronous_standby_names = 'ANY 1 (${names.replaceAll('"', '\\"')})'`

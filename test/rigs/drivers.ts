@@ -1,4 +1,4 @@
-// Processes that drive a world, for tests: what stands in for a drill, by whatever user, from whatever checkout and temporary folder.
+// Child processes that lock a world as a drill does, optionally as another user or from another checkout.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -8,15 +8,15 @@ import { checkout } from '#world/host/checkout.ts'
 export interface Origin {
   readonly checkout: string
   readonly temporaryFolder: string
-  /** Null: the user of this test. */
+  /** Null for the current user. */
   readonly uid: number | null
-  /** The group that may talk to Docker, where it is another user. */
+  /** Group with access to Docker. Needed when `uid` is set. */
   readonly gid: number | null
 }
 
-export const here: Origin = { checkout, temporaryFolder: '/tmp', uid: null, gid: null }
+export const localOrigin: Origin = { checkout, temporaryFolder: '/tmp', uid: null, gid: null }
 
-export function start(origin: Origin, argv: readonly string[]): ChildProcess {
+export function spawnCli(origin: Origin, argv: readonly string[]): ChildProcess {
   return spawn(process.execPath, argv, {
     cwd: origin.checkout,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -25,7 +25,7 @@ export function start(origin: Origin, argv: readonly string[]): ChildProcess {
       TMPDIR: origin.temporaryFolder,
       HOME: origin.temporaryFolder,
       XDG_RUNTIME_DIR: '',
-      // As the launcher has it: another user can't write to ours.
+      // Same location as in the launcher. Another user cannot write to this user's cache.
       NODE_COMPILE_CACHE: join(origin.checkout, '.firedrill', 'compile-cache'),
     },
     ...(origin.uid === null ? {} : { uid: origin.uid }),
@@ -33,21 +33,21 @@ export function start(origin: Origin, argv: readonly string[]): ChildProcess {
   })
 }
 
-/** One command, to its end. */
-export async function command(
+/** Runs a firedrill command and returns its exit code and combined output. */
+export async function runCli(
   origin: Origin,
   ...argv: readonly string[]
 ): Promise<{ readonly exitCode: number | null; readonly words: string }> {
-  const child = start(origin, ['cli/main.ts', ...argv])
-  let words = ''
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk: Buffer) => (words += chunk.toString()))
+  const child = spawnCli(origin, ['cli/main.ts', ...argv])
+  let output = ''
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk: Buffer) => (output += chunk.toString()))
   const [exitCode] = (await once(child, 'close')) as [number | null]
-  return { exitCode, words: words.trim() }
+  return { exitCode, words: output.trim() }
 }
 
-const program = (world: string, how: 'hold' | 'claim', fault: object | null): string => `
+const program = (world: string, mode: 'hold' | 'claim', fault: object | null): string => `
 import { loadHostConfig } from '#runtime/config.ts'
-import { lockWorld } from '#world/holds/busy-lock.ts'
+import { lockWorld } from '#world/locks/world-lock.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { injectFault } from '#chaos/inject.ts'
@@ -56,7 +56,7 @@ const say = (line) => console.log(line)
 const docker = dockerOf(loadHostConfig())
 try {
   const lock = await lockWorld({ docker, world: '${world}', doing: 'run a-drill', say })
-  if ('${how}' === 'claim') await lock.claim()
+  if ('${mode}' === 'claim') await lock.claim()
   lock.lost.addEventListener('abort', () => say('lost: ' + lock.lost.reason.message))
   const fault = ${JSON.stringify(fault)}
   if (fault !== null) await injectFault(await openWorldOn(docker, '${world}'), 'a-drill', faultSpec.parse(fault))
@@ -67,30 +67,30 @@ try {
 setInterval(() => {}, 1000)
 `
 
-/** A process that drives a world, and what it says. */
+/** A child process that locks a world, and its output. */
 export class Driver {
   readonly child: ChildProcess
-  readonly said: string[] = []
+  readonly lines: string[] = []
 
   private constructor(child: ChildProcess) {
     this.child = child
   }
 
-  /** Resolves once it drives the world, or is refused. */
+  /** Resolves once the process has acquired the lock or has been refused. */
   static async start(
     world: string,
     {
-      origin = here,
+      origin = localOrigin,
       how = 'hold',
       fault = null,
     }: { origin?: Origin; how?: 'hold' | 'claim'; fault?: object | null } = {},
   ): Promise<Driver> {
-    const driver = new Driver(start(origin, ['--input-type=module', '-e', program(world, how, fault)]))
-    driver.child.stderr?.on('data', (chunk: Buffer) => driver.said.push(chunk.toString()))
+    const driver = new Driver(spawnCli(origin, ['--input-type=module', '-e', program(world, how, fault)]))
+    driver.child.stderr?.on('data', (chunk: Buffer) => driver.lines.push(chunk.toString()))
     await new Promise<void>((resolve) => {
       if (driver.child.stdout === null) return
       createInterface({ input: driver.child.stdout }).on('line', (line) => {
-        driver.said.push(line)
+        driver.lines.push(line)
         if (line === 'driving' || line.startsWith('refused')) resolve()
       })
       driver.child.once('exit', () => resolve())
@@ -99,7 +99,7 @@ export class Driver {
   }
 
   get words(): string {
-    return this.said.join('\n')
+    return this.lines.join('\n')
   }
 
   async kill(): Promise<void> {

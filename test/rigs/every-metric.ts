@@ -1,4 +1,4 @@
-// Every metric that any process tells, with an example value of each: made by the code itself, without containers.
+// Collects every exported metric by running the real metrics code with example values, without containers.
 import type { Registry } from 'prom-client'
 import { createDrillMetrics } from '#observe/metrics/drills.ts'
 import { createScrapeMetrics } from '#observe/metrics/world-metrics.ts'
@@ -19,21 +19,20 @@ import { createWanMetrics } from '#services/wan/metrics.ts'
 import { settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 
-export interface Described {
+export interface MetricDescription {
   readonly type: string
   readonly help: string
-  /** The labels that its samples carry, the bounds of buckets aside. */
+  /** Label names, excluding the histogram label `le`. */
   readonly labels: readonly string[]
 }
 
-export async function everyMetric(): Promise<ReadonlyMap<string, Described>> {
-  const found = new Map<string, Described>()
+export async function describeAllMetrics(): Promise<ReadonlyMap<string, MetricDescription>> {
+  const found = new Map<string, MetricDescription>()
   const registries = [app(), controller(), agent(), wan(), client(), drills(), scrapes()]
   for (const registry of registries)
     for (const each of await registry.getMetricsAsJSON()) {
       const labels = new Set(each.values.flatMap((value) => Object.keys(value.labels)))
       labels.delete('le')
-      // As Prometheus' text names it.
       found.set(each.name, { type: String(each.type), help: each.help, labels: [...labels] })
     }
   return found
@@ -109,7 +108,7 @@ function agent(): Registry {
     () => agentStatus,
     () => Promise.resolve({ freeBytes: 1, sizeBytes: 2 }),
   )
-  metrics.order('promise')('obeyed')
+  metrics.timeCommand('promise')('obeyed')
   return metrics.registry
 }
 

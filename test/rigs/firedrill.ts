@@ -1,37 +1,37 @@
-// The tool as people run it, in a process of its own.
+// Runs the firedrill CLI in a child process.
 import { join } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
-import { type Ended, run } from '#world/host/child-process.ts'
+import { type ProcessResult, runProcess } from '#world/host/child-process.ts'
 
-/** What `node` runs. */
-export const commandLine = join(checkout, 'cli', 'main.ts')
+/** Path of the CLI's entry point. */
+export const cliEntryPoint = join(checkout, 'cli', 'main.ts')
 
-/** The longest command of the tests, a drill of cold standby with its `up`, took up to 370 s on two slow processors. */
+/** The slowest command in the tests, a cold standby drill including `up`, took up to 370 s on two slow CPUs. */
 const endsWithinMs = 600_000
 
 /**
- * Resolves only when nobody has its pipes open any more, so that a process left behind that held one would be noticed.
- * @throws Error with what it has said, if it does not end
+ * Waits until the output pipes close, which also detects a leftover process that inherited them.
+ * @throws Error on timeout, with the output so far
  */
-export async function firedrill(...argv: readonly string[]): Promise<Ended> {
+export async function firedrill(...argv: readonly string[]): Promise<ProcessResult> {
   return firedrillWith({}, ...argv)
 }
 
-/** @param variables of the environment, beside this process's own */
+/** @param variables added to this process's environment */
 export async function firedrillWith(
   variables: Readonly<Record<string, string>>,
   ...argv: readonly string[]
-): Promise<Ended> {
-  const said: string[] = []
+): Promise<ProcessResult> {
+  const output: string[] = []
   const late = Promise.withResolvers<never>()
   const timer = setTimeout(() => {
-    const words = [`expected the end of \`firedrill ${argv.join(' ')}\` within ${endsWithinMs} ms; it said:`, ...said]
-    late.reject(new Error(words.join('\n')))
+    const lines = [`\`firedrill ${argv.join(' ')}\` did not exit within ${endsWithinMs} ms. Output:`, ...output]
+    late.reject(new Error(lines.join('\n')))
   }, endsWithinMs)
-  const ended = run([process.execPath, commandLine, ...argv], {
+  const ended = runProcess([process.execPath, cliEntryPoint, ...argv], {
     cwd: checkout,
     environment: { ...process.env, ...variables },
-    onLine: (line) => said.push(line),
+    onLine: (line) => output.push(line),
   })
   try {
     return await Promise.race([ended, late.promise])

@@ -1,11 +1,11 @@
 import { mock } from 'node:test'
 import { runCommand } from '#cli/run-command.ts'
-import type { Ended } from '#world/host/child-process.ts'
+import type { ProcessResult } from '#world/host/child-process.ts'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** Runs a command in this process, which saves about a second of module loading. Calls must not overlap, or leave connections open. */
-export async function firedrillInProcess(...argv: readonly string[]): Promise<Ended> {
+export async function firedrillInProcess(...argv: readonly string[]): Promise<ProcessResult> {
   const output = { stdout: '', stderr: '' }
   const { exitCode } = process
   const listeners = new Set(signals.flatMap((signal) => process.listeners(signal)))

@@ -4,8 +4,8 @@ import { loadedAreas } from '#drill/load.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { targetsOf } from '#world/docker/world-containers.ts'
 
-/** What a drill may leave in a world, one word each. */
-export async function leftInWorld(world: DockerWorld): Promise<readonly string[]> {
+/** Lists the faults, link changes, load and stopped containers that remain in a world. */
+export async function findWorldLeftovers(world: DockerWorld): Promise<readonly string[]> {
   const [ledger, links, loaded, containers] = await Promise.all([
     readLedger(world),
     linkChanges(world),

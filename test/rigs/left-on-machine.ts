@@ -1,9 +1,9 @@
-// What Docker has of a world, whatever became of the tool that made it.
+// Counts the Docker resources that remain of a world.
 import type Dockerode from 'dockerode'
 import { worldLabel } from '#world/docker/world-containers.ts'
 
-/** How many containers, networks and volumes. */
-export async function leftOnMachine(docker: Dockerode, world: string): Promise<number> {
+/** Returns the total number of containers, networks and volumes. */
+export async function countLeftoverResources(docker: Dockerode, world: string): Promise<number> {
   const label = [`${worldLabel}=${world}`]
   const [containers, networks, volumes] = await Promise.all([
     docker.listContainers({ all: true, filters: { label } }),
@@ -14,9 +14,9 @@ export async function leftOnMachine(docker: Dockerode, world: string): Promise<n
 }
 
 /**
- * How many networks `down` has said that Docker can't let go, since it has miscounted who is on them: Docker does so when containers
- * die together, as they do in drills, and keeps them until its restart.
+ * Counts the networks that the output of `down` reports as not removable. Docker miscounts a network's endpoints when
+ * containers exit simultaneously, and then keeps the network until it restarts.
  */
-export function keptByDocker(told: string): number {
-  return /Docker keeps (.+), though no container is on it/.exec(told)?.[1]?.split(', ').length ?? 0
+export function countStuckNetworks(output: string): number {
+  return /Docker could not remove unused networks \((.+?)\)/.exec(output)?.[1]?.split(', ').length ?? 0
 }

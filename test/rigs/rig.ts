@@ -1,5 +1,5 @@
-// What the integration tests' rigs have in common: containers of the images of a world, started by Testcontainers. All that one rig
-// has made carries one label, as in a world, and is removed by it, whatever was killed in between.
+// Shared code for integration tests: starts containers from a world's images with Testcontainers. All resources of a
+// rig carry one label, by which they are removed.
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import type Dockerode from 'dockerode'
@@ -18,39 +18,39 @@ import { freeze, thaw } from '#world/docker/freeze.ts'
 import { worldLabel } from '#world/docker/world-containers.ts'
 import { testWorldName } from './world-name.ts'
 
-// What a rig made is removed by its label; the reaper's image can't be pulled everywhere.
+// Cleanup uses the label. The reaper's image cannot be pulled in every environment.
 process.env['TESTCONTAINERS_RYUK_DISABLED'] = 'true'
 
 export type ImageName = 'node' | 'postgres' | 'redis' | 'kafka' | 'etcd' | 'glb' | 'resolver'
 export type PublishedPort = number | `${number}/udp`
 
-/** Polls until `look` gives something other than null, undefined or false. @throws AssertionError that says what never came */
+/** Polls until the result is not null, undefined or false. @throws AssertionError on timeout */
 export async function eventually<Value>(
-  what: string,
-  look: () => Promise<Value | null | undefined | false>,
+  description: string,
+  poll: () => Promise<Value | null | undefined | false>,
   timeoutMs = 60_000,
 ): Promise<Value> {
   const deadline = performance.now() + timeoutMs
   // The interval grows, so that a long wait does not take CPU time from the containers that it waits for.
   for (let intervalMs = 20; ; intervalMs = Math.min(200, intervalMs * 1.1)) {
-    const value = await look()
+    const value = await poll()
     if (value !== null && value !== undefined && value !== false) return value
-    assert.ok(performance.now() < deadline, `expected ${what} within ${timeoutMs} ms`)
+    assert.ok(performance.now() < deadline, `timed out after ${timeoutMs} ms waiting for ${description}`)
     await new Promise((resolve) => setTimeout(resolve, intervalMs))
   }
 }
 
-/** Docker looks at its own networks only, and the bridge of a daemon that was killed stays, with its route. */
+/** Checks the host's routes too. Docker checks only its own networks, and a killed daemon leaves its bridges behind. */
 function freeNet(): string {
   const taken = machineRanges()
   const all = Array.from({ length: 128 }, (_, index) => `198.19.${128 + index}`)
   const free = all.filter((net) => !overlaps(parseNetwork(`${net}.0/24`), taken))
   const net = free[randomInt(free.length)]
-  assert.ok(net, 'expected a free network in 198.19.128.0/17, saw a route of this machine in each')
+  assert.ok(net, 'every /24 in 198.19.128.0/17 overlaps a route of this machine')
   return net
 }
 
-/** A network of one rig. `net`: its first three numbers; it is a /24. */
+/** A rig's /24 network. `net` is its first three octets. */
 export interface RigNetwork {
   readonly started: StartedNetwork
   readonly net: string
@@ -65,15 +65,15 @@ export class Rig implements AsyncDisposable {
     this.#docker = docker
   }
 
-  /** @param purpose a word for the names of what is made, such as `agent` */
+  /** @param purpose used in resource names, e.g. `agent` */
   static async open(purpose: string): Promise<Rig> {
     const { container } = await getContainerRuntimeClient()
     return new Rig(testWorldName(purpose), container.dockerode)
   }
 
   /**
-   * By Testcontainers' client and not by its `Network`, which takes neither the label nor a subnet of our choice; without that Docker
-   * gives no static addresses. The subnet is one of 198.19.128.0/17, where worlds hardly ever get, that Docker finds to be free.
+   * Creates a network in 198.19.128.0/17, a range that worlds rarely reach. Testcontainers' `Network` class accepts
+   * neither labels nor the explicit subnet that static addresses require, so this uses its client directly.
    */
   async network(suffix = 'site', { gateway = 254, isInternal = false } = {}): Promise<RigNetwork> {
     const client = await getContainerRuntimeClient()
@@ -82,8 +82,8 @@ export class Rig implements AsyncDisposable {
       const net = freeNet()
       const IPAM = { Config: [{ Subnet: `${net}.0/24`, Gateway: `${net}.${gateway}` }] }
       try {
-        const made = await client.network.create({ Name: name, Labels: this.#labels, Internal: isInternal, IPAM })
-        return { started: new StartedNetwork(client, name, made), net }
+        const network = await client.network.create({ Name: name, Labels: this.#labels, Internal: isInternal, IPAM })
+        return { started: new StartedNetwork(client, name, network), net }
       } catch (error) {
         if (attempt === 50 || !String(error).includes('overlaps')) throw error
       }
@@ -103,19 +103,19 @@ export class Rig implements AsyncDisposable {
   }
 }
 
-/** A container to be started. It counts as started at once, unless it is given a wait strategy; most rigs ask their containers themselves. */
+/** Container builder. It has no wait strategy by default, because most rigs poll for readiness themselves. */
 export class RigContainer extends GenericContainer {
   readonly #furtherNetworks: { network: RigNetwork; address: string }[] = []
 
   constructor(image: ImageName, labels: Record<string, string>) {
     super(`firedrill-${image}`)
-    // The checkout makes the images. What is left is found by label, so there is no need for a reaper, whose image may be out of reach.
+    // Images are built locally. Cleanup uses the label, so the reaper is not needed.
     this.withPullPolicy(PullPolicy.neverPull()).withAutoCleanup(false).withWaitStrategy(Wait.forAll([]))
     this.withLabels(labels)
     this.hostConfig.Init = true
   }
 
-  /** With a static address, as in a world; Testcontainers has none. Further calls attach it to further networks before it starts. */
+  /** Attaches the container to a network with a static address. May be called once per network. */
   withAddress(network: RigNetwork, address: string): this {
     if (this.networkMode !== undefined) {
       this.#furtherNetworks.push({ network, address })
@@ -127,12 +127,12 @@ export class RigContainer extends GenericContainer {
     return this.withNetwork(network.started)
   }
 
-  /** `addresses` by name, for the container's hosts file. */
+  /** Adds entries (host name to address) to the container's hosts file. */
   withHosts(addresses: Readonly<Record<string, string>>): this {
     return this.withExtraHosts(Object.entries(addresses).map(([host, ipAddress]) => ({ host, ipAddress })))
   }
 
-  /** Kernel settings and devices, which Testcontainers has no words for. */
+  /** Sets sysctls and devices, for which Testcontainers has no API. */
   withHostConfig(more: Pick<Dockerode.HostConfig, 'Sysctls' | 'Devices'>): this {
     Object.assign(this.hostConfig, more)
     return this
@@ -159,7 +159,7 @@ export class RigContainer extends GenericContainer {
   }
 }
 
-/** A container that was started: with kill and pause, for which Testcontainers has no words. */
+/** Adds kill and pause, which Testcontainers lacks, to a started container. */
 export class StartedRigContainer {
   readonly #started: StartedTestContainer
   readonly #container: Dockerode.Container
@@ -173,10 +173,7 @@ export class StartedRigContainer {
   async at(port: PublishedPort): Promise<string> {
     const { NetworkSettings } = await this.#container.inspect()
     const bound = NetworkSettings.Ports[typeof port === 'number' ? `${port}/tcp` : port]?.[0]?.HostPort
-    assert.ok(
-      bound,
-      `expected port ${port} to be published, saw none; the container may have ended: ${await this.log()}`,
-    )
+    assert.ok(bound, `port ${port} is not published; the container may have exited: ${await this.log()}`)
     return `127.0.0.1:${bound}`
   }
 
@@ -184,7 +181,7 @@ export class StartedRigContainer {
     await this.#container.kill()
   }
 
-  /** After a kill. */
+  /** Restarts the container after `kill`. */
   async start(): Promise<void> {
     await this.#container.start()
   }
@@ -201,7 +198,7 @@ export class StartedRigContainer {
     await this.#started.restart({ timeout: 3000 })
   }
 
-  /** With its volumes. */
+  /** Also removes the container's volumes. */
   async remove(): Promise<void> {
     await this.#container.remove({ force: true, v: true })
   }
@@ -214,7 +211,6 @@ export class StartedRigContainer {
     return this.#started.exec([...command], user === undefined ? {} : { user })
   }
 
-  /** Address on a network. */
   address(network: RigNetwork): string {
     return this.#started.getIpAddress(network.started.getName())
   }

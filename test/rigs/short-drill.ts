@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import type { Journal } from '#protocol/journal.ts'
 
-/** As `path=value`, each for a `--set`. */
+/** Arguments for `--set`. */
 export const shortDrill: readonly string[] = [
-  // What two slow processors carry.
+  // A rate that two slow CPUs can sustain.
   'load.rate=30/s',
   'steady-state-hypothesis.p99=<= 2s',
   'objectives={ rpo: 0s }',

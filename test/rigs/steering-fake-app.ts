@@ -5,12 +5,12 @@ import { createServer } from 'node:http'
 import { ports } from '#protocol/sites.ts'
 import { ReadinessFeed } from '#services/gate/readiness-feed.ts'
 
-/** `hang`: never answers. `break`: closes the connection after the request has come. `refuse`: 503, definitely not done. */
+/** `hang` never responds, `break` closes the connection after reading the request, and `refuse` returns 503. */
 export type FakeBehaviour = 'accept' | 'hang' | 'break' | 'refuse'
 export interface FakeSettings {
   readonly writes: boolean
   readonly reads: boolean
-  /** It is ready for reads, and says that they may be old. */
+  /** Reports that reads may be stale. */
   readonly stale: boolean
   readonly behaviour: FakeBehaviour
 }
@@ -50,8 +50,8 @@ const app = createServer((incoming, reply) => {
     if (incoming.method === 'POST') {
       const id = randomUUID()
       const accepted = { id, region, epoch: 1 }
-      const asked = { customer: 'c', item: 'i', quantity: 1, createdAt: '2026-01-01T00:00:00.000Z' }
-      orders.set(id, JSON.stringify({ ...asked, ...accepted }))
+      const fields = { customer: 'c', item: 'i', quantity: 1, createdAt: '2026-01-01T00:00:00.000Z' }
+      orders.set(id, JSON.stringify({ ...fields, ...accepted }))
       send(201, accepted)
       return
     }

@@ -23,22 +23,21 @@ export interface StartOptions {
   readonly octet: number
   readonly command?: readonly string[]
   readonly environment?: Readonly<Record<string, string>>
-  /** Reached from the test. */
+  /** Ports to publish. */
   readonly ports: readonly PublishedPort[]
 }
 
-/** A fake app and its switches. */
 export interface FakeApp {
   set(settings: Partial<FakeSettings>): Promise<void>
   counts(): Promise<FakeCounts>
-  /** Forgets what was counted. */
+  /** Resets the request counts. */
   reset(): Promise<void>
   kill(): Promise<void>
   pause(): Promise<void>
   unpause(): Promise<void>
 }
 
-/** Addresses are static, since they are what the DNS servers answer with. */
+/** Uses static addresses, because the DNS servers return them. */
 export class SteeringRig implements AsyncDisposable {
   readonly #rig: Rig
   readonly #network: RigNetwork
@@ -53,7 +52,7 @@ export class SteeringRig implements AsyncDisposable {
     return new SteeringRig(rig, await rig.network())
   }
 
-  /** First three numbers of the network's addresses. */
+  /** First three octets of the network's addresses. */
   get net(): string {
     return this.#network.net
   }
@@ -79,7 +78,7 @@ export class SteeringRig implements AsyncDisposable {
       .withEnvironment({ ...layoutVariables, FIREDRILL_SECRETS: secretsPath, ...environment })
       .withCopyContentToContainer([{ content: JSON.stringify(secrets), target: secretsPath }])
       .withExposedPorts(...ports)
-      // Some Dockers allow no more.
+      // Some Docker installations reject a higher limit.
       .withUlimits({ nofile: { soft: 1024, hard: 1024 } })
     return command === undefined ? container : container.withCommand([...command])
   }
@@ -95,19 +94,19 @@ export class SteeringRig implements AsyncDisposable {
       .withCopyFilesToContainer([{ source, target: fakePath }])
       .run()
     const authority = await container.at(fakeControlPort)
-    const ask = async (method: 'GET' | 'PUT' | 'DELETE', body?: unknown): Promise<FakeCounts> => {
+    const sendRequest = async (method: 'GET' | 'PUT' | 'DELETE', body?: unknown): Promise<FakeCounts> => {
       const response = await request(`http://${authority}/`, { method, body: JSON.stringify(body) ?? null })
       return (await response.body.json()) as FakeCounts
     }
-    // Not Wait.forHttp: where Testcontainers takes this machine for a container, it asks the bridge's address, where nothing is published.
-    await eventually(`an answer of the fake app of ${region}`, async () => ask('GET').catch(() => null))
+    // Wait.forHttp fails if Testcontainers detects that it runs in a container: it then uses the bridge's address.
+    await eventually(`a response from the fake app in ${region}`, async () => sendRequest('GET').catch(() => null))
     return {
       set: async (settings) => {
-        await ask('PUT', settings)
+        await sendRequest('PUT', settings)
       },
-      counts: () => ask('GET'),
+      counts: () => sendRequest('GET'),
       reset: async () => {
-        await ask('DELETE')
+        await sendRequest('DELETE')
       },
       kill: () => container.kill(),
       pause: () => container.pause(),

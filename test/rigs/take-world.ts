@@ -9,28 +9,28 @@ import { testWorldName } from './world-name.ts'
 
 const run = process.env['FIREDRILL_TESTS_RUN']
 export const docker = dockerOf(loadHostConfig())
-export const name = run === undefined ? testWorldName('shared') : `test-shared-${run}000`
+export const sharedWorldName = run === undefined ? testWorldName('shared') : `test-shared-${run}000`
 
 let world: DockerWorld | undefined
 
 /**
- * Healthy, without faults, and with home as primary: `up` sees to that.
+ * Runs `up`, so that the world is healthy, has no faults and has its primary in the home region.
  * @param options arguments for `up`, the same in every file of a folder
- * @throws AssertionError if the file before has left a world of which `up` can't make that; the next file gets a new one
+ * @throws AssertionError if `up` cannot repair the world. It is then recreated for the next test file.
  */
-export async function takeWorld(...options: readonly string[]): Promise<DockerWorld> {
-  const argv = ['up', '--world', name, '--no-dashboard', ...options]
+export async function acquireSharedWorld(...options: readonly string[]): Promise<DockerWorld> {
+  const argv = ['up', '--world', sharedWorldName, '--no-dashboard', ...options]
   const up = await firedrill(...argv)
   if (up.exitCode !== 0) {
     await firedrill(...argv, '--recreate', '--yes')
     assert.fail(`the shared world did not start, or the previous file left it unusable: ${up.stderr}`)
   }
-  world = await openWorldOn(docker, name)
+  world = await openWorldOn(docker, sharedWorldName)
   return world
 }
 
-/** The next file takes it; the runner removes it after the last one. A file that is run alone has no next one. */
-export async function leaveWorld(): Promise<void> {
+/** Removes the world only if the file runs alone. Otherwise the test runner removes it after the last file. */
+export async function releaseSharedWorld(): Promise<void> {
   world?.gateway.close()
-  if (run === undefined) await removeWorld(docker, name)
+  if (run === undefined) await removeWorld(docker, sharedWorldName)
 }

@@ -1,19 +1,19 @@
-// One fault in a world: injected, proven, healed, proven healed. Tells what was seen and how long it took.
+// Injects and heals one fault, verifies both, and reports the proofs and durations.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import type { FaultExample } from '#chaos/fault-examples.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { linkChanges, readLedger } from '#world/view/wan-calls.ts'
-import { missingForHealthy } from '#world/view/conditions.ts'
-import { viewWorld } from '#world/view/view-world.ts'
+import { unmetHealthConditions } from '#world/view/conditions.ts'
+import { readWorldView } from '#world/view/view-world.ts'
 import { faultSpec, type FaultKind } from '#protocol/faults.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { eventually } from './rig.ts'
 
-/** What they break comes back by itself, maybe before anybody heals. */
-const overAtOnce: readonly FaultKind[] = ['process-crash', 'postgres-crash', 'redis-empty']
+/** These faults recover automatically, possibly before they are healed. */
+const selfHealing: readonly FaultKind[] = ['process-crash', 'postgres-crash', 'redis-empty']
 
 /** A Kafka that lost its disk is filled again before it is healed. */
 const healWithinMs = 120_000
@@ -23,24 +23,27 @@ async function timed<Value>(work: Promise<Value>): Promise<readonly [Value, numb
   return [await work, (performance.now() - beganMs) / 1000]
 }
 
-/** Resolves once every region of the world does all that a drill wants of it. */
-export async function untilHealthy(world: DockerWorld): Promise<void> {
-  await eventually('a healthy world', async () => missingForHealthy(await viewWorld(world)).length === 0, 120_000)
+export async function waitUntilHealthy(world: DockerWorld): Promise<void> {
+  await eventually(
+    'a healthy world',
+    async () => unmetHealthConditions(await readWorldView(world)).length === 0,
+    120_000,
+  )
 }
 
 /**
  * The world may need a while to be healthy again afterwards.
- * @param meanwhile is done before the heal
- * @returns what proved it
- * @throws AssertionError if the fault was counted as healed while it was in force, or has left anything
+ * @param meanwhile runs while the fault is active
+ * @returns the proof that the fault was active
+ * @throws AssertionError if the active fault is reported as healed, or if the heal leaves anything behind
  */
 export async function tryFault(
   world: DockerWorld,
-  { kind, words }: FaultExample,
+  { kind, options }: FaultExample,
   context: TestContext,
   meanwhile?: () => Promise<unknown>,
 ): Promise<string> {
-  const spec = faultSpec.parse({ ...words, kind, id: 'tried', for: '10m' })
+  const spec = faultSpec.parse({ ...options, kind, id: 'tried', for: '10m' })
   const [{ entry }, injectSeconds] = await timed(injectFault(world, manualDrill, spec))
   const [proof, proofSeconds] = await timed(
     proveFault(world, entry).catch(async (error: unknown) => {
@@ -48,7 +51,7 @@ export async function tryFault(
       throw error
     }),
   )
-  const early = overAtOnce.includes(kind)
+  const early = selfHealing.includes(kind)
     ? null
     : await handlerOf(kind)
         .isHealed(world, entry)
@@ -57,8 +60,8 @@ export async function tryFault(
   const [healProof, healSeconds] = await timed(healFault(world, entry, healWithinMs))
   context.diagnostic(`injected ${injectSeconds.toFixed(1)} s, proven ${proofSeconds.toFixed(1)} s: ${proof}`)
   context.diagnostic(`healed ${healSeconds.toFixed(1)} s: ${healProof}`)
-  assert.equal(early, null, 'counted as healed while it was in force')
-  // Healed twice is healed.
+  assert.equal(early, null, 'the fault was reported as healed while it was active')
+  // Healing is idempotent.
   await healFault(world, entry)
   assert.deepEqual([await readLedger(world), await linkChanges(world)], [[], []])
   return proof

@@ -90,7 +90,7 @@ function tcp(address: string, port: number, timeoutMs: number): Promise<unknown>
   })
 }
 
-// Numbers echoed over one TCP connection, one every 20 ms: prints whether all came back in order, and the longest silence.
+// Echoes a number every 20 ms over one TCP connection. Prints whether all returned in order, and the longest gap.
 function stream(address: string, count: number): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const socket = connect(peerPorts.tcpEcho, address)
@@ -116,7 +116,7 @@ function stream(address: string, count: number): Promise<unknown> {
   })
 }
 
-// Sends as much as it can for so long; prints Mbit/s as counted by the receiver.
+// Sends at full speed for `durationMs`. Prints the Mbit/s that the receiver counted.
 function throughput(address: string, durationMs: number): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const socket = connect(peerPorts.tcpSink, address)
@@ -151,7 +151,7 @@ if (name === 'serve') serve()
 else if (name !== undefined) {
   const command = commands[name]
   if (command === undefined)
-    throw new Error(`expected serve or one of ${Object.keys(commands).join(', ')}, saw ${name}`)
+    throw new Error(`unknown command ${name}; use serve or one of ${Object.keys(commands).join(', ')}`)
   console.log(JSON.stringify(await command(...argv)))
   process.exit(0)
 }

@@ -51,7 +51,7 @@ export class WanWorld implements AsyncDisposable {
     return network
   }
 
-  /** As the label of its containers says it. */
+  /** The world name in the containers' labels. */
   get name(): string {
     return this.#rig.name
   }
@@ -59,7 +59,7 @@ export class WanWorld implements AsyncDisposable {
   /** Address of `postgres.b` or `wan.b` as seen from site `from`. */
   address(host: string, from: Site): string {
     const [name = '', site = ''] = host.split('.')
-    if (!isSite(standardLayout, site)) throw new Error(`expected <host>.<site>, saw ${host}`)
+    if (!isSite(standardLayout, site)) throw new Error(`invalid host ${host}: use the form <host>.<site>`)
     const hosts: Readonly<Record<string, number>> = {
       ...hostsOf(standardLayout, site),
       ...siteHosts,
@@ -67,14 +67,14 @@ export class WanWorld implements AsyncDisposable {
     return `${this.#network(from).net}.${lastOctet(standardLayout, site, hosts[name] ?? 0)}`
   }
 
-  /** Runs a command in a container; its standard output. */
+  /** Runs a command in a container and returns its standard output. */
   async exec(host: string, argv: readonly string[]): Promise<string> {
     const { exitCode, stdout, output } = await this.#container(host).exec(argv)
     if (exitCode !== 0) throw new Error(`${host}: ${argv.join(' ')} exited with ${exitCode}: ${output}`)
     return stdout
   }
 
-  /** One command of wan-peer.ts in a container; what it printed. */
+  /** Runs a wan-peer.ts command in a container and parses its output. */
   async peer(host: string, ...argv: readonly (string | number)[]): Promise<unknown> {
     return JSON.parse(await this.exec(host, ['node', peerPath, ...argv.map(String)]))
   }
@@ -88,7 +88,7 @@ export class WanWorld implements AsyncDisposable {
     await this.#container('wan').kill()
   }
 
-  /** It answers nothing meanwhile, and receives all of it later. */
+  /** Pauses the WAN during `work`. It processes the queued requests afterwards. */
   async whileWanIsSilent(work: () => Promise<void>): Promise<void> {
     await this.#container('wan').pause()
     try {
@@ -98,7 +98,7 @@ export class WanWorld implements AsyncDisposable {
     }
   }
 
-  /** After a kill. */
+  /** Restarts the WAN after `killWan`. */
   async startWan(): Promise<void> {
     await this.#container('wan').start()
     await this.#findGateway()
@@ -154,7 +154,7 @@ export class WanWorld implements AsyncDisposable {
   async #findGateway(): Promise<void> {
     const wan = this.#container('wan')
     let lastError: unknown
-    const look = async (): Promise<boolean> => {
+    const probe = async (): Promise<boolean> => {
       const authority = await wan.at(ports.gateway)
       this.gatewayPort = Number(authority.split(':')[1])
       this.gatewayToken = (await this.exec('wan', ['cat', '/var/lib/firedrill/wan/token'])).trim()
@@ -163,7 +163,7 @@ export class WanWorld implements AsyncDisposable {
       await fetch(`http://${authority}/clock`)
       return true
     }
-    await eventually('the WAN to come up', () => look().catch((error) => ((lastError = error), false))).catch(
+    await eventually('the WAN to come up', () => probe().catch((error) => ((lastError = error), false))).catch(
       async (error: Error) => {
         throw new Error(`${error.message}: ${await wan.log()}`, { cause: lastError })
       },

@@ -1,4 +1,4 @@
-// Finds free networks for a world: not overlapping any Docker network, any route of this machine, nor what another `up` has just taken.
+// Finds an address range for a world that overlaps no Docker network, host route or reservation by another `up`.
 import { readdir } from 'node:fs/promises'
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
@@ -17,21 +17,21 @@ export interface AddressRange {
 }
 
 const siteSize = 2 ** 8
-/** A /21: what a world takes at least, and what is held while one is brought up. */
+/** A /21: the minimum size of a world and the unit of reservation. */
 const unitSize = 8 * siteSize
 
-/** How many addresses a world takes: a /24 for each site and one for the gateway, in a /21, or a /20 from 8 sites on. */
+/** A world needs a /24 per site and one for the gateway: a /21 in total, or a /20 with 8 or more sites. */
 function worldSize(layout: Layout): number {
   return sitesOf(layout).length < 8 ? unitSize : 2 * unitSize
 }
 
-/** @throws RangeError if the text is no IPv4 network such as 198.18.0.0/15 */
+/** @throws RangeError if `text` is not in IPv4 CIDR notation */
 export function parseNetwork(text: string): AddressRange {
   const match = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})\/(\d{1,2})$/.exec(text)
   const numbers = (match ?? []).slice(1).map(Number)
   const [a = 256, b = 256, c = 256, d = 256, length = 33] = numbers
   if (Math.max(a, b, c, d) > 255 || length > 32)
-    throw new RangeError(`expected an IPv4 network such as 198.18.0.0/15, saw ${JSON.stringify(text)}`)
+    throw new RangeError(`${JSON.stringify(text)} is not an IPv4 network such as 198.18.0.0/15`)
   const size = 2 ** (32 - length)
   const first = Math.floor((((a * 256 + b) * 256 + c) * 256 + d) / size) * size
   return { first, end: first + size }
@@ -41,8 +41,12 @@ export function overlaps(range: AddressRange, taken: readonly AddressRange[]): b
   return taken.some((each) => each.first < range.end && range.first < each.end)
 }
 
-/** The first range for such a world inside `base` that overlaps none of `taken`; null if there is none. */
-export function firstFree(layout: Layout, base: AddressRange, taken: readonly AddressRange[]): AddressRange | null {
+/** Returns the first range in `base` that fits the layout and overlaps none of `taken`, or null. */
+export function firstFreeRange(
+  layout: Layout,
+  base: AddressRange,
+  taken: readonly AddressRange[],
+): AddressRange | null {
   const size = worldSize(layout)
   for (let first = Math.ceil(base.first / size) * size; first + size <= base.end; first += size) {
     const candidate = { first, end: first + size }
@@ -59,13 +63,13 @@ export function sitePrefixes(layout: Layout, range: AddressRange): readonly stri
   })
 }
 
-/** What is in use by Docker's networks, and by this machine's interfaces and routes. */
+/** Ranges used by Docker networks and by this machine's interfaces and routes. */
 async function takenRanges(docker: Dockerode): Promise<AddressRange[]> {
   return [...(await dockerRanges(docker)), ...machineRanges()]
 }
 
-/** Null: there is room for such a world. @param leaving a world that goes before: what it has is free then */
-export async function whyNoRange(
+/** Returns why no range is free, or null if one is. @param leaving a world about to be removed; its range counts as free */
+export async function checkAddressRange(
   docker: Dockerode,
   networkBase: string,
   layout: Layout,
@@ -74,22 +78,24 @@ export async function whyNoRange(
   const left = leaving === undefined ? [] : await dockerRanges(docker, [`${worldLabel}=${leaving}`])
   const isLeft = (each: AddressRange): boolean => left.some(({ first, end }) => first <= each.first && each.end <= end)
   const taken = (await takenRanges(docker)).filter((each) => !isLeft(each))
-  return firstFree(layout, parseNetwork(networkBase), taken) === null ? usedUp(networkBase, layout) : null
+  return firstFreeRange(layout, parseNetwork(networkBase), taken) === null
+    ? describeExhaustion(networkBase, layout)
+    : null
 }
 
-function usedUp(networkBase: string, layout: Layout): string {
+function describeExhaustion(networkBase: string, layout: Layout): string {
   const length = 32 - Math.log2(worldSize(layout))
   return Number(networkBase.split('/')[1]) > length
-    ? `${networkBase} is too small: a world of ${sitesOf(layout).length} sites takes a /${length}`
+    ? `${networkBase} is too small: a world of ${sitesOf(layout).length} sites needs a /${length}`
     : `every /${length} of ${networkBase} is in use by Docker networks or routes (docker network ls, ip route)`
 }
-export const freeRange =
+export const freeRangeHint =
   'bring a world down (./firedrill down --world NAME) or set FIREDRILL_NETWORK_BASE to a free network'
 
 const rangesFolder = (): string => join(machineFolder(), 'ranges')
 
-/** Null: another `up` has a part of it. */
-async function holdRange({ first, end }: AddressRange): Promise<AsyncDisposable | null> {
+/** Returns null if another `up` has reserved part of the range. */
+async function lockRange({ first, end }: AddressRange): Promise<AsyncDisposable | null> {
   await using held = new AsyncDisposableStack()
   for (let unit = first; unit < end; unit += unitSize) {
     const attempt = await tryLock(join(rangesFolder(), String(unit)), 'bring up a world')
@@ -100,10 +106,10 @@ async function holdRange({ first, end }: AddressRange): Promise<AsyncDisposable 
 }
 
 /**
- * Takes the first free range for such a world, and holds it until that is disposed of: long enough for Docker to know of it.
- * @throws EnvironmentError if there is none
+ * Reserves the first free range for a world. Dispose of the reservation once Docker has created the networks.
+ * @throws EnvironmentError if no range is free
  */
-export async function takeRange(
+export async function reserveRange(
   docker: Dockerode,
   networkBase: string,
   layout: Layout,
@@ -111,16 +117,16 @@ export async function takeRange(
   const base = parseNetwork(networkBase)
   const taken = await takenRanges(docker)
   for (;;) {
-    const range = firstFree(layout, base, taken)
-    if (range === null) throw new EnvironmentError(`${usedUp(networkBase, layout)}; ${freeRange}`)
-    const hold = await holdRange(range)
+    const range = firstFreeRange(layout, base, taken)
+    if (range === null) throw new EnvironmentError(`${describeExhaustion(networkBase, layout)}; ${freeRangeHint}`)
+    const hold = await lockRange(range)
     if (hold !== null) return { range, hold }
     taken.push(range)
   }
 }
 
 /** Removes reservations of dead processes. */
-export async function forgetDeadReservations(): Promise<void> {
+export async function removeStaleReservations(): Promise<void> {
   for (const name of await readdir(rangesFolder()).catch(() => [])) {
     const attempt = await tryLock(join(rangesFolder(), name), 'forget dead reservations')
     if (attempt.taken) await attempt.lock.release()
@@ -136,10 +142,10 @@ async function dockerRanges(docker: Dockerode, label: readonly string[] = []): P
   )
 }
 
-/** A VPN that takes all traffic does so by two routes of half of all addresses: such wide ones say nothing of who uses what. */
+/** Wider routes are ignored. A full-tunnel VPN installs two /1 routes, which do not mean that addresses are in use. */
 const widestRoute = 2 ** 24
 
-/** Networks of this machine's interfaces and its routes (default routes aside): also those of bridges that a killed Docker has left. */
+/** Ranges of this machine's interfaces and non-default routes, including bridges left by a killed Docker daemon. */
 export function machineRanges(): AddressRange[] {
   const own = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
   const ranges = own.flatMap(({ cidr, family }) => (family === 'IPv4' && cidr !== null ? [parseNetwork(cidr)] : []))
@@ -148,14 +154,14 @@ export function machineRanges(): AddressRange[] {
 
 function linuxRoutes(): AddressRange[] {
   try {
-    return routesIn(readFileSync('/proc/net/route', 'utf8'))
+    return parseRoutes(readFileSync('/proc/net/route', 'utf8'))
   } catch {
     return []
   }
 }
 
 /** @param table as in /proc/net/route */
-export function routesIn(table: string): AddressRange[] {
+export function parseRoutes(table: string): AddressRange[] {
   // Columns: interface, destination, gateway, flags, ..., mask (the eighth); numbers are little-endian hexadecimal.
   return table
     .split('\n')

@@ -1,17 +1,17 @@
-// docker-compose.yml against the address plan: what a person reads there is what protocol/layout.ts says.
+// Checks docker-compose.yml against the address plan in protocol/layout.ts.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
-import { addressOf, hostsOf, layoutShape, sitesOf, standardLayout } from '#protocol/layout.ts'
+import { addressOf, hostsOf, layoutSchema, sitesOf, standardLayout } from '#protocol/layout.ts'
 import { ports, type Site, siteHosts } from '#protocol/sites.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
 import { loadSiteConfig, smallLayout, topologyWith, wideLayout, witnessedLayout } from '#test/fixtures/layouts.ts'
 import { checkout } from '../host/checkout.ts'
 import { worldImages } from '../images/build-images.ts'
 import { topologyOf, worldVariables } from '../topology-environment.ts'
-import { judgeComposeFile, layoutIn } from './compose-roles.ts'
+import { checkComposeRoles, parseComposeLayout } from './compose-roles.ts'
 import { composeText } from './compose-text.ts'
 import { targetsOf } from './world-containers.ts'
 import { topology } from '#protocol/topology.ts'
@@ -44,7 +44,7 @@ interface ComposeFile {
   readonly volumes: Readonly<Record<string, { readonly labels: Readonly<Record<string, string>> }>>
 }
 
-/** As compose does it: variables from `variables`, else their defaults. */
+/** Interpolates `variables`, or their defaults, as compose does. */
 function readComposeFile(variables: Readonly<Record<string, string>> = {}): ComposeFile {
   const text = readFileSync(join(checkout, 'docker-compose.yml'), 'utf8')
   const filled = text.replaceAll(/\$\{(\w+):-([^}]*)\}/g, (_, name: string, otherwise: string) => {
@@ -54,7 +54,7 @@ function readComposeFile(variables: Readonly<Record<string, string>> = {}): Comp
   return parse(filled, { merge: true, maxAliasCount: -1 }) as ComposeFile
 }
 
-/** A container's environment: texts, since compose fills variables in after it has parsed. */
+/** Converts all values to strings, because compose interpolates after parsing. */
 function environmentOf(service: Service | undefined): Record<string, string> {
   return Object.fromEntries(
     Object.entries(service?.environment ?? {}).map(([name, value]) => [name, String(value ?? '')]),
@@ -66,7 +66,7 @@ const sites = sitesOf(standardLayout)
 const plan = { ...standardLayout, nets: sites.map((_, index) => `198.18.${index}`) }
 const hostsIn = (site: Site): readonly (readonly [string, number])[] => Object.entries(hostsOf(standardLayout, site))
 
-test('docker-compose.yml is that of the usual world', () => {
+test('docker-compose.yml matches the default topology', () => {
   const expected = composeText(topology.parse({}))
   assert.ok(
     readFileSync(join(checkout, 'docker-compose.yml'), 'utf8') === expected,
@@ -74,7 +74,7 @@ test('docker-compose.yml is that of the usual world', () => {
   )
 })
 
-test('a wide world has each host once, at an address of its own', () => {
+test('every host in a large world has a unique address', () => {
   const wide = parse(composeText(topologyWith(wideLayout)), { merge: true, maxAliasCount: -1 }) as ComposeFile
   const addresses = Object.values(wide.services).flatMap(({ networks }) =>
     Object.values(networks).flatMap((each) => each.ipv4_address ?? []),
@@ -83,24 +83,24 @@ test('a wide world has each host once, at an address of its own', () => {
   assert.equal(new Set(addresses).size, addresses.length)
 })
 
-test('each compose file is judged by the sites that it states', () => {
+test('checks a compose file against the layout that it declares', () => {
   for (const layout of [wideLayout, standardLayout, smallLayout, witnessedLayout]) {
     const text = composeText(topologyWith(layout))
-    const { regions, areas, witness } = layoutIn('world.yml', text)
+    const { regions, areas, witness } = parseComposeLayout('world.yml', text)
     const stated = { regions, areas, witness }
     assert.deepEqual(stated, { ...layout })
     const lineCounter = new LineCounter()
     const document = parseDocument(text, { lineCounter })
-    assert.deepEqual(judgeComposeFile(stated, { file: 'world.yml', document, lineCounter }).findings, [])
+    assert.deepEqual(checkComposeRoles(stated, { file: 'world.yml', document, lineCounter }).findings, [])
   }
-  assert.deepEqual(layoutIn('other.yml', 'services: {}').regions, standardLayout.regions)
-  assert.throws(() => layoutIn('odd.yml', 'FIREDRILL_REGIONS: a,a'), {
+  assert.deepEqual(parseComposeLayout('other.yml', 'services: {}').regions, standardLayout.regions)
+  assert.throws(() => parseComposeLayout('odd.yml', 'FIREDRILL_REGIONS: a,a'), {
     message: /^odd\.yml: .*expected each region once/,
   })
 })
 
-test('a site may be called as a word that YAML takes for another value', () => {
-  const norway = layoutShape.parse({ regions: ['on', 'b', 'c'], areas: { no: 'on' } })
+test('site names such as "on" and "no" remain strings in YAML', () => {
+  const norway = layoutSchema.parse({ regions: ['on', 'b', 'c'], areas: { no: 'on' } })
   const file = parse(composeText(topologyWith(norway)), { version: '1.1', maxAliasCount: -1 }) as ComposeFile
   assert.deepEqual(
     ['app-on', 'client-no'].map((name) => [
@@ -130,7 +130,7 @@ test('every host of every site is a service with its address, site and name', ()
   assert.equal(Object.keys(file.services).length, targetsOf(standardLayout).length)
 })
 
-test('every site knows all names, each at the address in its own network', () => {
+test('every site resolves all host names to addresses in its own network', () => {
   for (const site of sites) {
     const expected = sites.flatMap((other) =>
       hostsIn(other).map(([host, number]) => `${host}.${other}:${addressOf(plan, site, other, number)}`),
@@ -140,7 +140,7 @@ test('every site knows all names, each at the address in its own network', () =>
   }
 })
 
-test('the WAN is attached to every site and alone has a published port, on the loopback address', () => {
+test('the WAN is attached to every site and has the only published port, on loopback', () => {
   const wan = file.services['wan']
   assert.ok(wan)
   assert.deepEqual(wan.ports, [`127.0.0.1::${ports.gateway}`])
@@ -153,7 +153,7 @@ test('the WAN is attached to every site and alone has a published port, on the l
   loadWorldConfig(environmentOf(wan))
 })
 
-test('no container has a capability, a way to more of them, or a user that it does not need; each is bounded', () => {
+test('every container has minimal privileges and resource limits', () => {
   const agent = ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'KILL', 'NET_ADMIN', 'SETGID', 'SETUID']
   for (const [name, service] of Object.entries(file.services)) {
     const added =
@@ -162,7 +162,7 @@ test('no container has a capability, a way to more of them, or a user that it do
     assert.deepEqual(service.cap_drop, ['ALL'], name)
     assert.deepEqual(service.security_opt, ['no-new-privileges'], name)
     assert.ok(service.pids_limit > 0 && /^\d+[mg]$/.test(service.mem_limit), name)
-    // Others by their image: the Dockerfiles end as another user, but for that of Postgres, whose agent starts servers of another one.
+    // Each Dockerfile sets a non-root user, except that of Postgres, whose agent needs root.
     assert.equal(service.user, name === 'wan' ? 'root' : undefined, name)
   }
   for (const image of worldImages({ backups: true }).filter((each) => each !== 'postgres')) {
@@ -181,7 +181,7 @@ test('site networks are internal, with their gateway outside the range of hosts'
   }
 })
 
-test('everything carries the world, and every container is made of one of our images', () => {
+test('every resource has the world label, and every container uses a firedrill image', () => {
   const filled = readComposeFile({ FIREDRILL_WORLD: 'other', FIREDRILL_TAG: 'abc' })
   const { services, networks, volumes } = filled
   for (const [name, { labels }] of Object.entries({ ...services, ...networks, ...volumes }))
@@ -196,13 +196,13 @@ test('everything carries the world, and every container is made of one of our im
   assert.equal(services['postgres-b']?.labels['failover_role'], 'standby')
 })
 
-test('every container of a world belongs to no volume but a named one, so that nothing is left behind', () => {
+test('every store has a named volume, so that down can remove it', () => {
   const named = new Set(Object.keys(file.volumes))
   for (const region of ['a', 'b', 'c'])
     for (const store of ['postgres', 'redis', 'kafka', 'etcd']) assert.ok(named.has(`${store}-${region}`))
 })
 
-test('a topology goes through the file into a container and back', () => {
+test('a topology survives the round trip through a container environment', () => {
   const wanted = topology.parse({ commit: 'async', home: 'b', steering: 'dns', 'max-loss': '2500ms', 'dns-ttl': '10s' })
   const prefixes = sites.map((_, index) => `198.19.${40 + index}`)
   const variables = worldVariables({
@@ -224,7 +224,7 @@ test('a topology goes through the file into a container and back', () => {
   assert.equal(services['postgres-a']?.labels['failover_role'], 'standby')
 })
 
-test('an app of your own is told its world, port and database, and gets none of the tuning of our processes', () => {
+test('a user-supplied app gets the world, port and database settings, but no Node tuning', () => {
   const text = composeText(topology.parse({ app: 'mine' }))
   const { services } = parse(text, { merge: true, maxAliasCount: -1 }) as { services: Record<string, Service> }
   const names = Object.keys(services['app-a']?.environment ?? {}).toSorted()

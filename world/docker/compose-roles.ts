@@ -1,5 +1,5 @@
-// Label `failover_role` of everything in a compose file, with its place in the file. Needs no Docker; variables are filled in as
-// compose does it, after parsing.
+// Checks the `failover_role` label of every resource in a compose file, without Docker. Like compose, it interpolates
+// variables after parsing.
 import {
   type Alias,
   isAlias,
@@ -18,11 +18,18 @@ import { isRegion, type Layout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
-import { type Design, designedRole, judgeRole, roleLabel, type Resource, type RoleFinding } from '../failover-roles.ts'
+import {
+  type RoleLayout,
+  configuredRole,
+  checkRoleLabel,
+  roleLabel,
+  type Resource,
+  type RoleFinding,
+} from '../failover-roles.ts'
 
-/** A compose file that was read. */
+/** A parsed compose file. */
 export interface ComposeText {
-  /** As it is named in findings. */
+  /** File name to show in findings. */
   readonly file: string
   readonly document: Document
   readonly lineCounter: LineCounter
@@ -40,10 +47,10 @@ type Variables = Readonly<Record<string, string>>
 interface Labelled {
   readonly kind: Resource['kind']
   readonly name: string
-  /** Where the resource begins. */
+  /** Position of the resource in the source text. */
   readonly offset: number
   readonly labels: Labels
-  /** Value of FIREDRILL_HOME in a service's environment, variables not filled in. */
+  /** FIREDRILL_HOME in a service's environment, before interpolation. */
   readonly home: string | null
 }
 
@@ -52,8 +59,8 @@ type Labels = ReadonlyMap<string, { readonly value: string; readonly offset: num
 const sections = { services: 'service', networks: 'network', volumes: 'volume' } as const
 const homeVariable = 'FIREDRILL_HOME'
 
-/** The sites of which the file tells its containers where `up` tells nothing else. @throws EnvironmentError if they make no world */
-export function layoutIn(file: string, text: string): Layout {
+/** Reads the default layout from the file's environment variables. @throws EnvironmentError if it is invalid */
+export function parseComposeLayout(file: string, text: string): Layout {
   const stated = /\b(FIREDRILL_(?:REGIONS|AREAS|WITNESS))['"]?[:=] *['"]?(?:\$\{\w+:?-)?([a-z0-9,:]+)/g
   try {
     return loadWorldConfig(
@@ -65,11 +72,11 @@ export function layoutIn(file: string, text: string): Layout {
 }
 
 /**
- * Every resource with a missing, unknown or contradicting role. The file is judged for each region as home, as `up` would fill in
- * its variables, so that a role which is right for one home only is found.
- * @throws EnvironmentError if it is no compose file
+ * Finds resources whose role is missing, unknown or inconsistent. Tries every region as the home region, to catch roles
+ * that are correct for only one.
+ * @throws EnvironmentError if the document is not a compose file
  */
-export function judgeComposeFile(
+export function checkComposeRoles(
   layout: Layout,
   { file, document, lineCounter }: ComposeText,
 ): { readonly resources: number; readonly findings: readonly FileFinding[] } {
@@ -79,23 +86,23 @@ export function judgeComposeFile(
   }
   const resources = labelledResources(document)
   if (resources.length === 0)
-    throw new EnvironmentError(`${file}:1:1: expected a compose file with services, networks or volumes, saw none`)
-  const ofFile = resources.find(({ home }) => home !== null)?.home ?? null
+    throw new EnvironmentError(`${file}:1:1: not a compose file: it defines no services, networks or volumes`)
+  const fileHome = resources.find(({ home }) => home !== null)?.home ?? null
   const findings = resources.flatMap((each) => {
-    // Networks and volumes have no environment: theirs is that of the file's services.
-    const stated = { ...each, home: each.home ?? ofFile }
-    const found = layout.regions.map((home) => judgeFor(stated, { ...layout, home })).find((one) => one !== null)
+    // Networks and volumes have no environment, so use the home region of the services.
+    const stated = { ...each, home: each.home ?? fileHome }
+    const found = layout.regions.map((home) => checkResource(stated, { ...layout, home })).find((one) => one !== null)
     const role = each.labels.get(roleLabel)
     return found == null ? [] : [{ ...found, where: placeOf(role?.offset ?? each.offset) }]
   })
   return { resources: resources.length, findings }
 }
 
-function judgeFor(each: Labelled, design: Design): Omit<FileFinding, 'where'> | null {
+function checkResource(each: Labelled, design: RoleLayout): Omit<FileFinding, 'where'> | null {
   const variables = variablesFor(design)
   const value = (label: string): string | null => {
     const found = each.labels.get(label)
-    return found === undefined ? null : fillIn(found.value, variables)
+    return found === undefined ? null : interpolate(found.value, variables)
   }
   const resource: Resource = {
     kind: each.kind,
@@ -104,23 +111,23 @@ function judgeFor(each: Labelled, design: Design): Omit<FileFinding, 'where'> | 
     site: value('firedrill.site'),
     role: value(roleLabel),
   }
-  const finding = judgeRole(resource, { ...design, home: homeOf(design, each, variables) })
+  const finding = checkRoleLabel(resource, { ...design, home: homeOf(design, each, variables) })
   return finding === null ? null : { ...finding, resource }
 }
 
-/** What `up` gives compose for this home, as far as roles depend on it. */
-function variablesFor({ regions, home }: Design): Variables {
-  const roles = regions.map((each) => [`FIREDRILL_ROLE_${each.toUpperCase()}`, designedRole(each, home)] as const)
+/** The role-related variables that `up` passes to compose. */
+function variablesFor({ regions, home }: RoleLayout): Variables {
+  const roles = regions.map((each) => [`FIREDRILL_ROLE_${each.toUpperCase()}`, configuredRole(each, home)] as const)
   return { [homeVariable]: home, ...Object.fromEntries(roles) }
 }
 
-/** As the file states it; the first region if it doesn't. */
+/** Defaults to the first region. */
 function homeOf(layout: Layout, { home: stated }: Labelled, variables: Variables): Region {
-  const home = stated === null ? '' : fillIn(stated, variables)
+  const home = stated === null ? '' : interpolate(stated, variables)
   return isRegion(layout, home) ? home : layout.regions[0]!
 }
 
-function fillIn(text: string, variables: Variables): string {
+function interpolate(text: string, variables: Variables): string {
   return text.replaceAll(
     /\$\{(\w+)(?::?-([^}]*))?\}|\$(\w+)/g,
     (_, braced: string | undefined, otherwise: string | undefined, bare: string | undefined) =>
@@ -135,9 +142,9 @@ function labelledResources(document: Document): readonly Labelled[] {
     const map = mapOf(document.get(section, true), aliases)
     for (const pair of map?.items ?? []) {
       const body = mapOf(pair.value, aliases)
-      // What is made elsewhere gets its labels there.
-      const isElsewhere = scalarOf(body === null ? undefined : find(body, 'external', aliases)?.value) === 'true'
-      if (isElsewhere) continue
+      // External resources are labelled by their creator.
+      const isExternal = scalarOf(body === null ? undefined : find(body, 'external', aliases)?.value) === 'true'
+      if (isExternal) continue
       found.push({
         kind,
         name: scalarOf(pair.key) ?? '',
@@ -168,7 +175,7 @@ function entriesOf(body: YAMLMap | null, key: string, aliases: Aliases): Labels 
   return entries
 }
 
-/** The entry of a mapping, or of what is merged into it. */
+/** Finds a key in a mapping, following YAML merge keys. */
 function find(map: YAMLMap, key: string, aliases: Aliases): Pair | undefined {
   const own = map.items.find((pair) => scalarOf(pair.key) === key)
   if (own !== undefined) return own
@@ -181,7 +188,7 @@ function find(map: YAMLMap, key: string, aliases: Aliases): Pair | undefined {
   return undefined
 }
 
-/** What each alias stands for: the last node before it with its anchor. By one walk, since each `resolve` of the library is one. */
+/** Resolves all aliases in one pass. The library's `resolve` walks the whole document for each alias. */
 function aliasesOf(document: Document): Aliases {
   const anchors = new Map<string, Node>()
   const aliases = new Map<Alias, Node>()

@@ -1,7 +1,7 @@
-// The compose file of a world, written from its topology. docker-compose.yml is that of the usual world, for people to read and to run by
-// hand. Where the world's networks are, and what else may change without another file, are variables in it.
+// Generates a world's compose file from its topology. The checked-in docker-compose.yml is the output for the default
+// topology. Addresses and other settings that do not affect the file's structure are compose variables.
 import { storeNames } from '#protocol/stores.ts'
-import { dataSetsOf, heldIn, portsOf } from '#protocol/data-set.ts'
+import { dataSetsOf, dataSetsInRegion, portsOf } from '#protocol/data-set.ts'
 import {
   addressOf,
   type AddressPlan,
@@ -25,19 +25,19 @@ import {
   witnessHosts,
 } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { designedRole } from '../failover-roles.ts'
+import { configuredRole } from '../failover-roles.ts'
 import { settingVariables } from '../topology-environment.ts'
 import type { ServiceName } from '../running-world.ts'
 import { cpuShares } from './cpu-shares.ts'
-import { fullMemoryMiB, usualMemoryMiB } from './full-memory.ts'
+import { fullMemoryMiB, defaultMemoryMiB } from './full-memory.ts'
 
-/** With the young generation of 1 MiB that the others have, a busy gate spends a tenth of its time collecting garbage. */
-const roomForRequests = '--max-semi-space-size=4'
+/** With the 1 MiB young generation of the other services, a busy gate spends 10% of its time collecting garbage. */
+const largerYoungGeneration = '--max-semi-space-size=4'
 
-/** A variable of compose, and what counts where it is not set. */
+/** Formats a compose variable with a default value. */
 const v = (name: string, otherwise: string): string => `\${FIREDRILL_${name}:-${otherwise}}`
 
-/** The first three numbers of the addresses in a site, or (`oob`) of the gateway's. */
+/** First three octets of a site's network, or of the gateway's (`oob`). */
 function net(layout: Layout, site: Site | 'oob'): string {
   const sites = sitesOf(layout)
   return v(`NET_${site.toUpperCase()}`, `198.18.${site === 'oob' ? sites.length : sites.indexOf(site)}`)
@@ -47,7 +47,7 @@ function planOf(layout: Layout): AddressPlan {
   return { ...layout, nets: sitesOf(layout).map((site) => net(layout, site)) }
 }
 
-const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`
+const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
 function head(topology: Topology): string {
   const settings = Object.entries(settingVariables(topology)).map(
@@ -58,16 +58,16 @@ function head(topology: Topology): string {
 # last octet 16j+h in every site's own /24 (protocol/layout.ts), and \`extra_hosts\` gives the names.
 # Written by \`./firedrill compose\`: change world/docker/compose-text.ts, not this file.
 
-# Every container has these, so any that is left tells how its world was made.
+# Every container has these settings, so the world's topology can be recovered from any one of them.
 x-settings: &settings
   FIREDRILL_WORLD: ${v('WORLD', 'default')}
 ${settings.join('')}  FIREDRILL_NETS: ${planOf(topology).nets.join(',')}
   FIREDRILL_LOG_LEVEL: ${v('LOG_LEVEL', 'info')}
-  # Compose hands containers the proxies of ~/.docker/config.json; a world talks to nobody outside.
+  # Compose passes the proxies in ~/.docker/config.json to containers, but all of a world's traffic is internal.
   NO_PROXY: '*'
   no_proxy: '*'
 
-# Not for an app of the user's own.
+# Not applied to a user-supplied app.
 x-environment: &environment
   <<: *settings
   # Many small processes: young generations of 1 MiB, one allocator arena, few helper threads.
@@ -75,8 +75,8 @@ x-environment: &environment
   UV_THREADPOOL_SIZE: '2'
   MALLOC_ARENA_MAX: '1'
 
-# The programs of a region have a wall clock that can be set (libfaketime, fault clock-skew): it shows the real time unless
-# the file says otherwise. The monotonic clock, by which they decide, stays the kernel's.
+# The clock-skew fault shifts a region's wall clock through libfaketime and this file. The monotonic clock, on which
+# all decisions are based, is not affected.
 x-clock: &clock
   LD_PRELOAD: /usr/$$LIB/faketime/libfaketime.so.1
   FAKETIME_TIMESTAMP_FILE: /var/lib/firedrill-clock
@@ -92,8 +92,8 @@ x-late-clock: &late-clock
 `
 }
 
-const common = `# Every container: its own reaper as PID 1, no restart behind the control plane's back, bounded logs; no capability that is not added
-# back below with its reason, no way to more, and bounds that only a runaway meets.
+const common = `# Defaults for every container: an init process, no automatic restart, bounded logs, no capabilities except those added
+# below, no privilege escalation, and resource limits that only a runaway process reaches.
 x-container: &container
   init: true
   restart: 'no'
@@ -102,27 +102,27 @@ x-container: &container
   security_opt: ['no-new-privileges']
   cgroup_parent: '${v('CGROUP_PARENT', '')}'
   pids_limit: 512
-  mem_limit: ${usualMemoryMiB}m
+  mem_limit: ${defaultMemoryMiB}m
   logging:
     driver: json-file
     options: { max-size: 50m, max-file: '2' }
 
-# The agent is root: it starts and signals a Postgres of another user, to whom it gives a new volume, and reads and writes what that
-# user's is; NET_ADMIN is for the route (below).
+# The agent runs as root. It starts and signals Postgres, which runs as another user, and manages that user's files.
+# NET_ADMIN is needed to tune the route (see below).
 x-postgres-capabilities: &postgres-capabilities [CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID]
 
-# WAL over 80 ms: buffers for a whole segment from the start, and no new slow start after a pause. The agent widens the first
-# window of the route (NET_ADMIN).
+# Tuning for WAL streaming over 80 ms links: large initial buffers and no slow start after idle. The agent also raises
+# the route's initial congestion window.
 x-wal-sysctls: &wal-sysctls
   net.ipv4.tcp_slow_start_after_idle: '0'
   net.ipv4.tcp_no_metrics_save: '1'
   net.ipv4.tcp_rmem: 4096 4194304 8388608
   net.ipv4.tcp_wmem: 4096 1048576 8388608
 
-# Port 53 without root: Docker's own default, and not that of every other engine.
+# Allows binding port 53 without root. This is the default in Docker, but not in every engine.
 x-low-ports: &low-ports { net.ipv4.ip_unprivileged_port_start: '0' }
 
-# Node services share one image; the secrets that the WAN made at the world's first start are read-only to them.
+# Node services share one image. They have read-only access to the secrets that the WAN generates on its first start.
 x-node: &node
   <<: *container
   image: firedrill-node:${v('TAG', 'latest')}
@@ -132,7 +132,7 @@ x-node: &node
 # checks it.
 x-labels: &labels
   firedrill.world: ${v('WORLD', 'default')}
-  # Drawn for each world: tells it from an earlier one of its name.
+  # Random ID that distinguishes this world from earlier ones with the same name.
   firedrill.made: ${v('MADE', 'by-compose')}
 `
 
@@ -144,8 +144,8 @@ function siteEnvironment(site: Site): string {
 }
 
 function siteLabels(topology: Topology, site: Site): string {
-  const ofRegion = (): string => v(`ROLE_${site.toUpperCase()}`, designedRole(site, topology.home))
-  const role = isArea(topology, site) ? 'steering' : site === topology.witness ? 'quorum-member' : ofRegion()
+  const regionRole = (): string => v(`ROLE_${site.toUpperCase()}`, configuredRole(site, topology.home))
+  const role = isArea(topology, site) ? 'steering' : site === topology.witness ? 'quorum-member' : regionRole()
   return `x-labels-${site}: &labels-${site}
   <<: *labels
   firedrill.site: '${site}'
@@ -176,7 +176,7 @@ function hostSettings(layout: Layout, site: Site, service: ServiceName, host: nu
     networks: { site-${site}: { ipv4_address: '${addressOf(planOf(layout), site, site, host)}' } }`
 }
 
-/** What votes on who is primary. */
+/** The services that elect the primary: etcd and the controller. */
 function electorServices(layout: Layout, region: Region): string {
   const at = (host: keyof typeof witnessHosts): string => hostSettings(layout, region, host, witnessHosts[host])
   return `  etcd-${region}:
@@ -197,21 +197,21 @@ function electorServices(layout: Layout, region: Region): string {
 `
 }
 
-/** The region's app: the order service, or a program of the user's own, which gets no secret of the world. */
+/** The region's app: the order service or a user-supplied image. Neither gets the world's secrets. */
 function appOf(topology: Topology, region: Region): string {
   const { app } = topology
-  const further = heldIn(dataSetsOf(topology), region).map((dataSet) => portsOf(dataSet).app - ports.app)
-  const what =
+  const further = dataSetsInRegion(dataSetsOf(topology), region).map((dataSet) => portsOf(dataSet).app - ports.app)
+  const settings =
     app === null
       ? `image: firedrill-node:${v('TAG', 'latest')}
-    command: [node, ${roomForRequests}, services/shop/main.ts]
+    command: [node, ${largerYoungGeneration}, services/shop/main.ts]
     environment:
       <<: [*environment-${region}, *clock]
       DATABASES: '${further.join(',')}'${topology.attachments ? `\n      OBJECTS: objects.${region}` : ''}`
       : `image: '${app}'
     environment:
       <<: *settings`
-  return `${what}
+  return `${settings}
       PORT: '${ports.app}'
       PGHOST: postgres.${region}
       PGPORT: '${ports.postgres}'
@@ -233,7 +233,7 @@ function regionServices(layout: Topology, region: Region): string {
   const objects = `  objects-${region}:
     <<: *container
     image: firedrill-objects:${v('TAG', 'latest')}
-    command: [node, ${roomForRequests}, services/objects/main.ts]
+    command: [node, ${largerYoungGeneration}, services/objects/main.ts]
     sysctls: *wal-sysctls
     environment: { <<: *environment-${region} }
     labels: { <<: *labels-${region}, firedrill.service: objects }
@@ -250,7 +250,7 @@ function regionServices(layout: Topology, region: Region): string {
 
   gate-${region}:
     <<: *node
-    command: [node, ${roomForRequests}, services/gate/main.ts]
+    command: [node, ${largerYoungGeneration}, services/gate/main.ts]
     environment: { <<: [*environment-${region}, *clock] }
     labels: { <<: *labels-${region}, firedrill.service: gate }
     ${at('gate')}
@@ -351,7 +351,7 @@ function wan(layout: Topology): string {
     <<: *node
     command: [node, services/wan/main.ts]
     cpu_shares: ${cpuShares.wan}
-    mem_limit: ${memoryLimitWithDisk(layout, usualMemoryMiB)}
+    mem_limit: ${memoryLimitWithDisk(layout, defaultMemoryMiB)}
     # Root for its tunnel, routes and addresses; DAC_OVERRIDE to fill the small disk of a Postgres (fault disk-full); NET_RAW for gratuitous ARP.
     user: root
     cap_add: [DAC_OVERRIDE, NET_ADMIN, NET_RAW]
@@ -389,7 +389,7 @@ function etcdVolume(region: Region): string {
   return `  etcd-${region}: { labels: { <<: *labels-${region}, failover_role: quorum-member } }\n`
 }
 
-/** The whole file. Its variables are those of `worldVariables`. */
+/** Generates the compose file. `worldVariables` supplies the values of its variables. */
 export function composeText(topology: Topology): string {
   const sites = sitesOf(topology)
   return `${head(topology)}
@@ -401,11 +401,11 @@ ${topology.regions.map((region) => `${regionServices(topology, region)}\n`).join
   )
     .map((area) => `${areaServices(topology, area)}\n`)
     .join('')}${wan(topology)}
-# The machine itself gets no address in a site: its other users reach no Redis, etcd or Kafka (docs/decisions/003-no-address-in-a-site.md).
+# The host has no address on site networks, so its other users cannot reach Redis, etcd or Kafka (docs/decisions/003-no-address-in-a-site.md).
 x-unreached: &unreached { com.docker.network.bridge.inhibit_ipv4: 'true' }
 
 networks:
-  # Out of band: the WAN alone is here.
+  # Out-of-band network. Only the WAN is attached.
   oob:
     labels: { <<: *labels, failover_role: wan }
     ipam: { config: [{ subnet: '${net(topology, 'oob')}.0/24' }] }

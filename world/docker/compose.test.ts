@@ -1,10 +1,9 @@
-// What compose is run with: nothing of the caller's environment that would make it do otherwise than it is told.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { composeEnvironment } from './compose.ts'
 
 const here = { host: 'unix:///var/run/docker.sock', certificates: null }
-const kept = { PATH: '/bin', HOME: '/home/me', HTTPS_PROXY: 'http://proxy:1', COMPOSE_HTTP_TIMEOUT: '300' }
+const inherited = { PATH: '/bin', HOME: '/home/me', HTTPS_PROXY: 'http://proxy:1', COMPOSE_HTTP_TIMEOUT: '300' }
 const own = { DOCKER_HOST: here.host, COMPOSE_PARALLEL_LIMIT: '64', PYTHONWARNINGS: 'ignore' }
 
 for (const name of [
@@ -22,15 +21,15 @@ for (const name of [
   'DOCKER_CERT_PATH',
   'DOCKER_TLS_VERIFY',
 ])
-  void test(`${name} of the caller is not handed on`, () => {
-    assert.deepEqual(composeEnvironment({ ...kept, [name]: 'theirs' }, here), { ...kept, ...own })
+  void test(`does not pass the caller's ${name} to compose`, () => {
+    assert.deepEqual(composeEnvironment({ ...inherited, [name]: 'theirs' }, here), { ...inherited, ...own })
   })
 
-void test('Docker is called with the certificates by which this tool calls it', () => {
-  const there = { host: 'tcp://docker:2376', certificates: '/certificates' }
-  assert.deepEqual(composeEnvironment({ DOCKER_CERT_PATH: '/theirs' }, there), {
+void test("passes firedrill's own TLS certificates to compose", () => {
+  const remote = { host: 'tcp://docker:2376', certificates: '/certificates' }
+  assert.deepEqual(composeEnvironment({ DOCKER_CERT_PATH: '/theirs' }, remote), {
     ...own,
-    DOCKER_HOST: there.host,
+    DOCKER_HOST: remote.host,
     DOCKER_CERT_PATH: '/certificates',
     DOCKER_TLS_VERIFY: '1',
   })

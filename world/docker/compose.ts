@@ -1,11 +1,11 @@
-// Runs the machine's own compose (v2 or 1.29) on the file of a world.
+// Runs the installed Docker Compose (v2 or 1.29) on a world's compose file.
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { checkout, worldFolder } from '../host/checkout.ts'
-import { lastLines, run } from '../host/child-process.ts'
+import { lastLines, runProcess } from '../host/child-process.ts'
 import { composeText } from './compose-text.ts'
 import { cgroupParentFor } from './cpu-shares.ts'
 import { canInstallPackages, findProgram, installPackages } from './docker-set-up.ts'
@@ -18,22 +18,22 @@ export interface Compose {
   readonly version: string
 }
 
-/** Null if there is none. */
+/** Returns null if compose is not installed. */
 export async function findCompose(config: HostConfig): Promise<Compose | null> {
   for (const command of [['docker', 'compose'], ['docker-compose']] as const) {
-    const ended = await run([...command, 'version', '--short'], { environment: config.environment })
+    const ended = await runProcess([...command, 'version', '--short'], { environment: config.environment })
     const version = ended.stdout.trim()
     if (ended.exitCode === 0 && /^v?\d+\.\d+/.test(version)) return { command: [...command], version }
   }
   return null
 }
 
-/** @throws EnvironmentError if there is none and it can't be installed here */
-export async function bringCompose(config: HostConfig, say: (line: string) => void): Promise<Compose> {
+/** @throws EnvironmentError if compose is missing and cannot be installed */
+export async function ensureCompose(config: HostConfig, log: (line: string) => void): Promise<Compose> {
   const found = await findCompose(config)
   if (found !== null) return found
   if (canInstallPackages()) {
-    await installPackages(['docker-compose'], say)
+    await installPackages(['docker-compose'], log)
     const installed = await findCompose(config)
     if (installed !== null) return installed
   }
@@ -44,7 +44,7 @@ export async function bringCompose(config: HostConfig, say: (line: string) => vo
   )
 }
 
-/** The first of `firedrill-NAME`, `firedrill-NAME-2`, ... of which Docker keeps no network (see Removed.stuckNetworks). */
+/** Returns the first of `firedrill-NAME`, `firedrill-NAME-2`, ... that has no leftover Docker network. */
 export async function freeProjectName(docker: Dockerode, world: string): Promise<string> {
   const taken = (await docker.listNetworks()).map(({ Name }) => Name)
   for (let number = 1; ; number += 1) {
@@ -53,19 +53,19 @@ export async function freeProjectName(docker: Dockerode, world: string): Promise
   }
 }
 
-/** A variable of the caller's shell would win over the world's own file, or say otherwise than the command that compose is given. */
-const ofOthers =
+/** Variables that would override the world's `.env` file or the arguments passed to compose. */
+const conflictingVariables =
   /^(FIREDRILL_|COMPOSE_(?!HTTP_TIMEOUT$)|DOCKER_(API_VERSION|CONTEXT|DEFAULT_PLATFORM|CERT_PATH|TLS|TLS_VERIFY)$)/
-/** It tells of each container that it makes and starts. */
+/** Compose prints a line per container, so a silence this long means that it hangs. */
 const longestSilenceMs = 300_000
 
-/** What compose is run with: the same Docker as this tool's, and nothing of the caller's that changes what it does. */
+/** Builds compose's environment: selects firedrill's Docker endpoint and removes conflicting variables. */
 export function composeEnvironment(
   callers: Readonly<Record<string, string | undefined>>,
   { host, certificates }: Pick<Endpoint, 'host' | 'certificates'>,
 ): Readonly<Record<string, string | undefined>> {
   return {
-    ...Object.fromEntries(Object.entries(callers).filter(([name]) => !ofOthers.test(name))),
+    ...Object.fromEntries(Object.entries(callers).filter(([name]) => !conflictingVariables.test(name))),
     DOCKER_HOST: host,
     ...(certificates === null ? {} : { DOCKER_CERT_PATH: certificates, DOCKER_TLS_VERIFY: '1' }),
     COMPOSE_PARALLEL_LIMIT: '64',
@@ -74,23 +74,26 @@ export function composeEnvironment(
 }
 
 export interface ComposeFiles {
-  /** As it was written when the world was made: what is made again later must fit what is left. */
+  /** Path of the compose file. It is written once per world, so that recreated containers match the existing ones. */
   readonly base: string
-  /** Its variables. */
+  /** Path of the `.env` file. */
   readonly environment: string
 }
 
 /**
- * The variables that a world was made with, as `NAME=value`; null if its folder has nothing, or what is of an earlier world of its name.
- * @param made as of `worldVariables`
+ * Returns the `NAME=value` lines of a world's `.env` file, or null if it is missing or belongs to an earlier world.
+ * @param creationId the world's FIREDRILL_MADE ID
  */
-export async function keptVariables(world: string, made: string | undefined): Promise<readonly string[] | null> {
+export async function readSavedVariables(
+  world: string,
+  creationId: string | undefined,
+): Promise<readonly string[] | null> {
   const text = await readFile(join(worldFolder(world), '.env'), 'utf8').catch(() => '')
   const lines = text.trimEnd().split('\n')
-  return made !== undefined && lines.includes(`FIREDRILL_MADE=${made}`) ? lines : null
+  return creationId !== undefined && lines.includes(`FIREDRILL_MADE=${creationId}`) ? lines : null
 }
 
-/** Into the world's own folder. */
+/** Writes the files into the world's state folder. */
 export async function writeComposeFiles(
   world: string,
   topology: Topology,
@@ -99,7 +102,8 @@ export async function writeComposeFiles(
   const folder = worldFolder(world)
   await mkdir(folder, { recursive: true })
   const base = join(folder, 'docker-compose.yml')
-  if ((await keptVariables(world, variables['FIREDRILL_MADE'])) === null) await writeFile(base, composeText(topology))
+  if ((await readSavedVariables(world, variables['FIREDRILL_MADE'])) === null)
+    await writeFile(base, composeText(topology))
   const environment = join(folder, '.env')
   const lines = Object.entries(variables).map(([name, value]) => `${name}=${value}\n`)
   await writeFile(environment, lines.join(''))
@@ -107,8 +111,8 @@ export async function writeComposeFiles(
 }
 
 /**
- * `up` in the background, without building or pulling.
- * @throws EnvironmentError in one line for what people can mend (port or range in use, full disk)
+ * Runs `compose up -d` without building or pulling.
+ * @throws EnvironmentError on failure, with a suggested fix for a port or range in use and for a full disk
  */
 export async function composeUp(options: {
   readonly compose: Compose
@@ -116,9 +120,9 @@ export async function composeUp(options: {
   readonly config: HostConfig
   readonly world: string
   readonly files: ComposeFiles
-  /** What it has already is left as it is. */
+  /** Compose project name. Its existing containers are not recreated. */
   readonly project: string
-  /** Of docker-compose.yml; all unless said. */
+  /** Compose services to start (default: all). */
   readonly services?: readonly string[]
   readonly onLine: (line: string) => void
   readonly signal: AbortSignal
@@ -127,7 +131,7 @@ export async function composeUp(options: {
     ...composeEnvironment(options.config.environment, options.engine.endpoint),
     FIREDRILL_CGROUP_PARENT: cgroupParentFor(options.engine.cgroupDriver),
   }
-  const ended = await run(
+  const ended = await runProcess(
     [
       ...options.compose.command,
       '--project-directory',
@@ -155,11 +159,11 @@ function explain(output: string, world: string): string {
       output,
     )
   if (port !== null)
-    return `port ${port[1] ?? port[2]} of Docker's machine is in use; set FIREDRILL_PORT to a free port, or unset it and Docker chooses one`
+    return `port ${port[1] ?? port[2]} is in use on the Docker host; set FIREDRILL_PORT to a free port, or unset it to let Docker choose`
   if (/Pool overlaps|overlaps with other one/i.test(output))
     return 'the address range is in use by another Docker network; run the same command again, or set FIREDRILL_NETWORK_BASE to a free network'
   if (/no space left on device/i.test(output))
-    return 'the disk is full (no space left on device); free some, see: docker system df'
-  const words = output.split('\n').findLast((line) => /error/i.test(line)) ?? lastLines(output, 1)
-  return `compose could not start world ${world}: ${words.trim()}`
+    return 'the disk is full (no space left on device); free some space (see docker system df)'
+  const message = output.split('\n').findLast((line) => /error/i.test(line)) ?? lastLines(output, 1)
+  return `compose could not start world ${world}: ${message.trim()}`
 }

@@ -1,4 +1,4 @@
-// The client against a Docker that hangs: at once, in the middle of an answer, in a stream.
+// Tests timeouts against a stub Docker daemon that hangs.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import http from 'node:http'
@@ -6,9 +6,9 @@ import type { AddressInfo } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { after, before, describe, test } from 'node:test'
 import type Dockerode from 'dockerode'
-import { createDocker, DockerSilent, followProgress, limitStream } from './docker-client.ts'
+import { createDocker, DockerTimeoutError, followProgress, setStreamTimeout } from './docker-client.ts'
 
-/** What of Docker answers, by path; all else is left without an answer. */
+/** Handlers by path. Other requests get no response. */
 const answers: Readonly<Record<string, (response: http.ServerResponse) => void>> = {
   '/containers/well/json': (response) => response.end('{"Id":"well"}'),
   '/containers/half/json': (response) => response.writeHead(200).write('{"Id":'),
@@ -18,9 +18,9 @@ const answers: Readonly<Record<string, (response: http.ServerResponse) => void>>
   },
   '/events': (response) => response.writeHead(200).flushHeaders(),
 }
-const limits = { lookMs: 40, changeMs: 80 }
+const limits = { readMs: 40, changeMs: 80 }
 
-describe('Docker that hangs', () => {
+describe('an unresponsive Docker daemon', () => {
   let server: http.Server
   let docker: Dockerode
 
@@ -36,30 +36,30 @@ describe('Docker that hangs', () => {
     server.close()
   })
 
-  for (const [what, call, words] of [
-    ['a look', () => docker.listNetworks(), /^Docker did not answer GET \/networks within 0\.04 s/],
+  for (const [name, call, expected] of [
+    ['an unanswered read', () => docker.listNetworks(), /^Docker did not respond to GET \/networks within 0\.04 s/],
     [
-      'a change',
+      'an unanswered write',
       () => docker.getContainer('x').kill(),
-      /^Docker did not answer POST \/containers\/x\/kill within 0\.08/,
+      /^Docker did not respond to POST \/containers\/x\/kill within 0\.08/,
     ],
-    ['half an answer', () => docker.getContainer('half').inspect(), /GET \/containers\/half\/json within 0\.04 s/],
-    ['an answer that is cut', () => docker.getContainer('cut').inspect(), /GET \/containers\/cut\/json|aborted/],
+    ['a stalled response', () => docker.getContainer('half').inspect(), /GET \/containers\/half\/json within 0\.04 s/],
+    ['a truncated response', () => docker.getContainer('cut').inspect(), /GET \/containers\/cut\/json|aborted/],
   ] as const)
-    void test(`${what} that never comes is told in one line`, async () => {
+    void test(`${name} fails with a one-line timeout error`, async () => {
       await assert.rejects(call(), (error: Error) => {
-        assert.ok(error instanceof DockerSilent)
-        assert.match(error.message, words)
+        assert.ok(error instanceof DockerTimeoutError)
+        assert.match(error.message, expected)
         assert.doesNotMatch(error.message, /\n/)
         return true
       })
     })
 
-  test('what is answered in time is given, and a stream that has begun lasts', async () => {
+  test('timely responses succeed, and an open stream outlives the timeout', async () => {
     // Longer limits than above: this server shares a process, and a machine, with other work.
     const limitMs = 1000
     const { port } = server.address() as AddressInfo
-    const patient = createDocker({ protocol: 'http', host: '127.0.0.1', port }, { lookMs: limitMs, changeMs: limitMs })
+    const patient = createDocker({ protocol: 'http', host: '127.0.0.1', port }, { readMs: limitMs, changeMs: limitMs })
     assert.equal((await patient.getContainer('well').inspect()).Id, 'well')
     const events = (await patient.getEvents()) as unknown as http.IncomingMessage
     await new Promise((resolve) => setTimeout(resolve, 1.2 * limitMs))
@@ -75,27 +75,27 @@ describe('Docker that hangs', () => {
   })
 })
 
-void test('a stream that does not end is broken, and one that ends is not', async () => {
+void test('setStreamTimeout destroys only a stream that does not end in time', async () => {
   const endless = new PassThrough()
-  limitStream(endless, 'sleep in app.a did not end', 20)
+  setStreamTimeout(endless, 'sleep in app.a did not end', 20)
   const [error] = (await once(endless, 'error')) as [Error]
-  assert.ok(error instanceof DockerSilent)
+  assert.ok(error instanceof DockerTimeoutError)
   assert.match(error.message, /^sleep in app\.a did not end within 0\.02 s/)
   const short = new PassThrough()
-  limitStream(short, 'true in app.a did not end', 60_000)
+  setStreamTimeout(short, 'true in app.a did not end', 60_000)
   short.resume().end()
   await once(short, 'close')
 })
 
-void describe('the progress of an image', () => {
+void describe('followProgress', () => {
   const docker = createDocker({ protocol: 'http', host: '127.0.0.1', port: 1 })
   const follow = (stream: PassThrough, signal = AbortSignal.any([]), silentMs = 60_000): Promise<readonly string[]> => {
-    const seen: string[] = []
-    const onEvent = ({ stream: text = '' }: { readonly stream?: string }): void => void seen.push(text)
-    return followProgress(docker, stream, { what: 'building', signal, onEvent, silentMs }).then(() => seen)
+    const messages: string[] = []
+    const onEvent = ({ stream: text = '' }: { readonly stream?: string }): void => void messages.push(text)
+    return followProgress(docker, stream, { activity: 'building', signal, onEvent, silentMs }).then(() => messages)
   }
 
-  test('is told as it comes, and what failed is an error though its stream ends like a good one', async () => {
+  test('reports events, and rejects on an error event even if the stream ends normally', async () => {
     const good = new PassThrough()
     good.end('{"stream":"one"}\n{"stream":"two"}\n')
     assert.deepEqual(await follow(good), ['one', 'two'])
@@ -104,10 +104,10 @@ void describe('the progress of an image', () => {
     await assert.rejects(follow(failed), { message: 'toomanyrequests' })
   })
 
-  test('is not waited for without end: not where Docker says nothing, nor after an interruption', async () => {
+  test('rejects when Docker produces no output or the signal is aborted', async () => {
     await assert.rejects(
       follow(new PassThrough(), undefined, 20),
-      /^DockerSilent: building: Docker said nothing within/,
+      /^DockerTimeoutError: building: no output from Docker within/,
     )
     const stream = new PassThrough()
     const interruption = new AbortController()

@@ -1,100 +1,103 @@
-// Docker's client, with a time limit on each answer: Docker that hangs is told as that, and nothing waits for it for ever.
+// Wraps the Docker client with a timeout on every request, so that a hung daemon causes an error.
 import { createRequire } from 'node:module'
 import type { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
 import type { DockerOptions } from 'dockerode'
-import { ToldError } from '#runtime/told-error.ts'
+import { UserError } from '#runtime/user-error.ts'
 
-/** Loaded at its first use: it takes half of the time in which a command begins, and many need no Docker. */
+/** Dockerode is loaded lazily. It accounts for half of the startup time, and many commands do not need it. */
 const require = createRequire(import.meta.url)
 
-/** Docker has a call, or a program in a container that was started by one, and says nothing: it may have been done all the same. */
-export class DockerSilent extends ToldError {
-  override readonly name = 'DockerSilent'
+/** A Docker request or a command in a container timed out. It may still have taken effect. */
+export class DockerTimeoutError extends UserError {
+  override readonly name = 'DockerTimeoutError'
 
-  constructor(what: string, limitMs: number) {
-    super(`${what} within ${limitMs / 1000} s: it hangs, or has too much to do; see: docker info, and Docker's own log`)
+  constructor(problem: string, limitMs: number) {
+    super(`${problem} within ${limitMs / 1000} s. Docker is hung or overloaded; check docker info and the daemon's log`)
   }
 }
 
-export interface AnswerLimits {
-  /** What only looks. */
-  readonly lookMs: number
-  /** What changes something: Docker may have a whole world's containers to start or remove at once. */
+export interface DockerTimeouts {
+  /** Timeout for GET and HEAD requests. */
+  readonly readMs: number
+  /** Timeout for other requests. Docker may be starting or removing all of a world's containers at once. */
   readonly changeMs: number
 }
 
-export const answerLimits: AnswerLimits = { lookMs: 60_000, changeMs: 180_000 }
+export const dockerTimeouts: DockerTimeouts = { readMs: 60_000, changeMs: 180_000 }
 
-/** What docker-modem, the client's transport, is asked for. */
-interface Asked {
+/** A request to docker-modem, Dockerode's transport. */
+interface ModemRequest {
   readonly path: string
   readonly method?: string
   abortSignal?: AbortSignal
 }
-type Answered = (error: Error | null, answer: unknown) => void
+type ModemCallback = (error: Error | null, response: unknown) => void
 interface Transport {
-  dial(asked: Asked, answered: Answered): void
+  dial(request: ModemRequest, callback: ModemCallback): void
 }
 
-/** These take as long as an image takes: `followProgress` watches over how they get on. */
-const ofImages = /^\/(build|images\/(create|load))\b/
+/** These requests have no fixed timeout. `followProgress` monitors them. */
+const imagePaths = /^\/(build|images\/(create|load))\b/
 
 /**
- * An answer is here when it is whole, or as a stream when it begins. A stream has no limit of its own: see `limitStream`.
- * @throws DockerSilent by every call that Docker does not answer in time
+ * Creates a client whose calls reject with DockerTimeoutError on timeout. For a streaming response, the timeout covers
+ * only the start of the stream; see `setStreamTimeout`.
  */
-export function createDocker(options: DockerOptions, limits = answerLimits): Dockerode {
+export function createDocker(options: DockerOptions, limits = dockerTimeouts): Dockerode {
   const Docker = require('dockerode') as typeof Dockerode
-  // Not set, it would be DOCKER_CLIENT_TIMEOUT, which is seconds, taken for milliseconds.
+  // Otherwise the client would read DOCKER_CLIENT_TIMEOUT and misinterpret its seconds as milliseconds.
   const docker = new Docker({ ...options, timeout: 0 })
   const transport = docker.modem as Transport
   const dial = transport.dial.bind(transport)
-  transport.dial = (asked, answered) => {
-    if (ofImages.test(asked.path)) return dial(asked, answered)
-    const limitMs = asked.method === 'GET' || asked.method === 'HEAD' ? limits.lookMs : limits.changeMs
+  transport.dial = (request, callback) => {
+    if (imagePaths.test(request.path)) return dial(request, callback)
+    const limitMs = request.method === 'GET' || request.method === 'HEAD' ? limits.readMs : limits.changeMs
     const call = new AbortController()
     let isOver = false
-    const settle: Answered = (error, answer) => {
+    const settle: ModemCallback = (error, response) => {
       if (isOver) return
       isOver = true
       clearTimeout(timer)
-      answered(error, answer)
+      callback(error, response)
     }
     const timer = setTimeout(() => {
-      const [path = ''] = asked.path.split('?')
-      settle(new DockerSilent(`Docker did not answer ${asked.method ?? 'GET'} ${path}`, limitMs), null)
+      const [path = ''] = request.path.split('?')
+      settle(new DockerTimeoutError(`Docker did not respond to ${request.method ?? 'GET'} ${path}`, limitMs), null)
       call.abort()
     }, limitMs)
-    asked.abortSignal =
-      asked.abortSignal === undefined ? call.signal : AbortSignal.any([asked.abortSignal, call.signal])
-    dial(asked, settle)
+    request.abortSignal =
+      request.abortSignal === undefined ? call.signal : AbortSignal.any([request.abortSignal, call.signal])
+    dial(request, settle)
   }
   return docker
 }
 
-/** Far more than a step of a build takes to fetch its largest file where lines are slow. */
+/** Well above the time that a build step needs to download its largest file over a slow connection. */
 const longestSilenceMs = 1_200_000
 
 export interface ProgressOptions {
-  /** Such as `building image node`. */
-  readonly what: string
+  /** Description for error messages, e.g. `building image node`. */
+  readonly activity: string
   readonly signal: AbortSignal
   readonly onEvent: (event: { readonly stream?: string; readonly status?: string }) => void
   readonly silentMs?: number
 }
 
 /**
- * Follows an image that Docker builds, pulls or imports, to its end.
- * @throws Error with Docker's own words; DockerSilent if it says nothing for long; the reason of `signal`: Docker gives it up then
+ * Follows an image build, pull or import until it completes. Aborting `signal` cancels the operation.
+ * @throws Error with Docker's message, DockerTimeoutError after `silentMs` without output, or the abort reason
  */
 export async function followProgress(
   docker: Dockerode,
   stream: NodeJS.ReadableStream,
-  { what, signal, onEvent, silentMs = longestSilenceMs }: ProgressOptions,
+  { activity, signal, onEvent, silentMs = longestSilenceMs }: ProgressOptions,
 ): Promise<void> {
   const readable = stream as Readable
-  const timer = setTimeout(() => readable.destroy(new DockerSilent(`${what}: Docker said nothing`, silentMs)), silentMs)
+  const timer = setTimeout(
+    () => readable.destroy(new DockerTimeoutError(`${activity}: no output from Docker`, silentMs)),
+    silentMs,
+  )
   const stop = (): void => void readable.destroy(signal.reason as Error)
   signal.addEventListener('abort', stop)
   if (signal.aborted) stop()
@@ -105,7 +108,7 @@ export async function followProgress(
         (error) => (error === null ? resolve() : reject(error)),
         (event: { readonly stream?: string; readonly status?: string; readonly error?: string }) => {
           timer.refresh()
-          // What has failed ends the stream like a good one.
+          // A failure is reported as an event; the stream itself ends normally.
           if (event.error === undefined) onEvent(event)
           else reject(new Error(event.error))
         },
@@ -117,9 +120,9 @@ export async function followProgress(
   }
 }
 
-/** Breaks a stream of Docker's with `DockerSilent` unless it has ended in time. @param what such as `df in app.a did not end` */
-export function limitStream(stream: NodeJS.ReadableStream, what: string, limitMs: number): void {
+/** Destroys the stream with DockerTimeoutError after `limitMs`. @param problem e.g. `df in app.a did not finish` */
+export function setStreamTimeout(stream: NodeJS.ReadableStream, problem: string, limitMs: number): void {
   const readable = stream as Readable
-  const timer = setTimeout(() => readable.destroy(new DockerSilent(what, limitMs)), limitMs)
+  const timer = setTimeout(() => readable.destroy(new DockerTimeoutError(problem, limitMs)), limitMs)
   readable.once('close', () => clearTimeout(timer))
 }

@@ -1,4 +1,3 @@
-// The endpoint of Docker, as the docker command itself finds it.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -8,7 +7,7 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { loadHostConfig } from '#runtime/config.ts'
 import { parseNetwork } from './address-range.ts'
-import { dockerFolder as settingsFolder, findEndpoint, publishOn } from './docker-endpoint.ts'
+import { dockerFolder as settingsFolder, findEndpoint, publishAddress } from './docker-endpoint.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 
 function dockerFolder(
@@ -40,12 +39,12 @@ test('the current context is followed', (context) => {
   assert.deepEqual(endpoint.options, { socketPath: '/home/someone/.docker/desktop/docker.sock' })
 })
 
-test('without a configuration it is the default socket', () => {
+test('uses the default socket without a configuration', () => {
   const endpoint = findEndpoint(loadHostConfig({ DOCKER_CONFIG: '/nonexistent' }))
   assert.equal(endpoint.host, 'unix:///var/run/docker.sock')
 })
 
-test('a context that does not exist and an address of an unknown kind are refused in one line', (context) => {
+test('rejects a missing context or an unsupported address with a one-line error', (context) => {
   const folder = dockerFolder(context, 'gone', { far: 'ssh://user@192.0.2.1' })
   for (const name of ['gone', 'far'])
     assert.throws(
@@ -54,7 +53,7 @@ test('a context that does not exist and an address of an unknown kind are refuse
     )
 })
 
-test('whatever the environment holds is taken, or refused in one line', (context) => {
+test('any environment is either accepted or rejected with a one-line error', (context) => {
   const folder = dockerFolder(context, 'good', { good: 'unix:///x' })
   const meta = join(folder, 'contexts', 'meta')
   for (const [name, text] of Object.entries({ torn: '{"Endp', odd: '{"Endpoints":{}}', folder: null })) {
@@ -91,7 +90,10 @@ test('whatever the environment holds is taken, or refused in one line', (context
       } catch (error) {
         const { message } = error as Error
         assert.ok(error instanceof EnvironmentError || message.startsWith('environment variable '), message)
-        assert.match(message, /^[^\n]*(expected|does not exist|is not what Docker writes)[^\n]*$/)
+        assert.match(
+          message,
+          /^[^\n]*(expected|does not exist|is not a valid Docker|unsupported Docker address|cannot read the certificates)[^\n]*$/,
+        )
       }
     }),
     { numRuns: 2000 },
@@ -111,25 +113,27 @@ for (const [environment, publishedAt, on] of [
 ] as const)
   test(`with ${JSON.stringify(environment)} a world is reached at ${publishedAt}`, () => {
     const endpoint = findEndpoint(loadHostConfig({ DOCKER_CONFIG: '/nonexistent', ...environment }))
-    assert.deepEqual([endpoint.publishedAt, publishOn(endpoint)], [publishedAt, on])
+    assert.deepEqual([endpoint.publishedAt, publishAddress(endpoint)], [publishedAt, on])
   })
 
 for (const host of ['docker', 'tcp://', 'tcp//x', 'ssh://me@far', 'http://[', 'fd://'])
   test(`DOCKER_HOST=${JSON.stringify(host)} is refused in one line`, () => {
     assert.throws(
       () => findEndpoint(loadHostConfig({ DOCKER_HOST: host })),
-      (error) => error instanceof EnvironmentError && /^Docker at .*expected unix:\/\//.test(error.message),
+      (error) =>
+        error instanceof EnvironmentError &&
+        /^(unsupported Docker address|cannot use Docker at) .* unix:\/\//.test(error.message),
     )
   })
 
-test('Docker’s usual port is another one with certificates', (context) => {
+test('the default port is 2376 with TLS', (context) => {
   const folder = dockerFolder(context, 'default', {})
   for (const name of ['ca.pem', 'cert.pem', 'key.pem']) writeFileSync(join(folder, name), name)
   const endpoint = findEndpoint(loadHostConfig({ DOCKER_HOST: 'tcp://docker', DOCKER_CERT_PATH: folder }))
   assert.deepEqual([endpoint.options.port, endpoint.options.protocol, endpoint.certificates], [2376, 'https', folder])
 })
 
-test('a socket may lie in a folder with blanks and accents; DOCKER_TLS_VERIFY alone means the certificates beside the settings', (context) => {
+test('accepts spaces and accents in a socket path, and finds certificates with only DOCKER_TLS_VERIFY set', (context) => {
   const path = '/Users/José Díaz/.colima/docker.sock'
   assert.deepEqual(findEndpoint(loadHostConfig({ DOCKER_HOST: `unix://${path}` })).options, { socketPath: path })
   const folder = dockerFolder(context, 'default', {})
@@ -138,6 +142,6 @@ test('a socket may lie in a folder with blanks and accents; DOCKER_TLS_VERIFY al
   assert.equal(findEndpoint(loadHostConfig(environment)).certificates, folder)
 })
 
-test('a user’s settings of Docker lie where the docker command has them', () => {
+test('DOCKER_CONFIG selects the configuration folder', () => {
   assert.equal(settingsFolder(loadHostConfig({ DOCKER_CONFIG: '/elsewhere' })), '/elsewhere')
 })

@@ -1,4 +1,4 @@
-// Where Docker listens: DOCKER_HOST, else the endpoint of the current `docker context`, as the docker command itself decides.
+// Resolves the Docker endpoint as the docker CLI does: DOCKER_HOST first, then the current `docker context`.
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
@@ -9,16 +9,16 @@ import type { HostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 
 export interface Endpoint {
-  /** As DOCKER_HOST states it, e.g. `unix:///var/run/docker.sock`. */
+  /** In DOCKER_HOST format, e.g. `unix:///var/run/docker.sock`. */
   readonly host: string
   readonly context: string
   readonly options: DockerOptions
-  /** Folder of the certificates by which Docker is called, as DOCKER_CERT_PATH states it; null: without TLS. */
+  /** Folder of the TLS certificates, as in DOCKER_CERT_PATH. Null without TLS. */
   readonly certificates: string | null
-  /** Where ports that containers publish are reached from here. */
+  /** Host at which this process reaches published ports. */
   readonly publishedAt: string
-  /** Somebody has said where that is (FIREDRILL_HOST). */
-  readonly isToldWhere: boolean
+  /** True if FIREDRILL_HOST sets `publishedAt`. */
+  readonly isHostExplicit: boolean
 }
 
 const defaultHost = 'unix:///var/run/docker.sock'
@@ -43,7 +43,7 @@ export function findEndpoint(config: HostConfig): Endpoint {
   const meta = contextMeta.safeParse(readJson(metaFile))
   if (!meta.success)
     throw new EnvironmentError(
-      `${metaFile} is not what Docker writes there; make context ${context} again, or choose another with: docker context use default`,
+      `${metaFile} is not a valid Docker context file; recreate context ${context}, or choose another with: docker context use default`,
     )
   const host = meta.data.Endpoints.docker.Host
   const tls = join(folder, 'contexts', 'tls', id, 'docker')
@@ -59,26 +59,26 @@ function endpointOf(config: HostConfig, host: string, context: string, certifica
     options,
     certificates,
     publishedAt: config.host ?? (isLoopback(machine) ? loopback : machine),
-    isToldWhere: config.host !== null,
+    isHostExplicit: config.host !== null,
   }
 }
 
-/** The address of Docker's machine on which a port is published that is to be reached at `publishedAt`. */
-export function publishOn({ publishedAt }: Endpoint): string {
+/** Returns the bind address that makes a published port reachable at `publishedAt`. */
+export function publishAddress({ publishedAt }: Endpoint): string {
   return isLoopback(publishedAt) ? loopback : '0.0.0.0'
 }
 
-/** Without the brackets of an address of IPv6. */
+/** Strips the brackets from an IPv6 address. */
 export function hostOf(url: URL): string {
   return url.hostname.replaceAll(/^\[|\]$/g, '')
 }
 
-/** @param host without the brackets of an address of IPv6 */
+/** @param host an IPv6 address must not have brackets */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host)
 }
 
-/** Where the docker command has its settings. A user without a home has none. */
+/** The docker CLI's configuration folder, or a nonexistent path if the user has no home directory. */
 export function dockerFolder(config: HostConfig): string {
   if (config.dockerConfigFolder !== null) return config.dockerConfigFolder
   try {
@@ -91,11 +91,12 @@ export function dockerFolder(config: HostConfig): string {
 function currentContext(configFile: string): string {
   if (!existsSync(configFile)) return 'default'
   const parsed = z.object({ currentContext: z.string().optional() }).safeParse(readJson(configFile))
-  if (!parsed.success) throw new EnvironmentError(`${configFile} is not what Docker writes there; mend or remove it`)
+  if (!parsed.success)
+    throw new EnvironmentError(`${configFile} is not a valid Docker configuration file; fix or remove it`)
   return parsed.data.currentContext || 'default'
 }
 
-/** Null for what is not there, or no JSON. */
+/** Returns null if the file is missing or is not valid JSON. */
 export function readJson(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, 'utf8'))
@@ -105,31 +106,31 @@ export function readJson(file: string): unknown {
 }
 
 function optionsOf(host: string, tlsFolder: string | null): DockerOptions {
-  // A path, and no address in which blanks would be written otherwise.
+  // Not parsed as a URL, which would percent-encode spaces in the path.
   if (host.startsWith('unix://')) return { socketPath: host.slice('unix://'.length) }
   const url = URL.parse(host.replace(/^npipe:\/*/, 'npipe:///'))
   if (url?.protocol === 'npipe:') return { socketPath: `//${url.pathname.replace(/^\/*/, '')}` }
   if (url?.protocol === 'ssh:')
     throw new EnvironmentError(
-      `Docker at ${host}: expected unix://, npipe:// or tcp://; over ssh a world's port is not reached: run firedrill on that machine`,
+      `cannot use Docker at ${host}: a world's port is not reachable over ssh. Run firedrill on that machine, or use unix://, npipe:// or tcp://`,
     )
   if (url === null || !['tcp:', 'http:', 'https:'].includes(url.protocol) || url.hostname === '')
     throw new EnvironmentError(
-      `Docker at ${host}: expected unix://, npipe:// or tcp://; set DOCKER_HOST to such an address`,
+      `unsupported Docker address ${host}; set DOCKER_HOST to a unix://, npipe:// or tcp:// address`,
     )
   const read = (name: string): string => {
     try {
       return readFileSync(join(tlsFolder ?? '', name), 'utf8')
     } catch (error) {
       throw new EnvironmentError(
-        `Docker at ${host}: expected its certificates (ca.pem, cert.pem, key.pem) in ${tlsFolder}, saw: ${(error as Error).message}`,
+        `cannot read the certificates (ca.pem, cert.pem, key.pem) for Docker at ${host} from ${tlsFolder}: ${(error as Error).message}`,
         { cause: error },
       )
     }
   }
-  const [usualPort, certificates] =
+  const [defaultPort, certificates] =
     tlsFolder === null
       ? [2375, {}]
       : [2376, { ca: read('ca.pem'), cert: read('cert.pem'), key: read('key.pem'), protocol: 'https' as const }]
-  return { host: hostOf(url), port: url.port === '' ? usualPort : Number(url.port), ...certificates }
+  return { host: hostOf(url), port: url.port === '' ? defaultPort : Number(url.port), ...certificates }
 }

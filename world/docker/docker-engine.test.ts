@@ -1,4 +1,4 @@
-// What answers in Docker's place is named as what it is. The real thing can't be had in a test: a socket answers as it does.
+// Tests engine detection against a stub Docker socket.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { loadHostConfig } from '#runtime/config.ts'
-import { type EngineState, explain, probeEngine } from './docker-engine.ts'
+import { type EngineState, diagnoseConnectionError, probeEngine } from './docker-engine.ts'
 
 async function probe(
   context: TestContext,
@@ -31,25 +31,31 @@ async function probe(
 }
 
 test('Podman is refused as Podman, not as a Docker that is too old', async (context) => {
-  const seen = await probe(context, { Version: '5.4.0', Components: [{ Name: 'Podman Engine' }] })
-  assert.ok(seen.state === 'unusable')
-  assert.match(seen.reason, /^Podman 5\.4\.0 answers at .*, expected Docker Engine 20\.10 or newer/)
+  const result = await probe(context, { Version: '5.4.0', Components: [{ Name: 'Podman Engine' }] })
+  assert.ok(result.state === 'unusable')
+  assert.match(
+    result.reason,
+    /^Podman 5\.4\.0 at .* is not supported: firedrill requires Docker Engine 20\.10 or newer/,
+  )
 })
 
-test('an old engine, and one that runs containers of Windows, are refused with what was expected', async (context) => {
+test('rejects an old engine and Windows containers, and states the requirement', async (context) => {
   const old = await probe(context, { Version: '19.3.1' })
   assert.ok(old.state === 'too-old')
-  assert.match(old.reason, /19\.3\.1 is too old, expected 20\.10/)
+  assert.match(old.reason, /19\.3\.1 is too old: firedrill requires 20\.10/)
   const windows = await probe(context, {}, { OSType: 'windows' })
   assert.ok(windows.state === 'unusable')
-  assert.match(windows.reason, /runs windows containers, expected Linux/)
+  assert.match(windows.reason, /runs windows containers, but firedrill requires Linux/)
 })
 
-test('only where nobody listens is Docker missing: one that is busy or broken is there, and no second one is installed', () => {
+test('a busy or broken Docker is not reported as missing', () => {
   const endpoint = { host: 'unix:///var/run/docker.sock', context: 'default' }
   const failure = (message: string, code?: string) => Object.assign(new Error(message), { code })
-  assert.equal(explain(failure('connect ENOENT', 'ENOENT'), endpoint, false).state, 'missing')
-  assert.equal(explain(failure('connect ECONNREFUSED', 'ECONNREFUSED'), endpoint, true).state, 'stopped')
-  for (const words of ['(HTTP code 500) server error', 'no answer within 10000 ms'])
-    assert.equal(explain(failure(words), endpoint, false).state, 'unusable')
+  assert.equal(diagnoseConnectionError(failure('connect ENOENT', 'ENOENT'), endpoint, false).state, 'missing')
+  assert.equal(
+    diagnoseConnectionError(failure('connect ECONNREFUSED', 'ECONNREFUSED'), endpoint, true).state,
+    'stopped',
+  )
+  for (const message of ['(HTTP code 500) server error', 'no response within 10000 ms'])
+    assert.equal(diagnoseConnectionError(failure(message), endpoint, false).state, 'unusable')
 })

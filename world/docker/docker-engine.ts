@@ -1,11 +1,11 @@
-// The Docker engine: reached, checked, and on a bare Debian machine installed and started.
+// Connects to the Docker engine and checks that it is usable. On Debian, can also install and start it.
 import type Dockerode from 'dockerode'
 import type { HostConfig } from '#runtime/config.ts'
 import { createDocker } from './docker-client.ts'
 import { type Endpoint, findEndpoint } from './docker-endpoint.ts'
-import { type Product, productOf } from './docker-product.ts'
+import { type DockerProduct, identifyProduct } from './docker-product.ts'
 import { installDocker, isDockerInstalled, startDaemon } from './docker-set-up.ts'
-import { otherNetwork } from './other-network.ts'
+import { checkNetworkNamespace } from './other-network.ts'
 import { unsupportedFaults, type EngineInfo, type UnsupportedFault } from './fault-support.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 
@@ -13,13 +13,13 @@ export interface Engine {
   readonly docker: Dockerode
   readonly endpoint: Endpoint
   readonly version: string
-  readonly product: Product
+  readonly product: DockerProduct
   /** As Docker names it: `amd64`, `arm64`. */
   readonly arch: string
-  /** Memory and processors that containers have. */
+  /** Memory and CPUs available to containers. */
   readonly memoryBytes: number
-  readonly processors: number
-  /** The name of the machine that runs the containers, and Docker's folder on it. */
+  readonly cpus: number
+  /** Name of the Docker host, and Docker's data directory on it. */
   readonly machine: string
   readonly rootFolder: string
   /** `cgroupfs`, `systemd` or `none`. */
@@ -32,17 +32,17 @@ export type EngineState =
   | {
       readonly state: 'missing' | 'stopped' | 'denied' | 'too-old' | 'unusable'
       readonly reason: string
-      readonly mend: string
+      readonly fix: string
     }
 
 const oldestVersion = [20, 10] as const
 
-/** Docker as configured, whether it answers now or not. */
+/** Creates a client for the configured endpoint without checking that it responds. */
 export function dockerOf(config: HostConfig): Dockerode {
   return createDocker(findEndpoint(config).options)
 }
 
-/** What of Docker's `/info` is read. */
+/** The fields used from Docker's `/info`. */
 interface Info extends EngineInfo {
   readonly OSType?: string
   readonly OperatingSystem?: string
@@ -54,7 +54,7 @@ interface Info extends EngineInfo {
   readonly NCPU?: number
 }
 
-/** Looks only; changes nothing. */
+/** Checks whether Docker is usable, without installing or starting it. */
 export async function probeEngine(config: HostConfig): Promise<EngineState> {
   const endpoint = findEndpoint(config)
   const docker = createDocker(endpoint.options)
@@ -63,7 +63,7 @@ export async function probeEngine(config: HostConfig): Promise<EngineState> {
       Dockerode.DockerVersion,
       Info,
     ]
-    const product = productOf({
+    const product = identifyProduct({
       host: endpoint.host,
       components: (version.Components ?? []).map(({ Name }) => Name),
       operatingSystem: info.OperatingSystem ?? '',
@@ -72,19 +72,19 @@ export async function probeEngine(config: HostConfig): Promise<EngineState> {
       securityOptions: info.SecurityOptions ?? [],
     })
     if (product.name === 'Podman') {
-      const reason = `Podman ${version.Version} answers at ${endpoint.host}, expected Docker Engine 20.10 or newer: firedrill was never run on Podman`
-      return { state: 'unusable', reason, mend: 'install Docker, or choose it with DOCKER_HOST or docker context use' }
+      const reason = `Podman ${version.Version} at ${endpoint.host} is not supported: firedrill requires Docker Engine 20.10 or newer`
+      return { state: 'unusable', reason, fix: 'install Docker, or choose it with DOCKER_HOST or docker context use' }
     }
     const [major = 0, minor = 0] = version.Version.split('.').map((part) => Number.parseInt(part, 10))
     if (major < oldestVersion[0] || (major === oldestVersion[0] && minor < oldestVersion[1])) {
-      const reason = `Docker Engine ${version.Version} is too old, expected 20.10 or newer`
-      return { state: 'too-old', reason, mend: 'upgrade Docker, see docs.docker.com/engine/install' }
+      const reason = `Docker Engine ${version.Version} is too old: firedrill requires 20.10 or newer`
+      return { state: 'too-old', reason, fix: 'upgrade Docker, see docs.docker.com/engine/install' }
     }
     if (info.OSType !== 'linux') {
-      const reason = `Docker runs ${String(info.OSType)} containers, expected Linux containers`
-      return { state: 'unusable', reason, mend: 'switch Docker Desktop to Linux containers' }
+      const reason = `Docker runs ${String(info.OSType)} containers, but firedrill requires Linux containers`
+      return { state: 'unusable', reason, fix: 'switch Docker Desktop to Linux containers' }
     }
-    const elsewhere = await otherNetwork({ docker, endpoint, product, kernel: info.KernelVersion ?? '' })
+    const elsewhere = await checkNetworkNamespace({ docker, endpoint, product, kernel: info.KernelVersion ?? '' })
     if (elsewhere !== null) return { state: 'unusable', ...elsewhere }
     return {
       state: 'ready',
@@ -95,7 +95,7 @@ export async function probeEngine(config: HostConfig): Promise<EngineState> {
         product,
         arch: version.Arch,
         memoryBytes: Number(info.MemTotal),
-        processors: Number(info.NCPU),
+        cpus: Number(info.NCPU),
         machine: info.Name ?? '',
         rootFolder: info.DockerRootDir ?? '',
         cgroupDriver: info.CgroupDriver ?? 'none',
@@ -103,40 +103,39 @@ export async function probeEngine(config: HostConfig): Promise<EngineState> {
       },
     }
   } catch (error) {
-    return explain(error as NodeJS.ErrnoException, endpoint)
+    return diagnoseConnectionError(error as NodeJS.ErrnoException, endpoint)
   }
 }
 
 /**
- * Docker, as it is: who only looks, or breaks something, starts no daemon that somebody has stopped.
- * @throws EnvironmentError with the command that mends it
+ * Connects to a running Docker daemon. Unlike `connectEngine`, never installs or starts one.
+ * @throws EnvironmentError with a suggested fix
  */
-export async function reachEngine(config: HostConfig): Promise<Engine> {
+export async function requireEngine(config: HostConfig): Promise<Engine> {
   return readyEngine(await probeEngine(config))
 }
 
-function readyEngine(seen: EngineState): Engine {
-  if (seen.state !== 'ready') throw new EnvironmentError(`${seen.reason}; ${seen.mend}`)
-  return seen.engine
+function readyEngine(probe: EngineState): Engine {
+  if (probe.state !== 'ready') throw new EnvironmentError(`${probe.reason}; ${probe.fix}`)
+  return probe.engine
 }
 
 /**
- * Docker, ready to bring something up. As root on Debian it is installed if it is missing, and started if it does not run; `say` is told
- * first.
- * @throws EnvironmentError with the command that mends it
+ * Connects to Docker. As root on Debian, installs or starts it if necessary, after announcing this through `say`.
+ * @throws EnvironmentError with a suggested fix
  */
-export async function connectEngine(config: HostConfig, say: (line: string) => void): Promise<Engine> {
-  let seen = await probeEngine(config)
-  if (seen.state === 'missing' && (await installDocker(say))) seen = await probeEngine(config)
-  if ((seen.state === 'stopped' || seen.state === 'missing') && isDockerInstalled()) {
+export async function connectEngine(config: HostConfig, log: (line: string) => void): Promise<Engine> {
+  let probe = await probeEngine(config)
+  if (probe.state === 'missing' && (await installDocker(log))) probe = await probeEngine(config)
+  if ((probe.state === 'stopped' || probe.state === 'missing') && isDockerInstalled()) {
     const answers = async (): Promise<boolean> => (await probeEngine(config)).state === 'ready'
-    if (await startDaemon(answers, say)) seen = await probeEngine(config)
+    if (await startDaemon(answers, log)) probe = await probeEngine(config)
   }
-  return readyEngine(seen)
+  return readyEngine(probe)
 }
 
-/** What is said of a Docker that can't be used. */
-export function explain(
+/** Converts a connection error into a state, a reason and a suggested fix. */
+export function diagnoseConnectionError(
   error: NodeJS.ErrnoException,
   endpoint: Pick<Endpoint, 'host' | 'context'>,
   isInstalled = isDockerInstalled(),
@@ -145,29 +144,33 @@ export function explain(
   if (error.code === 'EACCES' || error.code === 'EPERM')
     return {
       state: 'denied',
-      reason: `no permission for ${where}`,
-      mend: 'run: sudo usermod -aG docker $USER, then log in again; or run this command with sudo',
+      reason: `permission denied for ${where}`,
+      fix: 'run: sudo usermod -aG docker $USER, then log in again; or run this command with sudo',
     }
   const local = endpoint.host.startsWith('unix:') && endpoint.context === 'default'
-  // Any other failure is somebody's who listens there.
+  // Any other error means that something is listening.
   const isSilent = error.code === 'ENOENT' || error.code === 'ECONNREFUSED'
   if (isSilent && local && !isInstalled)
-    return { state: 'missing', reason: `Docker is missing (nothing answers at ${endpoint.host})`, mend: howToInstall() }
+    return {
+      state: 'missing',
+      reason: `Docker is missing (nothing is listening at ${endpoint.host})`,
+      fix: installHint(),
+    }
   if (isSilent)
     return {
       state: local ? 'stopped' : 'unusable',
-      reason: `${where} (context ${endpoint.context}) does not answer`,
-      mend: local ? howToStart() : 'start it, or choose another with: docker context use default',
+      reason: `${where} (context ${endpoint.context}) is not responding`,
+      fix: local ? startHint() : 'start it, or choose another with: docker context use default',
     }
-  return { state: 'unusable', reason: `${where} failed: ${error.message}`, mend: 'see: docker info' }
+  return { state: 'unusable', reason: `${where} failed: ${error.message}`, fix: 'see: docker info' }
 }
 
-function howToInstall(): string {
+function installHint(): string {
   if (process.platform === 'darwin') return 'install Docker Desktop or colima: brew install --cask docker'
   return 'install it: sudo apt-get install docker.io docker-compose (Debian, Ubuntu), else see docs.docker.com/engine/install'
 }
 
-function howToStart(): string {
+function startHint(): string {
   if (process.platform === 'darwin') return 'start Docker Desktop: open -a Docker'
   return 'start it: sudo systemctl start docker (or sudo service docker start)'
 }
@@ -175,7 +178,7 @@ function howToStart(): string {
 async function withDeadline<Result>(work: Promise<Result>, timeoutMs: number): Promise<Result> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs)
+    timer = setTimeout(() => reject(new Error(`no response within ${timeoutMs} ms`)), timeoutMs)
   })
   try {
     return await Promise.race([work, late])

@@ -1,4 +1,3 @@
-// The stream of events when Docker goes away in the middle of it.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -11,7 +10,7 @@ import { followEvents } from './docker-events.ts'
 import type { DockerEvent } from '../running-world.ts'
 import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
 
-void test('ends when Docker goes away in the middle of a line, and has told what came whole', async (context) => {
+void test('delivers complete events and closes if Docker disconnects in the middle of a line', async (context) => {
   const event = {
     Action: 'die',
     timeNano: 2e9,
@@ -26,18 +25,18 @@ void test('ends when Docker goes away in the middle of a line, and has told what
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
-  const told: DockerEvent[] = []
+  const events: DockerEvent[] = []
   const docker = new Dockerode({ protocol: 'http', host: '127.0.0.1', port })
   const stream = await followEvents(
     { docker, name: 'w', topology: standardLayout, targetOf: () => null },
     null,
     (each) => {
-      told.push(each)
+      events.push(each)
       received.resolve(undefined)
     },
   )
   await stream.closed
-  assert.deepEqual(told, [{ site: 'a', service: 'postgres', action: 'die', wallMs: 2000 }])
+  assert.deepEqual(events, [{ site: 'a', service: 'postgres', action: 'die', wallMs: 2000 }])
 })
 
 void test('reports network events by container id, and ignores other worlds', async () => {

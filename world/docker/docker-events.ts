@@ -1,4 +1,4 @@
-// Docker's stream of events of a world's containers: what was done to them, also where it was taken back before anybody looked.
+// Follows Docker's events for a world's containers. Unlike polling, this also catches short-lived changes.
 import type { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
 import { z } from 'zod'
@@ -7,11 +7,11 @@ import { onLines } from '#runtime/lines.ts'
 import type { DockerEvent, EventStream, ServiceName, Target } from '../running-world.ts'
 import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
 
-const told = ['start', 'kill', 'die', 'pause', 'unpause', 'update', 'destroy', 'connect', 'disconnect']
+const watchedActions = ['start', 'kill', 'die', 'pause', 'unpause', 'update', 'destroy', 'connect', 'disconnect']
 
 const shape = z.object({
   Action: z.string(),
-  /** Nanoseconds, beyond what a number holds: microseconds stay exact. */
+  /** Nanoseconds. The value exceeds the safe integer range but is accurate to a microsecond. */
   timeNano: z.number(),
   Actor: z.object({ Attributes: z.record(z.string(), z.string()) }),
 })
@@ -24,16 +24,16 @@ interface EventSource {
   targetOf(id: string): Target | null
 }
 
-/** As `RunningWorld.events`. @throws Error if Docker does not answer */
+/** Implements `RunningWorld.events`. @throws Error if Docker does not respond */
 export async function followEvents(
   world: EventSource,
   sinceMs: number | null,
   onEvent: (event: DockerEvent) => void,
 ): Promise<EventStream> {
-  // Its type hides that it is an answer of HTTP.
+  // The declared type omits `destroy`, but the value is an HTTP response.
   const stream = (await world.docker.getEvents({
     // Network events carry no labels, so a label filter would drop them.
-    filters: { type: ['container', 'network'], event: told },
+    filters: { type: ['container', 'network'], event: watchedActions },
     ...(sinceMs === null ? {} : { since: sinceMs / 1000 }),
   })) as Readable
   const closed = Promise.withResolvers<void>()
@@ -53,7 +53,7 @@ export async function followEvents(
   }
 }
 
-/** Null for what is no event of a container of ours. */
+/** Returns null unless the line is an event for one of this world's containers. */
 function parseEvent(world: EventSource, line: string): DockerEvent | null {
   if (line.trim() === '') return null
   const parsed = shape.safeParse(JSON.parse(line))

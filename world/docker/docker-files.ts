@@ -1,14 +1,14 @@
-// Small files of containers, through Docker's archives: they can be read and written whatever state the container is in.
+// Reads and writes small files through Docker's archive API, which also works on stopped and paused containers.
 import { posix } from 'node:path'
 import type { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
-import { answerLimits, limitStream } from './docker-client.ts'
+import { dockerTimeouts, setStreamTimeout } from './docker-client.ts'
 
-/** Null if the file is not there (yet). */
-export async function readFileOf(container: Dockerode.Container, path: string): Promise<string | null> {
+/** Returns null if the file does not exist. */
+export async function readContainerFile(container: Dockerode.Container, path: string): Promise<string | null> {
   try {
     const archive = await container.getArchive({ path })
-    limitStream(archive, `Docker did not hand over ${path}`, answerLimits.lookMs)
+    setStreamTimeout(archive, `Docker did not return ${path}`, dockerTimeouts.readMs)
     return await firstFileOf(archive as Readable)
   } catch (error) {
     if ((error as { statusCode?: number }).statusCode === 404) return null
@@ -25,7 +25,7 @@ async function firstFileOf(archive: Readable): Promise<string> {
   return tar.subarray(512, 512 + size).toString()
 }
 
-export async function writeFileOf(container: Dockerode.Container, path: string, text: string): Promise<void> {
+export async function writeContainerFile(container: Dockerode.Container, path: string, text: string): Promise<void> {
   const { dir, base } = posix.parse(path)
   await container.putArchive(archiveOfOne(base, Buffer.from(text)), { path: dir })
 }
@@ -45,7 +45,7 @@ function archiveOfOne(name: string, content: Buffer): Buffer {
   octal(Math.floor(Date.now() / 1000), 136, 12)
   header.write('0', 156)
   header.write('ustar\u000000', 257)
-  // The sum is taken with spaces in its own place.
+  // The checksum is computed with its own field set to spaces.
   header.fill(' ', 148, 156)
   header.write(
     `${header

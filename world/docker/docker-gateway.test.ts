@@ -1,4 +1,3 @@
-// Calls through the gateway that get no answer, or none that is understood, fail in words, and in time.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import http from 'node:http'
@@ -32,25 +31,25 @@ const call = { method: 'GET', path: '/clock', reply: z.object({ at: z.string() }
 const failsWith = (expected: RegExp) => (error: unknown) =>
   error instanceof GatewayFailed && expected.test(error.message)
 
-test('a call that is not answered fails when its time is over', async () => {
+test('an unanswered call times out', async () => {
   const gateway = await gatewayTo(() => {})
-  await assert.rejects(gateway.wan({ ...call, timeoutMs: 50 }), failsWith(/^GET wan\/clock: no answer within 50 ms$/))
+  await assert.rejects(gateway.wan({ ...call, timeoutMs: 50 }), failsWith(/^GET wan\/clock: no response within 50 ms$/))
 })
 
-test('a call whose connection breaks says what was asked', async () => {
+test('a connection error names the request', async () => {
   const gateway = await gatewayTo((request) => request.socket.destroy())
   await assert.rejects(gateway.wan(call), failsWith(/^GET wan\/clock: other side closed$/))
 })
 
-test('an answer of another shape is named', async () => {
+test('a response that does not match the schema is reported', async () => {
   const gateway = await gatewayTo((_request, response) => response.end('{"at":1}'))
-  await assert.rejects(gateway.wan(call), failsWith(/^GET wan\/clock: unexpected answer \{"at":1\} \(at: .*\)$/))
+  await assert.rejects(gateway.wan(call), failsWith(/^GET wan\/clock: unexpected response \{"at":1\} \(at: .*\)$/))
 })
 
-test('a gateway that was restarted at another port is found again, and what had failed is not asked twice', async () => {
-  let asked = 0
+test('finds the new port of a restarted gateway without retrying the failed call', async () => {
+  let requestCount = 0
   const server = http.createServer((_request, response) => {
-    asked += 1
+    requestCount += 1
     response.end('{"at":"now"}')
   })
   server.listen(0, '127.0.0.1')
@@ -68,11 +67,11 @@ test('a gateway that was restarted at another port is found again, and what had 
     server.close()
   }
   await assert.rejects(gateway.wan(call), GatewayFailed)
-  assert.equal(asked, 0)
+  assert.equal(requestCount, 0)
   assert.deepEqual(await gateway.wan(call), { at: 'now' })
 })
 
-test('where Docker publishes no port, whoever listens at the last one receives no token', async () => {
+test('does not send the token to the old port once none is published', async () => {
   const gateway = await gatewayTo((request) => request.socket.destroy())
   const { port } = gateway.address
   let received = 0
@@ -86,33 +85,33 @@ test('where Docker publishes no port, whoever listens at the last one receives n
     dead.close()
     listener.close()
   }
-  await assert.rejects(dead.wan(call), failsWith(/publishes no port of the WAN now/))
-  await assert.rejects(dead.connect('app.a', 1), failsWith(/publishes no port of the WAN now/))
+  await assert.rejects(dead.wan(call), failsWith(/the WAN currently has no published port/))
+  await assert.rejects(dead.connect('app.a', 1), failsWith(/the WAN currently has no published port/))
   assert.equal(received, 0)
 })
 
-test('a call through a tunnel that does not open fails when its own time is over', async () => {
+test("a call's timeout includes opening the tunnel", async () => {
   const gateway = await gatewayTo(() => {})
   const opened = mock.method(gateway, 'connect', () => new Promise(() => {}))
-  const late = failsWith(/^GET postgres\.a\/clock: no answer within 50 ms$/)
+  const late = failsWith(/^GET postgres\.a\/clock: no response within 50 ms$/)
   await assert.rejects(gateway.control('postgres.a', { ...call, timeoutMs: 50 }), late)
   assert.equal(opened.mock.callCount(), 1)
 })
 
-test('a tunnel that does not open fails when its time is over', async () => {
+test('opening a tunnel times out', async () => {
   const gateway = await gatewayTo(() => {})
   await assert.rejects(gateway.connect('app.a', 1, 50), failsWith(/^the gateway did not reach app\.a:1 within 50 ms$/))
 })
 
-test('whoever left while his tunnel was being opened leaves no connection behind', { timeout: 5000 }, async () => {
-  const asked = Promise.withResolvers<Duplex>()
+test('closes the tunnel if the client disconnects while it is opening', { timeout: 5000 }, async () => {
+  const tunnelRequested = Promise.withResolvers<Duplex>()
   const gateway = await gatewayTo(
     () => {},
-    (_request, tunnel) => asked.resolve(tunnel),
+    (_request, tunnel) => tunnelRequested.resolve(tunnel),
   )
   const forward = await gateway.forward('app.a', 1)
   const near = connect(forward.port, '127.0.0.1')
-  const tunnel = await asked.promise
+  const tunnel = await tunnelRequested.promise
   near.destroy()
   await forward.close()
   const ended = once(tunnel.resume(), 'end')

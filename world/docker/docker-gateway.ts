@@ -4,9 +4,9 @@ import type { Dispatcher } from 'undici'
 import type { z } from 'zod'
 import { ports } from '#protocol/sites.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
-import { connectionsBy, keptConnections, replyOf } from '#runtime/http.ts'
+import { createPoolWithConnector, createKeepAlivePool, parseReply } from '#runtime/http.ts'
 import type { Gateway, GatewayCall } from '../running-world.ts'
-import { asFailure, GatewayFailed, send } from '../view/site-http.ts'
+import { toGatewayError, GatewayFailed, sendViaGateway } from '../view/site-http.ts'
 
 /** An ES import would evaluate the lazy `WebSocket` export and load Node's bundled undici in every command. */
 const http = process.getBuiltinModule('node:http')
@@ -21,18 +21,18 @@ export interface GatewayAddress {
   readonly token: string
   /** The bearer token of the sites' control listeners. */
   readonly controlToken: string
-  /** Finds the port again: Docker publishes another one when the WAN is restarted. Null: none now. */
+  /** Returns the current published port, or null if there is none. The port changes when the WAN restarts. */
   readonly findPort?: () => Promise<number | null>
 }
 
 export class DockerGateway implements Gateway {
   readonly address: GatewayAddress
-  /** Null: Docker publishes none now, and whoever listens where it was is to get no token. */
+  /** Null while no port is published, so that the token is not sent to another process that took the old port. */
   private port: number | null
-  private soughtAtMs = Number.NEGATIVE_INFINITY
-  private readonly direct = keptConnections(8)
-  /** Kept, since a tunnel costs a round trip. */
-  readonly tunnels = connectionsBy((host, port) => this.connect(host, port), 16)
+  private refreshedAtMs = Number.NEGATIVE_INFINITY
+  private readonly direct = createKeepAlivePool(8)
+  /** Pooled, because opening a tunnel costs a round trip. */
+  readonly tunnels = createPoolWithConnector((host, port) => this.connect(host, port), 16)
   private readonly forwards = new Set<net.Server>()
 
   constructor(address: GatewayAddress) {
@@ -43,39 +43,39 @@ export class DockerGateway implements Gateway {
   async wan<Shape extends z.ZodType>(call: GatewayCall<Shape>): Promise<z.infer<Shape>> {
     const { host, token } = this.address
     try {
-      return await ask(this.direct, 'wan', `${host}:${this.knownPort()}`, token, call)
+      return await sendCall(this.direct, 'wan', `${host}:${this.knownPort()}`, token, call)
     } catch (error) {
-      return this.lookAgain(error)
+      return this.refreshAndRethrow(error)
     }
   }
 
   async control<Shape extends z.ZodType>(host: string, call: GatewayCall<Shape>): Promise<z.infer<Shape>> {
-    return ask(this.tunnels, host, `${host}:${call.port ?? ports.control}`, this.address.controlToken, call)
+    return sendCall(this.tunnels, host, `${host}:${call.port ?? ports.control}`, this.address.controlToken, call)
   }
 
   async connect(host: string, port: number, timeoutMs = connectTimeoutMs): Promise<net.Socket> {
-    return this.tunnel(host, port, timeoutMs).catch(async (error: unknown) => this.lookAgain(error))
+    return this.tunnel(host, port, timeoutMs).catch(async (error: unknown) => this.refreshAndRethrow(error))
   }
 
   private knownPort(): number {
     if (this.port !== null) return this.port
-    throw new GatewayFailed('Docker publishes no port of the WAN now')
+    throw new GatewayFailed('the WAN currently has no published port')
   }
 
-  /** What has failed stays failed: it may have been done. The next call goes to where the gateway is by then. */
-  private async lookAgain(error: unknown): Promise<never> {
+  /** Refreshes the port for later calls. The failed call is not retried, because it may have taken effect. */
+  private async refreshAndRethrow(error: unknown): Promise<never> {
     const { findPort } = this.address
     const nowMs = performance.now()
-    if (findPort !== undefined && !(error instanceof CallRefused) && nowMs - this.soughtAtMs > findAgainEveryMs) {
-      this.soughtAtMs = nowMs
-      // Not waited for: Docker may hang, and the call's time is over.
-      void this.findAgain(findPort)
+    if (findPort !== undefined && !(error instanceof CallRefused) && nowMs - this.refreshedAtMs > findAgainEveryMs) {
+      this.refreshedAtMs = nowMs
+      // Not awaited, because Docker may hang and the call has already used up its timeout.
+      void this.refreshPort(findPort)
     }
     throw error
   }
 
-  private async findAgain(findPort: () => Promise<number | null>): Promise<void> {
-    // Where Docker itself does not answer, the last known one may still be it.
+  private async refreshPort(findPort: () => Promise<number | null>): Promise<void> {
+    // Keep the last known port if Docker does not respond.
     this.port = await findPort().catch(() => this.port)
   }
 
@@ -99,7 +99,7 @@ export class DockerGateway implements Gateway {
         clearTimeout(timer)
         settled()
       }
-      request.once('error', (error) => settle(() => reject(asFailure(`CONNECT ${target}`, error))))
+      request.once('error', (error) => settle(() => reject(toGatewayError(`CONNECT ${target}`, error))))
       request.once('response', (response) => {
         response.resume()
         settle(() => reject(new CallRefused(`CONNECT ${target}`, response.statusCode ?? 0, null)))
@@ -148,7 +148,7 @@ export class DockerGateway implements Gateway {
       return
     }
     far.on('error', () => near.destroy())
-    // It may have left meanwhile. Nobody else would end this connection then, which keeps the process from ending.
+    // If the local side has already disconnected, the open tunnel would keep the process alive.
     if (near.destroyed) {
       far.destroy()
       return
@@ -164,8 +164,8 @@ export class DockerGateway implements Gateway {
   }
 }
 
-/** @param target as errors name it */
-async function ask<Shape extends z.ZodType>(
+/** @param target name to use in error messages */
+async function sendCall<Shape extends z.ZodType>(
   connections: Dispatcher,
   target: string,
   authority: string,
@@ -173,10 +173,10 @@ async function ask<Shape extends z.ZodType>(
   { reply, ...call }: GatewayCall<Shape>,
 ): Promise<z.infer<Shape>> {
   const name = `${call.method} ${target}${call.path}`
-  const answer = await send(connections, { ...call, name, authority, token })
+  const response = await sendViaGateway(connections, { ...call, name, authority, token })
   try {
-    return replyOf(name, answer, reply)
+    return parseReply(name, response, reply)
   } catch (error) {
-    throw asFailure(name, error as Error)
+    throw toGatewayError(name, error as Error)
   }
 }

@@ -1,4 +1,3 @@
-// Output of a container that Docker frames, whole and cut short.
 import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
@@ -22,7 +21,7 @@ void test('both streams are read to their end', async () => {
   assert.deepEqual(await read, ['one two', 'wrong'])
 })
 
-void test('what Docker cuts short is an error, not an end', async () => {
+void test('a truncated stream is an error', async () => {
   for (const error of [new Error('aborted'), undefined]) {
     const stream = new PassThrough()
     const read = demultiplex(docker, stream)

@@ -1,10 +1,10 @@
 // Docker's framing of output without a terminal: stream number, three zeros, length (big endian), payload.
 import { finished, PassThrough } from 'node:stream'
 import type Dockerode from 'dockerode'
-import { limitStream } from './docker-client.ts'
+import { setStreamTimeout } from './docker-client.ts'
 
-/** Both streams in the order in which they came. */
-export function textOfFrames(raw: Buffer): string {
+/** Returns stdout and stderr interleaved in their original order. */
+export function decodeFrames(raw: Buffer): string {
   const parts: Buffer[] = []
   for (let at = 0; at + 8 <= raw.length;) {
     const length = raw.readUInt32BE(at + 4)
@@ -15,12 +15,12 @@ export function textOfFrames(raw: Buffer): string {
 }
 
 /** A container's output so far; `tail` limits it to the last lines. */
-export async function outputOf(container: Dockerode.Container, tail?: number): Promise<string> {
+export async function readContainerOutput(container: Dockerode.Container, tail?: number): Promise<string> {
   const lines = tail === undefined ? {} : { tail }
-  return textOfFrames(await container.logs({ stdout: true, stderr: true, follow: false, ...lines }))
+  return decodeFrames(await container.logs({ stdout: true, stderr: true, follow: false, ...lines }))
 }
 
-/** Standard output and standard error of a stream, to its end. @throws Error if Docker goes away before that */
+/** Reads a stream to its end and returns [stdout, stderr]. @throws Error if the connection to Docker is lost */
 export async function demultiplex(
   docker: Dockerode,
   stream: NodeJS.ReadableStream,
@@ -43,11 +43,11 @@ export async function demultiplex(
 }
 
 /**
- * Runs a program in a container to its end.
- * @param what as `limitStream` takes it
- * @throws DockerSilent if it has not ended in time; Error if Docker refuses, or goes away
+ * Runs a program in a container and waits for it to exit.
+ * @param what start of the timeout message; see `setStreamTimeout`
+ * @throws DockerTimeoutError on timeout; Error if Docker rejects the request or disconnects
  */
-export async function runIn(
+export async function runInContainer(
   docker: Dockerode,
   container: Dockerode.Container,
   argv: readonly string[],
@@ -55,7 +55,7 @@ export async function runIn(
 ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }> {
   const exec = await container.exec({ Cmd: [...argv], AttachStdout: true, AttachStderr: true })
   const stream = await exec.start({})
-  limitStream(stream, what, limitMs)
+  setStreamTimeout(stream, what, limitMs)
   const [stdout, stderr] = await demultiplex(docker, stream)
   return { exitCode: (await exec.inspect()).ExitCode ?? 1, stdout, stderr }
 }

@@ -1,7 +1,7 @@
-// Which product answers as Docker, each by the answer that it is documented to give.
+// The inputs follow each product's documentation.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { productOf, type ProductFacts } from './docker-product.ts'
+import { identifyProduct, type ProductFacts } from './docker-product.ts'
 
 const plain: ProductFacts = {
   host: 'unix:///var/run/docker.sock',
@@ -23,6 +23,6 @@ for (const [name, facts] of [
   ['rootless Docker', { securityOptions: ['name=seccomp,profile=builtin', 'name=rootless', 'name=cgroupns'] }],
   ['Docker from a snap', { rootFolder: '/var/snap/docker/common/var-lib-docker' }],
 ] as const)
-  void test(`${name} is known by ${JSON.stringify(facts)}`, () => {
-    assert.equal(productOf({ ...plain, ...facts }).name, name)
+  void test(`identifies ${name} from ${JSON.stringify(facts)}`, () => {
+    assert.equal(identifyProduct({ ...plain, ...facts }).name, name)
   })

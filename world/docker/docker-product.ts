@@ -1,8 +1,8 @@
-// Which product answers as Docker, by what it says of itself; and what is known that a world can't do with it.
+// Identifies which Docker product is running, and its known limitations.
 
-/** What of `/version`, `/info` and the endpoint decides. */
+/** Identifying fields from `/version`, `/info` and the endpoint. */
 export interface ProductFacts {
-  /** As DOCKER_HOST states it. */
+  /** In DOCKER_HOST format. */
   readonly host: string
   readonly components: readonly string[]
   readonly operatingSystem: string
@@ -11,7 +11,7 @@ export interface ProductFacts {
   readonly securityOptions: readonly string[]
 }
 
-export interface Product {
+export interface DockerProduct {
   readonly name:
     | 'Docker Engine'
     | 'Docker Desktop'
@@ -21,41 +21,37 @@ export interface Product {
     | 'OrbStack'
     | 'Rancher Desktop'
     | 'Podman'
-  /** Its containers run in a machine of their own, which forwards published ports to this one. */
+  /** True if containers run in a VM or separate network namespace that forwards published ports to this host. */
   readonly hasOwnMachine: boolean
-  /** What people have to know of it, or null. */
+  /** A limitation to warn the user about, or null. */
   readonly caveat: string | null
 }
 
-const roomIsItsMachines = 'worlds have the memory and processors that its virtual machine was given'
+const virtualMachineCaveat = 'worlds are limited to the memory and CPUs of its virtual machine'
 
-/**
- * Podman says `Podman Engine` among the components of its version; Docker Desktop, OrbStack and Rancher Desktop say their names as the
- * operating system; rootless Docker is `name=rootless` among the security options; a snap keeps its data below /var/snap.
- */
-export function productOf(facts: ProductFacts): Product {
+export function identifyProduct(facts: ProductFacts): DockerProduct {
   const { host, components, operatingSystem, machine, rootFolder, securityOptions } = facts
   if (components.some((each) => each.startsWith('Podman')))
     return { name: 'Podman', hasOwnMachine: false, caveat: null }
   if (operatingSystem === 'Docker Desktop')
-    return { name: 'Docker Desktop', hasOwnMachine: true, caveat: roomIsItsMachines }
+    return { name: 'Docker Desktop', hasOwnMachine: true, caveat: virtualMachineCaveat }
   if (operatingSystem.startsWith('OrbStack')) return { name: 'OrbStack', hasOwnMachine: true, caveat: null }
   if (operatingSystem.startsWith('Rancher Desktop'))
-    return { name: 'Rancher Desktop', hasOwnMachine: true, caveat: roomIsItsMachines }
+    return { name: 'Rancher Desktop', hasOwnMachine: true, caveat: virtualMachineCaveat }
   if (/\/\.colima\//.test(host) || machine.startsWith('colima'))
-    return { name: 'Colima', hasOwnMachine: true, caveat: roomIsItsMachines }
+    return { name: 'Colima', hasOwnMachine: true, caveat: virtualMachineCaveat }
   if (securityOptions.some((each) => /^name=rootless\b/.test(each)))
     return {
       name: 'rootless Docker',
       hasOwnMachine: true,
-      caveat: 'firedrill was never run on it: its network is a user’s own, so that times between regions may be others',
+      caveat: 'firedrill is untested on it, and its user-mode networking may change the latency between regions',
     }
   if (rootFolder.startsWith('/var/snap/'))
     return {
       name: 'Docker from a snap',
       hasOwnMachine: false,
       caveat:
-        'its compose reads files only below the home folder, and none below a hidden folder there: keep the checkout so',
+        'its compose can read only non-hidden folders in your home directory, so keep firedrill and its state there',
     }
   return { name: 'Docker Engine', hasOwnMachine: false, caveat: null }
 }

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { accessSync, appendFileSync, constants, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadHostConfig } from '#runtime/config.ts'
-import { lastLines, run } from '../host/child-process.ts'
+import { lastLines, runProcess } from '../host/child-process.ts'
 import { stateFolder } from '../host/checkout.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 
@@ -32,61 +32,61 @@ export function canInstallPackages(): boolean {
 }
 
 /**
- * Installs packages of the distribution without asking and without recommended ones.
- * @throws EnvironmentError with apt-get's last words
+ * Installs distribution packages non-interactively, without recommended packages.
+ * @throws EnvironmentError with the last line of apt-get's error output
  */
-export async function installPackages(names: readonly string[], say: (line: string) => void): Promise<void> {
-  say(`installing the distribution's packages ${names.join(', ')}`)
+export async function installPackages(names: readonly string[], log: (line: string) => void): Promise<void> {
+  log(`installing system packages: ${names.join(', ')}`)
   const startedMs = performance.now()
   const environment = { ...loadHostConfig().environment, DEBIAN_FRONTEND: 'noninteractive' }
   for (const argv of [
     ['apt-get', '-o', 'Acquire::Retries=3', 'update'],
     ['apt-get', '-o', 'Acquire::Retries=3', 'install', '-y', '--no-install-recommends', '--no-upgrade', ...names],
   ] as const) {
-    const ended = await run([...argv], { environment })
+    const ended = await runProcess([...argv], { environment })
     if (ended.exitCode !== 0)
       throw new EnvironmentError(
-        `apt-get could not install ${names.join(', ')}: ${lastLines(ended.stderr, 1)}; install them by hand, then run the same command again`,
+        `apt-get could not install ${names.join(', ')}: ${lastLines(ended.stderr, 1)}; install them manually, then run the same command again`,
       )
   }
-  say(`packages installed [${Math.round((performance.now() - startedMs) / 1000)} s]`)
+  log(`packages installed [${Math.round((performance.now() - startedMs) / 1000)} s]`)
 }
 
-/** False where it can't be done here (not root, not Debian or Ubuntu). */
-export async function installDocker(say: (line: string) => void): Promise<boolean> {
+/** Returns false unless running as root on Debian or Ubuntu. */
+export async function installDocker(log: (line: string) => void): Promise<boolean> {
   if (!canInstallPackages()) return false
-  await installPackages(['docker.io', 'docker-compose', 'mmdebstrap', 'iptables', 'ca-certificates'], say)
+  await installPackages(['docker.io', 'docker-compose', 'mmdebstrap', 'iptables', 'ca-certificates'], log)
   return true
 }
 
-/** Starts the daemon by the service manager, else directly. False where it can't be done here. */
-export async function startDaemon(answers: () => Promise<boolean>, say: (line: string) => void): Promise<boolean> {
+/** Starts the daemon through the service manager, or else directly. Returns false unless root on Linux with dockerd. */
+export async function startDaemon(isReady: () => Promise<boolean>, log: (line: string) => void): Promise<boolean> {
   const dockerd = findProgram('dockerd')
   if (process.platform !== 'linux' || process.getuid?.() !== 0 || dockerd === null) return false
-  const hasUnit = findProgram('systemctl') !== null && (await run(['systemctl', 'cat', 'docker'])).exitCode === 0
+  const hasUnit = findProgram('systemctl') !== null && (await runProcess(['systemctl', 'cat', 'docker'])).exitCode === 0
   if (existsSync('/run/systemd/system') && hasUnit) {
-    say('starting Docker (systemctl start docker)')
-    const { exitCode, stderr } = await run(['systemctl', 'start', 'docker'], { timeoutMs: 90_000 })
-    if (await until(answers, 15_000)) return true
-    // Beside a service manager that has the unit, a daemon of our own would be a second one.
-    const words = exitCode === 0 ? 'it does not answer after 15 s' : lastLines(stderr, 1)
-    throw new EnvironmentError(`systemctl could not start Docker: ${words}; see: journalctl -u docker`)
+    log('starting Docker (systemctl start docker)')
+    const { exitCode, stderr } = await runProcess(['systemctl', 'start', 'docker'], { timeoutMs: 90_000 })
+    if (await until(isReady, 15_000)) return true
+    // Do not fall back to running dockerd directly, which could conflict with the systemd unit.
+    const detail = exitCode === 0 ? 'no response after 15 s' : lastLines(stderr, 1)
+    throw new EnvironmentError(`systemctl could not start Docker: ${detail}; see: journalctl -u docker`)
   } else if (existsSync('/etc/init.d/docker')) {
-    say('starting Docker (service docker start)')
-    const { exitCode } = await run(['/etc/init.d/docker', 'start'], { timeoutMs: 30_000 })
-    if (exitCode === 0 && (await until(answers, 10_000))) return true
+    log('starting Docker (service docker start)')
+    const { exitCode } = await runProcess(['/etc/init.d/docker', 'start'], { timeoutMs: 30_000 })
+    if (exitCode === 0 && (await until(isReady, 10_000))) return true
   }
   removeStalePidFile()
   const logFile = startDirectly(dockerd)
-  say(`starting Docker directly (dockerd; its log is ${logFile})`)
-  if (await until(answers, answerTimeoutMs)) return true
-  const words = lastLines(readFileSync(logFile, 'utf8'), 1)
+  log(`starting Docker directly (dockerd; its log is ${logFile})`)
+  if (await until(isReady, answerTimeoutMs)) return true
+  const detail = lastLines(readFileSync(logFile, 'utf8'), 1)
   throw new EnvironmentError(
-    `dockerd does not answer after ${answerTimeoutMs / 1000} s, its last line (${logFile}): ${words}`,
+    `dockerd did not respond within ${answerTimeoutMs / 1000} s. Last line of ${logFile}: ${detail}`,
   )
 }
 
-/** A daemon of its own session: it outlives this command and its terminal. */
+/** Starts dockerd in its own session, so that it outlives this command. Returns the path of its log. */
 function startDirectly(dockerd: string): string {
   mkdirSync(stateFolder, { recursive: true })
   const logFile = existsSync('/var/log') ? '/var/log/dockerd.log' : join(stateFolder, 'dockerd.log')
@@ -97,7 +97,7 @@ function startDirectly(dockerd: string): string {
   return logFile
 }
 
-/** dockerd refuses to start beside the pid file of a daemon that was killed, if another process has that id by now. */
+/** dockerd refuses to start if a killed daemon's PID file names a PID that has been reused. */
 function removeStalePidFile(): void {
   if (!existsSync(pidFile)) return
   const pid = Number(readFileSync(pidFile, 'utf8').trim())
@@ -109,10 +109,10 @@ function removeStalePidFile(): void {
   rmSync(pidFile, { force: true })
 }
 
-async function until(holds: () => Promise<boolean>, timeoutMs: number): Promise<boolean> {
+async function until(condition: () => Promise<boolean>, timeoutMs: number): Promise<boolean> {
   const deadline = performance.now() + timeoutMs
   while (performance.now() < deadline) {
-    if (await holds()) return true
+    if (await condition()) return true
     await new Promise((resolve) => setTimeout(resolve, 200))
   }
   return false

@@ -1,20 +1,20 @@
-// A running world on Docker. Everything about it (addresses, topology, secrets, the gateway) is read from Docker, so that it is the
-// same for a world that `up` has started, that compose has started by hand, and that another process has left behind.
+// Implements RunningWorld on Docker. Addresses, topology and secrets are all read from Docker, so it does not matter
+// which process started the world, or whether it was started with `up` or with compose.
 import type Dockerode from 'dockerode'
 import { z } from 'zod'
-import { type DataSet, firstOf } from '#protocol/data-set.ts'
+import { type DataSet, builtInDataSet } from '#protocol/data-set.ts'
 import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { allDone } from '#runtime/all-done.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { loadHostConfig } from '#runtime/config.ts'
-import { untilListed } from './container-state.ts'
+import { waitUntilListed } from './container-state.ts'
 import { cpuShares, spareCpuShares } from './cpu-shares.ts'
 import { findEndpoint } from './docker-endpoint.ts'
-import { reachEngine } from './docker-engine.ts'
+import { requireEngine } from './docker-engine.ts'
 import { followEvents } from './docker-events.ts'
-import { readFileOf, writeFileOf } from './docker-files.ts'
-import { limitContainer, limitsOfContainer, statisticsOf } from './docker-limits.ts'
-import { outputOf, runIn } from './docker-output.ts'
+import { readContainerFile, writeContainerFile } from './docker-files.ts'
+import { limitContainer, readContainerLimits, readContainerStatistics } from './docker-limits.ts'
+import { readContainerOutput, runInContainer } from './docker-output.ts'
 import { DockerGateway } from './docker-gateway.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { freeze, thaw } from './freeze.ts'
@@ -25,17 +25,17 @@ import type {
   EngineFacts,
   EventStream,
   KnownSecrets,
-  Limits,
+  ContainerLimits,
   RunningWorld,
   ServiceName,
   StartPriority,
   Target,
 } from '../running-world.ts'
 import { topologyOf } from '../topology-environment.ts'
-import { containersOf, findContainer, parseTarget, partsOf, targetName } from './world-containers.ts'
+import { containersOf, findContainer, parseTarget, toContainerFacts, targetName } from './world-containers.ts'
 import { unsupportedFaults, type EngineInfo, type UnsupportedFault } from './fault-support.ts'
 
-/** Which compose made a container, by its own word. */
+/** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
 const secretsFile = '/run/firedrill/secrets.json'
 const gatewayTokenFile = '/var/lib/firedrill/wan/token'
@@ -58,10 +58,10 @@ const startOrder: Readonly<Record<ServiceName, number | null>> = {
   client: ports.control,
   kafka: ports.kafka,
 }
-/** Who does not listen by then is not waited for any longer. */
+/** Maximum wait for a site's containers to start listening. */
 export const listenTimeoutMs = 15_000
-/** Of a program that is run in a container; one that is short of processors may need most of a minute for a moment's work. */
-const programEndsWithinMs = 180_000
+/** Timeout for `exec`. In a CPU-starved container, even a trivial program can take almost a minute. */
+const execTimeoutMs = 180_000
 const listenPauseMs = 200
 
 const secretsShape = z.object({
@@ -70,7 +70,7 @@ const secretsShape = z.object({
   postgres: z.string(),
 })
 
-/** A running world, with what only `world/` and `cli/` need of it. */
+/** A RunningWorld with the Docker-specific members that only `world/` and `cli/` need. */
 export class DockerWorld implements RunningWorld {
   readonly name: string
   readonly topology: Topology
@@ -89,14 +89,14 @@ export class DockerWorld implements RunningWorld {
   }) {
     this.name = options.name
     this.topology = options.topology
-    this.dataSet = firstOf(options.topology)
+    this.dataSet = builtInDataSet(options.topology)
     this.secrets = options.secrets
     this.gateway = options.gateway
     this.docker = options.docker
   }
 
   async containers(): Promise<readonly ContainerFacts[]> {
-    const found = partsOf(this.topology, await containersOf(this.docker, this.name))
+    const found = toContainerFacts(this.topology, await containersOf(this.docker, this.name))
     this.ids = new Map(found.map((each) => [targetName(each), each.id]))
     return found
   }
@@ -134,11 +134,11 @@ export class DockerWorld implements RunningWorld {
     priority: StartPriority = this.topology.regions.length > 1 ? 'spare' : 'normal',
   ): Promise<void> {
     const ordered = Object.keys(startOrder).flatMap((service) => targets.filter((each) => each.service === service))
-    const startSite = async (ofSite: readonly Target[]): Promise<void> => {
+    const startSite = async (siteTargets: readonly Target[]): Promise<void> => {
       const booting: Target[] = []
       try {
         // One at a time: the work of dockerd and of the checks cannot be given a lower priority.
-        for (const target of ofSite) if (await this.launch(target, priority)) booting.push(target)
+        for (const target of siteTargets) if (await this.launch(target, priority)) booting.push(target)
         const deadlineMs = performance.now() + listenTimeoutMs
         for (const target of booting) {
           await this.untilListening(target, deadlineMs)
@@ -146,10 +146,10 @@ export class DockerWorld implements RunningWorld {
         }
       } finally {
         // Covers a failure above, and an earlier start that was interrupted.
-        await allDone(ofSite.map((target) => this.setCpuShares(target, cpuShares[target.service])))
+        await settleAllOrThrow(siteTargets.map((target) => this.setCpuShares(target, cpuShares[target.service])))
       }
     }
-    await allDone([...Map.groupBy(ordered, ({ site }) => site).values()].map(startSite))
+    await settleAllOrThrow([...Map.groupBy(ordered, ({ site }) => site).values()].map(startSite))
   }
 
   /** @returns false if the container was already running */
@@ -199,26 +199,28 @@ export class DockerWorld implements RunningWorld {
   async exec(
     target: Target,
     argv: readonly string[],
-    limitMs = programEndsWithinMs,
+    limitMs = execTimeoutMs,
   ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }> {
-    const what = `${argv[0] ?? ''} in ${targetName(target)} did not end`
-    return this.on(target, (container) => runIn(this.docker, container, argv, { what, limitMs }))
+    const timeoutMessage = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
+    return this.on(target, (container) =>
+      runInContainer(this.docker, container, argv, { what: timeoutMessage, limitMs }),
+    )
   }
 
   async writeFile(target: Target, path: string, text: string): Promise<void> {
-    await this.on(target, (container) => writeFileOf(container, path, text))
+    await this.on(target, (container) => writeContainerFile(container, path, text))
   }
 
-  async limitsOf(target: Target): Promise<Limits> {
-    return this.on(target, (container) => limitsOfContainer(this.docker, container))
+  async limitsOf(target: Target): Promise<ContainerLimits> {
+    return this.on(target, (container) => readContainerLimits(this.docker, container))
   }
 
-  async limit(target: Target, limits: Partial<Limits>): Promise<void> {
+  async limit(target: Target, limits: Partial<ContainerLimits>): Promise<void> {
     await this.on(target, (container) => limitContainer(this.docker, container, limits))
   }
 
   async statistics(target: Target): Promise<ContainerStatistics> {
-    return this.on(target, (container) => statisticsOf(this.docker, container))
+    return this.on(target, (container) => readContainerStatistics(this.docker, container))
   }
 
   async events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream> {
@@ -231,7 +233,7 @@ export class DockerWorld implements RunningWorld {
     return name === undefined ? null : parseTarget(this.topology, name)
   }
 
-  /** A container that was made again since it was looked up (by `heal`, from another process) is looked up once more. */
+  /** Retries once with a new container ID if another process, such as `heal`, has recreated the container. */
   private async on<Value>(target: Target, work: (container: Dockerode.Container) => Promise<Value>): Promise<Value> {
     const id = await this.id(target)
     try {
@@ -246,7 +248,7 @@ export class DockerWorld implements RunningWorld {
   }
 
   async logs(target: Target): Promise<string> {
-    return this.on(target, outputOf)
+    return this.on(target, readContainerOutput)
   }
 
   /** @throws EnvironmentError if the world has no such container */
@@ -266,21 +268,21 @@ export class DockerWorld implements RunningWorld {
   ): Promise<void> {
     const change = async (container: Dockerode.Container): Promise<void> => {
       await act(container)
-      await untilListed(this.docker, container)
+      await waitUntilListed(this.docker, container)
     }
-    await allDone(targets.map(async (target) => this.on(target, change)))
+    await settleAllOrThrow(targets.map(async (target) => this.on(target, change)))
   }
 }
 
-/** As `openWorldOn`, with the Docker of this machine's configuration. */
+/** Calls `openWorldOn` with the configured Docker endpoint. */
 export async function openWorld(name: string): Promise<DockerWorld> {
-  const engine = await reachEngine(loadHostConfig())
+  const engine = await requireEngine(loadHostConfig())
   return openWorldOn(engine.docker, name)
 }
 
 /**
  * Opens a world that is up.
- * @throws EnvironmentError if there is none of this name, or its WAN does not run
+ * @throws EnvironmentError if the world does not exist or its WAN is not running
  */
 export async function openWorldOn(docker: Dockerode, name: string): Promise<DockerWorld> {
   const wan = await findContainer(docker, name, wanTarget)
@@ -315,12 +317,12 @@ function publishedGateway(facts: Dockerode.ContainerInspectInfo): number | null 
   return published === undefined ? null : Number(published.HostPort)
 }
 
-/** Reads the files that the WAN wrote at the world's first start; it may not have come to it yet. */
+/** Waits up to 20 s for the secrets that the WAN writes on its first start. */
 async function readSecrets(container: Dockerode.Container): Promise<{ secrets: KnownSecrets; gatewayToken: string }> {
   const deadline = performance.now() + 20_000
   for (;;) {
-    const secretsText = await readFileOf(container, secretsFile)
-    const gatewayToken = (await readFileOf(container, gatewayTokenFile))?.trim()
+    const secretsText = await readContainerFile(container, secretsFile)
+    const gatewayToken = (await readContainerFile(container, gatewayTokenFile))?.trim()
     if (secretsText !== null && secretsText !== '' && gatewayToken !== undefined && gatewayToken !== '')
       return { secrets: secretsShape.parse(JSON.parse(secretsText)), gatewayToken }
     if (performance.now() > deadline)

@@ -1,4 +1,4 @@
-// Which faults a Docker engine can't do, by what it says of itself: rootless ones and old kernels lack control groups.
+// Determines which faults a Docker engine cannot inject. Rootless engines and old kernels may lack cgroups.
 import type { FaultKind } from '#protocol/faults.ts'
 
 export interface UnsupportedFault {
@@ -6,7 +6,7 @@ export interface UnsupportedFault {
   readonly reason: string
 }
 
-/** What of Docker's `info` decides. */
+/** The relevant fields of Docker's `/info`. */
 export interface EngineInfo {
   readonly CgroupDriver?: string
   readonly CpuCfsQuota?: boolean
@@ -15,15 +15,15 @@ export interface EngineInfo {
 
 export function unsupportedFaults(info: EngineInfo): readonly UnsupportedFault[] {
   const hasNoGroups = info.CgroupDriver === 'none'
-  const without = 'this Docker has no control groups (rootless needs version 2 of them and systemd)'
+  const without = 'this Docker has no cgroup support (rootless Docker needs cgroup v2 and systemd)'
   const found: UnsupportedFault[] = []
   const add = (kinds: readonly FaultKind[], isMissing: boolean, reason: string): void => {
     if (isMissing) found.push(...kinds.map((kind) => ({ kind, reason })))
   }
   add(['region-freeze', 'container-pause'], hasNoGroups, without)
   const isMissing = (has: boolean | undefined): boolean => hasNoGroups || has === false
-  const lacks = (what: string): string => (hasNoGroups ? without : `this Docker says that it can't limit ${what}`)
-  add(['cpu-starvation'], isMissing(info.CpuCfsQuota), lacks('processors by a quota'))
+  const lacks = (resource: string): string => (hasNoGroups ? without : `this Docker cannot limit ${resource}`)
+  add(['cpu-starvation'], isMissing(info.CpuCfsQuota), lacks('CPU usage'))
   add(['memory-limit'], isMissing(info.MemoryLimit), lacks('memory'))
   return found
 }

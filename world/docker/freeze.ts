@@ -1,16 +1,13 @@
-// Freezes and thaws a container. Both do no harm where that is done already.
+// Pauses and unpauses a container. Both operations are idempotent.
 import type Dockerode from 'dockerode'
 import { messageOf } from '#runtime/message-of.ts'
 
-/** How often a container is frozen that can't be frozen at the moment; each try takes about a second. */
-const mostFreezes = 5
+/** Each attempt takes about a second. */
+const maxFreezeAttempts = 5
 
-/**
- * A kernel with control groups of version 1 gives up where a process is busy inside it at that moment; Docker then lets all go on, and
- * says so.
- */
+/** Retries, because freezing fails under cgroup v1 if a process is busy in the kernel at that moment. */
 export async function freeze(container: Dockerode.Container): Promise<void> {
-  for (let left = mostFreezes; ; left -= 1) {
+  for (let left = maxFreezeAttempts; ; left -= 1) {
     try {
       await unlessIn(container, 'paused', container.pause())
       return
@@ -24,7 +21,7 @@ export function thaw(container: Dockerode.Container): Promise<void> {
   return unlessIn(container, 'running', container.unpause())
 }
 
-/** Docker refuses to pause what is paused with the same status as for what is dead: the state decides. */
+/** Ignores the error if the container is in the wanted state. Docker uses one status code for paused and dead. */
 async function unlessIn(container: Dockerode.Container, wanted: string, work: Promise<unknown>): Promise<void> {
   try {
     await work

@@ -1,9 +1,8 @@
-// A process in another network than Docker is told so before anything is started, and nobody else is.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { loadHostConfig } from '#runtime/config.ts'
 import { findEndpoint } from './docker-endpoint.ts'
-import { elsewhere, type NetworkFacts } from './other-network.ts'
+import { detectNamespaceMismatch, type NetworkFacts } from './other-network.ts'
 
 const endpoint = (environment: Readonly<Record<string, string>> = {}): NetworkFacts['endpoint'] =>
   findEndpoint(loadHostConfig({ DOCKER_CONFIG: '/nonexistent', ...environment }))
@@ -16,20 +15,20 @@ const inside: NetworkFacts = {
   bridge: '172.17.0.1',
 }
 
-void test('a job that was handed Docker’s socket is told where the ports are', () => {
-  const told = elsewhere(inside)
-  assert.match(told?.reason ?? '', /in another network than this process \(its bridge has 172\.17\.0\.1/)
-  assert.match(told?.mend ?? '', /FIREDRILL_HOST=172\.17\.0\.1$/)
+void test('suggests FIREDRILL_HOST in a container with the Docker socket mounted', () => {
+  const problem = detectNamespaceMismatch(inside)
+  assert.match(problem?.reason ?? '', /in another network namespace \(its bridge address 172\.17\.0\.1/)
+  assert.match(problem?.fix ?? '', /FIREDRILL_HOST=172\.17\.0\.1$/)
 })
 
-for (const [who, facts] of [
-  ['one beside Docker', { ownAddresses: ['127.0.0.1', '192.0.2.7', '172.17.0.1'] }],
-  ['one that has said where', { endpoint: endpoint({ FIREDRILL_HOST: '172.17.0.1' }) }],
-  ['one that calls Docker by an address', { endpoint: endpoint({ DOCKER_HOST: 'tcp://docker:2375' }) }],
-  ['one whose Docker has a machine of its own', { kernel: '6.6.0-linuxkit' }],
-  ['one whose Docker forwards ports', { product: { name: 'OrbStack', hasOwnMachine: true, caveat: null } }],
-  ['one whose Docker has no default bridge', { bridge: null }],
+for (const [situation, facts] of [
+  ['Docker is in the same namespace', { ownAddresses: ['127.0.0.1', '192.0.2.7', '172.17.0.1'] }],
+  ['FIREDRILL_HOST is set', { endpoint: endpoint({ FIREDRILL_HOST: '172.17.0.1' }) }],
+  ['Docker is reached over TCP', { endpoint: endpoint({ DOCKER_HOST: 'tcp://docker:2375' }) }],
+  ['Docker runs in a virtual machine', { kernel: '6.6.0-linuxkit' }],
+  ['Docker forwards ports', { product: { name: 'OrbStack', hasOwnMachine: true, caveat: null } }],
+  ['Docker has no default bridge', { bridge: null }],
 ] as const)
-  void test(`${who} is not`, () => {
-    assert.equal(elsewhere({ ...inside, ...facts }), null)
+  void test(`reports no mismatch if ${situation}`, () => {
+    assert.equal(detectNamespaceMismatch({ ...inside, ...facts }), null)
   })

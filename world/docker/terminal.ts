@@ -1,10 +1,10 @@
-// The user's terminal joined to a container: a program run in it, or its log as it grows.
+// Attaches the user's terminal to a program in a container or to the container's log.
 import { type Duplex, PassThrough } from 'node:stream'
 import type Dockerode from 'dockerode'
-import { printable } from '#protocol/names.ts'
+import { toPrintable } from '#protocol/names.ts'
 import { onLines } from '#runtime/lines.ts'
 
-/** Resolves with the program's exit code. Works without a terminal too: input is then handed on as it is. */
+/** Resolves with the program's exit code. Without a terminal, input is piped through unchanged. */
 export async function runInteractively(docker: Dockerode, id: string, argv: readonly string[]): Promise<number> {
   const container = docker.getContainer(id)
   const onTerminal = process.stdin.isTTY && process.stdout.isTTY
@@ -46,19 +46,19 @@ export async function runInteractively(docker: Dockerode, id: string, argv: read
   return (await exec.inspect()).ExitCode ?? 0
 }
 
-/** Prints the log so far and what comes, until the container ends or `signal` aborts. On a terminal nothing in it steers that. */
+/** Follows the log until the container exits or `signal` aborts. Sanitizes control characters on a terminal. */
 export async function followLogs(docker: Dockerode, id: string, signal: AbortSignal): Promise<void> {
   const stream = await docker.getContainer(id).logs({ stdout: true, stderr: true, follow: true })
   if (process.stdout.isTTY) {
     const shown = new PassThrough()
     docker.modem.demuxStream(stream, shown, shown)
-    onLines(shown, (line) => process.stdout.write(`${printable(line)}\n`))
+    onLines(shown, (line) => process.stdout.write(`${toPrintable(line)}\n`))
   } else {
     docker.modem.demuxStream(stream, process.stdout, process.stderr)
   }
   await new Promise<void>((resolve) => {
     stream.once('end', resolve)
-    // Docker has gone.
+    // The connection to Docker was lost.
     stream.once('close', resolve)
     signal.addEventListener('abort', () => resolve())
   })

@@ -1,11 +1,10 @@
-// What of Docker's containers is taken for a part of a world.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type Dockerode from 'dockerode'
 import {
   listContainers,
   listWorlds,
-  lookAtContainers,
+  readInventory,
   serviceLabel,
   siteLabel,
   targetName,
@@ -39,7 +38,7 @@ function dockerWith(
   } as unknown as Dockerode
 }
 
-test('labels that name nothing of a world are nothing of it: they could be the path of a file', async () => {
+test('ignores containers with unknown labels, which could be file paths', async () => {
   const docker = dockerWith([
     container('app', 'a'),
     container('wan', null),
@@ -49,15 +48,15 @@ test('labels that name nothing of a world are nothing of it: they could be the p
   assert.deepEqual((await listContainers(docker, 'x')).map(targetName), ['wan', 'app.a'])
 })
 
-test('which containers a world has its own topology says', async () => {
+test("the world's topology determines which containers belong to it", async () => {
   const containers = [container('glb', 'ap'), container('app', 'c'), container('app', 'b'), container('wan', null)]
   const environment = ['FIREDRILL_COMMIT=quorum', 'FIREDRILL_REGIONS=a,b', 'FIREDRILL_AREAS=na:a,eu:b,ap:b']
-  const { containers: listed, topology } = await lookAtContainers(dockerWith(containers, [], environment), 'x')
+  const { containers: listed, topology } = await readInventory(dockerWith(containers, [], environment), 'x')
   assert.deepEqual(listed.map(targetName), ['wan', 'app.b', 'glb.ap'])
   assert.deepEqual(topology?.regions, ['a', 'b'])
 })
 
-test('an image that was made of a container has its labels, and what runs it is no world', async () => {
+test('ignores containers started from a docker commit copy', async () => {
   for (const name of ['crash-of:monday', 'firedrill-evidence', 'firedrill-postgres:incident-7']) {
     const copy = container('postgres', 'a', name)
     assert.deepEqual(await listContainers(dockerWith([copy]), 'x'), [], name)
@@ -65,13 +64,13 @@ test('an image that was made of a container has its labels, and what runs it is 
   }
 })
 
-test('the app of a world may be of any image that was not made of a container', async () => {
+test('the app may use any image except a docker commit copy', async () => {
   const own = container('app', 'a', 'my-app')
   assert.deepEqual((await listContainers(dockerWith([own]), 'x')).map(targetName), ['app.a'])
   assert.deepEqual(await listContainers(dockerWith([own], ['image']), 'x'), [])
 })
 
-test('an image that has lost its name is told by its id, and a copy by the labels of its image', async () => {
+test('an untagged image counts as a copy only if it has a world label', async () => {
   const nameless = container('app', 'a', `sha256:${'0a'.repeat(32)}`)
   assert.deepEqual(await listWorlds(dockerWith([nameless])), ['x'])
   assert.deepEqual(await listWorlds(dockerWith([nameless], ['image'])), [])

@@ -1,4 +1,4 @@
-// What Docker has of a world, found by label alone: so a world can be seen and removed whoever started it and whatever was killed.
+// Finds a world's Docker resources by label, so that any process can inspect or remove even a partial world.
 import type Dockerode from 'dockerode'
 import { hostsOf, type Layout, sitesOf, standardLayout } from '#protocol/layout.ts'
 import { worldName } from '#protocol/names.ts'
@@ -7,7 +7,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { roleLabel } from '../failover-roles.ts'
 import type { ContainerFacts, ServiceName, Target } from '../running-world.ts'
-import { readTopology, recreateCommand, variablesOf } from '../topology-environment.ts'
+import { readTopology, recreateCommand, parseVariables } from '../topology-environment.ts'
 
 export const worldLabel = 'firedrill.world'
 export const siteLabel = 'firedrill.site'
@@ -25,23 +25,20 @@ export function targetName(target: Target): string {
   return target.site === null ? target.service : `${target.service}.${target.site}`
 }
 
-/** Null for a name of no container of a world. */
+/** Returns null if the layout has no container with this name. */
 export function parseTarget(layout: Layout, name: string): Target | null {
   return targetsOf(layout).find((each) => targetName(each) === name) ?? null
 }
 
-/**
- * All of a world's containers. What runs an image that somebody made of one of them (`docker commit`) has its labels, and is that one's
- * copy: no part of the world.
- */
+/** Lists a world's containers, excluding copies made with `docker commit`, which inherit the labels. */
 export async function containersOf(docker: Dockerode, world: string): Promise<readonly Dockerode.ContainerInfo[]> {
   const found = await docker.listContainers({ all: true, filters: { label: [`${worldLabel}=${world}`] } })
   return withoutCopies(docker, found)
 }
 
 /**
- * The image of an app may have any name, and one that has lost its name is told by its id: then the image's own labels say whether it was
- * made of a container.
+ * The image name does not identify a user's app or an untagged image. Such a container is a copy if its image carries
+ * a world label, which only `docker commit` adds.
  */
 async function withoutCopies(
   docker: Dockerode,
@@ -53,12 +50,12 @@ async function withoutCopies(
   const copies = containers.some((each) => !isNamed(each) && mayBe(each))
     ? await docker.listImages({ filters: { label: [worldLabel] } })
     : []
-  const ofCopies = new Set(copies.map(({ Id }) => Id))
-  return containers.filter((each) => isNamed(each) || (mayBe(each) && !ofCopies.has(each.ImageID)))
+  const copiedImageIds = new Set(copies.map(({ Id }) => Id))
+  return containers.filter((each) => isNamed(each) || (mayBe(each) && !copiedImageIds.has(each.ImageID)))
 }
 
-/** Those of a world, in the order of `targetsOf`. Labels of anything else are not ours: a name could be the path of anything. */
-export function partsOf(layout: Layout, found: readonly Dockerode.ContainerInfo[]): readonly ContainerFacts[] {
+/** Keeps the layout's containers, in `targetsOf` order. Other labels are untrusted, as names are used in file paths. */
+export function toContainerFacts(layout: Layout, found: readonly Dockerode.ContainerInfo[]): readonly ContainerFacts[] {
   const targets = targetsOf(layout)
   const names = targets.map(targetName)
   return found
@@ -84,30 +81,29 @@ export function partsOf(layout: Layout, found: readonly Dockerode.ContainerInfo[
     })
 }
 
-/** What Docker has of a world. */
-export interface Listed {
+export interface WorldInventory {
   readonly containers: readonly ContainerFacts[]
-  /** As its containers were given it; null: none is left that says it. */
+  /** Read from the containers' environment. Null if no remaining container has it. */
   readonly topology: Topology | null
 }
 
-export async function lookAtContainers(docker: Dockerode, world: string): Promise<Listed> {
+export async function readInventory(docker: Dockerode, world: string): Promise<WorldInventory> {
   const found = await containersOf(docker, world)
-  const topology = await givenTopology(docker, found)
-  return { containers: partsOf(topology ?? standardLayout, found), topology }
+  const topology = await readConfiguredTopology(docker, found)
+  return { containers: toContainerFacts(topology ?? standardLayout, found), topology }
 }
 
 export async function listContainers(docker: Dockerode, world: string): Promise<readonly ContainerFacts[]> {
-  return (await lookAtContainers(docker, world)).containers
+  return (await readInventory(docker, world)).containers
 }
 
-/** Of a world that may not be there: the usual one then. */
+/** Returns the default layout if the world does not exist. */
 export async function layoutOf(docker: Dockerode, world: string): Promise<Layout> {
-  return (await lookAtContainers(docker, world)).topology ?? standardLayout
+  return (await readInventory(docker, world)).topology ?? standardLayout
 }
 
-/** All are given the same; one may be gone by now. */
-async function givenTopology(
+/** All containers have the same settings, so use the first one that still exists. */
+async function readConfiguredTopology(
   docker: Dockerode,
   containers: readonly Dockerode.ContainerInfo[],
 ): Promise<Topology | null> {
@@ -117,26 +113,26 @@ async function givenTopology(
       .inspect()
       .catch(() => null)
     const variables = facts?.Config.Env ?? []
-    if (variablesOf(variables)['FIREDRILL_COMMIT'] !== undefined) return readTopology(variables)
+    if (parseVariables(variables)['FIREDRILL_COMMIT'] !== undefined) return readTopology(variables)
   }
   return null
 }
 
-/** Names of the containers of a world that Docker does not have. */
-export function absentFrom(layout: Layout, containers: readonly Target[]): readonly string[] {
-  const there = new Set(containers.map(targetName))
+/** Returns the names of the layout's containers that are not in `containers`. */
+export function missingContainers(layout: Layout, containers: readonly Target[]): readonly string[] {
+  const existingNames = new Set(containers.map(targetName))
   return targetsOf(layout)
     .map(targetName)
-    .filter((name) => !there.has(name))
+    .filter((name) => !existingNames.has(name))
 }
 
-/** Names of the containers of a world that do not run, though they are not dormant. */
-export function notRunning(
+/** Returns the names of the containers that are neither running nor dormant. */
+export function listNonRunningContainers(
   layout: Layout,
   containers: readonly ContainerFacts[],
   dormant: readonly Target[] = [],
 ): readonly string[] {
-  return absentFrom(layout, [...containers.filter(({ state }) => state === 'running'), ...dormant])
+  return missingContainers(layout, [...containers.filter(({ state }) => state === 'running'), ...dormant])
 }
 
 /**
@@ -144,36 +140,34 @@ export function notRunning(
  * @throws EnvironmentError if the world is not up or has no such container
  */
 export async function findContainer(docker: Dockerode, world: string, target: Target): Promise<ContainerFacts> {
-  const { containers, topology } = await lookAtContainers(docker, world)
+  const { containers, topology } = await readInventory(docker, world)
   const name = targetName(target)
   const found = containers.find((each) => targetName(each) === name)
   if (found !== undefined) return found
-  const bring = `./firedrill up --world ${world}`
+  const upCommand = `./firedrill up --world ${world}`
   if (containers.length > 0)
     throw new EnvironmentError(
-      `world ${world} has no container ${name}, only ${containers.length} of ${targetsOf(topology ?? standardLayout).length}; bring it back: ./firedrill heal --world ${world}, or recreate it: ${recreateCommand(world, topology)}`,
+      `world ${world} has no container ${name} (found ${containers.length} of ${targetsOf(topology ?? standardLayout).length}); repair it: ./firedrill heal --world ${world}, or recreate it: ${recreateCommand(world, topology)}`,
     )
   const { Volumes } = await docker.listVolumes({ filters: { label: [`${worldLabel}=${world}`] } })
   if ((Volumes ?? []).length > 0)
     throw new EnvironmentError(
-      `world ${world} has no container, and ${Volumes.length} volumes with what was written to it; bring it back: ./firedrill heal --world ${world}`,
+      `world ${world} has no containers, but its data remains in ${Volumes.length} volumes; repair it: ./firedrill heal --world ${world}`,
     )
-  const there = await listWorlds(docker)
-  if (there.includes(world))
-    throw new EnvironmentError(
-      `world ${world} was begun, and nothing of it was made that could hold data; bring it up: ${bring}`,
-    )
-  const hint = there.length === 0 ? '' : ` (there are: ${there.join(', ')})`
-  throw new EnvironmentError(`world ${world} is not up${hint}; bring it up: ${bring}`)
+  const existingWorlds = await listWorlds(docker)
+  if (existingWorlds.includes(world))
+    throw new EnvironmentError(`world ${world} was only partly created and has no data; start it: ${upCommand}`)
+  const hint = existingWorlds.length === 0 ? '' : ` (existing worlds: ${existingWorlds.join(', ')})`
+  throw new EnvironmentError(`world ${world} is not up${hint}; start it: ${upCommand}`)
 }
 
-/** The command that recreates a world with the topology that its containers were given. */
-export async function recreateAsItIs(docker: Dockerode, world: string): Promise<string> {
-  const { topology } = await lookAtContainers(docker, world).catch(() => ({ topology: null }))
+/** Returns the command line that recreates a world with its current topology. */
+export async function currentRecreateCommand(docker: Dockerode, world: string): Promise<string> {
+  const { topology } = await readInventory(docker, world).catch(() => ({ topology: null }))
   return recreateCommand(world, topology)
 }
 
-/** Names of all worlds that Docker has anything of. A label that is no world's name is not ours: it could be the path of anything. */
+/** Lists the worlds that have any Docker resource. Ignores invalid names, because names are used in file paths. */
 export async function listWorlds(docker: Dockerode): Promise<readonly string[]> {
   const filters = { label: [worldLabel] }
   const [containers, networks, volumes] = await Promise.all([

@@ -1,4 +1,3 @@
-// The folder that processes of one user share: theirs alone, or refused.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -9,7 +8,7 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { machineFolder } from './checkout.ts'
 import { EnvironmentError } from './environment-error.ts'
 
-describe('the folder that a user’s processes share', () => {
+describe('machineFolder', () => {
   let folder = ''
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'firedrill-shared-'))
@@ -17,13 +16,13 @@ describe('the folder that a user’s processes share', () => {
   afterEach(() => rmSync(folder, { recursive: true }))
   const inSession = (path: string): string => machineFolder(loadHostConfig({ XDG_RUNTIME_DIR: path }))
 
-  test('is in the session’s folder, and for nobody else to read', () => {
+  test('creates a private folder in XDG_RUNTIME_DIR', () => {
     assert.equal(inSession(folder), join(folder, 'firedrill'))
     assert.equal(statSync(join(folder, 'firedrill')).mode & 0o777, 0o700)
     assert.equal(inSession(folder), join(folder, 'firedrill'))
   })
 
-  test('is a temporary one where the session’s folder is not this user’s alone', () => {
+  test('falls back to the temporary folder if XDG_RUNTIME_DIR is not private', () => {
     const elsewhere = machineFolder(loadHostConfig({}))
     for (const path of ['', 'relative', join(folder, 'missing')]) assert.equal(inSession(path), elsewhere)
     const link = join(folder, 'link')
@@ -33,30 +32,30 @@ describe('the folder that a user’s processes share', () => {
     assert.equal(inSession(folder), elsewhere)
   })
 
-  for (const [what, plant, seen] of [
-    ['a link', (path: string) => symlinkSync(tmpdir(), path), /saw a link/],
-    ['a file', (path: string) => writeFileSync(path, ''), /can't be made/],
-    ['a folder that all can write to', writableByAll, /saw one of uid \d+ with mode 777/],
+  for (const [label, plant, expected] of [
+    ['a link', (path: string) => symlinkSync(tmpdir(), path), /but it is a link/],
+    ['a file', (path: string) => writeFileSync(path, ''), /cannot create/],
+    ['a folder that all can write to', writableByAll, /belongs to uid \d+ with mode 777/],
   ] as const)
-    test(`is refused in one line where somebody has put ${what}`, () => {
+    test(`fails with a one-line error if the path is ${label}`, () => {
       plant(join(folder, 'firedrill'))
       assert.throws(
         () => inSession(folder),
-        (error) => error instanceof EnvironmentError && seen.test(error.message) && !error.message.includes('\n'),
+        (error) => error instanceof EnvironmentError && expected.test(error.message) && !error.message.includes('\n'),
       )
     })
 })
 
-test('a folder that belongs to another user is refused, and one without a name has a folder of his own', (context) => {
+test("rejects another user's folder, and supports a user without a name", (context) => {
   if (process.getuid?.() !== 0) {
-    context.skip('only root can give a folder away, and become another user')
+    context.skip('changing owners and users requires root')
     return
   }
   const folder = mkdtempSync(join(tmpdir(), 'firedrill-shared-'))
   context.after(() => rmSync(folder, { recursive: true }))
   mkdirSync(join(folder, 'firedrill'), 0o700)
   chownSync(join(folder, 'firedrill'), 54_321, 54_321)
-  assert.throws(() => machineFolder(loadHostConfig({ XDG_RUNTIME_DIR: folder })), /saw one of uid 54321 with mode 700/)
+  assert.throws(() => machineFolder(loadHostConfig({ XDG_RUNTIME_DIR: folder })), /belongs to uid 54321 with mode 700/)
   chmodSync(folder, 0o777)
   const script = `import { machineFolder, userName } from '${new URL('checkout.ts', import.meta.url).href}'
     process.setgid(54321); process.setuid(54321); console.log(userName(), machineFolder())`

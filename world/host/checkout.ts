@@ -1,30 +1,55 @@
-// Where things live in the checkout and on this machine.
+// Locations of firedrill's own files, its state and its caches.
 import { lstatSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
+import { homedir, tmpdir, userInfo } from 'node:os'
 import { isAbsolute, join, resolve } from 'node:path'
 import { worldName } from '#protocol/names.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
 import { EnvironmentError } from './environment-error.ts'
 
-/** The checkout's root. */
+/** Root of the source tree: a clone, or `dist/` of an installed package, which may be read-only. */
 export const checkout = resolve(import.meta.dirname, '..', '..')
-export const stateFolder = join(checkout, '.firedrill')
-export const worldsFolder = join(stateFolder, 'worlds')
-export const artifactsFolder = join(stateFolder, 'artifacts')
-export const npmCli = join(stateFolder, 'toolchain', 'node_modules', 'npm', 'bin', 'npm-cli.js')
+/** True in an installed package, which runs compiled JavaScript. A clone runs the TypeScript sources. */
+export const isInstalled = import.meta.filename.endsWith('.js')
 
-/** @throws Error for what is no world's name */
+export const stateFolder = writableFolder('XDG_STATE_HOME', '.local/state')
+export const worldsFolder = join(stateFolder, 'worlds')
+export const artifactsFolder = join(writableFolder('XDG_CACHE_HOME', '.cache'), 'artifacts')
+/** The user's npm in an installed package; the launcher's pinned npm in a clone. */
+export const npmCommand: readonly [string, ...string[]] = isInstalled
+  ? ['npm']
+  : [process.execPath, join(stateFolder, 'toolchain', 'node_modules', 'npm', 'bin', 'npm-cli.js')]
+
+/** A clone is self-contained. A package follows the XDG Base Directory Specification, which ignores relative paths. */
+function writableFolder(variable: string, defaultInHome: string): string {
+  if (!isInstalled) return join(checkout, '.firedrill')
+  // oxlint-disable-next-line node/no-process-env -- runs at import, before a configuration error could be reported
+  const base = process.env[variable] ?? ''
+  return join(isAbsolute(base) ? base : join(homedir(), defaultInHome), 'firedrill')
+}
+
+/** Returns the absolute path that Node can execute for a source file such as `cli/main.ts`. */
+export function entryPoint(source: string): string {
+  return join(checkout, isInstalled ? source.replace(/\.ts$/, '.js') : source)
+}
+
+/** @throws EnvironmentError in an installed package, which lacks the files that a maintainers' command needs */
+export function requireClone(command: string): void {
+  if (isInstalled)
+    throw new EnvironmentError(`"${command}" is not available in an installed package; run it in a clone of firedrill`)
+}
+
+/** @throws Error if `world` is not a valid world name */
 export function worldFolder(world: string): string {
   worldName.parse(world)
   return join(worldsFolder, world)
 }
 
-/** Who runs this, also where the system has no name for him. With sudo, who has asked for it too. */
+/** Returns the current user's name, or `uid-N` if there is none. Under sudo it includes the invoking user. */
 export function userName(): string {
   const name = systemName()
-  const asker = loadHostConfig().environment['SUDO_USER']
-  return asker === undefined || asker === name ? name : `${name} (sudo of ${asker})`
+  const sudoUser = loadHostConfig().environment['SUDO_USER']
+  return sudoUser === undefined || sudoUser === name ? name : `${name} (sudo of ${sudoUser})`
 }
 
 function systemName(): string {
@@ -36,37 +61,35 @@ function systemName(): string {
 }
 
 /**
- * What this user's processes leave for each other: reservations of addresses, logs, what a dashboard shows. In $XDG_RUNTIME_DIR, which
- * the system makes for one user alone, else in the folder for temporary files.
- * @throws EnvironmentError if it can't be made, or somebody else can write there: what lies there is trusted
+ * Creates and returns the folder that this user's firedrill processes share for address reservations, logs and
+ * dashboard state. It is in $XDG_RUNTIME_DIR, or else in the temporary directory.
+ * @throws EnvironmentError if it cannot be created, or if another user can write to it (its contents are trusted)
  */
 export function machineFolder(config = loadHostConfig()): string {
-  const ofSession = config.environment['XDG_RUNTIME_DIR'] ?? ''
-  // With sudo it may be another user's.
+  const runtimeDir = config.environment['XDG_RUNTIME_DIR'] ?? ''
+  // Under sudo, XDG_RUNTIME_DIR may belong to the invoking user.
   const [folder, variable] =
-    isAbsolute(ofSession) && whyNotOwn(ofSession) === null
-      ? [join(ofSession, 'firedrill'), 'XDG_RUNTIME_DIR']
+    isAbsolute(runtimeDir) && privacyProblem(runtimeDir) === null
+      ? [join(runtimeDir, 'firedrill'), 'XDG_RUNTIME_DIR']
       : [join(tmpdir(), `firedrill-${systemName()}`), 'TMPDIR']
-  const mend = `remove it, or set ${variable} to a folder of your own`
+  const hint = `remove it, or set ${variable} to a folder of your own`
   try {
     makeFolder(folder, 0o700)
   } catch (error) {
-    throw new EnvironmentError(`${folder} can't be made (${(error as Error).message}); ${mend}`, { cause: error })
+    throw new EnvironmentError(`cannot create ${folder} (${(error as Error).message}); ${hint}`, { cause: error })
   }
-  const why = whyNotOwn(folder)
-  if (why !== null)
-    throw new EnvironmentError(
-      `${folder}: expected a folder that belongs to this user and that nobody else can write to, saw ${why}; ${mend}`,
-    )
+  const problem = privacyProblem(folder)
+  if (problem !== null)
+    throw new EnvironmentError(`${folder} must be a folder that only you can write to, but it ${problem}; ${hint}`)
   return folder
 }
 
-/** What is there instead of a folder that belongs to this user and that nobody else can write to; null if it is one. */
-function whyNotOwn(path: string): string | null {
-  const seen = lstatSync(path, { throwIfNoEntry: false })
-  if (seen === undefined) return 'nothing'
-  if (!seen.isDirectory()) return seen.isSymbolicLink() ? 'a link' : 'something else'
-  const self = process.getuid?.()
-  if (self === undefined || (seen.uid === self && (seen.mode & 0o022) === 0)) return null
-  return `one of uid ${seen.uid} with mode ${(seen.mode & 0o777).toString(8)}`
+/** Returns null if `path` is a folder that this user owns and no other user can write to. */
+function privacyProblem(path: string): string | null {
+  const stats = lstatSync(path, { throwIfNoEntry: false })
+  if (stats === undefined) return 'does not exist'
+  if (!stats.isDirectory()) return stats.isSymbolicLink() ? 'is a link' : 'is a file'
+  const uid = process.getuid?.()
+  if (uid === undefined || (stats.uid === uid && (stats.mode & 0o022) === 0)) return null
+  return `belongs to uid ${stats.uid} with mode ${(stats.mode & 0o777).toString(8)}`
 }

@@ -1,8 +1,8 @@
-// Runs a program to its end, with its output line by line.
+// Runs a child process to completion and captures its output.
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 
-export interface Ended {
+export interface ProcessResult {
   readonly exitCode: number
   readonly stdout: string
   readonly stderr: string
@@ -14,12 +14,15 @@ export interface RunOptions {
   readonly onLine?: (line: string) => void
   readonly signal?: AbortSignal
   readonly timeoutMs?: number
-  /** It is killed once it has said nothing for so long, and its last words say so. */
+  /** Kills the process after this long without output, and appends an explanation to `stderr`. */
   readonly silentMs?: number
 }
 
 /** Never rejects for a non-zero exit; a program that can't be started ends with 127. */
-export async function run(argv: readonly [string, ...string[]], options: RunOptions = {}): Promise<Ended> {
+export async function runProcess(
+  argv: readonly [string, ...string[]],
+  options: RunOptions = {},
+): Promise<ProcessResult> {
   const [program, ...rest] = argv
   const child = spawn(program, rest, {
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -34,9 +37,9 @@ export async function run(argv: readonly [string, ...string[]], options: RunOpti
     silentMs === undefined
       ? undefined
       : setTimeout(() => {
-          output.stderr += `error: ${program} said nothing for ${silentMs / 1000} s, and was ended\n`
+          output.stderr += `error: ${program} produced no output for ${silentMs / 1000} s and was killed\n`
           child.kill('SIGKILL')
-          // What it has started may live on, and hold them open.
+          // Its child processes may survive and keep the pipes open.
           for (const stream of [child.stdout, child.stderr]) stream.destroy()
         }, silentMs)
   for (const name of ['stdout', 'stderr'] as const) {
@@ -47,7 +50,7 @@ export async function run(argv: readonly [string, ...string[]], options: RunOpti
     })
   }
   return new Promise((resolve) => {
-    // An aborted one has been told to end: `close` says when it has.
+    // An abort also emits `error`. In that case, wait for `close`.
     child.once('error', (error) => {
       if (child.pid !== undefined) return
       clearTimeout(silence)

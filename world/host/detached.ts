@@ -1,35 +1,37 @@
-// Starts a part of this tool as a process of its own, which outlives its parent and the terminal and keeps no pipe of theirs open.
+// Starts a firedrill process that outlives its parent and the terminal, and keeps none of their pipes open.
 import { spawn } from 'node:child_process'
 import { appendFileSync, closeSync, mkdirSync, openSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { checkout } from './checkout.ts'
+import { dirname } from 'node:path'
+import { checkout, entryPoint } from './checkout.ts'
 
 export interface DetachedOptions {
-  /** Below the checkout, and what it is given. */
+  /** Source file relative to the checkout, followed by its arguments. */
   readonly program: readonly [file: string, ...argv: string[]]
-  /** Of Node. */
+  /** Working directory. Default: the checkout. */
+  readonly cwd?: string
+  /** Node command-line flags. */
   readonly flags?: readonly string[]
-  /** Takes all that it says. */
+  /** Receives standard output and standard error. */
   readonly logFile: string
-  /** The log goes on instead of being begun again. */
+  /** Append to the log instead of truncating it. */
   readonly appends?: true
   readonly environment: Readonly<Record<string, string | undefined>>
 }
 
-export interface Detached {
-  /** Its exit code. 127: it could not be started, and its log says why. Waiting for it keeps nobody alive. */
+export interface DetachedProcess {
+  /** Exit code; 127 if it could not be started (see its log). Awaiting it does not keep the parent alive. */
   readonly ended: Promise<number>
 }
 
-/** It has a session of its own, so that neither Ctrl-C nor a closed terminal reaches it. */
-export function startDetached(options: DetachedOptions): Detached {
+/** Starts the process in its own session, so that neither Ctrl-C nor a closed terminal reaches it. */
+export function startDetached(options: DetachedOptions): DetachedProcess {
   const { program, flags = [], logFile, environment } = options
   const [file, ...argv] = program
   mkdirSync(dirname(logFile), { recursive: true })
   const log = openSync(logFile, options.appends === true ? 'a' : 'w', 0o600)
   try {
-    const child = spawn(process.execPath, [...flags, join(checkout, file), ...argv], {
-      cwd: checkout,
+    const child = spawn(process.execPath, [...flags, entryPoint(file), ...argv], {
+      cwd: options.cwd ?? checkout,
       detached: true,
       stdio: ['ignore', log, log],
       env: { ...environment },

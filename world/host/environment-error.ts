@@ -1,9 +1,9 @@
-// The machine or the command line is not as it has to be: one clear line that says what to do, and exit code 3.
-import { ToldError } from '#runtime/told-error.ts'
+// An error in the environment or the command line. It is printed as one line with a suggested fix; the exit code is 3.
+import { UserError } from '#runtime/user-error.ts'
 
 export const environmentExitCode = 3
 
-export class EnvironmentError extends ToldError {
+export class EnvironmentError extends UserError {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options)
     this.name = 'EnvironmentError'

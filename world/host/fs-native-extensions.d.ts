@@ -1,4 +1,4 @@
-// The part of fs-native-extensions (no types of its own) that is used here: locks that end with their open file.
+// Type declarations for the part of fs-native-extensions that is used here. A lock is released when its file is closed.
 declare module 'fs-native-extensions' {
   /** False if another open file holds the lock. */
   export function tryLock(fd: number): boolean

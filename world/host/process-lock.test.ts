@@ -1,4 +1,3 @@
-// Locks of processes: exclusion, takeover from the dead, no lock left behind.
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -6,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { isAlive, lookAtLock, tryLock } from './process-lock.ts'
+import { isAlive, inspectFileLock, tryLock } from './process-lock.ts'
 
 function lockFile(context: { after(work: () => void): void }): string {
   const folder = mkdtempSync(join(tmpdir(), 'firedrill-lock-'))
@@ -14,7 +13,7 @@ function lockFile(context: { after(work: () => void): void }): string {
   return join(folder, 'some.lock')
 }
 
-test('a held lock is refused with its holder, a released one is free', async (context) => {
+test('a held lock reports its owner, and a released lock can be acquired', async (context) => {
   const file = lockFile(context)
   const first = await tryLock(file, 'run region-loss')
   assert.ok(first.taken)
@@ -30,7 +29,7 @@ test('a held lock is refused with its holder, a released one is free', async (co
   await third.lock.release()
 })
 
-test('the lock of a dead process is taken over, and its holder told', async (context) => {
+test('takes over the lock of a dead process and reports the previous owner', async (context) => {
   const file = lockFile(context)
   const dead = spawnSync(process.execPath, ['-e', '']).pid
   writeFileSync(file, JSON.stringify({ pid: dead, doing: 'run region-freeze', since: 'then' }))
@@ -40,7 +39,7 @@ test('the lock of a dead process is taken over, and its holder told', async (con
   await attempt.lock.release()
 })
 
-test('a later process with the id of a dead holder is not taken for it', async (context) => {
+test('a reused PID does not keep a stale lock alive', async (context) => {
   const file = lockFile(context)
   writeFileSync(file, JSON.stringify({ pid: process.pid, doing: 'up', since: 'then' }))
   const attempt = await tryLock(file, 'down')
@@ -48,7 +47,7 @@ test('a later process with the id of a dead holder is not taken for it', async (
   await attempt.lock.release()
 })
 
-test('a torn lock file holds nothing up', async (context) => {
+test('a truncated lock file does not block', async (context) => {
   const file = lockFile(context)
   writeFileSync(file, '{"pid":')
   const attempt = await tryLock(file, 'down')
@@ -56,28 +55,28 @@ test('a torn lock file holds nothing up', async (context) => {
   await attempt.lock.release()
 })
 
-test('a look tells a held lock, a free one, and one whose holder died, and takes none of them', async (context) => {
+test('inspection distinguishes held, free and dead locks without acquiring them', async (context) => {
   const file = lockFile(context)
-  assert.equal((await lookAtLock(file)).state, 'free')
+  assert.equal((await inspectFileLock(file)).state, 'free')
   assert.equal(existsSync(file), false)
   const first = await tryLock(file, 'run region-loss')
   assert.ok(first.taken)
-  const seen = await lookAtLock(file)
-  assert.deepEqual([seen.state, seen.holder?.pid], ['held', process.pid])
+  const status = await inspectFileLock(file)
+  assert.deepEqual([status.state, status.holder?.pid], ['held', process.pid])
   await first.lock.release()
-  assert.equal((await lookAtLock(file)).state, 'free')
+  assert.equal((await inspectFileLock(file)).state, 'free')
   const dead = spawnSync(process.execPath, ['-e', '']).pid
   writeFileSync(file, JSON.stringify({ pid: dead, doing: 'run region-freeze', since: 'then' }))
-  for (let look = 0; look < 2; look += 1) {
-    const sight = await lookAtLock(file)
-    assert.deepEqual([sight.state, sight.holder?.doing], ['dead', 'run region-freeze'])
+  for (let attempt = 0; attempt < 2; attempt += 1) {
+    const lock = await inspectFileLock(file)
+    assert.deepEqual([lock.state, lock.holder?.doing], ['dead', 'run region-freeze'])
   }
   const second = await tryLock(file, 'up')
   assert.ok(second.taken)
   await second.lock.release()
 })
 
-test('a link in the place of a lock is not followed, and a number that is no process holds nothing', async (context) => {
+test('does not follow a symlink, and ignores an invalid PID', async (context) => {
   const file = lockFile(context)
   const precious = `${file}.precious`
   writeFileSync(precious, 'precious')
@@ -87,14 +86,14 @@ test('a link in the place of a lock is not followed, and a number that is no pro
   rmSync(file)
   for (const pid of [-1, 0, 1.5]) assert.equal(isAlive(pid), false)
   writeFileSync(file, JSON.stringify({ pid: -1, doing: 'up', since: 'then' }))
-  assert.deepEqual(await lookAtLock(file), { state: 'free', holder: null })
+  assert.deepEqual(await inspectFileLock(file), { state: 'free', holder: null })
 })
 
-test('a disk that is full is told at once, and leaves no lock that others wait for', async (context) => {
+test('fails immediately on a full disk and leaves no lock behind', async (context) => {
   const file = lockFile(context)
   const script = `import { tryLock } from '${new URL('process-lock.ts', import.meta.url).href}'
     await tryLock(process.argv[1], 'up').then(() => console.log('taken'), (error) => console.log(error.code))`
-  // No file may grow: the nearest to a full disk that needs no rights.
+  // A file size limit of zero simulates a full disk without privileges.
   const argv = [
     '-c',
     `trap '' XFSZ; ulimit -f 0; exec "$@"`,
@@ -111,7 +110,7 @@ test('a disk that is full is told at once, and leaves no lock that others wait f
 
 const contender = `
 import { closeSync, openSync, rmSync } from 'node:fs'
-import { lookAtLock, tryLock } from '${new URL('process-lock.ts', import.meta.url).href}'
+import { tryLock } from '${new URL('process-lock.ts', import.meta.url).href}'
 const [file, rounds, dies] = process.argv.slice(1)
 for (let round = 0; round < Number(rounds); round += 1) {
   let attempt = await tryLock(file, 'contend')
@@ -125,7 +124,7 @@ for (let round = 0; round < Number(rounds); round += 1) {
 }
 `
 
-test('of many processes one at a time holds a lock, while others die with it in their hands', async (context) => {
+test('provides mutual exclusion even when owners are killed', async (context) => {
   const file = lockFile(context)
   const contend = async (dies: 'yes' | 'no'): Promise<unknown> => {
     const flags = ['--input-type=module', '-e', contender]

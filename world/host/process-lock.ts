@@ -1,4 +1,4 @@
-// Locks held by processes of this machine, as files that the kernel locks: it lets go when the process ends, however it ends.
+// File locks between processes on this machine. The kernel releases a lock when its process exits for any reason.
 import {
   closeSync,
   constants,
@@ -15,25 +15,25 @@ import { dirname } from 'node:path'
 import { tryLock as lockFile } from 'fs-native-extensions'
 import { z } from 'zod'
 
-const holderShape = z.object({ pid: z.number().int().positive(), doing: z.string(), since: z.string() })
-export type Holder = z.infer<typeof holderShape>
+const ownerShape = z.object({ pid: z.number().int().positive(), doing: z.string(), since: z.string() })
+export type FileLockOwner = z.infer<typeof ownerShape>
 
 export interface ProcessLock extends AsyncDisposable {
-  /** Whose lock was taken over because its process is dead. */
-  readonly tookOverFrom: Holder | null
+  /** The previous owner, if it died without releasing the lock. */
+  readonly tookOverFrom: FileLockOwner | null
   release(): Promise<void>
 }
 
 export type LockAttempt =
   | { readonly taken: true; readonly lock: ProcessLock }
-  | { readonly taken: false; readonly holder: Holder }
+  | { readonly taken: false; readonly holder: FileLockOwner }
 
-/** A holder that has not written its name by then can't write it: its disk is full. */
+/** How long to wait for a new owner to write its details. It may never do so if the disk is full. */
 const namedWithinMs = 5000
-const nameless: Holder = { pid: 1, doing: 'unknown: its file is empty', since: 'unknown' }
+const nameless: FileLockOwner = { pid: 1, doing: 'unknown: its file is empty', since: 'unknown' }
 
 /**
- * `doing` is what others are told, e.g. `build images`. The lock ends with `release` or with the process.
+ * Locks the file until `release` or process exit. `doing` is shown to other processes, e.g. `build images`.
  * @throws Error if the file can't be written
  */
 export async function tryLock(path: string, doing: string): Promise<LockAttempt> {
@@ -42,24 +42,24 @@ export async function tryLock(path: string, doing: string): Promise<LockAttempt>
   for (;;) {
     const file = openSync(path, constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW, 0o600)
     if (lockFile(file) && isAt(path, file)) {
-      const tookOverFrom = readHolder(path)
+      const tookOverFrom = readOwner(path)
       writeName(path, file, { pid: process.pid, doing, since: new Date().toISOString() })
       return { taken: true, lock: held(path, file, tookOverFrom) }
     }
     closeSync(file)
-    const holder = readHolder(path)
-    if (holder !== null && isAlive(holder.pid)) return { taken: false, holder }
-    if (performance.now() > deadline) return { taken: false, holder: holder ?? nameless }
-    // It was released after we had opened it, or its new holder has not written its name there yet.
+    const owner = readOwner(path)
+    if (owner !== null && isAlive(owner.pid)) return { taken: false, holder: owner }
+    if (performance.now() > deadline) return { taken: false, holder: owner ?? nameless }
+    // The lock was released after the file was opened, or the new owner has not written its details yet.
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
 }
 
-/** The lock goes with the file if that can't be written: nobody is to wait for a holder without a name. */
-function writeName(path: string, file: number, holder: Holder): void {
+/** Releases the lock if the write fails, so that no process waits for an unidentified owner. */
+function writeName(path: string, file: number, owner: FileLockOwner): void {
   try {
     ftruncateSync(file)
-    writeSync(file, JSON.stringify(holder), 0)
+    writeSync(file, JSON.stringify(owner), 0)
   } catch (error) {
     rmSync(path, { force: true })
     closeSync(file)
@@ -67,12 +67,12 @@ function writeName(path: string, file: number, holder: Holder): void {
   }
 }
 
-/** Whether a lock is held, without taking it. `dead`: its holder died with it in its hands. */
-export type LockSight =
+/** `dead` means that the owner exited without releasing the lock. */
+export type FileLockState =
   | { readonly state: 'free'; readonly holder: null }
-  | { readonly state: 'held' | 'dead'; readonly holder: Holder }
+  | { readonly state: 'held' | 'dead'; readonly holder: FileLockOwner }
 
-export async function lookAtLock(path: string): Promise<LockSight> {
+export async function inspectFileLock(path: string): Promise<FileLockState> {
   const deadline = performance.now() + namedWithinMs
   for (;;) {
     let file: number
@@ -83,16 +83,16 @@ export async function lookAtLock(path: string): Promise<LockSight> {
     }
     try {
       if (lockFile(file)) {
-        const holder = isAt(path, file) ? readHolder(path) : null
-        return holder === null ? { state: 'free', holder } : { state: 'dead', holder }
+        const owner = isAt(path, file) ? readOwner(path) : null
+        return owner === null ? { state: 'free', holder: owner } : { state: 'dead', holder: owner }
       }
     } finally {
       closeSync(file)
     }
-    const holder = readHolder(path)
-    // A dead one's name: another looks as well, or the new holder has not written its own yet.
-    if (holder !== null && isAlive(holder.pid)) return { state: 'held', holder }
-    if (performance.now() > deadline) return { state: 'held', holder: holder ?? nameless }
+    const owner = readOwner(path)
+    // If the recorded owner is dead, another process is inspecting the lock or has only just acquired it. Retry.
+    if (owner !== null && isAlive(owner.pid)) return { state: 'held', holder: owner }
+    if (performance.now() > deadline) return { state: 'held', holder: owner ?? nameless }
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
 }
@@ -102,7 +102,7 @@ function isAt(path: string, file: number): boolean {
   return statSync(path, { throwIfNoEntry: false })?.ino === fstatSync(file).ino
 }
 
-/** Only a positive number is one of a process: others mean groups of them, or all. */
+/** False for a PID of zero or less, which `kill` would interpret as a process group or as all processes. */
 export function isAlive(pid: number): boolean {
   if (!Number.isInteger(pid) || pid <= 0) return false
   try {
@@ -113,17 +113,17 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** Null if there is no such lock, or its file says nothing. */
-function readHolder(path: string): Holder | null {
+/** Returns null if the file is missing, empty or invalid. */
+function readOwner(path: string): FileLockOwner | null {
   try {
-    return holderShape.parse(JSON.parse(readFileSync(path, 'utf8')))
+    return ownerShape.parse(JSON.parse(readFileSync(path, 'utf8')))
   } catch {
     return null
   }
 }
 
-function held(path: string, file: number, tookOverFrom: Holder | null): ProcessLock {
-  // Removed while it is still locked: later, the name may be another's.
+function held(path: string, file: number, tookOverFrom: FileLockOwner | null): ProcessLock {
+  // Remove the file before unlocking it. Afterwards, another process could own it.
   const onExit = (): void => rmSync(path, { force: true })
   process.once('exit', onExit)
   let isHeld = true
@@ -137,19 +137,19 @@ function held(path: string, file: number, tookOverFrom: Holder | null): ProcessL
   return { tookOverFrom, release, [Symbol.asyncDispose]: release }
 }
 
-/** Waits for the lock, until `signal` aborts; `onWait` is told once who holds it. */
+/** Waits for the lock until `signal` aborts. Calls `onWait` once if the lock is taken. */
 export async function waitForLock(
   path: string,
   doing: string,
-  onWait?: (holder: Holder) => void,
+  onWait?: (owner: FileLockOwner) => void,
   signal?: AbortSignal,
 ): Promise<ProcessLock> {
-  let told = false
+  let hasNotified = false
   for (;;) {
     const attempt = await tryLock(path, doing)
     if (attempt.taken) return attempt.lock
-    if (!told) onWait?.(attempt.holder)
-    told = true
+    if (!hasNotified) onWait?.(attempt.holder)
+    hasNotified = true
     signal?.throwIfAborted()
     await new Promise((resolve) => setTimeout(resolve, 200))
   }

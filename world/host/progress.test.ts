@@ -1,13 +1,13 @@
-// Steps as a terminal shows them: without one they take another way through the library.
+// Runs in a pseudo-terminal, because listr2 uses a different renderer without one.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { stripVTControlCharacters } from 'node:util'
-import { run } from './child-process.ts'
+import { runProcess } from './child-process.ts'
 
-test('on a terminal a step that took long has its time, and one that fails its reason', async (context) => {
+test('on a terminal, shows the duration of a slow step and the error of a failed one', async (context) => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-terminal-'))
   context.after(() => rm(folder, { recursive: true }))
   const file = join(folder, 'steps.ts')
@@ -19,8 +19,8 @@ await showSteps([{ title: 'long', work: () => setTimeout(2100) }])
 await showSteps([{ title: 'bad', work: () => Promise.reject(new Error('no such thing')) }]).catch(() => {})
 `,
   )
-  // bsdutils has it, which every Debian and Ubuntu has.
-  const { exitCode, stdout } = await run([
+  // `script` is part of bsdutils, which is always installed on Debian and Ubuntu.
+  const { exitCode, stdout } = await runProcess([
     'script',
     '-qec',
     `stty cols 100 rows 30; ${process.execPath} ${file}`,

@@ -1,4 +1,4 @@
-// How every step that takes time is shown: listr2 on the error stream, so that standard output belongs to results.
+// Displays long-running steps with listr2 on stderr, leaving stdout for results.
 import {
   type DefaultRenderer,
   Listr,
@@ -8,36 +8,36 @@ import {
   ProcessOutput,
   type SimpleRenderer,
 } from 'listr2'
-import { printable } from '#protocol/names.ts'
+import { toPrintable } from '#protocol/names.ts'
 
-export type Note = (text: string) => void
+export type ProgressCallback = (text: string) => void
 
-export interface Step {
+export interface ProgressStep {
   readonly title: string
   /** `note` replaces the step's second line, `rename` its title. */
-  readonly work: (note: Note, rename: (title: string) => void) => Promise<void>
+  readonly work: (note: ProgressCallback, rename: (title: string) => void) => Promise<void>
 }
 
 /** Runs the steps, one after the other unless `concurrent`; the first failure ends it. */
 export async function showSteps(
-  steps: readonly Step[],
+  steps: readonly ProgressStep[],
   options: { readonly concurrent?: boolean } = {},
 ): Promise<void> {
   const onTerminal = process.stderr.isTTY
   const tasks: ListrTask<object, typeof DefaultRenderer, typeof SimpleRenderer>[] = steps.map((step) => ({
-    title: printable(step.title),
+    title: toPrintable(step.title),
     task: async (_, task) => {
       // Without a terminal each note would be a line of its own.
-      const note: Note = (text) => {
-        if (onTerminal) task.output = printable(text)
+      const note: ProgressCallback = (text) => {
+        if (onTerminal) task.output = toPrintable(text)
       }
       try {
         await step.work(note, (title) => {
-          task.title = printable(title)
+          task.title = toPrintable(title)
         })
       } catch (error) {
-        // It may have the last words of a container, and is shown with the step.
-        if (error instanceof Error) error.message = printable(error.message)
+        // The message is displayed with the step and may contain untrusted container output.
+        if (error instanceof Error) error.message = toPrintable(error.message)
         throw error
       }
     },

@@ -1,4 +1,3 @@
-// Two commands can make an artifact at once.
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { replaceFolder } from './artifacts.ts'
 
-test('two that make one artifact at the same moment do not disturb each other, and leave no draft', async (context) => {
+test('concurrent writers of one artifact do not interfere and leave no draft', async (context) => {
   const parent = mkdtempSync(join(tmpdir(), 'firedrill-artifacts-'))
   context.after(() => rmSync(parent, { recursive: true }))
   mkdirSync(join(parent, 'runtime.new-999999999-killed'))

@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { getCACertificates } from 'node:tls'
 import type { HostConfig } from '#runtime/config.ts'
 import { removeChild } from '#runtime/remove-child.ts'
-import { artifactsFolder, checkout, npmCli } from '../host/checkout.ts'
-import { lastLines, run } from '../host/child-process.ts'
+import { artifactsFolder, checkout, npmCommand } from '../host/checkout.ts'
+import { lastLines, runProcess } from '../host/child-process.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { isAlive } from '../host/process-lock.ts'
 import { artifactStamp } from './context.ts'
@@ -26,11 +26,11 @@ const makers: Readonly<Record<string, (request: ArtifactRequest) => Promise<void
   runtime: (request) => installPackages('runtime', 'services/runtime', request),
   objects: (request) => installPackages('objects', 'services/objects/packages', request),
   kafka: fetchKafka,
-  ca: bringCa,
+  ca: writeCaBundle,
 }
 
 /** @throws EnvironmentError if it can't be fetched */
-export async function bringArtifact(name: string, options: ArtifactRequest): Promise<void> {
+export async function ensureArtifact(name: string, options: ArtifactRequest): Promise<void> {
   const maker = makers[name]
   if (maker === undefined) throw new Error(`a Dockerfile copies the unknown artifact ${name}`)
   await maker(options)
@@ -57,10 +57,9 @@ async function installPackages(name: string, source: string, request: ArtifactRe
   await makeOnce(name, content, async (folder) => {
     for (const file of files) await copyFile(join(manifest, file), join(folder, file))
     note('npm ci for Linux')
-    const ended = await run(
+    const ended = await runProcess(
       [
-        process.execPath,
-        npmCli,
+        ...npmCommand,
         'ci',
         '--os=linux',
         `--cpu=${cpu}`,
@@ -77,7 +76,7 @@ async function installPackages(name: string, source: string, request: ArtifactRe
     )
     if (ended.exitCode !== 0)
       throw new EnvironmentError(
-        `npm could not bring the packages of the images: ${lastLines(ended.stderr, 1)}; check that the npm registry can be reached, then run the same command again`,
+        `npm could not install the packages for the images: ${lastLines(ended.stderr, 1)}; check that the npm registry can be reached, then run the same command again`,
       )
     const modules = join(folder, 'node_modules')
     if (name === 'runtime') await rename(join(modules, `node-linux-${cpu}`, 'bin', 'node'), join(folder, 'node'))
@@ -90,9 +89,8 @@ async function installPackages(name: string, source: string, request: ArtifactRe
   })
 }
 
-/** As `bundle.pem`. */
-async function bringCa(): Promise<void> {
-  // Always the same stamp: what is fetched with the bundle's help is verified by checksum, so no image depends on it.
+async function writeCaBundle(): Promise<void> {
+  // The stamp is constant. Downloads are verified by checksum, so the bundle cannot affect an image's content.
   await replaceFolder('ca', 'any', (folder) => writeFile(join(folder, 'bundle.pem'), trustedBundle()))
 }
 
@@ -114,8 +112,8 @@ async function makeOnce(name: string, content: string, fill: (folder: string) =>
 }
 
 /**
- * Makes the folder beside its place and renames it when it is whole, so that a killed run leaves no half artifact. Each has a draft
- * of its own: another command may make the same one, if it does not see this one's lock (it has another temporary folder).
+ * Fills a draft folder and then renames it, so that a killed run leaves no partial artifact. Each call has its own
+ * draft, because a command with a different temporary folder does not share the build lock.
  */
 export async function replaceFolder(
   name: string,
@@ -128,14 +126,14 @@ export async function replaceFolder(
   await removeDeadDrafts(parent, name)
   const draft = await mkdtemp(`${draftPrefix(folder)}${process.pid}-`)
   try {
-    // As mkdir makes them: the folder's own mode goes into the images.
+    // mkdtemp uses mode 0700, which would be copied into the images.
     await chmod(draft, 0o755)
     await fill(draft)
     await writeFile(join(draft, artifactStamp), content)
-    // Whoever comes last wins: a folder that appears between the two goes like the one before.
-    for (let isThere = false; !isThere;) {
+    // The last writer wins. Retry if another process creates the folder between the removal and the rename.
+    for (let isInPlace = false; !isInPlace;) {
       await rm(folder, { recursive: true, force: true })
-      isThere = await renamed(draft, folder)
+      isInPlace = await renamed(draft, folder)
     }
   } finally {
     await rm(draft, { recursive: true, force: true })

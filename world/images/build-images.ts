@@ -1,20 +1,20 @@
-// Builds the world's images through the Docker API: side by side where they don't depend on each other, and never needlessly.
+// Builds a world's images through the Docker API. Builds independent images in parallel and skips unchanged ones.
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
 import { hasObjectStores, type Layout } from '#protocol/layout.ts'
 import type { HostConfig } from '#runtime/config.ts'
-import { checkout, machineFolder } from '../host/checkout.ts'
+import { artifactsFolder, checkout, machineFolder } from '../host/checkout.ts'
 import { lastLines } from '../host/child-process.ts'
 import { followProgress } from '../docker/docker-client.ts'
 import { dockerFolder } from '../docker/docker-endpoint.ts'
 import type { Engine } from '../docker/docker-engine.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
-import { type Holder, waitForLock } from '../host/process-lock.ts'
+import { type FileLockOwner, waitForLock } from '../host/process-lock.ts'
 import { showSteps } from '../host/progress.ts'
-import { bringArtifact } from './artifacts.ts'
-import { bringBase, imageId } from './base.ts'
-import { proxiesOfBuilds } from './build-proxies.ts'
+import { ensureArtifact } from './artifacts.ts'
+import { ensureBaseImage, imageId } from './base.ts'
+import { findBuildProxies } from './build-proxies.ts'
 import { artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
 
 /** Each has services/<name>/Dockerfile and becomes firedrill-<name>. Every world needs these. */
@@ -50,7 +50,7 @@ function neededBy(needs: Needs): readonly ImageName[] {
   ]
 }
 
-/** The images that the containers of such a world run. */
+/** Returns the images that a world's containers run, excluding parent images. */
 export function worldImages(needs: Needs): readonly ImageName[] {
   return neededBy(needs).filter((name) => !parentImages.includes(name))
 }
@@ -58,14 +58,14 @@ export function worldImages(needs: Needs): readonly ImageName[] {
 const contentLabel = 'firedrill.content'
 
 export interface BuiltImages {
-  /** One tag for all images of this state of the checkout. */
+  /** Hash of the sources, used as a common tag for all images. */
   readonly tag: string
   readonly images: readonly { readonly name: ImageName; readonly id: string; readonly built: boolean }[]
 }
 
 /**
- * @param signal ends it; what is built by then is there for the next time
- * @throws EnvironmentError that names the failed step and its last output; the reason of `signal`
+ * @param signal cancels the build; completed images are kept
+ * @throws EnvironmentError with the failed step and its last output, or the abort reason
  */
 export async function buildImages(
   engine: Engine,
@@ -73,14 +73,14 @@ export async function buildImages(
   needs: Needs,
   signal: AbortSignal = AbortSignal.any([]),
 ): Promise<BuiltImages> {
-  const onWait = (holder: Holder): void => {
-    process.stderr.write(`firedrill: waiting for process ${holder.pid}, which builds images\n`)
+  const onWait = (owner: FileLockOwner): void => {
+    process.stderr.write(`firedrill: waiting for process ${owner.pid} to finish building images\n`)
   }
   await using _lock = await waitForLock(join(machineFolder(), 'build.lock'), 'build images', onWait, signal)
   try {
     return await new ImageBuild(engine, config, signal).run(neededBy(needs))
   } catch (error) {
-    // Whatever it has broken.
+    // Report the abort rather than the errors that it caused.
     signal.throwIfAborted()
     throw error
   }
@@ -106,7 +106,7 @@ class ImageBuild {
         title: `image ${name}`,
         work: async (note, rename) => {
           const { built } = await this.image(name, note)
-          rename(`image ${name}: ${built ? 'built' : 'there'}`)
+          rename(`image ${name}: ${built ? 'built' : 'up to date'}`)
         },
       })),
       { concurrent: true },
@@ -144,7 +144,7 @@ class ImageBuild {
     const bringing = artifactsOf(context).map((artifact) => this.artifact(artifact, note))
     const [found] = await Promise.all([Promise.all(bases), ...bringing])
     const parents = Object.fromEntries(found)
-    const content = hashContext(checkout, context, [this.engine.arch, JSON.stringify(parents)])
+    const content = hashContext(checkout, artifactsFolder, context, [this.engine.arch, JSON.stringify(parents)])
     const present = await findByContent(this.engine.docker, name, content)
     if (present !== null) return { id: present, content, built: false }
     const id = await this.build(name, context, parents, content, note)
@@ -152,7 +152,7 @@ class ImageBuild {
   }
 
   private baseId(note: (text: string) => void): Promise<string> {
-    this.base ??= bringBase({ ...this.engine, config: this.config, note, signal: this.signal })
+    this.base ??= ensureBaseImage({ ...this.engine, config: this.config, note, signal: this.signal })
     return this.base
   }
 
@@ -166,7 +166,7 @@ class ImageBuild {
   private artifact(name: string, note: (text: string) => void): Promise<void> {
     const known = this.artifacts.get(name)
     if (known !== undefined) return known
-    const result = bringArtifact(name, { arch: this.engine.arch, config: this.config, note, signal: this.signal })
+    const result = ensureArtifact(name, { arch: this.engine.arch, config: this.config, note, signal: this.signal })
     this.artifacts.set(name, result)
     return result
   }
@@ -181,7 +181,7 @@ class ImageBuild {
     const { docker } = this.engine
     this.signal.throwIfAborted()
     const { buildargs, ...network } = this.sources()
-    const stream = await docker.buildImage(packContext(checkout, context), {
+    const stream = await docker.buildImage(packContext(checkout, artifactsFolder, context), {
       ...network,
       t: contentReference(name, content),
       dockerfile: context.dockerfile,
@@ -199,7 +199,7 @@ class ImageBuild {
       const last = lastLines(text, 1)
       if (last !== '') note(`${step.split(' : ')[0] ?? ''} ${last}`.slice(0, 150))
     }
-    const options = { what: `building image ${name}`, signal: this.signal, onEvent }
+    const options = { activity: `building image ${name}`, signal: this.signal, onEvent }
     await followProgress(docker, stream, options).catch((error: Error) => {
       throw new EnvironmentError(`image ${name} failed at ${step}: ${error.message}\n${lastLines(output, 12)}`, {
         cause: error,
@@ -207,7 +207,9 @@ class ImageBuild {
     })
     const id = await findByContent(docker, name, content)
     if (id === null)
-      throw new EnvironmentError(`image ${name} was built but is not there; is the disk full? see: docker system df`)
+      throw new EnvironmentError(
+        `image ${name} is missing after its build. The disk may be full; see: docker system df`,
+      )
     return id
   }
 
@@ -215,7 +217,7 @@ class ImageBuild {
   private sources(): { readonly buildargs: Readonly<Record<string, string>>; readonly networkmode?: 'host' } {
     const { config, engine } = this
     const configFile = join(dockerFolder(config), 'config.json')
-    const { buildArguments, onLoopback } = proxiesOfBuilds(config.environment, configFile, engine.endpoint.host)
+    const { buildArguments, onLoopback } = findBuildProxies(config.environment, configFile, engine.endpoint.host)
     return {
       buildargs: buildArguments,
       ...(onLoopback ? { networkmode: 'host' } : {}),
@@ -223,7 +225,7 @@ class ImageBuild {
   }
 }
 
-/** By tag, not by label alone: an image that others have built on one of these inherits its labels. */
+/** Searches by tag rather than by label, because derived images inherit labels. */
 async function findByContent(docker: Dockerode, name: ImageName, content: string): Promise<string | null> {
   return imageId(docker, contentReference(name, content))
 }

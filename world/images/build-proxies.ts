@@ -1,8 +1,8 @@
-// The proxies by which builds fetch, as the docker command finds them: the environment's, else those of ~/.docker/config.json.
+// Finds the proxy settings for image builds: from the environment, else from ~/.docker/config.json.
 import { z } from 'zod'
 import { hostOf, isLoopback, readJson } from '../docker/docker-endpoint.ts'
 
-/** What config.json says below `proxies`: by the address of Docker, or `default`. */
+/** The `proxies` section of config.json, keyed by Docker address or `default`. */
 const shape = z.object({
   proxies: z
     .record(
@@ -14,14 +14,14 @@ const shape = z.object({
 const names = { httpProxy: 'http_proxy', httpsProxy: 'https_proxy', noProxy: 'no_proxy' } as const
 
 export interface BuildProxies {
-  /** Arguments of a build; Docker keeps these out of images by itself. */
+  /** Docker automatically keeps these build arguments out of the image. */
   readonly buildArguments: Readonly<Record<string, string>>
-  /** One is on this machine's loopback, which a build only has with the machine's own network. */
+  /** True if a proxy is on localhost, so that the build needs host networking. */
   readonly onLoopback: boolean
 }
 
-/** @param dockerHost as DOCKER_HOST states it */
-export function proxiesOfBuilds(
+/** @param dockerHost in DOCKER_HOST format */
+export function findBuildProxies(
   environment: Readonly<Record<string, string | undefined>>,
   configFile: string,
   dockerHost: string,

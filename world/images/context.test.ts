@@ -1,4 +1,3 @@
-// Build contexts: what goes in, and what changes the hash that decides whether an image is built again.
 import assert from 'node:assert/strict'
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -38,7 +37,7 @@ function write(root: string, file: string, text: string): void {
 }
 
 function hashOf(root: string, extra: readonly string[] = []): string {
-  return hashContext(root, readContext(root, 'services/x/Dockerfile'), extra)
+  return hashContext(root, join(root, '.firedrill/artifacts'), readContext(root, 'services/x/Dockerfile'), extra)
 }
 
 test('sources, bases and artifacts are read from the Dockerfile', (context) => {
@@ -48,7 +47,7 @@ test('sources, bases and artifacts are read from the Dockerfile', (context) => {
   assert.deepEqual(artifactsOf(read), ['runtime'])
 })
 
-test('the hash changes with what is copied, and with nothing else', (context) => {
+test('the hash depends only on the inputs of the build', (context) => {
   const root = makeCheckout(context)
   const before = hashOf(root)
   write(root, 'README.md', 'changed')
@@ -68,11 +67,14 @@ test('the hash changes with what is copied, and with nothing else', (context) =>
   assert.equal(seen.size, changes.length + 2)
 })
 
-test('the context carries what is copied, without tests', async (context) => {
+test('the context contains the copied files, without tests', async (context) => {
   const root = makeCheckout(context)
   const unpacked = mkdtempSync(join(tmpdir(), 'firedrill-unpacked-'))
   context.after(() => rmSync(unpacked, { recursive: true }))
-  await pipeline(packContext(root, readContext(root, 'services/x/Dockerfile')), extract(unpacked))
+  await pipeline(
+    packContext(root, join(root, '.firedrill/artifacts'), readContext(root, 'services/x/Dockerfile')),
+    extract(unpacked),
+  )
   const names = readdirSync(unpacked, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => relative(unpacked, join(entry.parentPath, entry.name)))
@@ -86,7 +88,7 @@ test('the context carries what is copied, without tests', async (context) => {
   ])
 })
 
-test('a checkout that was made under another umask gives the same context and the same hash', async (context) => {
+test('the umask of the checkout affects neither the context nor the hash', async (context) => {
   const root = makeCheckout(context)
   chmodSync(join(root, 'package.json'), 0o744)
   const before = hashOf(root)
@@ -94,22 +96,22 @@ test('a checkout that was made under another umask gives the same context and th
   chmodSync(join(root, 'protocol'), 0o700)
   chmodSync(join(root, 'protocol/sites.ts'), 0o600)
   assert.equal(hashOf(root), before)
-  const seen = new Map<string, number>()
-  const packed = packContext(root, readContext(root, 'services/x/Dockerfile'))
+  const packedFiles = new Map<string, number>()
+  const packed = packContext(root, join(root, '.firedrill/artifacts'), readContext(root, 'services/x/Dockerfile'))
   const unpacked = mkdtempSync(join(tmpdir(), 'firedrill-unpacked-'))
   context.after(() => rmSync(unpacked, { recursive: true }))
   const note = (header: { readonly name: string; readonly mode: number }): boolean => {
-    seen.set(header.name.replace(/\/$/, ''), header.mode)
+    packedFiles.set(header.name.replace(/\/$/, ''), header.mode)
     return false
   }
   await pipeline(
     packed,
     extract(unpacked, { ignore: (_name, header) => header !== undefined && note(header as never) }),
   )
-  assert.deepEqual([seen.get('package.json'), seen.get('protocol/sites.ts')], [0o755, 0o644])
+  assert.deepEqual([packedFiles.get('package.json'), packedFiles.get('protocol/sites.ts')], [0o755, 0o644])
 })
 
-test('a Dockerfile that copies what does not exist is named', (context) => {
+test('reports a missing COPY source', (context) => {
   const root = makeCheckout(context)
   rmSync(join(root, 'package.json'))
   assert.throws(() => hashOf(root), /package\.json, which does not exist/)

@@ -1,21 +1,21 @@
-// What a Dockerfile takes from the checkout, the content of it as one hash, and the build context that carries exactly that.
+// Derives an image's build context and content hash from the COPY instructions of its Dockerfile.
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, sep } from 'node:path'
-import { pack } from 'tar-fs'
+import { type Headers, pack } from 'tar-fs'
 
 export interface BuildContext {
   /** Path of the Dockerfile, relative to the root. */
   readonly dockerfile: string
-  /** What it copies, relative to the root. */
+  /** Sources of its COPY instructions, relative to the root. */
   readonly sources: readonly string[]
   /** Its build arguments. Each names a parent image: `BASE`, or one of ours in capitals, such as `RUNTIME`. */
   readonly bases: readonly string[]
 }
 
-/** Name of the file in an artifact's folder that states what of the artifact an image depends on: a hash of what it was made from. */
+/** File in an artifact's folder with the hash of the artifact's inputs. It represents the artifact in an image's hash. */
 export const artifactStamp = '.content'
-/** How a context is packed: images that were made of one that was packed otherwise are not taken for this one's. */
+/** Part of every content hash. Change it when the tar format changes, to force a rebuild. */
 const packing = 'modes 755 and 644'
 const artifactPattern = /^\.firedrill\/artifacts\/([^/]+)/
 
@@ -38,14 +38,14 @@ export function readContext(root: string, dockerfile: string): BuildContext {
   return { dockerfile, sources: [...sources].sort(), bases: [...bases] }
 }
 
-/** Names of the artifacts that have to be there before the build. */
+/** Names of the artifacts that must exist before the build. */
 export function artifactsOf(context: BuildContext): readonly string[] {
   const names = context.sources.map((source) => artifactPattern.exec(source)?.[1])
   return [...new Set(names.filter((name) => name !== undefined))]
 }
 
 /** One hash of the Dockerfile, everything it copies (an artifact by its stamp), and `extra` (base images, arguments). */
-export function hashContext(root: string, context: BuildContext, extra: readonly string[]): string {
+export function hashContext(root: string, artifacts: string, context: BuildContext, extra: readonly string[]): string {
   const hash = createHash('sha256')
   const add = (text: string | Buffer): void => {
     hash.update(`${text.length}:`).update(text)
@@ -53,7 +53,7 @@ export function hashContext(root: string, context: BuildContext, extra: readonly
   add(packing)
   for (const text of extra) add(text)
   add(readFileSync(join(root, context.dockerfile)))
-  for (const name of artifactsOf(context)) add(readFileSync(join(root, '.firedrill/artifacts', name, artifactStamp)))
+  for (const name of artifactsOf(context)) add(readFileSync(join(artifacts, name, artifactStamp)))
   for (const source of context.sources) {
     add(source)
     if (artifactPattern.test(source)) continue
@@ -66,32 +66,34 @@ export function hashContext(root: string, context: BuildContext, extra: readonly
   return hash.digest('hex')
 }
 
-/** For its owner: what others may do follows from the umask under which a checkout was made, and must change no image. */
+/** Tests only the owner's bit: the others depend on the umask, which must not affect an image. */
 function isExecutable(mode: number): boolean {
   return (mode & 0o100) !== 0
 }
 
-/** A tar of the Dockerfile and what it copies, owned by root and readable by all, as under umask 022. */
-export function packContext(root: string, context: BuildContext): NodeJS.ReadableStream {
+/** Returns a tar of the Dockerfile and its sources. Entries are owned by root, with modes as under umask 022. */
+export function packContext(root: string, artifacts: string, context: BuildContext): NodeJS.ReadableStream {
+  const files = context.sources.flatMap((source) => (artifactPattern.test(source) ? [] : filesBelow(root, source)))
   const stream = pack(root, {
-    entries: [context.dockerfile, ...context.sources.flatMap((source) => entriesOf(root, source))],
-    dereference: false,
-    map: (header) => ({
-      ...header,
-      uid: 0,
-      gid: 0,
-      mtime: new Date(0),
-      mode: isExecutable(header.mode) ? 0o755 : 0o644,
-    }),
+    entries: [context.dockerfile, ...files],
+    map: normalizeHeader,
+    finalize: false,
+    // Dockerfiles name artifacts by their path in a clone, but an installed package caches them elsewhere.
+    finish: (archive) =>
+      void pack(artifacts, {
+        pack: archive,
+        entries: [...artifactsOf(context)],
+        map: (header) => normalizeHeader({ ...header, name: `.firedrill/artifacts/${header.name}` }),
+      }),
   })
   return stream as unknown as NodeJS.ReadableStream
 }
 
-/** Artifacts go in whole; folders of the checkout without tests. */
-function entriesOf(root: string, source: string): string[] {
-  return artifactPattern.test(source) ? [source] : filesBelow(root, source)
+function normalizeHeader(header: Headers): Headers {
+  return { ...header, uid: 0, gid: 0, mtime: new Date(0), mode: isExecutable(header.mode) ? 0o755 : 0o644 }
 }
 
+/** Omits tests and the compiled files of an installed package. */
 function filesBelow(root: string, path: string): string[] {
   const absolute = join(root, path)
   if (!existsSync(absolute)) throw new Error(`a Dockerfile copies ${path}, which does not exist in ${root}`)
@@ -99,6 +101,6 @@ function filesBelow(root: string, path: string): string[] {
   return readdirSync(absolute, { withFileTypes: true, recursive: true })
     .filter((entry) => entry.isFile())
     .map((entry) => relative(root, join(entry.parentPath, entry.name)).split(sep).join('/'))
-    .filter((file) => !file.endsWith('.test.ts') && !file.endsWith('/tsconfig.json'))
+    .filter((file) => !file.endsWith('.test.ts') && !file.endsWith('.js') && !file.endsWith('/tsconfig.json'))
     .sort()
 }

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { type Dispatcher, EnvHttpProxyAgent, interceptors, request } from 'undici'
 import { z } from 'zod'
-import { allDone } from '#runtime/all-done.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 
@@ -36,7 +36,7 @@ export async function downloadJars(lock: string, folder: string, { repository, s
     await writeFile(join(folder, basename(path)), jar)
   }
   try {
-    await allDone(lock.trim().split('\n').map(save))
+    await settleAllOrThrow(lock.trim().split('\n').map(save))
   } finally {
     await agent.destroy()
   }

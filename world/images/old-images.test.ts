@@ -1,4 +1,4 @@
-// Which images are too old, and what is removed of them: played against a Docker in memory.
+// Tests image cleanup against an in-memory Docker.
 import assert from 'node:assert/strict'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import type Dockerode from 'dockerode'
 import { imageNames } from './build-images.ts'
-import { type OwnImage, removeOldImages, tooOld } from './old-images.ts'
+import { type FiredrillImage, removeOldImages, selectExpiredImages } from './old-images.ts'
 
-// Not the machine's own lock of builds: the tests' images are being built meanwhile.
+// Use a private build lock, because real images may be building at the same time.
 const locks = await mkdtemp(join(tmpdir(), 'firedrill-locks-'))
 process.env['XDG_RUNTIME_DIR'] = locks
 after(() => rm(locks, { recursive: true }))
@@ -16,42 +16,41 @@ after(() => rm(locks, { recursive: true }))
 const hourMs = 3_600_000
 const nowMs = Date.parse('2026-11-23T12:00:00Z')
 
-/** An image of that name, last used so many hours ago. */
-function image(name: OwnImage['name'], hoursAgo: number, changes: Partial<OwnImage> = {}): OwnImage {
+function image(name: FiredrillImage['name'], hoursAgo: number, changes: Partial<FiredrillImage> = {}): FiredrillImage {
   const id = `${name}-${hoursAgo}`
   const tags = [`firedrill-${name}:content-${hoursAgo}`]
   return { name, id, tags, lastUsedMs: nowMs - hoursAgo * hourMs, isInUse: false, ...changes }
 }
-const idsOf = (images: readonly OwnImage[], present: readonly string[] = []) =>
-  tooOld(images, new Set(present), nowMs).map(({ id }) => id)
+const idsOf = (images: readonly FiredrillImage[], present: readonly string[] = []) =>
+  selectExpiredImages(images, new Set(present), nowMs).map(({ id }) => id)
 
-test('the last three contents of each image stay for a week, the others for an hour', () => {
+test('keeps the three latest versions of an image for a week, and others for an hour', () => {
   const nodes = [5, 3, 2, 4, 0.5].map((hours) => image('node', hours))
   assert.deepEqual(idsOf(nodes), ['node-4', 'node-5'])
   assert.deepEqual(idsOf([...nodes, image('redis', 100), image('redis', 200)]), ['node-4', 'node-5', 'redis-200'])
   assert.deepEqual(idsOf([0.1, 0.2, 0.3, 0.4, 0.5].map((hours) => image('node', hours))), [])
 })
 
-test('what is present, in a container or the latest stays, however old', () => {
+test('keeps current, in-use and latest images regardless of age', () => {
   const old = [1000, 1001, 1002, 1003, 1004, 1005].map((hours) => image('node', hours))
   const [first, second, third, ...rest] = old
-  const kept = [
+  const retained = [
     { ...(first ?? assert.fail()), isInUse: true },
     { ...(second ?? assert.fail()), tags: ['firedrill-node:content-1001', 'firedrill-node:latest'] },
     third ?? assert.fail(),
   ]
-  assert.deepEqual(idsOf([...kept, ...rest], ['node-1002']), ['node-1003', 'node-1004', 'node-1005'])
+  assert.deepEqual(idsOf([...retained, ...rest], ['node-1002']), ['node-1003', 'node-1004', 'node-1005'])
 })
 
 interface FakeImage {
   readonly id: string
   tags: string[]
   readonly usedAt: string
-  /** In seconds, of a stage, which has no tag. */
+  /** Creation time in seconds. Set only for untagged build stages. */
   readonly madeAt?: number
 }
 
-/** The part of Docker that is asked here: an image goes with its last tag, unless a container has it. */
+/** Removing the last tag removes the image, unless a container uses it. */
 function fakeDocker(images: FakeImage[], used: readonly string[]): Dockerode {
   const find = (reference: string) => images.find(({ id, tags }) => id === reference || tags.includes(reference))
   return {
@@ -73,7 +72,7 @@ function fakeDocker(images: FakeImage[], used: readonly string[]): Dockerode {
   } as unknown as Dockerode
 }
 
-/** One state of the code: all images, of which `node` alone has a content of its own. */
+/** Images for one source version per entry in `hours`. Only `node` differs between versions. */
 function states(...hours: readonly number[]): FakeImage[] {
   const state = (hour: number) => hour.toString(16).padStart(12, '0')
   const usedAt = (hour: number) => new Date(nowMs - hour * hourMs).toISOString()
@@ -92,7 +91,7 @@ function states(...hours: readonly number[]): FakeImage[] {
   return [...shared, ...nodes]
 }
 
-test('an old image goes with all its tags, and so do the tags of its state on the images that stay', async () => {
+test('removes an old image, and its version tag from the remaining images', async () => {
   const images = states(2, 3, 4, 5, 6)
   assert.equal(await removeOldImages(fakeDocker(images, []), new Set(), nowMs), 2)
   const left = images.flatMap(({ tags }) => tags)
@@ -100,24 +99,28 @@ test('an old image goes with all its tags, and so do the tags of its state on th
     left.filter((tag) => /[56]$/.test(tag)),
     [],
   )
-  assert.equal(left.filter((tag) => tag.startsWith('firedrill-etcd:')).length, 4, 'its content and three states')
+  assert.equal(
+    left.filter((tag) => tag.startsWith('firedrill-etcd:')).length,
+    4,
+    'one content tag and three version tags',
+  )
 })
 
-for (const given of ['mine:kept', 'firedrill-node:incident-7'])
-  test(`an image that somebody has named ${given} is theirs`, async () => {
+for (const userTag of ['mine:kept', 'firedrill-node:incident-7'])
+  test(`keeps an image that the user has tagged ${userTag}`, async () => {
     const images = states(2, 3, 4, 5)
-    images.at(-1)?.tags.push(given)
+    images.at(-1)?.tags.push(userTag)
     assert.equal(await removeOldImages(fakeDocker(images, []), new Set(), nowMs), 0)
   })
 
-test('a state whose runtime image alone is gone can still be run, and keeps its tags', async () => {
+test('keeps the tags of a version that lacks only a parent image', async () => {
   const images = states(2, 3, 4, 5, 6)
   for (const each of images) each.tags = each.tags.filter((tag) => tag !== 'firedrill-runtime:000000000002')
   await removeOldImages(fakeDocker(images, []), new Set(), nowMs)
   assert.ok(images.some(({ tags }) => tags.includes('firedrill-etcd:000000000002')))
 })
 
-test('the images of a world whose containers are gone stay: heal makes them again', async (context) => {
+test('keeps the images of a world without containers, because heal needs them', async (context) => {
   const worlds = await mkdtemp(join(tmpdir(), 'firedrill-worlds-'))
   context.after(() => rm(worlds, { recursive: true }))
   await mkdir(join(worlds, 'x'))
@@ -129,14 +132,14 @@ test('the images of a world whose containers are gone stay: heal makes them agai
   assert.equal(left.filter((tag) => tag.endsWith(':000000000005')).length, 0)
 })
 
-test('an image that a container has taken meanwhile stays', async () => {
+test('keeps an image that a container starts using during the cleanup', async () => {
   const images = states(2, 3, 4, 5)
   const docker = fakeDocker(images, ['node-5'])
   docker.listContainers = async () => []
   assert.equal(await removeOldImages(docker, new Set(), nowMs), 0)
 })
 
-test('of the stages that Docker keeps without a tag, the latest stays', async () => {
+test('keeps the latest untagged build stage', async () => {
   const stages = [2, 3, 1].map((madeAt) => ({ id: `stage-${madeAt}`, tags: [], usedAt: '', madeAt }))
   assert.equal(await removeOldImages(fakeDocker(stages, ['stage-1']), new Set(), nowMs), 1)
   assert.deepEqual(

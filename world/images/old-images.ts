@@ -1,5 +1,5 @@
-// Images of earlier states of the code: removed once nobody can be using them. When an image was last used is known from its tags,
-// which every `build`, `up`, `run` and `test` of any checkout puts on it again.
+// Removes unused images of earlier source versions. Every `build`, `up`, `run` and `test` retags the images that it
+// needs, so an image's last tag time is the time of its last use.
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
@@ -7,15 +7,15 @@ import { machineFolder, worldsFolder } from '../host/checkout.ts'
 import { waitForLock } from '../host/process-lock.ts'
 import { type ImageName, imageNames, worldImages } from './build-images.ts'
 
-const keptContents = 3
-/** The tags that `build` gives; any other is somebody's who wants to keep the image. */
+const retainedVersions = 3
+/** Tags that `build` creates. An image with any other tag was tagged by the user and is kept. */
 const ownTag = /:(latest|content-[\da-f]+|[\da-f]{12})$/
-/** Between the building of its images and the start of its containers an `up` needs minutes at most. */
+/** Protects images between their build and the start of their containers, which takes minutes at most. */
 const justUsedMs = 3_600_000
 const forgottenMs = 7 * 24 * 3_600_000
 
-/** One image of ours: `firedrill-<name>` with a tag `content-…`, and with no tag that somebody else has given it. */
-export interface OwnImage {
+/** A `firedrill-<name>` image with a `content-…` tag and no user-defined tag. */
+export interface FiredrillImage {
   readonly name: ImageName
   readonly id: string
   readonly tags: readonly string[]
@@ -24,10 +24,14 @@ export interface OwnImage {
 }
 
 /**
- * Those that are of none of the last three contents of their name, or were not used for a week; never one that is `present`, that
- * carries `latest`, that a container or a world has, or that was used within the hour.
+ * Selects images that are not among the three most recently used of their name, or were unused for a week. Always keeps
+ * images that are in `present`, tagged `latest`, in use, or used within the last hour.
  */
-export function tooOld(images: readonly OwnImage[], present: ReadonlySet<string>, nowMs: number): readonly OwnImage[] {
+export function selectExpiredImages(
+  images: readonly FiredrillImage[],
+  present: ReadonlySet<string>,
+  nowMs: number,
+): readonly FiredrillImage[] {
   return imageNames.flatMap((name) =>
     images
       .filter((each) => each.name === name)
@@ -35,16 +39,16 @@ export function tooOld(images: readonly OwnImage[], present: ReadonlySet<string>
       .filter((each, rank) => {
         const unusedMs = nowMs - each.lastUsedMs
         const isNeeded = present.has(each.id) || each.isInUse || each.tags.includes(`firedrill-${name}:latest`)
-        return !isNeeded && unusedMs > justUsedMs && (rank >= keptContents || unusedMs > forgottenMs)
+        return !isNeeded && unusedMs > justUsedMs && (rank >= retainedVersions || unusedMs > forgottenMs)
       }),
   )
 }
 
 /**
- * Removes what is too old, and tags of states of the code of which an image is missing.
- * @param present ids of the images of this state of the checkout
- * @param worlds the folder in which each world has one of its own
- * @returns how many images went
+ * Removes expired images, and the tags of source versions whose set of images is incomplete.
+ * @param present IDs of the images for the current sources
+ * @param worlds parent of the per-world state folders
+ * @returns the number of images removed
  */
 export async function removeOldImages(
   docker: Dockerode,
@@ -53,14 +57,14 @@ export async function removeOldImages(
   worlds = worldsFolder,
 ): Promise<number> {
   await using _lock = await waitForLock(join(machineFolder(), 'build.lock'), 'remove old images', () => {})
-  const old = tooOld(await ownImages(docker, await statesOfWorlds(worlds)), present, nowMs)
+  const old = selectExpiredImages(await ownImages(docker, await statesOfWorlds(worlds)), present, nowMs)
   const stages = await oldStages(docker)
   if (old.length + stages.length === 0) return 0
   let count = 0
-  // What is built on the runtime image goes before it.
+  // Remove child images before their parents.
   for (const { tags } of old.toReversed()) {
     let isGone = true
-    // Docker refuses only the last tag of an image in use: it shall be the one by which `build` finds the image.
+    // Docker refuses to remove the last tag of an image in use. Leave the content tag, which `build` needs, until last.
     for (const tag of tags.toSorted((left) => (left.includes(':content-') ? 1 : -1)))
       isGone &&= await untag(docker, tag)
     if (isGone) count += 1
@@ -70,7 +74,7 @@ export async function removeOldImages(
   return count
 }
 
-async function ownImages(docker: Dockerode, states: ReadonlySet<string>): Promise<readonly OwnImage[]> {
+async function ownImages(docker: Dockerode, states: ReadonlySet<string>): Promise<readonly FiredrillImage[]> {
   const [images, containers] = await Promise.all([docker.listImages(), docker.listContainers({ all: true })])
   const inContainers = new Set(containers.map((each) => each.ImageID))
   const own = images.flatMap(({ Id: id, RepoTags }) => {
@@ -83,7 +87,7 @@ async function ownImages(docker: Dockerode, states: ReadonlySet<string>): Promis
   return Promise.all(own.map(async (each) => ({ ...each, lastUsedMs: await lastUsedMs(docker, each.id) })))
 }
 
-/** Tags of the images that this checkout's worlds were made with: their containers may be gone, and come back by `heal`. */
+/** Image tags of existing worlds. `heal` needs these images to recreate missing containers. */
 async function statesOfWorlds(folder: string): Promise<ReadonlySet<string>> {
   const worlds = await readdir(folder).catch(() => [])
   const variables = await Promise.all(
@@ -95,7 +99,7 @@ async function statesOfWorlds(folder: string): Promise<ReadonlySet<string>> {
 async function lastUsedMs(docker: Dockerode, id: string): Promise<number> {
   const facts = await docker.getImage(id).inspect()
   const { LastTagTime } = (facts as { readonly Metadata?: { readonly LastTagTime?: string } }).Metadata ?? {}
-  // Docker tells the year 1 of an image whose tags it did not see being given.
+  // Docker reports year 1 for an image that was never tagged locally.
   return Math.max(Date.parse(facts.Created), LastTagTime === undefined ? 0 : Date.parse(LastTagTime))
 }
 
@@ -106,17 +110,19 @@ async function oldStages(docker: Dockerode): Promise<readonly string[]> {
   return newestFirst.slice(1).map((each) => each.Id)
 }
 
-/** Tags that all images of one state of the code share, where not all of these are there any more. */
+/** Returns the tags of source versions for which a required image is missing. */
 async function brokenStates(docker: Dockerode): Promise<readonly string[]> {
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? [])
   const states = new Set(tags.flatMap((tag) => /^firedrill-[a-z]+:([0-9a-f]{12})$/.exec(tag)?.[1] ?? []))
   return [...states].flatMap((state) => {
-    const isWhole = worldImages({ stores: { redis: [] } }).every((name) => tags.includes(`firedrill-${name}:${state}`))
-    return isWhole ? [] : tags.filter((tag) => tag.startsWith('firedrill-') && tag.endsWith(`:${state}`))
+    const hasAllImages = worldImages({ stores: { redis: [] } }).every((name) =>
+      tags.includes(`firedrill-${name}:${state}`),
+    )
+    return hasAllImages ? [] : tags.filter((tag) => tag.startsWith('firedrill-') && tag.endsWith(`:${state}`))
   })
 }
 
-/** False if Docker refuses: a container has taken it in the meantime. */
+/** Returns false if a container has started using the image. */
 async function untag(docker: Dockerode, tag: string): Promise<boolean> {
   try {
     await docker.getImage(tag).remove()

@@ -1,44 +1,44 @@
-// When a world is healthy, and when a failover is complete: pure judgements of what controllers, agents and apps say.
+// Health and failover conditions, evaluated on a snapshot of the controllers, agents and gates. Pure.
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { ControllerStatus } from '#protocol/controller.ts'
 import { lsnToBigInt, type EpochRecord } from '#protocol/epoch.ts'
-import { entriesOf, namesOf, valueOf } from '#protocol/layout.ts'
+import { siteEntries, siteKeys, valueForSite } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, storeLabels } from '#protocol/stores.ts'
 import type { Target } from '../running-world.ts'
-import { isAmong } from './sizes.ts'
+import { includesTarget } from './sizes.ts'
 
-/** Null for whoever did not answer. */
+/** A snapshot of one data set. A status is null if its process did not respond. */
 export interface WorldView {
   readonly controllers: Readonly<Record<Region, ControllerStatus | null>>
-  /** From here on of the data set's replicas alone: the other sites only vote. */
+  /** This and the following fields cover only regions that have a replica of the data set. */
   readonly agents: Readonly<Record<Region, AgentStatus | null>>
-  /** Answers of the apps' readiness checks. */
+  /** Results of the gates' readiness checks. */
   readonly readyForReads: Readonly<Record<Region, boolean>>
   readonly readyForWrites: Readonly<Record<Region, boolean>>
-  /** Those that did not answer their probe, or said that they are not ready. */
+  /** Stores that failed their readiness probe or did not respond. */
   readonly unreadyStores: Readonly<Record<Region, readonly DerivedStore[]>>
-  /** Age of the oldest event that a region's relay has sent and that isn't known in every region's Kafka; null: none is relayed. */
+  /** Age of the oldest relayed event not yet confirmed in every region's Kafka. Null if the region is not relaying. */
   readonly relayBehindMs: Readonly<Record<Region, number | null>>
-  readonly sizes: Sizes
-  /** What keeps the primary's data from being safe in every region's object store; empty also in a world without backups. */
+  readonly sizes: RegionSizes
+  /** Reasons why the primary's data is not yet in every region's object store. Empty without object stores. */
   readonly unarchived: readonly string[]
 }
 
 export type ControllersView = Pick<WorldView, 'controllers'>
 
-/** What the provisioner says. All are empty in a pattern of one size. */
-export interface Sizes {
-  /** Regions that could be at their standby size, and are not. */
+/** The provisioner's state. All lists are empty for a pattern without a standby size. */
+export interface RegionSizes {
+  /** Regions at full size. */
   readonly full: readonly Region[]
   /** Containers that are stopped on purpose. */
   readonly dormant: readonly Target[]
-  /** What is ordered and not done, one sentence each. */
+  /** One message per pending provisioning request. */
   readonly missing: readonly string[]
 }
 
 const largestLagBytes = 1_048_576n
-/** A move hands over what is not confirmed everywhere, and the new primary sends all of it again. */
+/** Limits the backlog of unconfirmed events, all of which a new primary has to resend. */
 const longestBehindMs = 3000
 
 /** The highest epoch record that any controller knows. */
@@ -62,65 +62,66 @@ export function currentPrimary(view: ControllersView): Region | null {
 }
 
 function missingOf(view: WorldView, region: Region, primary: Region, primaryStatus: AgentStatus): readonly string[] {
-  const agent = valueOf(view.agents, region)
+  const agent = valueForSite(view.agents, region)
   const missing: string[] = []
-  const isDormant = isAmong(view.sizes.dormant, { site: region, service: 'gate' })
+  const isDormant = includesTarget(view.sizes.dormant, { site: region, service: 'gate' })
   if (!view.readyForReads[region] && !isDormant) missing.push(`gate.${region} is not ready`)
-  for (const store of valueOf(view.unreadyStores, region))
+  for (const store of valueForSite(view.unreadyStores, region))
     missing.push(`${storeLabels[store]} of ${region} is not ready`)
-  if (isAmong(view.sizes.dormant, { site: region, service: 'postgres' })) return missing
-  if (agent === null) return [...missing, `the agent of ${region} does not answer`]
+  if (includesTarget(view.sizes.dormant, { site: region, service: 'postgres' })) return missing
+  if (agent === null) return [...missing, `the agent of ${region} is not responding`]
   if (region === primary) return missing
   if (!agent.consistent) missing.push(`Postgres of ${region} is incomplete`)
-  if (agent.empty) missing.push(`Postgres of ${region} has lost its disk and is no copy of the primary yet`)
+  if (agent.empty) missing.push(`Postgres of ${region} has lost its disk and has not been rebuilt yet`)
   if (agent.state !== 'standby' || agent.following !== primary || !agent.streaming)
-    missing.push(`Postgres of ${region} is ${agent.state} and follows ${agent.following ?? 'nobody'}`)
+    missing.push(`Postgres of ${region} is ${agent.state} and follows ${agent.following ?? 'no primary'}`)
   const flushLsn = primaryStatus.followers.find((each) => each.region === region)?.flushLsn ?? null
   const end = primaryStatus.position?.lsn ?? null
-  if (flushLsn === null || end === null) missing.push(`the primary does not see ${region} stream`)
+  if (flushLsn === null || end === null) missing.push(`the primary has no replication stream to ${region}`)
   else if (lsnToBigInt(end) - lsnToBigInt(flushLsn) > largestLagBytes) missing.push(`Postgres of ${region} lags`)
   return missing
 }
 
-/** What is missing until the world is healthy: one primary, everybody streaming from it, every service there. Empty: whole. */
-export function missingForHealthy(view: WorldView): readonly string[] {
+/** Lists unmet health conditions: one primary, all standbys streaming, all services ready. Empty if healthy. */
+export function unmetHealthConditions(view: WorldView): readonly string[] {
   const primary = currentPrimary(view)
   if (primary === null) return ['no epoch is active']
-  const primaryStatus = valueOf(view.agents, primary)
-  if (primaryStatus === null) return [`the agent of primary ${primary} does not answer`]
+  const primaryStatus = valueForSite(view.agents, primary)
+  if (primaryStatus === null) return [`the agent of primary ${primary} is not responding`]
   const missing = [...view.sizes.missing, ...view.unarchived]
   if (primaryStatus.state !== 'primary' || !primaryStatus.epochCommitted)
     missing.push(`Postgres of ${primary} is ${primaryStatus.state}`)
   if (!view.readyForWrites[primary]) missing.push(`gate.${primary} is not ready for writes`)
-  if (currentEpoch(view)?.alone === primary) missing.push(`Postgres of ${primary} commits alone`)
-  const behindMs = valueOf(view.relayBehindMs, primary)
+  if (currentEpoch(view)?.alone === primary) missing.push(`Postgres of ${primary} commits without a standby`)
+  const behindMs = valueForSite(view.relayBehindMs, primary)
   if (behindMs === null) missing.push(`gate.${primary} relays no events`)
   // A dormant Kafka gets no event.
   else if (behindMs > longestBehindMs && !view.sizes.dormant.some(({ service }) => service === 'kafka'))
-    missing.push(`some region's Kafka lacks events of the last ${Math.round(behindMs / 1000)} s`)
-  for (const [region, status] of entriesOf(view.controllers)) {
-    if (region !== primary && view.readyForWrites[region]) missing.push(`gate.${region} takes writes and should not`)
-    if (status === null) missing.push(`controller.${region} does not answer`)
+    missing.push(`a region's Kafka is missing events from the last ${Math.round(behindMs / 1000)} s`)
+  for (const [region, status] of siteEntries(view.controllers)) {
+    if (region !== primary && view.readyForWrites[region])
+      missing.push(`gate.${region} accepts writes outside the primary's region`)
+    if (status === null) missing.push(`controller.${region} is not responding`)
     else if (status.busy !== null) missing.push(`controller.${region} is busy with a ${status.busy}`)
   }
-  return [...missing, ...namesOf(view.agents).flatMap((region) => missingOf(view, region, primary, primaryStatus))]
+  return [...missing, ...siteKeys(view.agents).flatMap((region) => missingOf(view, region, primary, primaryStatus))]
 }
 
-/** What differs from a fresh world: it is healthy, home is primary, and the others are at their standby size. */
-export function missingForFresh(view: WorldView, home: Region): readonly string[] {
+/** Like `unmetHealthConditions`, but also requires the primary in `home` and the other regions at standby size. */
+export function unmetFreshWorldConditions(view: WorldView, home: Region): readonly string[] {
   const primary = currentPrimary(view)
   const moved = primary !== null && primary !== home ? [`${primary} is primary, home is ${home}`] : []
   const large = view.sizes.full.filter((region) => region !== home).map((region) => `region ${region} is at full size`)
-  return [...moved, ...missingForHealthy(view), ...large]
+  return [...moved, ...unmetHealthConditions(view), ...large]
 }
 
-/** The highest epoch that is known: a view in which no controller answers knows less than was known before. */
+/** Never returns less than `known`, even if no controller responded. */
 export function highestEpoch(view: ControllersView, known: number): number {
   return Math.max(known, currentEpoch(view)?.epoch ?? 0)
 }
 
 /** Whether the primary of the current epoch takes writes. */
-export function takesWrites(view: WorldView): boolean {
+export function acceptsWrites(view: WorldView): boolean {
   const primary = currentPrimary(view)
   return primary !== null && view.readyForWrites[primary] === true
 }

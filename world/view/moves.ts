@@ -1,4 +1,4 @@
-// An operator's orders to the controllers, through the gateway: any controller that answers passes them on.
+// Sends operator commands (switchover, failover, failback) through the gateway to any responsive controller.
 import { type MoveReply, moveReply } from '#protocol/controller.ts'
 import { otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -6,37 +6,37 @@ import { CallRefused } from '#runtime/call-refused.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import type { RunningWorld } from '../running-world.ts'
-import { askController } from './ask.ts'
-import { currentPrimary, takesWrites } from './conditions.ts'
+import { queryController } from './query-status.ts'
+import { currentPrimary, acceptsWrites } from './conditions.ts'
 import { scaleDown, scaleUp } from './scaling.ts'
 import { GatewayFailed } from './site-http.ts'
-import { viewWorld } from './view-world.ts'
+import { readWorldView } from './view-world.ts'
 
 const moveTimeoutMs = 60_000
 
-/** Called once a controller answers, right before it is given the order. */
-type OnGiven = () => Promise<void>
+/** Called once a responsive controller is found, just before the command is sent. */
+type OnSend = () => Promise<void>
 
 /**
  * A target at its standby size is scaled up first.
- * @throws EnvironmentError with the reason of controllers or provisioner if it is refused, nobody answers, or its outcome is not received
+ * @throws EnvironmentError if the command is rejected, no controller responds, or the outcome is unknown
  */
 export async function switchover(
   world: RunningWorld,
   to: Region,
-  onGiven?: OnGiven,
+  onSend?: OnSend,
   signal?: AbortSignal,
 ): Promise<MoveReply> {
   await scaleUp(world, to, signal)
   const candidates = [to, ...otherElectors(world.topology, to)]
-  return order(world, '/switchover', { dataSet: world.dataSet.name, to }, candidates, onGiven)
+  return sendCommand(world, '/switchover', { dataSet: world.dataSet.name, to }, candidates, onSend)
 }
 
-/** @throws EnvironmentError with the controllers' reason if it is refused, nobody answers, or its outcome is not received */
+/** @throws EnvironmentError if the command is rejected, no controller responds, or the outcome is unknown */
 export async function failover(
   world: RunningWorld,
   options: { readonly to: Region | null; readonly acceptDataLoss: boolean },
-  onGiven?: OnGiven,
+  onSend?: OnSend,
 ): Promise<MoveReply> {
   const body = {
     dataSet: world.dataSet.name,
@@ -45,58 +45,65 @@ export async function failover(
   }
   const { home } = world.topology
   const first = options.to ?? world.dataSet.replicas.find((region) => region !== home) ?? home
-  return order(world, '/failover', body, [first, ...otherElectors(world.topology, first)], onGiven)
+  return sendCommand(world, '/failover', body, [first, ...otherElectors(world.topology, first)], onSend)
 }
 
-/** An order for any number of data sets. `to` null: home of a failback, whichever is best of a failover. */
+/** An operator command. A null `to` means the home region for a failback, and the best candidate for a failover. */
 export interface Move {
   readonly kind: 'switchover' | 'failover' | 'failback'
   readonly to: Region | null
   readonly acceptDataLoss: boolean
 }
 
-/** The region that a data set's primary shall be in; null: whichever is best. */
-export function goalOf({ kind, to }: Move, { topology }: RunningWorld): Region | null {
+/** Returns the region that should become primary, or null if the controllers choose. */
+export function moveDestination({ kind, to }: Move, { topology }: RunningWorld): Region | null {
   return kind === 'failback' ? topology.home : to
 }
 
-interface Place {
+interface PrimaryState {
   readonly view: RunningWorld
   readonly isThere: boolean
   readonly takesWrites: boolean
 }
 
-/** A data set stays where it is if the order names a region that does not hold it. */
+/** False if the destination has no replica of the data set. */
 function canGo(view: RunningWorld, move: Move): boolean {
-  const goal = goalOf(move, view)
+  const goal = moveDestination(move, view)
   return goal === null || view.dataSet.replicas.includes(goal)
 }
 
-async function placesOf(views: readonly RunningWorld[], move: Move): Promise<readonly Place[]> {
+async function placesOf(views: readonly RunningWorld[], move: Move): Promise<readonly PrimaryState[]> {
   return Promise.all(
     views
       .filter((view) => canGo(view, move))
       .map(async (view) => {
-        const [goal, seen] = [goalOf(move, view), await viewWorld(view)]
-        return { view, isThere: goal !== null && currentPrimary(seen) === goal, takesWrites: takesWrites(seen) }
+        const [goal, snapshot] = [moveDestination(move, view), await readWorldView(view)]
+        return {
+          view,
+          isThere: goal !== null && currentPrimary(snapshot) === goal,
+          takesWrites: acceptsWrites(snapshot),
+        }
       }),
   )
 }
 
-/** Whether an order would move nothing. */
-export async function isDoneBefore(views: readonly RunningWorld[], move: Move): Promise<boolean> {
+/** Whether every primary is already at its destination. */
+export async function isMoveRedundant(views: readonly RunningWorld[], move: Move): Promise<boolean> {
   return (await placesOf(views, move)).every(({ isThere }) => isThere)
 }
 
 /**
- * The data sets that an order is for: those that it would move; of a failover, which costs an outage, those that take no writes. If there is
- * none, it is for the first: its answer has to be told.
- * @throws EnvironmentError if the region that it names holds none of them
+ * Selects the data sets that a command would move. A failover, which causes an outage, skips those that accept writes.
+ * If none remains, selects the first, so that the operator still gets a controller's response.
+ * @throws EnvironmentError if the destination has no replica of any data set
  */
-export async function concernedBy(views: readonly RunningWorld[], move: Move): Promise<readonly RunningWorld[]> {
+export async function selectDataSetsToMove(
+  views: readonly RunningWorld[],
+  move: Move,
+): Promise<readonly RunningWorld[]> {
   if (!views.some((view) => canGo(view, move))) {
     const held = views.map(({ dataSet }) => `${dataSet.name} (${dataSet.replicas.join(', ')})`).join(' or ')
-    throw new EnvironmentError(`expected a region that holds ${held}, saw ${move.to}`)
+    throw new EnvironmentError(`region ${move.to} has no replica of ${held}; choose a region that has one`)
   }
   if (views.length === 1) return views
   const places = await placesOf(views, move)
@@ -105,34 +112,34 @@ export async function concernedBy(views: readonly RunningWorld[], move: Move): P
 }
 
 export interface MoveWatcher {
-  /** Ends the wait for a region that is scaled up. An order that was given is waited for all the same. */
+  /** Cancels waiting for a region to scale up. A command that was already sent is still awaited. */
   readonly signal?: AbortSignal
-  /** What became of it, in a sentence. */
-  told(text: string): void
-  /** Right before a controller that answers is given the order. */
-  given?(view: RunningWorld): Promise<void>
-  /** @param failed why it was not done; null: it was */
+  /** Receives a message that describes the outcome. */
+  report(text: string): void
+  /** Called just before the command is sent to a controller. */
+  onSend?(view: RunningWorld): Promise<void>
+  /** @param failed the error message, or null on success */
   ended?(view: RunningWorld, failed: string | null): Promise<void>
 }
 
 /**
- * Orders it for each of these data sets, side by side. After a planned move the other regions go to their standby size.
- * @throws as `switchover` does, with the reasons of all that failed, once all have ended
+ * Sends the command for all data sets in parallel. After a planned move, scales the other regions down.
+ * @throws EnvironmentError with all failures, once every command has finished
  */
-export async function moveEach(views: readonly RunningWorld[], move: Move, watcher: MoveWatcher): Promise<void> {
+export async function movePrimaries(views: readonly RunningWorld[], move: Move, watcher: MoveWatcher): Promise<void> {
   const failures: { readonly name: string; readonly error: Error }[] = []
   await Promise.all(
     views.map(async (view) => {
       const { name, place } = view.dataSet
-      const given = async (): Promise<void> => watcher.given?.(view)
-      const to = goalOf(move, view)
-      const ordered =
+      const notifySend = async (): Promise<void> => watcher.onSend?.(view)
+      const to = moveDestination(move, view)
+      const pending =
         move.kind === 'failover'
-          ? failover(view, { to, acceptDataLoss: move.acceptDataLoss }, given)
-          : switchover(view, to ?? view.topology.home, given, watcher.signal)
-      const error = await ordered.then(
+          ? failover(view, { to, acceptDataLoss: move.acceptDataLoss }, notifySend)
+          : switchover(view, to ?? view.topology.home, notifySend, watcher.signal)
+      const error = await pending.then(
         ({ primary, epoch, reason }) => {
-          watcher.told(
+          watcher.report(
             `region ${primary ?? 'none'} is primary${place === 0 ? '' : ` of ${name}`} in epoch ${epoch}: ${reason}`,
           )
           return null
@@ -141,7 +148,7 @@ export async function moveEach(views: readonly RunningWorld[], move: Move, watch
       )
       if (error !== null) failures.push({ name, error })
       await watcher.ended?.(view, error === null ? null : error.message)
-      if (error === null && move.kind !== 'failover') await scaleDownAfter(view, await ordered, watcher)
+      if (error === null && move.kind !== 'failover') await scaleDownAfter(view, await pending, watcher)
     }),
   )
   const [first] = failures
@@ -151,26 +158,26 @@ export async function moveEach(views: readonly RunningWorld[], move: Move, watch
   throw new EnvironmentError(reasons.join('; '), { cause: first.error })
 }
 
-/** The move is done whatever the provisioner says. */
+/** A failure to scale down is reported but does not fail the move. */
 async function scaleDownAfter(view: RunningWorld, { primary, epoch }: MoveReply, watcher: MoveWatcher): Promise<void> {
   if (primary !== null)
     await scaleDown(view, { primary, epoch, hasClients: true }, watcher.signal).catch((error: unknown) =>
-      watcher.told(messageOf(error)),
+      watcher.report(messageOf(error)),
     )
 }
 
-/** The first controller that answers decides; an order is never given twice, since its outcome would be unknown. */
-async function order(
+/** Sends the command to the first responsive controller. Never retries, because it may already have taken effect. */
+async function sendCommand(
   world: RunningWorld,
   path: '/switchover' | '/failover',
   body: unknown,
   candidates: readonly Region[],
-  onGiven: OnGiven = async () => {},
+  onSend: OnSend = async () => {},
 ): Promise<MoveReply> {
-  const region = await firstThatAnswers(world, candidates)
-  await onGiven()
+  const region = await firstResponsive(world, candidates)
+  await onSend()
   const move = path.slice(1)
-  const look = `./firedrill status --world ${world.name}`
+  const statusCommand = `./firedrill status --world ${world.name}`
   try {
     const reply = await world.gateway.control(`controller.${region}`, {
       method: 'POST',
@@ -184,26 +191,26 @@ async function order(
   } catch (error) {
     if (error instanceof GatewayFailed)
       throw new EnvironmentError(
-        `controller ${region} did not say how the ${move} ended (${error.message}); it may still be done: look with ${look} before ordering it again`,
+        `controller ${region} did not report the outcome of the ${move} (${error.message}). It may still complete; check with ${statusCommand} before retrying`,
         { cause: error },
       )
     if (!(error instanceof CallRefused)) throw error
     const refusal = moveReply.safeParse(error.body)
-    const reason = refusal.success ? `controller ${region} says: ${refusal.data.reason}` : error.message
-    throw new EnvironmentError(`the ${move} was not done, ${reason}; see: ${look}`, { cause: error })
+    const reason = refusal.success ? `controller ${region} reported: ${refusal.data.reason}` : error.message
+    throw new EnvironmentError(`the ${move} failed: ${reason}; see: ${statusCommand}`, { cause: error })
   }
 }
 
-async function firstThatAnswers(world: RunningWorld, candidates: readonly Region[]): Promise<Region> {
+async function firstResponsive(world: RunningWorld, candidates: readonly Region[]): Promise<Region> {
   for (const region of candidates) {
     try {
-      await askController(world, region, 2000)
+      await queryController(world, region, 2000)
       return region
     } catch {
-      // The next one may answer.
+      // Try the next candidate.
     }
   }
   throw new EnvironmentError(
-    `no controller of world ${world.name} answers; see: ./firedrill status --world ${world.name}`,
+    `no controller of world ${world.name} is responding; see: ./firedrill status --world ${world.name}`,
   )
 }

@@ -1,15 +1,15 @@
-// Questions to the object store of a region. One store serves all data sets.
+// Queries a region's object store. One store serves all data sets.
 import type { z } from 'zod'
 import { attachmentBucket } from '#protocol/attachments.ts'
 import { backupBucket, storeStatus, type StoreStatus } from '#protocol/backups.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { GatewayCall, RunningWorld } from '../running-world.ts'
 
-type Reached = Pick<RunningWorld, 'gateway'>
+type WithGateway = Pick<RunningWorld, 'gateway'>
 
-/** @throws Error if it does not answer in time */
-export function askStore<Shape extends z.ZodType>(
-  { gateway }: Reached,
+/** @throws Error if it does not respond in time */
+export function queryObjectStore<Shape extends z.ZodType>(
+  { gateway }: WithGateway,
   region: Region,
   call: Omit<GatewayCall<Shape>, 'timeoutMs'>,
   timeoutMs = 30_000,
@@ -17,19 +17,27 @@ export function askStore<Shape extends z.ZodType>(
   return gateway.control(`objects.${region}`, { ...call, port: ports.control, timeoutMs })
 }
 
-export function storeOf(world: Reached, region: Region, bucket = backupBucket, timeoutMs = 3000): Promise<StoreStatus> {
-  return askStore(world, region, { method: 'GET', path: `/${bucket}/store`, reply: storeStatus }, timeoutMs)
+export function readObjectStoreStatus(
+  world: WithGateway,
+  region: Region,
+  bucket = backupBucket,
+  timeoutMs = 3000,
+): Promise<StoreStatus> {
+  return queryObjectStore(world, region, { method: 'GET', path: `/${bucket}/store`, reply: storeStatus }, timeoutMs)
 }
 
-/** The age of the oldest attachment in a region that some other region has not copied from it; 0: there is none. */
-export async function objectsBehindMs(world: Reached, region: Region, timeoutMs?: number): Promise<number> {
-  return Math.max(0, ...Object.values((await storeOf(world, region, attachmentBucket, timeoutMs)).behindMs))
+/** Age of the region's oldest attachment that is not yet replicated everywhere, or 0 if there is none. */
+export async function objectReplicationLagMs(world: WithGateway, region: Region, timeoutMs?: number): Promise<number> {
+  return Math.max(
+    0,
+    ...Object.values((await readObjectStoreStatus(world, region, attachmentBucket, timeoutMs)).behindMs),
+  )
 }
 
-/** Of all versions in all buckets of a region; 0 where it has no store. */
+/** Total size of all object versions in a region. 0 without an object store. */
 export async function storedBytes(world: RunningWorld, region: Region): Promise<number> {
   const { attachments, backups } = world.topology
   const buckets = [...(backups ? [backupBucket] : []), ...(attachments ? [attachmentBucket] : [])]
-  const all = await Promise.all(buckets.map((bucket) => storeOf(world, region, bucket)))
+  const all = await Promise.all(buckets.map((bucket) => readObjectStoreStatus(world, region, bucket)))
   return all.reduce((sum, { bytes }) => sum + bytes, 0)
 }

@@ -1,45 +1,50 @@
-// When a world is ready for use: it is healthy, and takes a write from every client area. Docker's health checks have no part in it.
+// A world is ready when it is healthy and accepts a write from every client area. Docker health checks are not used.
 import { randomUUID } from 'node:crypto'
 import { areasOf } from '#protocol/layout.ts'
-import { missingInEach } from './by-data-set.ts'
+import { unmetConditionsAcrossDataSets } from './by-data-set.ts'
 import { orderReply } from '#protocol/order.ts'
 import type { Area } from '#protocol/sites.ts'
 import { portsOf } from '#protocol/data-set.ts'
 import { readinessCustomer } from '#protocol/own-customers.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { until } from '#runtime/wait.ts'
+import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '../running-world.ts'
-import { expectContract } from './app-contract.ts'
-import { currentPrimary, missingForHealthy } from './conditions.ts'
-import { send } from './site-http.ts'
-import { stepHome } from './step-home.ts'
-import { viewControllers, viewWorld } from './view-world.ts'
+import { checkAppContract } from './app-contract.ts'
+import { currentPrimary, unmetHealthConditions } from './conditions.ts'
+import { sendViaGateway } from './site-http.ts'
+import { tryFailback } from './step-home.ts'
+import { readControllersView, readWorldView } from './view-world.ts'
 
 const writeTimeoutMs = 2500
-/** For each region, of which there may be fewer than three. A slow machine needs half of it to start all containers. */
+/** Timeout per region, counting at least three. A slow machine needs half of it to start all containers. */
 const readyWithinMs = 60_000
 
 export interface ReadyOptions {
-  /** Of a new world: its app is tried out, and each primary is moved home. Another region takes the role if home starts late. */
+  /** Also check the app's contract and fail back, since another region becomes primary if home starts late. */
   readonly isNew: boolean
   readonly signal: AbortSignal
-  /** Is told what is missing. */
+  /** Receives the unmet conditions while waiting. */
   readonly note?: (text: string) => void
 }
 
-/** @throws Error with all that is missing if the world is not ready in time, or with what its app does wrong; Interrupted */
-export async function untilReady(world: RunningWorld, options: ReadyOptions): Promise<void> {
+/** @throws Error with the unmet conditions on timeout, or if the app violates its contract; Interrupted */
+export async function waitUntilWorldReady(world: RunningWorld, options: ReadyOptions): Promise<void> {
   const { isNew, signal, note } = options
-  if (isNew && world.topology.app !== null) await expectContract(world, signal)
+  if (isNew && world.topology.app !== null) await checkAppContract(world, signal)
   const withinMs = readyWithinMs * Math.max(3, world.topology.regions.length)
-  const missing = await until(() => missingInEach(world, (view) => missingForUse(view, isNew)), withinMs, signal, note)
+  const missing = await waitUntil(
+    () => unmetConditionsAcrossDataSets(world, (view) => missingForUse(view, isNew)),
+    withinMs,
+    signal,
+    note,
+  )
   if (missing.length > 0) throw new Error(`not ready after ${withinMs / 1000} s: ${missing.join('; ')}`)
 }
 
 async function missingForUse(world: RunningWorld, isNew: boolean): Promise<readonly string[]> {
   // A full check is twenty requests, which would slow down the processes that are still starting.
-  if (currentPrimary(await viewControllers(world)) === null) return ['no epoch is active']
-  const missing = isNew ? await stepHome(world) : missingForHealthy(await viewWorld(world))
+  if (currentPrimary(await readControllersView(world)) === null) return ['no epoch is active']
+  const missing = isNew ? await tryFailback(world) : unmetHealthConditions(await readWorldView(world))
   if (missing.length > 0) return missing
   const writes = await Promise.allSettled(areasOf(world.topology).map((area) => placeOrder(world, area)))
   return writes.flatMap((write) => (write.status === 'rejected' ? [messageOf(write.reason)] : []))
@@ -47,7 +52,7 @@ async function missingForUse(world: RunningWorld, isNew: boolean): Promise<reado
 
 async function placeOrder(world: RunningWorld, area: Area): Promise<void> {
   const host = `glb.${area}`
-  const { status, body } = await send(world.gateway.tunnels, {
+  const { status, body } = await sendViaGateway(world.gateway.tunnels, {
     name: host,
     authority: `${host}:${portsOf(world.dataSet).glb}`,
     method: 'POST',
@@ -56,6 +61,6 @@ async function placeOrder(world: RunningWorld, area: Area): Promise<void> {
     body: { customer: readinessCustomer, item: 'probe', quantity: 1 },
     timeoutMs: writeTimeoutMs,
   })
-  if (status !== 201) throw new Error(`a write through ${host} was answered ${status}: ${body.slice(0, 100)}`)
+  if (status !== 201) throw new Error(`a write through ${host} returned ${status}: ${body.slice(0, 100)}`)
   orderReply.parse(JSON.parse(body))
 }

@@ -10,11 +10,11 @@ export interface RegionSession extends AsyncDisposable {
 
 const connectTimeoutMs = 5000
 
-/** As the role `firedrill`. @param duty goes into its application name @throws Error if no connection is had within 5 s */
+/** Connects as role `firedrill`. @param purpose suffix of `application_name` @throws Error after 5 s without a connection */
 export async function openRegionSession(
   { dataSet, gateway, secrets }: Pick<RunningWorld, 'dataSet' | 'gateway' | 'secrets'>,
   region: Region,
-  duty: string,
+  purpose: string,
 ): Promise<RegionSession> {
   const forward = await gateway.forward(`postgres.${region}`, portsOf(dataSet).postgres)
   try {
@@ -24,7 +24,7 @@ export async function openRegionSession(
       user: 'firedrill',
       password: secrets.postgres,
       database: 'firedrill',
-      applicationName: `firedrill-${duty}`,
+      applicationName: `firedrill-${purpose}`,
       connectTimeoutMs,
     })
     return {

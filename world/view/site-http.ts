@@ -2,39 +2,39 @@
 import { portsOf } from '#protocol/data-set.ts'
 import type { Dispatcher } from 'undici'
 import { CallRefused } from '#runtime/call-refused.ts'
-import { exchange, type HttpAnswer, type HttpRequest } from '#runtime/http.ts'
-import { ToldError } from '#runtime/told-error.ts'
+import { sendHttpRequest, type HttpResponse, type HttpRequest } from '#runtime/http.ts'
+import { UserError } from '#runtime/user-error.ts'
 import type { RunningWorld } from '../running-world.ts'
 
-/** No whole answer came, or none that is understood: what was asked may have been done all the same. */
-export class GatewayFailed extends ToldError {
+/** The response was missing, incomplete or invalid. The request may still have taken effect. */
+export class GatewayFailed extends UserError {
   override readonly name = 'GatewayFailed'
 }
 
-/** A refusal and a failure that says what was asked stay as they are. */
-export function asFailure(name: string, error: Error): Error {
+/** Wraps an error with the request's name, unless its type already includes it. */
+export function toGatewayError(name: string, error: Error): Error {
   if (error instanceof CallRefused || error instanceof GatewayFailed) return error
   return new GatewayFailed(`${name}: ${error.message}`, { cause: error })
 }
 
-/** @throws GatewayFailed, or CallRefused if the gateway does not let it through */
-export async function send(
+/** @throws GatewayFailed, or CallRefused if the gateway rejects the tunnel */
+export async function sendViaGateway(
   connections: Dispatcher,
   options: HttpRequest & {
-    /** What errors call it. */
+    /** Name of the request in error messages. */
     readonly name: string
-    /** For the whole of it. */
+    /** Covers the whole request and response. */
     readonly timeoutMs: number
   },
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   try {
-    return await exchange(connections, options, options.timeoutMs)
+    return await sendHttpRequest(connections, options, options.timeoutMs)
   } catch (error) {
-    throw asFailure(options.name, error as Error)
+    throw toGatewayError(options.name, error as Error)
   }
 }
 
-/** For answers that are no JSON, and for status codes of readiness checks. @param port of the world's data set. @throws as `send` does */
+/** Sends a GET to the data set's app or control port and returns the raw response. @throws like `send` */
 export async function getFromSite(
   world: RunningWorld,
   host: string,
@@ -42,9 +42,9 @@ export async function getFromSite(
   path: string,
   timeoutMs: number,
   headers: Readonly<Record<string, string>> = {},
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   const { gateway, secrets } = world
   const [method, authority] = ['GET', `${host}:${portsOf(world.dataSet)[port]}`] as const
   const name = `GET ${host}${path}`
-  return send(gateway.tunnels, { name, method, authority, path, token: secrets.control, headers, timeoutMs })
+  return sendViaGateway(gateway.tunnels, { name, method, authority, path, token: secrets.control, headers, timeoutMs })
 }

@@ -1,9 +1,9 @@
-// Which regions are at their standby size, as the provisioner has it, and what that means for their containers (docs/decisions/014).
+// Determines which regions are at standby size and how that affects their containers (docs/decisions/014).
 import { hostsOf, regionsWith } from '#protocol/layout.ts'
 import { patterns } from '#protocol/patterns/patterns.ts'
-import { atStandbySize } from '#protocol/provisioner.ts'
+import { regionsAtStandbySize } from '#protocol/provisioner.ts'
 import type { Region, RegionHost } from '#protocol/sites.ts'
-import { ofStores, storeNames } from '#protocol/stores.ts'
+import { mapStores, storeNames } from '#protocol/stores.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { fullMemoryMiB } from '../docker/full-memory.ts'
 import type { RunningWorld, Target } from '../running-world.ts'
@@ -13,9 +13,9 @@ export function hasStandbySize({ pattern }: Pick<Topology, 'pattern'>): boolean 
   return patterns[pattern].standby !== null
 }
 
-/** @throws Error if the WAN does not answer; it is not asked where the pattern has one size */
-export async function standbysOf(world: RunningWorld): Promise<readonly Region[]> {
-  return hasStandbySize(world.topology) ? atStandbySize((await readProvisioner(world)).orders) : []
+/** Returns the regions at standby size. @throws Error if the pattern has a standby size and the WAN does not respond */
+export async function readStandbyRegions(world: RunningWorld): Promise<readonly Region[]> {
+  return hasStandbySize(world.topology) ? regionsAtStandbySize((await readProvisioner(world)).orders) : []
 }
 
 function containersIn(topology: Topology, regions: readonly Region[], hosts: readonly string[]): readonly Target[] {
@@ -24,23 +24,23 @@ function containersIn(topology: Topology, regions: readonly Region[], hosts: rea
   )
 }
 
-/** The containers that are stopped on purpose while these regions are at their standby size, in the order in which they are started. */
-export function dormantIn(topology: Topology, standbys: readonly Region[]): readonly Target[] {
+/** Returns the containers that are stopped at standby size, in start order. */
+export function dormantTargets(topology: Topology, standbys: readonly Region[]): readonly Target[] {
   return containersIn(topology, standbys, patterns[topology.pattern].standby?.stopped ?? [])
 }
 
-/** Those that have a share of a processor only, each with that share. */
-export function smallIn(
+/** Returns the containers that are CPU-limited at standby size, with their limit in cores. */
+export function cpuLimitedTargets(
   topology: Topology,
   standbys: readonly Region[],
-): readonly (Target & { readonly processors: number })[] {
-  return Object.entries(patterns[topology.pattern].standby?.processors ?? {}).flatMap(([host, processors]) =>
-    containersIn(topology, standbys, [host]).map((target) => ({ ...target, processors })),
+): readonly (Target & { readonly cpus: number })[] {
+  return Object.entries(patterns[topology.pattern].standby?.cpus ?? {}).flatMap(([host, cpus]) =>
+    containersIn(topology, standbys, [host]).map((target) => ({ ...target, cpus })),
   )
 }
 
-/** Those that have half of their memory, each with the whole of it. */
-export function halvedIn(
+/** Returns the containers whose memory is halved at standby size, with their full limit. */
+export function memoryLimitedTargets(
   topology: Topology,
   standbys: readonly Region[],
 ): readonly (Target & { readonly fullBytes: number })[] {
@@ -49,24 +49,24 @@ export function halvedIn(
   )
 }
 
-export function isAmong(
+export function includesTarget(
   targets: readonly Target[],
   { site, service }: { readonly site: Target['site']; readonly service: string },
 ): boolean {
   return targets.some((each) => each.site === site && each.service === service)
 }
 
-/** @throws as `standbysOf` */
-export async function dormantOf(world: RunningWorld): Promise<readonly Target[]> {
-  return dormantIn(world.topology, await standbysOf(world))
+/** @throws as `readStandbyRegions` */
+export async function readDormantTargets(world: RunningWorld): Promise<readonly Target[]> {
+  return dormantTargets(world.topology, await readStandbyRegions(world))
 }
 
-/** A topology in which a store is only where it is to run: a dormant one is neither probed nor read. */
+/** Removes dormant stores from a topology, so that they are neither probed nor read. */
 export function withoutDormant(topology: Topology, dormant: readonly Target[]): Topology {
   if (dormant.length === 0) return topology
   const resting = storeNames.filter((store) => dormant.some(({ service }) => service === store))
-  const stores = ofStores(resting, (service) =>
-    regionsWith(topology, service).filter((site) => !isAmong(dormant, { site, service })),
+  const stores = mapStores(resting, (service) =>
+    regionsWith(topology, service).filter((site) => !includesTarget(dormant, { site, service })),
   )
   return { ...topology, stores: { ...topology.stores, ...stores } }
 }

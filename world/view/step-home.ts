@@ -1,31 +1,31 @@
-// A primary never goes home by itself: whoever waits for that has to order it.
+// Failback is never automatic, so code that waits for the home region to be primary must request it.
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { RunningWorld } from '../running-world.ts'
-import { currentPrimary, missingForFresh, missingForHealthy, type WorldView } from './conditions.ts'
+import { currentPrimary, unmetFreshWorldConditions, unmetHealthConditions, type WorldView } from './conditions.ts'
 import { switchover } from './moves.ts'
-import { viewWorld } from './view-world.ts'
+import { readWorldView } from './view-world.ts'
 
-/** What bringing home does to a world; tests have one of their own. */
-export interface HomeRig {
+/** Dependencies that tests can replace. */
+export interface FailbackPorts {
   view(world: RunningWorld): Promise<WorldView>
   switchover(world: RunningWorld, to: Region): Promise<unknown>
 }
 
-const realRig: HomeRig = { view: viewWorld, switchover }
+const realRig: FailbackPorts = { view: readWorldView, switchover }
 
 /**
- * Orders a switchover if a data set is healthy and its primary is not at home. Call it until it returns nothing: a refused order is given
- * again then, as an operator would. etcd drops what is sent while its leader moves, and such an epoch counts as not taken.
- * @returns what is missing until the data set is healthy and at home
+ * Starts a switchover if the data set is healthy but its primary is not in the home region. Call repeatedly until the
+ * result is empty: a switchover can be rejected transiently, e.g. while etcd's leader changes.
+ * @returns the unmet conditions
  */
-export async function stepHome(world: RunningWorld, rig: HomeRig = realRig): Promise<readonly string[]> {
+export async function tryFailback(world: RunningWorld, rig: FailbackPorts = realRig): Promise<readonly string[]> {
   const { home } = world.topology
   const view = await rig.view(world)
-  const missing = missingForHealthy(view)
+  const missing = unmetHealthConditions(view)
   if (missing.length > 0 || currentPrimary(view) === home) return missing
   return rig.switchover(world, home).then(
-    async () => missingForFresh(await rig.view(world), home),
+    async () => unmetFreshWorldConditions(await rig.view(world), home),
     (error: unknown) => [messageOf(error)],
   )
 }

@@ -1,4 +1,3 @@
-// What a look at a world takes for an answer of a store.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -7,9 +6,9 @@ import { Agent } from 'undici'
 import { topology } from '#protocol/topology.ts'
 import { a, ordersDataSet } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '../running-world.ts'
-import { viewWorld } from './view-world.ts'
+import { readWorldView } from './view-world.ts'
 
-/** Every port of this world takes connections, and says this to whoever sends something. Nothing else answers. */
+/** Returns region a's unready stores when every store replies to its probe with `answer`. */
 async function unreadyWith(answer: string): Promise<readonly string[] | undefined> {
   const open = new Set<Socket>()
   await using server = createServer((socket) => {
@@ -23,7 +22,7 @@ async function unreadyWith(answer: string): Promise<readonly string[] | undefine
     control: () => Promise.reject(new Error('nobody is there')),
     tunnels,
   }
-  const view = await viewWorld({
+  const view = await readWorldView({
     gateway,
     dataSet: ordersDataSet,
     topology: topology.parse({}),
@@ -34,11 +33,11 @@ async function unreadyWith(answer: string): Promise<readonly string[] | undefine
   return view.unreadyStores[a]
 }
 
-void test('a Redis that takes connections is up only if it answers PING with PONG', async () => {
+void test('Redis is ready only if it answers PING with PONG', async () => {
   assert.deepEqual(await unreadyWith('+PONG\r\n'), [])
   assert.deepEqual(await unreadyWith('-LOADING Redis is loading the dataset in memory\r\n'), ['redis'])
 })
 
-void test('no store is ready that takes connections and says nothing', async () => {
+void test('a store that accepts connections but sends nothing is not ready', async () => {
   assert.deepEqual(await unreadyWith(''), ['kafka', 'redis'])
 })

@@ -1,4 +1,4 @@
-// The calls to the WAN that faults are made with: its clock, its links, its ledger.
+// Client for the WAN's API: clock, links, ledger, fence device and provisioner.
 import { z } from 'zod'
 import { provisionerState, type ProvisionerState } from '#protocol/provisioner.ts'
 import {
@@ -30,7 +30,7 @@ export async function clockNs(world: RunningWorld): Promise<bigint> {
 }
 
 /** Runs `work` between two readings of the WAN's clock: the effect lies somewhere between them. */
-export async function between(
+export async function timeOnWanClock(
   world: RunningWorld,
   work: () => Promise<unknown>,
 ): Promise<{ readonly firstNs: bigint; readonly lastNs: bigint }> {
@@ -51,7 +51,7 @@ export async function changeLinks(world: RunningWorld, changes: readonly LinkCha
   return BigInt(reply.atNs)
 }
 
-/** Removes all changes with this id; no error if there is none. @returns when there was none any more */
+/** Removes all changes with this ID, if any. @returns the time of the removal */
 export async function removeLinkChange(world: RunningWorld, id: string): Promise<bigint> {
   const path = `/links/${encodeURIComponent(id)}`
   const { atNs } = await world.gateway.wan({ method: 'DELETE', path, reply: linkReply, timeoutMs })
@@ -63,37 +63,37 @@ export async function readSnapshot(world: RunningWorld, withinMs = timeoutMs): P
   return world.gateway.wan({ method: 'GET', path: '/snapshot', reply: wanSnapshot, timeoutMs: withinMs })
 }
 
-/** The changes of links, and what they come to now. */
-export async function linksState(world: RunningWorld): Promise<LinksReply> {
+/** Returns the link changes and the resulting link settings. */
+export async function readLinksState(world: RunningWorld): Promise<LinksReply> {
   return world.gateway.wan({ method: 'GET', path: '/links', reply: linksReply, timeoutMs })
 }
 
 /** Every change of links that is neither healed nor expired, base excluded. */
 export async function linkChanges(world: RunningWorld): Promise<readonly LinkChange[]> {
-  return (await linksState(world)).layers.filter((change) => change.id !== 'base')
+  return (await readLinksState(world)).layers.filter((change) => change.id !== 'base')
 }
 
 export async function linkCounters(world: RunningWorld): Promise<Counters> {
   return world.gateway.wan({ method: 'GET', path: '/counters', reply: counters, timeoutMs })
 }
 
-export async function writeLedger(world: RunningWorld, entry: LedgerEntry): Promise<void> {
+export async function writeLedgerEntry(world: RunningWorld, entry: LedgerEntry): Promise<void> {
   const path = `/ledger/${encodeURIComponent(entry.id)}`
   await world.gateway.wan({ method: 'PUT', path, body: entry, reply: anything, timeoutMs })
 }
 
-export async function eraseLedger(world: RunningWorld, id: string): Promise<void> {
+export async function deleteLedgerEntry(world: RunningWorld, id: string): Promise<void> {
   await world.gateway.wan({ method: 'DELETE', path: `/ledger/${encodeURIComponent(id)}`, reply: anything, timeoutMs })
 }
 
-/** Who else heals sees that this one holds nothing any more. @returns the ledger with the mark in it */
+/** Marks a fault as being healed, so that other healers ignore its claims. @returns the updated ledger */
 export async function markHealing(world: RunningWorld, id: string): Promise<readonly LedgerEntry[]> {
   const path = `/ledger/${encodeURIComponent(id)}/healing`
   return (await world.gateway.wan({ method: 'POST', path, reply: ledgerReply, timeoutMs })).entries
 }
 
 /** @returns false if there is no such entry */
-export async function renewLedger(world: RunningWorld, id: string, expiresInMs: number): Promise<boolean> {
+export async function renewLedgerEntry(world: RunningWorld, id: string, expiresInMs: number): Promise<boolean> {
   const path = `/ledger/${encodeURIComponent(id)}/renew`
   return (await world.gateway.wan({ method: 'POST', path, body: { expiresInMs }, reply: renewReply, timeoutMs }))
     .renewed
@@ -103,7 +103,7 @@ export async function readLedger(world: RunningWorld): Promise<readonly LedgerEn
   return (await readLedgerHistory(world)).entries
 }
 
-/** What is in the ledger, and what was. */
+/** Returns current and past ledger entries. */
 export async function readLedgerHistory(world: RunningWorld): Promise<LedgerHistory> {
   return world.gateway.wan({ method: 'GET', path: '/ledger', reply: ledgerHistory, timeoutMs })
 }
@@ -113,9 +113,9 @@ export async function readFence(world: RunningWorld): Promise<FenceState> {
 }
 
 /** Repairs a fence device that chaos has broken. @returns whether it was broken */
-export async function mendFenceDevice(world: RunningWorld): Promise<boolean> {
+export async function repairFenceDevice(world: RunningWorld): Promise<boolean> {
   if ((await readFence(world)).broken === null) return false
-  await world.gateway.wan({ method: 'POST', path: '/fence/mend', reply: fenceState, timeoutMs })
+  await world.gateway.wan({ method: 'POST', path: '/fence/repair', reply: fenceState, timeoutMs })
   return true
 }
 
@@ -124,6 +124,6 @@ export async function readProvisioner(world: RunningWorld): Promise<ProvisionerS
 }
 
 /** Repairs a provisioner that chaos has broken. */
-export async function mendProvisioner(world: RunningWorld): Promise<void> {
-  await world.gateway.wan({ method: 'POST', path: '/provisioner/mend', reply: provisionerState, timeoutMs })
+export async function repairProvisioner(world: RunningWorld): Promise<void> {
+  await world.gateway.wan({ method: 'POST', path: '/provisioner/repair', reply: provisionerState, timeoutMs })
 }

@@ -1,6 +1,6 @@
-// Load and errors of each client area, second by second, with the windows of faults shaded.
+// Per-second charts of each client area's load and errors, with fault periods shaded.
 import { h, type ComponentChild } from 'preact'
-import { formatMs, formatShare } from '../model/format.ts'
+import { formatMs, formatRatio } from '../model/format.ts'
 import type { AreaState, DashboardState, LoadState } from '../model/state.ts'
 
 const height = 64
@@ -15,16 +15,16 @@ export function loadView(state: DashboardState): readonly ComponentChild[] {
 function areaChart(state: DashboardState, area: string, each: AreaState): ComponentChild {
   const load = each.load
   const where = `writes → ${each.writesTo?.toUpperCase() ?? '?'}, reads → ${each.readsTo?.toUpperCase() ?? '?'}`
-  const figures =
+  const metrics =
     load === null || !load.running
       ? [h('p', { class: 'soft' }, 'no load')]
       : [
           h(
             'dl',
-            { class: 'figures' },
-            figure('ok', formatShare(load.successShare), (load.successShare ?? 1) < 0.999),
-            figure('per s', load.perSecond.toFixed(0), false),
-            figure('median', formatMs(load.latencyMs), false),
+            { class: 'metrics' },
+            metricView('ok', formatRatio(load.successShare), (load.successShare ?? 1) < 0.999),
+            metricView('per s', load.perSecond.toFixed(0), false),
+            metricView('median', formatMs(load.latencyMs), false),
           ),
         ]
   return h(
@@ -32,23 +32,23 @@ function areaChart(state: DashboardState, area: string, each: AreaState): Compon
     { key: area, class: 'chart', 'data-area': area },
     h('h3', {}, area.toUpperCase(), h('span', { class: 'soft' }, ` ${each.dataSet ?? where}`)),
     each.dataSet === null ? null : h('p', { class: 'soft' }, where),
-    ...figures,
+    ...metrics,
     load === null ? null : plot(state, load, area),
   )
 }
 
-function figure(name: string, value: string, bad: boolean): ComponentChild {
+function metricView(name: string, value: string, bad: boolean): ComponentChild {
   return h('div', bad ? { class: 'bad' } : {}, h('dt', {}, name), h('dd', {}, value))
 }
 
 function plot(state: DashboardState, load: LoadState, area: string): ComponentChild {
   const count = load.ok.length
-  const most = Math.max(1, ...load.ok.map((ok, index) => (ok ?? 0) + (load.bad[index] ?? 0)))
+  const max = Math.max(1, ...load.ok.map((ok, index) => (ok ?? 0) + (load.bad[index] ?? 0)))
   const slowest = Math.max(1, ...load.p99Ms.map((each) => each ?? 0))
   const bars = load.ok.flatMap((ok, index): ComponentChild[] => {
     if (ok === null) return []
     const bad = load.bad[index] ?? 0
-    const scale = height / most
+    const scale = height / max
     return [
       ...(ok > 0 ? [h('rect', { x: index, y: height - ok * scale, width: 0.8, height: ok * scale, class: 'ok' })] : []),
       ...(bad > 0
@@ -65,7 +65,7 @@ function plot(state: DashboardState, load: LoadState, area: string): ComponentCh
         viewBox: `0 0 ${count} ${height}`,
         preserveAspectRatio: 'none',
         role: 'img',
-        'aria-label': `${area}: ${formatShare(load.successShare)} of operations succeed, slowest percent ${formatMs(load.p99Ms.findLast((each) => each !== null) ?? null)}`,
+        'aria-label': `${area}: ${formatRatio(load.successShare)} of operations succeed, p99 ${formatMs(load.p99Ms.findLast((each) => each !== null) ?? null)}`,
       },
       ...faultWindows(state, load, count),
       ...bars,
@@ -75,7 +75,7 @@ function plot(state: DashboardState, load: LoadState, area: string): ComponentCh
       'figcaption',
       {},
       h('span', {}, `${count} s`),
-      h('span', { class: 'p99-words' }, `p99 up to ${formatMs(slowest)}`),
+      h('span', { class: 'p99-label' }, `p99 up to ${formatMs(slowest)}`),
       h('span', {}, 'now'),
     ),
   )
@@ -90,8 +90,8 @@ function faultWindows(state: DashboardState, load: LoadState, count: number): re
   })
 }
 
-/** Broken where nothing is known. */
-function line(values: readonly (number | null)[], most: number): string {
+/** Builds an SVG path with gaps at null values. */
+function line(values: readonly (number | null)[], max: number): string {
   let pen = 'M'
   return values
     .map((value, index) => {
@@ -99,7 +99,7 @@ function line(values: readonly (number | null)[], most: number): string {
         pen = 'M'
         return ''
       }
-      const point = `${pen}${index + 0.4} ${(height - (value / most) * (height - 4)).toFixed(1)}`
+      const point = `${pen}${index + 0.4} ${(height - (value / max) * (height - 4)).toFixed(1)}`
       pen = 'L'
       return point
     })

@@ -1,4 +1,4 @@
-// The live state: a full one first, then what changes. After a break the page comes back by itself and gets a full one again.
+// Streams the live state: a full snapshot, then incremental changes. Reconnects automatically with a new snapshot.
 import { applyChanges, type Change, type Json } from '../model/patch.ts'
 import { readEvents, type ServerEvent } from '../model/server-events.ts'
 import type { DashboardState } from '../model/state.ts'
@@ -8,11 +8,11 @@ export type Connection = 'connecting' | 'live' | 'lost' | 'refused' | 'ended'
 
 type Plain = Readonly<Record<string, Json>>
 
-const againAfterMs = 1000
-/** The server says something every ten seconds: a connection that is silent for longer leads nowhere. */
+const reconnectDelayMs = 1000
+/** The server sends a keep-alive every ten seconds, so a connection that is silent for this long is dead. */
 const silentForMs = 25_000
 
-/** By `fetch`, since an EventSource sends no header. */
+/** Uses `fetch`, because EventSource cannot send an Authorization header. */
 export async function connect(
   onState: (state: DashboardState) => void,
   onConnection: (connection: Connection, reason: string) => void,
@@ -21,11 +21,11 @@ export async function connect(
     const end = await follow(onState, onConnection).catch(() => null)
     if (end !== null) return onConnection(end.connection, end.reason)
     onConnection('lost', '')
-    await new Promise((resolve) => setTimeout(resolve, againAfterMs))
+    await new Promise((resolve) => setTimeout(resolve, reconnectDelayMs))
   }
 }
 
-/** Null if the connection broke; else why there will be no other. */
+/** Returns null if the caller should reconnect, or the reason for stopping permanently. */
 async function follow(
   onState: (state: DashboardState) => void,
   onConnection: (connection: Connection, reason: string) => void,
@@ -40,11 +40,11 @@ async function follow(
     const reply = await fetch('/api/live', { headers: authorization(), signal: silence.signal })
     if (reply.status === 403) return { connection: 'refused', reason: (await reply.text()).trim() }
     if (!reply.ok || reply.body === null) return null
-    const told = new Told(onState)
-    for await (const event of readEvents(piecesOf(reply.body), received)) {
+    const tracker = new StateTracker(onState)
+    for await (const event of readEvents(readChunks(reply.body), received)) {
       if (event.name === 'end')
         return { connection: 'ended', reason: (JSON.parse(event.data) as { readonly reason: string }).reason }
-      if (told.take(event)) onConnection('live', '')
+      if (tracker.apply(event)) onConnection('live', '')
     }
     return null
   } finally {
@@ -52,8 +52,8 @@ async function follow(
   }
 }
 
-/** By a reader, since not every browser can go through a stream by itself. */
-async function* piecesOf(body: ReadableStream<Uint8Array>): AsyncGenerator<string> {
+/** Uses a reader, because not all browsers support async iteration of streams. */
+async function* readChunks(body: ReadableStream<Uint8Array>): AsyncGenerator<string> {
   const reader = body.getReader()
   const decoder = new TextDecoder()
   for (;;) {
@@ -63,8 +63,8 @@ async function* piecesOf(body: ReadableStream<Uint8Array>): AsyncGenerator<strin
   }
 }
 
-/** What one connection has told so far. */
-class Told {
+/** Rebuilds the state from the events of one connection. */
+class StateTracker {
   readonly #onState: (state: DashboardState) => void
   #state: Plain | null = null
   #number = 0
@@ -73,8 +73,8 @@ class Told {
     this.#onState = onState
   }
 
-  /** @returns whether it was a full state */
-  take({ name, data }: ServerEvent): boolean {
+  /** @returns whether the event was a full snapshot */
+  apply({ name, data }: ServerEvent): boolean {
     if (name === 'state') {
       const full = JSON.parse(data) as { readonly number: number; readonly state: Plain }
       this.#state = full.state

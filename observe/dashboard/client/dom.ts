@@ -1,21 +1,21 @@
-// What the page's code needs of the document beside Preact.
+// DOM helpers.
 
-/** @throws Error if the page lacks it */
+/** @throws Error if the element does not exist */
 export function byId(id: string): HTMLElement {
   const element = document.getElementById(id)
-  if (element === null) throw new Error(`expected an element #${id} on the page`)
+  if (element === null) throw new Error(`the page has no element #${id}`)
   return element
 }
 
 /**
- * An open dialog, to be drawn into: the browser keeps the focus inside, Esc closes it, and focus goes back to where it was.
- * @param draw gives it its content, with a title of this id
+ * Opens a modal dialog. The browser traps the focus, closes the dialog on Esc, and then restores the focus.
+ * @param renderContent renders the content, which must include a title with the ID `titleId`
  */
-export function openDialog(titleId: string, draw: (dialog: HTMLDialogElement) => void): void {
+export function openDialog(titleId: string, renderContent: (dialog: HTMLDialogElement) => void): void {
   const dialog = document.createElement('dialog')
   dialog.setAttribute('aria-labelledby', titleId)
   dialog.addEventListener('close', () => dialog.remove())
-  draw(dialog)
+  renderContent(dialog)
   document.body.append(dialog)
   dialog.showModal()
 }

@@ -1,7 +1,7 @@
-// Forms inside dialogs: fields with labels, hints, and the server's word on what is wrong with each.
+// Form dialogs with labels, hints and per-field validation errors from the server.
 import { h, render, type ComponentChild } from 'preact'
-import type { FieldProblem } from '../model/offers.ts'
-import type { Answer } from './ask.ts'
+import type { FieldProblem } from '../model/catalogue.ts'
+import type { ActionResult } from './api.ts'
 import { openDialog } from './dom.ts'
 
 export interface Field {
@@ -10,8 +10,7 @@ export interface Field {
   readonly type: 'text' | 'number' | 'choice' | 'yes-no' | 'lines'
   readonly required?: boolean
   readonly hint?: string
-  /** Values and the words for them. */
-  readonly choices?: readonly (readonly [value: string, words: string])[]
+  readonly choices?: readonly (readonly [value: string, label: string])[]
   readonly suggestions?: readonly string[]
   readonly initial?: string
 }
@@ -20,12 +19,12 @@ export interface FormDialog {
   readonly title: string
   readonly submit: string
   readonly danger?: boolean
-  /** The fields as they are for the values so far. */
+  /** Returns the fields to show for the current values. */
   readonly fields: (values: Readonly<Record<string, string>>) => readonly Field[]
-  /** Words above the fields. */
+  /** Returns the description shown above the fields. */
   readonly about?: (values: Readonly<Record<string, string>>) => string
-  readonly send: (values: Readonly<Record<string, string>>) => Promise<Answer>
-  readonly onDone: (words: string) => void
+  readonly send: (values: Readonly<Record<string, string>>) => Promise<ActionResult>
+  readonly onDone: (text: string) => void
 }
 
 let count = 0
@@ -54,13 +53,13 @@ class OpenForm {
   draw(): void {
     const { title, submit, danger = false, about } = this.#form
     const fields = this.#fields()
-    const words = about?.(this.#values) ?? ''
+    const text = about?.(this.#values) ?? ''
     render(
       h(
         'form',
         { noValidate: true, autocomplete: 'off', onSubmit: (event: Event) => this.#submit(event) },
         h('h2', { id: `${this.#prefix}-title` }, title),
-        words === '' ? null : h('p', { class: 'about' }, words),
+        text === '' ? null : h('p', { class: 'about' }, text),
         h('div', { class: 'fields' }, ...fields.map((field) => this.#field(field))),
         h('p', { class: 'refusal', role: 'alert' }, this.#refusal),
         h(
@@ -93,29 +92,29 @@ class OpenForm {
     this.#isSending = true
     this.draw()
     const shown = new Set(this.#fields().map(({ name }) => name))
-    const answer = await this.#form.send(
+    const result = await this.#form.send(
       Object.fromEntries(Object.entries(this.#values).filter(([name]) => shown.has(name))),
     )
-    if ('done' in answer) {
+    if ('done' in result) {
       this.#dialog.close()
-      this.#form.onDone(answer.done)
+      this.#form.onDone(result.done)
       return
     }
     this.#isSending = false
-    this.#problems = answer.problems
-    const elsewhere = answer.problems.filter(({ field }) => !shown.has(field)).map(({ message }) => message)
-    this.#refusal = [answer.refused, ...elsewhere].join(': ')
+    this.#problems = result.problems
+    const elsewhere = result.problems.filter(({ field }) => !shown.has(field)).map(({ message }) => message)
+    this.#refusal = [result.refused, ...elsewhere].join(': ')
     this.draw()
     this.#dialog.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus()
   }
 
   #field(field: Field): ComponentChild {
     const problem = this.#problems.find((each) => each.field === field.name)?.message
-    const keep = (value: string): void => {
+    const onChange = (value: string): void => {
       this.#values[field.name] = value
       this.draw()
     }
-    return fieldView(`${this.#prefix}-${field.name}`, field, this.#values[field.name] ?? '', problem, keep)
+    return fieldView(`${this.#prefix}-${field.name}`, field, this.#values[field.name] ?? '', problem, onChange)
   }
 }
 
@@ -124,17 +123,17 @@ function fieldView(
   field: Field,
   value: string,
   problem: string | undefined,
-  keep: (value: string) => void,
+  onChange: (value: string) => void,
 ): ComponentChild {
-  const { name, type, label: words, hint = '', required = false, suggestions = [] } = field
+  const { name, type, label: text, hint = '', required = false, suggestions = [] } = field
   const described = [...(hint === '' ? [] : [`${id}-hint`]), ...(problem === undefined ? [] : [`${id}-problem`])]
   const label = h(
     'label',
     { for: id },
-    words,
+    text,
     required || type === 'yes-no' ? null : h('span', { class: 'soft' }, ' optional'),
   )
-  const input = inputView(field, value, keep, {
+  const input = inputView(field, value, onChange, {
     id,
     name,
     'aria-describedby': described.length === 0 ? undefined : described.join(' '),
@@ -164,22 +163,22 @@ interface Common {
 function inputView(
   { type, choices = [], suggestions = [] }: Field,
   value: string,
-  keep: (value: string) => void,
+  onChange: (value: string) => void,
   common: Common,
 ): ComponentChild {
-  const onInput = (event: Event): void => keep((event.target as HTMLInputElement).value)
+  const onInput = (event: Event): void => onChange((event.target as HTMLInputElement).value)
   if (type === 'choice')
     return h(
       'select',
       { ...common, value, onInput },
-      ...choices.map(([each, words]) => h('option', { key: each, value: each }, words)),
+      ...choices.map(([each, text]) => h('option', { key: each, value: each }, text)),
     )
   if (type === 'yes-no')
     return h('input', {
       ...common,
       type: 'checkbox',
       checked: value === 'true',
-      onInput: (event: Event) => keep(String((event.target as HTMLInputElement).checked)),
+      onInput: (event: Event) => onChange(String((event.target as HTMLInputElement).checked)),
     })
   if (type === 'lines') return h('textarea', { ...common, rows: 3, spellcheck: false, value, onInput })
   return h('input', {

@@ -1,21 +1,21 @@
-// The page: takes the live state, draws each part that changed, and does what is asked of it.
+// Dashboard entry point: receives the live state, renders the sections that changed, and handles user actions.
 import { Fragment, h, render, type ComponentChild } from 'preact'
 import type { DashboardState } from '../model/state.ts'
-import { openDrill, openInject, openMove } from './acts.ts'
-import { ask, type Answer } from './ask.ts'
+import { openDrillDialog, openInjectDialog, openMoveDialog } from './actions.ts'
+import { sendAction, type ActionResult } from './api.ts'
 import { loadView } from './charts.ts'
 import { connect, type Connection } from './connection.ts'
 import { byId } from './dom.ts'
 import { mapView } from './map.ts'
-import { dataSetsView, drillView, faultsView, guardView, headerView, regionsView, timelineView } from './panels.ts'
+import { dataSetsView, drillView, faultsView, watchdogView, headerView, regionsView, timelineView } from './panels.ts'
 import { listenForShortcuts, openHelp, type Shortcut } from './shortcuts.ts'
 import { takeToken } from './token.ts'
 
 const tickMs = 1000
-const toldForMs = 8000
-/** Dots go along busy links in steps: a CSS animation draws 60 frames a second, which costs the drill a third of a processor. */
+const toastMs = 8000
+/** Traffic dots move in steps, because a 60 fps CSS animation would take a third of a CPU core away from the drill. */
 const flowStepMs = 250
-/** A whole number of gaps for links with little (4 steps a gap) and with much traffic (3), so that no dot jumps. */
+/** A common multiple of the steps per dot gap on quiet (4) and busy (3) links, so that the animation loops smoothly. */
 const flowSteps = 12
 
 let state: DashboardState | null = null
@@ -25,14 +25,14 @@ let answering = false
 const healing = new Set<string>()
 const narrow = matchMedia('(max-width: 719px)')
 
-/** What a part was drawn from last: it is left alone while that is the same. */
-const drawn = new Map<string, readonly unknown[]>()
+/** The inputs of each section's last render. A section is rendered again only if they change. */
+const lastRenderInputs = new Map<string, readonly unknown[]>()
 
-function draw(id: string, from: readonly unknown[], view: () => readonly ComponentChild[]): void {
-  const before = drawn.get(id)
+function renderSection(id: string, from: readonly unknown[], view: () => readonly ComponentChild[]): void {
+  const before = lastRenderInputs.get(id)
   if (before !== undefined && before.length === from.length && before.every((each, index) => each === from[index]))
     return
-  drawn.set(id, from)
+  lastRenderInputs.set(id, from)
   const nodes = view()
   byId(id).hidden = nodes.length === 0
   render(h(Fragment, {}, ...nodes), byId(id))
@@ -43,16 +43,16 @@ function refresh(): void {
   const now = state
   const second = Math.floor(Date.now() / tickMs)
   const nowMs = Date.now()
-  draw('header', [now.headline, now.areas, now.epoch, now.topology, connection, second], () =>
+  renderSection('header', [now.headline, now.areas, now.epoch, now.topology, connection, second], () =>
     headerView(now, connection, connectionReason, nowMs),
   )
-  draw('map', [now.links, now.regions, now.areas, now.epoch, now.dataSets, narrow.matches], () =>
+  renderSection('map', [now.links, now.regions, now.areas, now.epoch, now.dataSets, narrow.matches], () =>
     mapView(now, narrow.matches ? 'narrow' : 'wide'),
   )
-  draw('data-sets', [now.dataSets], () => dataSetsView(now))
-  draw('load', [now.areas, now.faults], () => loadView(now))
-  draw('regions', [now.regions, now.fenceDevice, now.topology], () => regionsView(now))
-  draw('drill', [now.drill, now.launch, now.busyWith, answering, second], () =>
+  renderSection('data-sets', [now.dataSets], () => dataSetsView(now))
+  renderSection('load', [now.areas, now.faults], () => loadView(now))
+  renderSection('regions', [now.regions, now.fenceDevice, now.topology], () => regionsView(now))
+  renderSection('drill', [now.drill, now.launch, now.busyWith, answering, second], () =>
     drillView(now, nowMs, {
       answering,
       answer: (id, approved) => void answer(id, approved),
@@ -60,93 +60,93 @@ function refresh(): void {
       openReport: () => void openReport(),
     }),
   )
-  draw('faults', [now.faults, second, [...healing].join(' ')], () =>
+  renderSection('faults', [now.faults, second, [...healing].join(' ')], () =>
     faultsView(now, nowMs, { healing, heal: (id) => void heal(id) }),
   )
-  draw('timeline', [now.timeline], () => timelineView(now))
-  draw('guard', [now.guard], () => guardView(now))
+  renderSection('timeline', [now.timeline], () => timelineView(now))
+  renderSection('watchdog', [now.watchdog], () => watchdogView(now))
   const mark = now.drill?.approval != null && now.drill.isAlive ? '? ' : now.headline.tone === 'trouble' ? '! ' : ''
   document.title = `${mark}${now.headline.text} · ${now.world} · firedrill`
 }
 
-let silence: ReturnType<typeof setTimeout> | undefined
+let toastTimer: ReturnType<typeof setTimeout> | undefined
 
-function tell(answer: Answer): void {
-  clearTimeout(silence)
-  byId('told').textContent = 'done' in answer ? answer.done : ''
+function showToast(result: ActionResult): void {
+  clearTimeout(toastTimer)
+  byId('toast').textContent = 'done' in result ? result.done : ''
   byId('refused').textContent =
-    'done' in answer ? '' : [answer.refused, ...answer.problems.map((each) => each.message)].join(': ')
-  silence = setTimeout(() => {
-    byId('told').textContent = ''
+    'done' in result ? '' : [result.refused, ...result.problems.map((each) => each.message)].join(': ')
+  toastTimer = setTimeout(() => {
+    byId('toast').textContent = ''
     byId('refused').textContent = ''
-  }, toldForMs)
+  }, toastMs)
 }
 
-const done = (words: string): void => tell({ done: words })
-const broken = (error: unknown): void => tell({ refused: String(error), problems: [] })
+const done = (message: string): void => showToast({ done: message })
+const broken = (error: unknown): void => showToast({ refused: String(error), problems: [] })
 
 function inject(): void {
-  openInject(done).catch(broken)
+  openInjectDialog(done).catch(broken)
 }
 
 function startDrill(): void {
-  openDrill(done).catch(broken)
+  openDrillDialog(done).catch(broken)
 }
 
 function move(kind: 'failover' | 'failback'): void {
-  if (state !== null) openMove(state, kind, done)
+  if (state !== null) openMoveDialog(state, kind, done)
 }
 
 async function heal(id: string): Promise<void> {
   if (healing.has(id)) return
   healing.add(id)
   refresh()
-  const reply = await ask('DELETE', `/api/faults/${encodeURIComponent(id)}`)
+  const reply = await sendAction('DELETE', `/api/faults/${encodeURIComponent(id)}`)
   healing.delete(id)
-  tell(reply)
+  showToast(reply)
   refresh()
-  // Its button has gone or will go; whoever used it by key goes on from here.
+  // The Heal button is about to disappear, so move the keyboard focus to the section title.
   if ('done' in reply) byId('faults-title').focus()
 }
 
 async function openReport(): Promise<void> {
-  const reply = await ask('POST', '/api/report-ticket')
+  const reply = await sendAction('POST', '/api/report-ticket')
   if ('done' in reply) window.open(reply.done, '_blank', 'noreferrer')
-  else tell(reply)
+  else showToast(reply)
 }
 
 function healAll(): void {
   done('healing everything…')
-  void ask('POST', '/api/heal').then(tell)
+  void sendAction('POST', '/api/heal').then(showToast)
 }
 
 async function answer(id: string, approved: boolean): Promise<void> {
   if (answering) return
   answering = true
   refresh()
-  const reply = await ask('POST', '/api/approval', { id, approved })
+  const reply = await sendAction('POST', '/api/approval', { id, approved })
   answering = false
-  tell(reply)
+  showToast(reply)
   refresh()
   if ('done' in reply) byId('drill-title').focus()
 }
 
 const shortcuts: readonly Shortcut[] = [
-  { key: 'd', words: 'start a drill', run: startDrill },
-  { key: 'i', words: 'inject a fault', run: inject },
-  { key: 'h', words: 'heal everything', run: healAll },
-  { key: 'f', words: 'fail over', run: () => move('failover') },
-  { key: 'b', words: 'fail back home', run: () => move('failback') },
-  { key: 'a', words: 'go to the question of a drill', run: () => document.getElementById('approve')?.focus() },
-  { key: 't', words: 'go to the timeline', run: () => document.querySelector<HTMLElement>('.timeline')?.focus() },
-  { key: '?', words: 'show these keys', run: () => openHelp(shortcuts) },
+  { key: 'd', description: 'start a drill', run: startDrill },
+  { key: 'i', description: 'inject a fault', run: inject },
+  { key: 'h', description: 'heal everything', run: healAll },
+  { key: 'f', description: 'fail over', run: () => move('failover') },
+  { key: 'b', description: 'fail back home', run: () => move('failback') },
+  { key: 'a', description: 'go to the pending approval', run: () => document.getElementById('approve')?.focus() },
+  { key: 't', description: 'go to the timeline', run: () => document.querySelector<HTMLElement>('.timeline')?.focus() },
+  { key: '?', description: 'show these keys', run: () => openHelp(shortcuts) },
 ]
 
-function act(key: string, words: string, run: () => void): ComponentChild {
+function actionButton(key: string, label: string, run: () => void): ComponentChild {
   return h(
     'button',
     { type: 'button', 'aria-keyshortcuts': key, onClick: run },
-    words,
+    label,
     h('kbd', { 'aria-hidden': 'true' }, key),
   )
 }
@@ -155,14 +155,14 @@ render(
   h(
     Fragment,
     {},
-    act('d', 'Start a drill', startDrill),
-    act('i', 'Inject a fault', inject),
-    act('h', 'Heal everything', healAll),
-    act('f', 'Fail over', () => move('failover')),
-    act('b', 'Fail back', () => move('failback')),
-    act('?', 'Keys', () => openHelp(shortcuts)),
+    actionButton('d', 'Start a drill', startDrill),
+    actionButton('i', 'Inject a fault', inject),
+    actionButton('h', 'Heal everything', healAll),
+    actionButton('f', 'Fail over', () => move('failover')),
+    actionButton('b', 'Fail back', () => move('failback')),
+    actionButton('?', 'Keys', () => openHelp(shortcuts)),
   ),
-  byId('acts'),
+  byId('actions'),
 )
 listenForShortcuts(shortcuts)
 narrow.addEventListener('change', refresh)
@@ -180,7 +180,7 @@ void connect(
     connection = next
     connectionReason = reason
     document.body.dataset['connection'] = next
-    // Without a state there is no header yet that would say it.
+    // The header normally shows the reason, but it is not rendered until the first state arrives.
     if (state === null) byId('refused').textContent = reason
     refresh()
   },

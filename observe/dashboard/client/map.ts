@@ -2,13 +2,20 @@
 import { h, type ComponentChild } from 'preact'
 import { isCold } from '../model/dormant.ts'
 import { formatBits, formatBytes } from '../model/format.ts'
-import { type Box, linkLine, mapGeometry, type LinkLine, type MapGeometry, type Shape } from '../model/map-geometry.ts'
+import {
+  type Box,
+  linkLine,
+  mapGeometry,
+  type LinkLine,
+  type MapGeometry,
+  type MapShape,
+} from '../model/map-geometry.ts'
 import type { AreaState, DashboardState, LinkState, RegionState } from '../model/state.ts'
 
-/** Below this a link is as good as idle: heartbeats and checks. */
+/** Traffic below this rate is only heartbeats and health checks, so the link is shown as idle. */
 const busyBitsPerSecond = 20_000
 
-export function mapView(state: DashboardState, shape: Shape): readonly ComponentChild[] {
+export function mapView(state: DashboardState, shape: MapShape): readonly ComponentChild[] {
   const geometry = mapGeometry(shape, Object.keys(state.regions), Object.keys(state.areas))
   const links = Object.entries(state.links)
   const picture = h(
@@ -36,40 +43,40 @@ export function mapView(state: DashboardState, shape: Shape): readonly Component
     picture,
     legend(),
     witnessLine(state),
-    troubledLinks(state),
+    unhealthyLinks(state),
   ]
 }
 
-/** From which site to which. */
+/** Splits a link key into its source and destination sites. */
 function ends(key: string): readonly [string, string] {
   const [from = '', to = ''] = key.split('>')
   return [from, to]
 }
 
-/** What the picture shows, in one sentence. */
+/** Describes the map for screen readers. */
 function describe(state: DashboardState): string {
   const roles = Object.entries(state.regions).map(
     ([region, each]) => `region ${region} is ${roleOf(state, region, each)}`,
   )
   const steering = Object.entries(state.areas).map(
-    ([area, each]) => `${area} writes to ${each.writesTo ?? 'nobody'} and reads from ${each.readsTo ?? 'nobody'}`,
+    ([area, each]) => `${area} writes to ${each.writesTo ?? 'no region'} and reads from ${each.readsTo ?? 'no region'}`,
   )
   const broken = Object.entries(state.links).filter(([, link]) => link.condition !== 'up')
   const links = broken.length === 0 ? 'every link is up' : `${broken.length} directed links are cut or degraded`
   return `Map: ${[...roles, ...steering, links].join('; ')}.`
 }
 
-function isDark(region: RegionState): boolean {
+function isDown(region: RegionState): boolean {
   return region.containers.length > 0 && region.containers.every((each) => each.state !== 'running')
 }
 
-/** The data sets whose primary the region is; none in a world that has but one. */
+/** Returns the data sets for which the region is primary. Always empty in a world with a single data set. */
 function primaryFor({ dataSets }: DashboardState, region: string): readonly string[] {
   return Object.entries(dataSets).flatMap(([name, { primary }]) => (primary === region ? [name] : []))
 }
 
 function roleOf(state: DashboardState, region: string, each: RegionState): string {
-  if (isDark(each)) return 'dark'
+  if (isDown(each)) return 'down'
   return primaryFor(state, region).length > 0 ? 'primary' : each.role
 }
 
@@ -80,7 +87,7 @@ function isBetweenRegions({ ends }: LinkLine): boolean {
 /** Null for a link that is not drawn. */
 function shownLine(geometry: MapGeometry, key: string, link: LinkState): LinkLine | null {
   const line = linkLine(geometry, ...ends(key))
-  // Client areas have nothing to say to each other.
+  // Links between client areas carry no traffic, so they are hidden unless degraded.
   return line?.ends.some(({ isRegion }) => isRegion) === true || link.condition === 'degraded' ? line : null
 }
 
@@ -105,7 +112,7 @@ function linkView(geometry: MapGeometry, state: DashboardState, key: string, lin
   )
 }
 
-/** A cross where nothing passes. */
+/** Marks a cut or fenced link with a cross. */
 function linkMark(geometry: MapGeometry, key: string, link: LinkState): ComponentChild {
   const line = shownLine(geometry, key, link)
   if (line === null || (link.condition !== 'down' && link.condition !== 'fenced')) return null
@@ -115,7 +122,7 @@ function linkMark(geometry: MapGeometry, key: string, link: LinkState): Componen
   return h('path', { key: `x ${key}`, d, class: 'cross' })
 }
 
-/** Between regions: delay, and what flows both ways. */
+/** Labels each link between regions with its delay and its total traffic in both directions. */
 function labels(geometry: MapGeometry, state: DashboardState): readonly ComponentChild[] {
   if (!geometry.showsLabels) return []
   return Object.entries(state.links).map(([key, link]) => {
@@ -125,7 +132,7 @@ function labels(geometry: MapGeometry, state: DashboardState): readonly Componen
     const back = state.links[`${to}>${from}`]
     if (link.condition === 'down' || link.condition === 'fenced') return null
     const [start, end] = line.ends
-    // Beside a link that leads down, above one that does not.
+    // Place the label above a horizontal link, and beside any other.
     const side = start.y === end.y ? 0 : start.x < end.x ? -64 : 64
     const { x, y } = { x: line.middle.x + side, y: line.middle.y + (side === 0 ? -26 : 14) }
     return h(
@@ -146,7 +153,7 @@ function areaView(box: Box | undefined, area: string, state: AreaState): Compone
   const { x, y, width, height } = box
   const load = state.load
   const bad = load?.running === true && (load.successShare ?? 1) < 0.999
-  const figure = load?.running === true ? `${load.perSecond.toFixed(0)}/s` : 'no load'
+  const rate = load?.running === true ? `${load.perSecond.toFixed(0)}/s` : 'no load'
   return h(
     'g',
     {
@@ -156,7 +163,7 @@ function areaView(box: Box | undefined, area: string, state: AreaState): Compone
     },
     h('rect', { width, height, rx: height / 2 }),
     h('text', { x: width / 2, y: 27, class: 'name' }, area.toUpperCase()),
-    h('text', { x: width / 2, y: 46, class: 'small' }, figure),
+    h('text', { x: width / 2, y: 46, class: 'small' }, rate),
   )
 }
 
@@ -165,11 +172,11 @@ function regionView(box: Box | undefined, state: DashboardState, region: string,
   const { x, y, width, height } = box
   const role = roleOf(state, region, each)
   const narrow = width < 190
-  // Postgres and app are looked at for the first data set only, and another one's primary may be its standby.
+  // Postgres and app status cover only the first data set, so they would be misleading if there are several.
   const hasSeveral = Object.keys(state.dataSets).length > 0
-  const [first, second] = hasSeveral ? dataSetLines(state, region) : [postgresWords(each), appWords(each, narrow)]
+  const [first, second] = hasSeveral ? dataSetLines(state, region) : [postgresLabel(each), appLabel(each, narrow)]
   const dotsApart = Math.min(16, (width - 36) / Math.max(1, each.containers.length - 1))
-  const isHolder = state.epoch?.holder === region
+  const isLeader = state.epoch?.holder === region
   return h(
     'g',
     {
@@ -184,12 +191,12 @@ function regionView(box: Box | undefined, state: DashboardState, region: string,
     h(
       'text',
       { x: 50, y: narrow ? 27 : 28, class: 'role' },
-      each.fenced && role !== 'dark' ? 'FENCED OFF' : role.toUpperCase(),
+      each.fenced && role !== 'down' ? 'FENCED OFF' : role.toUpperCase(),
     ),
     h(
       'text',
       { x: 50, y: 44, class: 'small left' },
-      hasSeveral ? '' : epochWords(state, region, each, isHolder, narrow),
+      hasSeveral ? '' : epochLabel(state, region, each, isLeader, narrow),
     ),
     h('text', { x: 16, y: 68, class: 'small left' }, first),
     h('text', { x: 16, y: 86, class: 'small left' }, second),
@@ -201,43 +208,43 @@ function regionView(box: Box | undefined, state: DashboardState, region: string,
   )
 }
 
-/** Two short lines: what the region is primary of, and whether that takes writes. */
+/** Returns two label lines: the data sets for which the region is primary, and whether they accept writes. */
 function dataSetLines(state: DashboardState, region: string): readonly [string, string] {
   const own = primaryFor(state, region)
-  if (own.length === 0) return ['primary of nothing', '']
+  if (own.length === 0) return ['standby only', '']
   const writing = own.filter((name) => state.dataSets[name]?.takesWrites).length
   return [
     own.length === 1 ? `of ${own[0]}` : `of ${own.length} data sets`,
-    writing === own.length ? 'takes writes' : writing === 0 ? 'takes no writes' : 'takes some writes',
+    writing === own.length ? 'accepts writes' : writing === 0 ? 'accepts no writes' : 'accepts some writes',
   ]
 }
 
-function epochWords(
+function epochLabel(
   state: DashboardState,
   region: string,
   each: RegionState,
-  isHolder: boolean,
+  isLeader: boolean,
   narrow: boolean,
 ): string {
   if (each.controller.busy !== null) return `${each.controller.busy}…`
   if (state.epoch?.primary === region)
-    return `epoch ${state.epoch.number}${isHolder ? (narrow ? ', held' : ', held here') : ''}`
-  if (isHolder) return 'holds the epoch'
+    return `epoch ${state.epoch.number}${isLeader ? (narrow ? ', lead' : ', leader') : ''}`
+  if (isLeader) return 'epoch leader'
   return each.designedRole === 'primary' && each.role !== 'primary' ? 'home' : ''
 }
 
-function postgresWords(each: RegionState): string {
+function postgresLabel(each: RegionState): string {
   const { answers, state, lagBytes } = each.postgres
   if (isCold(each)) return 'backups only'
-  if (!answers) return 'Postgres does not answer'
+  if (!answers) return 'Postgres unreachable'
   if (state !== 'standby' || lagBytes === null) return `Postgres ${state}`
-  return lagBytes < 16_384 ? 'Postgres in step' : `Postgres lags ${formatBytes(lagBytes)}`
+  return lagBytes < 16_384 ? 'Postgres in sync' : `Postgres lags ${formatBytes(lagBytes)}`
 }
 
-function appWords(each: RegionState, narrow: boolean): string {
+function appLabel(each: RegionState, narrow: boolean): string {
   const { writes, reads, permit } = each.app
   if (each.containers.some(({ state }) => state === 'dormant')) return 'app is dormant'
-  if (reads === 'unknown') return 'app does not answer'
+  if (reads === 'unknown') return 'app unreachable'
   const does =
     writes === 'ready'
       ? 'writes, reads'
@@ -259,7 +266,7 @@ function containerDot(container: RegionState['containers'][number], x: number): 
 }
 
 function legend(): ComponentChild {
-  const item = (name: string, words: string): ComponentChild =>
+  const item = (name: string, text: string): ComponentChild =>
     h(
       'li',
       {},
@@ -268,11 +275,11 @@ function legend(): ComponentChild {
         { viewBox: '0 0 30 10', class: 'sample', 'aria-hidden': 'true' },
         h('path', { d: 'M1 5H29', class: `link ${name}` }),
       ),
-      words,
+      text,
     )
   return h(
     'ul',
-    { class: 'legend', 'aria-label': 'What lines mean' },
+    { class: 'legend', 'aria-label': 'Legend' },
     item('reach up writes', 'writes go here'),
     item('reach up reads', 'reads go here'),
     item('between degraded', 'degraded'),
@@ -280,31 +287,31 @@ function legend(): ComponentChild {
   )
 }
 
-/** It has no place on the map: nothing that clients use is there. */
+/** The witness is described below the map instead of on it, because it serves no clients. */
 function witnessLine({ witness, epoch }: DashboardState): ComponentChild {
   if (witness === null) return null
   const { name, containers, controller } = witness
   const dead = containers.filter((each) => each.state !== 'running').map((each) => each.service)
-  const doing = controller.busy ?? (epoch?.holder === name ? 'holds the epoch' : `etcd ${controller.etcd}`)
-  const words = dead.length > 0 ? `${dead.join(' and ')} down` : controller.answers ? doing : 'does not answer'
-  return h('p', { class: 'quiet' }, `Witness ${name.toUpperCase()} votes and holds no data: ${words}.`)
+  const doing = controller.busy ?? (epoch?.holder === name ? 'epoch leader' : `etcd ${controller.etcd}`)
+  const text = dead.length > 0 ? `${dead.join(' and ')} down` : controller.answers ? doing : 'not responding'
+  return h('p', { class: 'quiet' }, `Witness ${name.toUpperCase()} votes and holds no data: ${text}.`)
 }
 
-/** The links that differ from a healthy world, in words; both directions in one line where they are alike. */
-function troubledLinks(state: DashboardState): ComponentChild {
+/** Lists cut and degraded links. The two directions of a link are merged if their state is the same. */
+function unhealthyLinks(state: DashboardState): ComponentChild {
   const lines = new Map<string, string[]>()
   for (const [key, link] of Object.entries(state.links)) {
     if (link.condition === 'up') continue
     const [from, to] = ends(key)
     const back = state.links[`${to}>${from}`]
     if (back?.note === link.note && from > to) continue
-    const words = link.note ?? link.condition
+    const text = link.note ?? link.condition
     const pair = back?.note === link.note ? `${from} ↔ ${to}` : `${from} → ${to}`
-    lines.set(words, [...(lines.get(words) ?? []), pair])
+    lines.set(text, [...(lines.get(text) ?? []), pair])
   }
   return h(
     'ul',
     { class: 'links' },
-    ...[...lines].map(([words, pairs]) => h('li', {}, h('strong', {}, words), ` ${pairs.join(', ')}`)),
+    ...[...lines].map(([text, pairs]) => h('li', {}, h('strong', {}, text), ` ${pairs.join(', ')}`)),
   )
 }

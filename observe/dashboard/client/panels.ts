@@ -1,13 +1,13 @@
-// Header, faults, drill, timeline, guard and the regions in detail. Each gives the nodes of its section.
+// Views for the dashboard's header, faults, drill, timeline, watchdog and region sections.
 import { h, type ComponentChild } from 'preact'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import { isCold } from '../model/dormant.ts'
-import { formatBytes, formatClock, formatMs, formatShare, formatSpan } from '../model/format.ts'
+import { formatBytes, formatClock, formatMs, formatRatio, formatSpan } from '../model/format.ts'
 import type { DashboardState, FaultState, RegionState } from '../model/state.ts'
 import type { Connection } from './connection.ts'
 
 const shownEvents = 80
-/** Acks that are older than this are worth a word while load runs. */
+/** The age of the last acknowledged write is shown once it exceeds this. */
 const lateAckMs = 1500
 
 export function headerView(
@@ -19,7 +19,7 @@ export function headerView(
   const { tone, text, detail } = state.headline
   const loads = Object.values(state.areas).flatMap((each) => (each.load?.running === true ? [each.load] : []))
   const perSecond = loads.reduce((sum, each) => sum + each.perSecond, 0)
-  const share =
+  const successRatio =
     perSecond === 0 ? null : loads.reduce((sum, each) => sum + (each.successShare ?? 0) * each.perSecond, 0) / perSecond
   const acked = loads.map((each) => each.ackedAtMs ?? 0).reduce((last, each) => Math.max(last, each), 0)
   const sinceAckMs = acked === 0 ? null : Math.max(0, nowMs - acked)
@@ -39,59 +39,59 @@ export function headerView(
     ),
     h(
       'dl',
-      { class: 'figures large' },
-      figure('epoch', state.epoch === null ? '–' : String(state.epoch.number)),
-      figure('per second', loads.length === 0 ? '–' : perSecond.toFixed(0)),
-      figure('ok', formatShare(share), share !== null && share < 0.999),
-      figure(
+      { class: 'metrics large' },
+      metricView('epoch', state.epoch === null ? '–' : String(state.epoch.number)),
+      metricView('per second', loads.length === 0 ? '–' : perSecond.toFixed(0)),
+      metricView('ok', formatRatio(successRatio), successRatio !== null && successRatio < 0.999),
+      metricView(
         'last ack',
         sinceAckMs === null ? '–' : sinceAckMs < lateAckMs ? 'now' : `${formatSpan(sinceAckMs)} ago`,
         (sinceAckMs ?? 0) > lateAckMs * 2,
       ),
     ),
-    h('p', { class: `connection ${connection}`, role: 'status' }, connectionWords(connection, reason, state.world)),
+    h('p', { class: `connection ${connection}`, role: 'status' }, connectionLabel(connection, reason, state.world)),
   ]
 }
 
-function connectionWords(connection: Connection, reason: string, world: string): string {
-  const words: Readonly<Record<Connection, string>> = {
+function connectionLabel(connection: Connection, reason: string, world: string): string {
+  const labels: Readonly<Record<Connection, string>> = {
     connecting: 'connecting…',
     live: 'live',
     lost: 'connection lost, trying again',
-    refused: `this page's token is no longer good: ./firedrill dashboard --world ${world}`,
+    refused: `this page's token is no longer valid. Get a new URL with ./firedrill dashboard --world ${world}`,
     ended: reason,
   }
-  return words[connection]
+  return labels[connection]
 }
 
-function figure(name: string, value: string, bad = false): ComponentChild {
+function metricView(name: string, value: string, bad = false): ComponentChild {
   return h('div', bad ? { class: 'bad' } : {}, h('dt', {}, name), h('dd', {}, value))
 }
 
-export interface FaultActs {
+export interface FaultActions {
   readonly healing: ReadonlySet<string>
   heal(id: string): void
 }
 
-export function faultsView(state: DashboardState, nowMs: number, acts: FaultActs): readonly ComponentChild[] {
+export function faultsView(state: DashboardState, nowMs: number, actions: FaultActions): readonly ComponentChild[] {
   const faults = Object.entries(state.faults).toSorted(([, left], [, right]) => right.sinceMs - left.sinceMs)
   const active = faults.filter(([, fault]) => fault.healedMs === null)
   return [
     h('h2', { id: 'faults-title', tabindex: '-1' }, 'Faults ', h('span', { class: 'count' }, String(active.length))),
     faults.length === 0
-      ? h('p', { class: 'soft' }, 'The ledger is empty: nothing is broken on purpose.')
-      : h('ul', { class: 'faults' }, ...faults.map(([id, fault]) => faultView(id, fault, nowMs, acts))),
+      ? h('p', { class: 'soft' }, 'No faults are active.')
+      : h('ul', { class: 'faults' }, ...faults.map(([id, fault]) => faultView(id, fault, nowMs, actions))),
   ]
 }
 
-function faultView(id: string, fault: FaultState, nowMs: number, acts: FaultActs): ComponentChild {
-  const isHealing = acts.healing.has(id)
-  const words =
+function faultView(id: string, fault: FaultState, nowMs: number, actions: FaultActions): ComponentChild {
+  const isHealing = actions.healing.has(id)
+  const status =
     fault.healedMs !== null
       ? `healed ${formatSpan(nowMs - fault.healedMs)} ago`
       : fault.untilMs > nowMs
         ? `${formatSpan(fault.untilMs - nowMs)} left`
-        : 'its time is over'
+        : 'expired'
   return h(
     'li',
     { key: id, 'data-fault': id, class: fault.healedMs === null ? 'active' : 'healed' },
@@ -100,7 +100,7 @@ function faultView(id: string, fault: FaultState, nowMs: number, acts: FaultActs
       {},
       h('strong', {}, fault.kind),
       ` ${fault.target}`,
-      h('p', { class: 'soft' }, `${words} · ${fault.drill === 'manual' ? 'by hand' : fault.drill}`),
+      h('p', { class: 'soft' }, `${status} · ${fault.drill === 'manual' ? 'manual' : fault.drill}`),
     ),
     fault.healedMs !== null
       ? null
@@ -110,30 +110,30 @@ function faultView(id: string, fault: FaultState, nowMs: number, acts: FaultActs
             type: 'button',
             'aria-disabled': isHealing ? 'true' : null,
             'aria-label': `Heal ${fault.kind} of ${fault.target}`,
-            onClick: () => acts.heal(id),
+            onClick: () => actions.heal(id),
           },
           isHealing ? 'healing…' : 'Heal',
         ),
   )
 }
 
-export interface DrillActs {
+export interface DrillActions {
   readonly answering: boolean
   answer(id: string, approved: boolean): void
   start(): void
   openReport(): void
 }
 
-export function drillView(state: DashboardState, nowMs: number, acts: DrillActs): readonly ComponentChild[] {
+export function drillView(state: DashboardState, nowMs: number, actions: DrillActions): readonly ComponentChild[] {
   const { drill, launch } = state
   const title = h('h2', { id: 'drill-title', tabindex: '-1' }, 'Drill')
   const launching = launch !== null && (drill === null || Date.parse(drill.startedAt) < launch.sinceMs)
   const starts = launching && launch.ended === null
-  const launchWords =
+  const launchNotice =
     launch === null || !launching
       ? null
       : launch.ended === null
-        ? h('p', { class: 'notice' }, `${launch.runbook} starts… ${formatSpan(nowMs - launch.sinceMs)}`)
+        ? h('p', { class: 'notice' }, `${launch.runbook} is starting… ${formatSpan(nowMs - launch.sinceMs)}`)
         : h(
             'p',
             { class: launch.ended.exitCode === 0 ? 'notice' : 'notice bad' },
@@ -142,52 +142,54 @@ export function drillView(state: DashboardState, nowMs: number, acts: DrillActs)
   if (drill === null)
     return [
       title,
-      launchWords ??
+      launchNotice ??
         h(
           'p',
           { class: 'soft' },
-          state.busyWith?.startsWith('run ') === true ? `${state.busyWith} prepares the world` : 'No drill runs.',
+          state.busyWith?.startsWith('run ') === true
+            ? `${state.busyWith} is preparing the world`
+            : 'No drill is running.',
         ),
-      starts ? null : startButton(acts),
+      starts ? null : startButton(actions),
     ]
   const isOver = drill.state === 'ended' || !drill.isAlive
   return [
     title,
-    launchWords,
+    launchNotice,
     h(
       'div',
       { class: `drill ${isOver ? 'over' : 'running'}` },
       h('p', { class: 'title' }, h('strong', {}, drill.title), h('span', { class: 'soft' }, ` ${drill.runbook}`)),
-      verdictView(state, nowMs, acts),
+      verdictView(state, nowMs, actions),
     ),
     ...(drill.results ?? []).map(resultView),
-    drill.approval === null || !drill.isAlive ? null : approvalView(drill.approval, acts),
+    drill.approval === null || !drill.isAlive ? null : approvalView(drill.approval, actions),
     h('ol', { class: 'steps' }, ...drill.steps.map((step, index) => stepView(step, index, nowMs))),
-    isOver && !starts ? startButton(acts) : null,
+    isOver && !starts ? startButton(actions) : null,
   ]
 }
 
 function resultView({ name, firstWrite, restored, lost }: NonNullable<LiveDrill['results']>[number]): ComponentChild {
-  const figures = Object.entries({ 'RTO, first write': firstWrite, 'RTO, restored': restored, 'RPO, lost': lost })
-  const reasons = new Set(figures.flatMap(([, { why }]) => why ?? []))
+  const metrics = Object.entries({ 'RTO, first write': firstWrite, 'RTO, restored': restored, 'RPO, lost': lost })
+  const reasons = new Set(metrics.flatMap(([, { why }]) => why ?? []))
   return h(
     'div',
     { class: 'result', 'data-result': name },
     h('h3', {}, name),
-    h('dl', { class: 'figures' }, ...figures.map(([label, { text }]) => figure(label, text))),
+    h('dl', { class: 'metrics' }, ...metrics.map(([label, { text }]) => metricView(label, text))),
     ...[...reasons].map((why) => h('p', { class: 'soft' }, why)),
   )
 }
 
-function startButton(acts: DrillActs): ComponentChild {
-  return h('button', { type: 'button', key: 'start', onClick: () => acts.start() }, 'Start a drill')
+function startButton(actions: DrillActions): ComponentChild {
+  return h('button', { type: 'button', key: 'start', onClick: () => actions.start() }, 'Start a drill')
 }
 
-function verdictView(state: DashboardState, nowMs: number, acts: DrillActs): ComponentChild {
+function verdictView(state: DashboardState, nowMs: number, actions: DrillActions): ComponentChild {
   const { drill } = state
   if (drill === null) return null
   const report = drill.hasReport
-    ? h('button', { type: 'button', onClick: () => acts.openReport() }, 'Open the report')
+    ? h('button', { type: 'button', onClick: () => actions.openReport() }, 'Open the report')
     : null
   if (drill.verdict !== null)
     return h(
@@ -200,30 +202,32 @@ function verdictView(state: DashboardState, nowMs: number, acts: DrillActs): Com
     )
   if (drill.state === 'ended')
     return h('p', { class: 'verdict unknown' }, `ended without a verdict: ${drill.interruption ?? 'no reason given'}`)
-  if (!drill.isAlive) return h('p', { class: 'verdict fail' }, `its process ${drill.pid} has died; heal what it left`)
-  const words = { running: 'running', 'rolling-back': 'rolling back', checking: 'checking what became of it' }[
-    drill.state
-  ]
-  return h('p', { class: 'soft' }, `${words} for ${formatSpan(nowMs - Date.parse(drill.startedAt))}`)
+  if (!drill.isAlive)
+    return h('p', { class: 'verdict fail' }, `the drill's process (${drill.pid}) has died; heal the world to clean up`)
+  const stateLabel = { running: 'running', 'rolling-back': 'rolling back', checking: 'checking results' }[drill.state]
+  return h('p', { class: 'soft' }, `${stateLabel} for ${formatSpan(nowMs - Date.parse(drill.startedAt))}`)
 }
 
-function approvalView(approval: { readonly id: string; readonly question: string }, acts: DrillActs): ComponentChild {
-  const button = (words: string, approved: boolean): ComponentChild =>
+function approvalView(
+  approval: { readonly id: string; readonly question: string },
+  actions: DrillActions,
+): ComponentChild {
+  const button = (label: string, approved: boolean): ComponentChild =>
     h(
       'button',
       {
         type: 'button',
         class: approved ? 'primary' : null,
         id: approved ? 'approve' : 'decline',
-        'aria-disabled': acts.answering ? 'true' : null,
-        onClick: () => acts.answer(approval.id, approved),
+        'aria-disabled': actions.answering ? 'true' : null,
+        onClick: () => actions.answer(approval.id, approved),
       },
-      words,
+      label,
     )
   return h(
     'div',
     { key: approval.id, class: 'approval', role: 'group', 'aria-labelledby': 'question' },
-    h('p', { class: 'soft' }, 'The drill waits for you'),
+    h('p', { class: 'soft' }, 'The drill is waiting for your approval'),
     h('p', { id: 'question', role: 'alert' }, approval.question),
     h('div', { class: 'buttons' }, button('Approve', true), button('Decline', false)),
   )
@@ -282,11 +286,11 @@ export function timelineView(state: DashboardState): readonly ComponentChild[] {
   ]
 }
 
-export function guardView(state: DashboardState): readonly ComponentChild[] {
-  if (state.guard.length === 0) return []
+export function watchdogView(state: DashboardState): readonly ComponentChild[] {
+  if (state.watchdog.length === 0) return []
   return [
-    h('h2', { id: 'guard-title' }, 'Guard'),
-    h('ul', { class: 'guard' }, ...state.guard.map((line) => h('li', {}, line))),
+    h('h2', { id: 'watchdog-title' }, 'Watchdog'),
+    h('ul', { class: 'watchdog' }, ...state.watchdog.map((line) => h('li', {}, line))),
   ]
 }
 
@@ -305,16 +309,16 @@ export function dataSetsView({ dataSets }: DashboardState): readonly ComponentCh
           h('h3', {}, name),
           h(
             'dl',
-            { class: 'figures' },
-            figure('primary', primary === null ? 'nobody' : primary.toUpperCase(), primary === null),
-            figure('home', home.toUpperCase()),
-            figure('epoch', epoch === null ? '–' : `${epoch}${state === 'claimed' ? ', moving' : ''}`),
-            figure('writes', takesWrites ? 'taken' : 'not taken', !takesWrites),
+            { class: 'metrics' },
+            metricView('primary', primary === null ? 'none' : primary.toUpperCase(), primary === null),
+            metricView('home', home.toUpperCase()),
+            metricView('epoch', epoch === null ? '–' : `${epoch}${state === 'claimed' ? ', moving' : ''}`),
+            metricView('writes', takesWrites ? 'accepted' : 'rejected', !takesWrites),
           ),
         ),
       ),
     ),
-    h('p', { class: 'soft' }, `The epoch at the top and the regions in detail are those of ${all[0]?.[0]}.`),
+    h('p', { class: 'soft' }, `The epoch in the header and the region details refer to ${all[0]?.[0]}.`),
   ]
 }
 
@@ -341,9 +345,7 @@ function regionDetail(state: DashboardState, region: string, each: RegionState):
   const rows: readonly (readonly [string, string, boolean])[] = [
     [
       'controller',
-      controller.answers
-        ? (controller.busy ?? (controller.holdsEpoch ? 'holds the epoch' : 'watches'))
-        : 'does not answer',
+      controller.answers ? (controller.busy ?? (controller.holdsEpoch ? 'leader' : 'follower')) : 'not responding',
       !controller.answers,
     ],
     ['etcd', controller.etcd, controller.etcd === 'unreachable'],
@@ -354,8 +356,8 @@ function regionDetail(state: DashboardState, region: string, each: RegionState):
       'follows',
       postgres.following === null
         ? each.role === 'primary'
-          ? 'nobody, it leads'
-          : 'nobody'
+          ? 'none (primary)'
+          : 'none'
         : postgres.following.toUpperCase(),
       each.role !== 'primary' && postgres.following === null && !isCold(each),
     ],
@@ -386,7 +388,7 @@ function regionDetail(state: DashboardState, region: string, each: RegionState):
     [
       'containers',
       stopped.length === 0
-        ? `${each.containers.length} run`
+        ? `${each.containers.length} running`
         : stopped.map((container) => `${container.service} ${container.state}`).join(', '),
       stopped.some((container) => container.state !== 'dormant'),
     ],

@@ -1,10 +1,10 @@
-// Single keys for what is done often. They are silent while one types or a dialog is open, and can be switched off.
+// Single-key shortcuts. They are ignored in input fields and dialogs, and can be disabled.
 import { h, render } from 'preact'
 import { openDialog } from './dom.ts'
 
 export interface Shortcut {
   readonly key: string
-  readonly words: string
+  readonly description: string
   readonly run: () => void
 }
 
@@ -18,7 +18,7 @@ export function listenForShortcuts(shortcuts: readonly Shortcut[]): void {
   document.addEventListener('keydown', (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector('dialog[open]') !== null) return
     if (event.target instanceof HTMLElement && event.target.matches('input, select, textarea')) return
-    // Help is always there, also to switch the others on again.
+    // The help key always works, because the help dialog is where shortcuts are re-enabled.
     const shortcut = shortcuts.find((each) => each.key === event.key && (each.key === '?' || areShortcutsOn()))
     if (shortcut === undefined) return
     event.preventDefault()
@@ -36,14 +36,16 @@ export function openHelp(shortcuts: readonly Shortcut[]): void {
         h(
           'dl',
           { class: 'keys' },
-          ...shortcuts.map(({ key, words }) => h('div', {}, h('dt', {}, h('kbd', {}, key)), h('dd', {}, words))),
+          ...shortcuts.map(({ key, description }) =>
+            h('div', {}, h('dt', {}, h('kbd', {}, key)), h('dd', {}, description)),
+          ),
           h('div', {}, h('dt', {}, h('kbd', {}, 'Esc')), h('dd', {}, 'close a dialog')),
         ),
         h(
           'div',
           { class: 'field yes-no' },
           h('input', { type: 'checkbox', id: 'shortcuts-on', checked: areShortcutsOn(), onInput: toggle }),
-          h('label', { for: 'shortcuts-on' }, 'Single keys act'),
+          h('label', { for: 'shortcuts-on' }, 'Enable single-key shortcuts'),
         ),
         h('div', { class: 'buttons' }, h('button', { type: 'button', onClick: () => dialog.close() }, 'Close')),
       ],

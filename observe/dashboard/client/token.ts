@@ -1,11 +1,11 @@
-// The dashboard's token. It comes behind the `#` of the address, which browsers send to nobody, and is kept for this tab and this port.
+// The dashboard token arrives in the URL fragment, which browsers never send, and is kept in session storage.
 const key = 'firedrill-token'
 
-/** Moves it from the address into the tab's storage. */
+/** Moves the token from the URL into session storage. */
 export function takeToken(): void {
-  const given = new URLSearchParams(location.hash.slice(1)).get('token')
-  if (given === null) return
-  sessionStorage.setItem(key, given)
+  const urlToken = new URLSearchParams(location.hash.slice(1)).get('token')
+  if (urlToken === null) return
+  sessionStorage.setItem(key, urlToken)
   history.replaceState(null, '', `${location.pathname}${location.search}`)
 }
 

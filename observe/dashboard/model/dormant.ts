@@ -1,7 +1,6 @@
-// What a region has stopped on purpose.
 import type { RegionState } from './state.ts'
 
-/** Its Postgres is dormant: it holds backups only. */
+/** Whether the region's Postgres is dormant, so that the region stores only backups. */
 export function isCold({ containers }: RegionState): boolean {
   return containers.some(({ service, state }) => service === 'postgres' && state === 'dormant')
 }

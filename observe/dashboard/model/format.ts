@@ -1,11 +1,11 @@
-// Figures as people read them.
+// Number formatting for the dashboard.
 
 export function formatMs(ms: number | null): string {
   if (ms === null) return '–'
   return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`
 }
 
-/** How long, in whole seconds. */
+/** Formats a duration, rounded to whole seconds. */
 export function formatSpan(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000))
   if (seconds < 60) return `${seconds} s`
@@ -28,14 +28,14 @@ export function formatBits(bitsPerSecond: number | null): string {
   return `${Math.round(bitsPerSecond)} bit/s`
 }
 
-/** A share 0..1; never 100 % unless it is all of it. */
-export function formatShare(share: number | null): string {
-  if (share === null) return '–'
-  if (share === 1) return '100 %'
-  return `${(Math.floor(share * 1000) / 10).toFixed(1)} %`
+/** Formats a ratio as a percentage. Rounds down, so only exactly 1 is shown as 100 %. */
+export function formatRatio(ratio: number | null): string {
+  if (ratio === null) return '–'
+  if (ratio === 1) return '100 %'
+  return `${(Math.floor(ratio * 1000) / 10).toFixed(1)} %`
 }
 
-/** Time of day of this browser. */
+/** Formats a time as HH:MM:SS in the browser's time zone. */
 export function formatClock(ms: number): string {
   const date = new Date(ms)
   const two = (value: number): string => String(value).padStart(2, '0')

@@ -1,25 +1,25 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { areasOf, layoutShape, standardLayout } from '#protocol/layout.ts'
+import { areasOf, layoutSchema, standardLayout } from '#protocol/layout.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
-import { linkLine, mapGeometry, type Shape } from './map-geometry.ts'
+import { linkLine, mapGeometry, type MapShape } from './map-geometry.ts'
 
-const largest = layoutShape.parse({
+const largest = layoutSchema.parse({
   regions: ['a', 'b', 'c', 'd', 'e', 'f', 'g'],
   areas: { na: 'a', eu: 'b', ap: 'c', sa: 'd', af: 'e', me: 'f', oc: 'g' },
 })
 
-for (const [shape, name, layout] of (['wide', 'narrow'] as const satisfies readonly Shape[]).flatMap((shape) => [
+for (const [shape, name, layout] of (['wide', 'narrow'] as const satisfies readonly MapShape[]).flatMap((shape) => [
   [shape, shape, standardLayout] as const,
   [shape, `${shape}, five regions`, wideLayout] as const,
-  [shape, `${shape}, as many as there may be`, largest] as const,
+  [shape, `${shape}, maximum size`, largest] as const,
 ])) {
   const { regions } = layout
   const areas = areasOf(layout)
   const geometry = mapGeometry(shape, regions, areas)
   const boxes = [...geometry.sites]
 
-  void test(`${name}: every site lies inside the map, and none on another`, () => {
+  void test(`${name}: all sites are inside the map and do not overlap`, () => {
     assert.deepEqual([...geometry.sites.keys()], [...regions, ...areas])
     for (const [site, { x, y, width, height }] of boxes) {
       assert.ok(x - width / 2 >= 0 && x + width / 2 <= geometry.width, site)
@@ -31,7 +31,7 @@ for (const [shape, name, layout] of (['wide', 'narrow'] as const satisfies reado
     }
   })
 
-  void test(`${name}: the middle of a link, where a cut is marked, is hidden by no site`, () => {
+  void test(`${name}: no site covers the point where a cut link is marked`, () => {
     for (const [from, start] of boxes)
       for (const [to, end] of boxes) {
         if (from === to || !(start.isRegion || end.isRegion)) continue

@@ -1,6 +1,6 @@
-// Where the sites and links of the map lie, for wide and for narrow pages: pure.
+// Computes the positions of sites and links on the map, for wide and narrow screens.
 
-export type Shape = 'wide' | 'narrow'
+export type MapShape = 'wide' | 'narrow'
 
 export interface Point {
   readonly x: number
@@ -15,22 +15,22 @@ interface Size {
 interface Drawing extends Size {
   readonly region: Size
   readonly area: Size
-  /** In the world's order. */
+  /** Centre points, in the order of the topology's regions and areas. */
   readonly regions: readonly Point[]
   readonly areas: readonly Point[]
-  /** Links that would run through another site bend around it, through this point. By the places of the region and the area. */
+  /** Control points that curve a link around another site. `region` and `area` are indexes into the lists above. */
   readonly bends: readonly { readonly region: number; readonly area: number; readonly through: Point }[]
   readonly showsLabels: boolean
 }
 
-/** A site on the map: its middle, and its size. */
+/** The centre and size of a site on the map. */
 export interface Box extends Point, Size {
   readonly isRegion: boolean
 }
 
 export interface MapGeometry extends Size {
   readonly sites: ReadonlyMap<string, Box>
-  /** By the names of region and area. */
+  /** Control points of curved links, keyed by `<region> <area>`. */
   readonly bends: ReadonlyMap<string, Point>
   readonly showsLabels: boolean
 }
@@ -86,34 +86,34 @@ const narrow: Drawing = {
 }
 
 const gap = 22
-/** Between the lowest region and the areas. */
+/** Vertical distance from the lowest region to the client areas. */
 const belowRegions = 70
 
 /**
- * Regions on an arc that is high enough for no box to lie on the line between two others, areas in a row below it. Where pages are narrow,
- * two abreast, the areas above.
+ * Uses a preset for up to three regions and areas. Otherwise the wide layout puts regions on an arc, so that no box covers
+ * a link between two others, with the areas in a row below. The narrow layout uses two columns, with the areas on top.
  */
-function drawingOf(shape: Shape, regionCount: number, areaCount: number): Drawing {
-  const usual = shape === 'wide' ? wide : narrow
-  if (regionCount <= usual.regions.length && areaCount <= usual.areas.length) return usual
-  const { region, area } = usual
+function drawingOf(shape: MapShape, regionCount: number, areaCount: number): Drawing {
+  const preset = shape === 'wide' ? wide : narrow
+  if (regionCount <= preset.regions.length && areaCount <= preset.areas.length) return preset
+  const { region, area } = preset
   const places = (count: number, at: (index: number) => Point): readonly Point[] =>
     Array.from({ length: count }, (_, index) => at(index))
   if (shape === 'narrow') {
     const abreast = (size: Size, fromY: number) => (index: number) => ({
-      x: usual.width * (index % 2 === 0 ? 0.25 : 0.75),
+      x: preset.width * (index % 2 === 0 ? 0.25 : 0.75),
       y: fromY + Math.floor(index / 2) * (size.height + gap) + size.height / 2,
     })
     const belowAreas = gap + Math.ceil(areaCount / 2) * (area.height + gap) + gap
     return {
-      ...usual,
+      ...preset,
       height: belowAreas + Math.ceil(regionCount / 2) * (region.height + gap),
       areas: places(areaCount, abreast(area, gap)),
       regions: places(regionCount, abreast(region, belowAreas)),
       bends: [],
     }
   }
-  const width = Math.max(usual.width, regionCount * (region.width + gap), areaCount * (area.width + gap))
+  const width = Math.max(preset.width, regionCount * (region.width + gap), areaCount * (area.width + gap))
   const middle = (regionCount - 1) / 2
   const rise = region.height / 2 + gap
   const lowest = region.height / 2 + gap + rise * middle ** 2
@@ -121,7 +121,7 @@ function drawingOf(shape: Shape, regionCount: number, areaCount: number): Drawin
   const inRow = (size: Size, count: number, index: number): number =>
     width / 2 + (size.width + gap) * (index - (count - 1) / 2)
   return {
-    ...usual,
+    ...preset,
     width,
     height: areaY + area.height / 2 + gap,
     regions: places(regionCount, (index) => ({
@@ -133,8 +133,8 @@ function drawingOf(shape: Shape, regionCount: number, areaCount: number): Drawin
   }
 }
 
-/** @param regions and `areas`: their names, in the world's order */
-export function mapGeometry(shape: Shape, regions: readonly string[], areas: readonly string[]): MapGeometry {
+/** `regions` and `areas` are site names in topology order. */
+export function mapGeometry(shape: MapShape, regions: readonly string[], areas: readonly string[]): MapGeometry {
   const drawing = drawingOf(shape, regions.length, areas.length)
   const { region, area, bends, width, height, showsLabels, ...places } = drawing
   const placed = (names: readonly string[], at: readonly Point[], size: Size): readonly (readonly [string, Box])[] =>
@@ -151,17 +151,17 @@ export function mapGeometry(shape: Shape, regions: readonly string[], areas: rea
   }
 }
 
-/** Both directions lie side by side, each to the right of its own way. */
-const besides = 4
+/** Each direction of a link is shifted this far to its right, so that the two do not overlap. */
+const laneOffset = 4
 
 function normal(from: Point, to: Point): Point {
   const [dx, dy] = [to.x - from.x, to.y - from.y]
   const length = Math.hypot(dx, dy) || 1
-  return { x: (-dy / length) * besides, y: (dx / length) * besides }
+  return { x: (-dy / length) * laneOffset, y: (dx / length) * laneOffset }
 }
 
 export interface LinkLine {
-  /** Of one direction, for SVG. */
+  /** SVG path data for one direction. */
   readonly path: string
   readonly middle: Point
   readonly ends: readonly [Box, Box]
@@ -176,14 +176,15 @@ export function linkLine(geometry: MapGeometry, from: string, to: string): LinkL
   const at = (point: Point): Point => ({ x: point.x + shift.x, y: point.y + shift.y })
   const bend = geometry.bends.get(`${from} ${to}`) ?? geometry.bends.get(`${to} ${from}`)
   const [a, b] = [at(start), at(end)]
-  if (bend === undefined) return { path: `M${a.x} ${a.y}L${b.x} ${b.y}`, middle: seenPoint(geometry, ends, a, b), ends }
+  if (bend === undefined)
+    return { path: `M${a.x} ${a.y}L${b.x} ${b.y}`, middle: markerPoint(geometry, ends, a, b), ends }
   const c = at(bend)
   const middle = { x: a.x / 4 + c.x / 2 + b.x / 4, y: a.y / 4 + c.y / 2 + b.y / 4 }
   return { path: `M${a.x} ${a.y}Q${c.x} ${c.y} ${b.x} ${b.y}`, middle, ends }
 }
 
-/** Of a straight link the middle of what is seen, or what lies next to it where another site hides that. */
-function seenPoint({ sites }: MapGeometry, [from, to]: LinkLine['ends'], start: Point, end: Point): Point {
+/** Returns the midpoint of a straight link's visible part, or the nearest point on the link that no site covers. */
+function markerPoint({ sites }: MapGeometry, [from, to]: LinkLine['ends'], start: Point, end: Point): Point {
   const middle = visibleMiddle(from, to, start, end)
   const isHidden = ({ x, y }: Point): boolean =>
     [...sites.values()].some((box) => Math.abs(x - box.x) < box.width / 2 && Math.abs(y - box.y) < box.height / 2)
@@ -192,15 +193,15 @@ function seenPoint({ sites }: MapGeometry, [from, to]: LinkLine['ends'], start: 
     { length: 40 },
     (_, index) => (index % 2 === 0 ? 1 : -1) * Math.ceil((index + 1) / 2) * 0.02,
   )
-  const beside = others.map((share) => ({ x: middle.x + dx * share, y: middle.y + dy * share }))
+  const beside = others.map((fraction) => ({ x: middle.x + dx * fraction, y: middle.y + dy * fraction }))
   return [middle, ...beside].find((each) => !isHidden(each)) ?? middle
 }
 
-/** Of what is seen between the two boxes. */
+/** Returns the midpoint of the line segment between the edges of two boxes. */
 function visibleMiddle(from: Size, to: Size, start: Point, end: Point): Point {
   const [dx, dy] = [end.x - start.x, end.y - start.y]
   const inside = (box: Size): number =>
     Math.min(box.width / 2 / (Math.abs(dx) || 1), box.height / 2 / (Math.abs(dy) || 1))
-  const share = (inside(from) + 1 - inside(to)) / 2
-  return { x: start.x + dx * share, y: start.y + dy * share }
+  const fraction = (inside(from) + 1 - inside(to)) / 2
+  return { x: start.x + dx * fraction, y: start.y + dy * fraction }
 }

@@ -1,8 +1,8 @@
-// What changed between two states, and how to apply it. Both ends of the dashboard use this file.
+// Computes and applies JSON diffs. Shared by the dashboard's server and client.
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json }
 
-/** A value at a path, or without one: the key has gone. Lists are replaced as a whole; what grows is an object by key. */
+/** Sets the value at a path, or deletes the key if there is no value. Arrays are always replaced in full. */
 export type Change = readonly [path: readonly string[], value: Json] | readonly [path: readonly string[]]
 
 type JsonObject = Readonly<Record<string, Json>>
@@ -15,19 +15,19 @@ function same(left: Json, right: Json): boolean {
   return left === right || JSON.stringify(left) === JSON.stringify(right)
 }
 
-/** Applied to `before`, the changes give `after`. */
-export function difference(before: JsonObject, after: JsonObject, path: readonly string[] = []): readonly Change[] {
+/** Returns the changes that turn `before` into `after`. */
+export function diffJson(before: JsonObject, after: JsonObject, path: readonly string[] = []): readonly Change[] {
   const changes: Change[] = []
   for (const key of Object.keys(before)) if (!Object.hasOwn(after, key)) changes.push([[...path, key]])
   for (const [key, value] of Object.entries(after)) {
     const old = Object.hasOwn(before, key) ? before[key] : undefined
-    if (isObject(old) && isObject(value)) changes.push(...difference(old, value, [...path, key]))
+    if (isObject(old) && isObject(value)) changes.push(...diffJson(old, value, [...path, key]))
     else if (old === undefined || !same(old, value)) changes.push([[...path, key], value])
   }
   return changes
 }
 
-/** @returns a new object; what has not changed is shared with `before` */
+/** @returns a new object that shares unchanged subtrees with `before` */
 export function applyChanges(before: JsonObject, changes: readonly Change[]): JsonObject {
   return changes.reduce<JsonObject>((state, change) => put(state, change[0], change), before)
 }

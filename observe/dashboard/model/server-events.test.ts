@@ -13,7 +13,7 @@ async function* inPieces(length: number): AsyncGenerator<string> {
   for (let at = 0; at < text.length; at += length) yield text.slice(at, at + length)
 }
 
-void test('events are the same however the text is cut, and half an event is none', async () => {
+void test('parsing is independent of chunk boundaries, and ignores an incomplete event', async () => {
   for (let length = 1; length <= text.length; length += 1) {
     let pieces = 0
     const read: ServerEvent[] = []

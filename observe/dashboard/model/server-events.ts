@@ -1,11 +1,11 @@
-// The format of server-sent events (https://html.spec.whatwg.org/multipage/server-sent-events.html), as far as live.ts writes it.
+// Parses the subset of server-sent events that live.ts writes (https://html.spec.whatwg.org/multipage/server-sent-events.html).
 
 export interface ServerEvent {
   readonly name: string
   readonly data: string
 }
 
-/** The events of a text that comes in pieces. `received` is called for each piece, also for one that only says that the server is there. */
+/** Parses events from text chunks. `received` is called for every chunk, including keep-alives. */
 export async function* readEvents(pieces: AsyncIterable<string>, received: () => void): AsyncGenerator<ServerEvent> {
   let text = ''
   for await (const piece of pieces) {

@@ -1,17 +1,17 @@
-// What the dashboard shows, as the server sends it to the page. Times are wall time of the host in ms; `null` is not known.
+// The state that the server sends to the page. Times are the host's wall time in ms, and `null` means unknown.
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
 
 export interface ContainerState {
   readonly service: string
-  /** Docker's word, or `dormant`: stopped on purpose. */
+  /** Docker's container state, or `dormant` if the provisioner stopped it. */
   readonly state: string
 }
 
 export interface RegionState {
-  /** As the container's label says. */
+  /** From the container's `failover_role` label. */
   readonly designedRole: string | null
-  /** Now, as the current epoch says. */
+  /** The role in the current epoch. */
   readonly role: 'primary' | 'standby' | 'unknown'
   readonly containers: readonly ContainerState[]
   readonly controller: {
@@ -23,11 +23,11 @@ export interface RegionState {
   }
   readonly postgres: {
     readonly answers: boolean
-    /** `primary`, `standby`, `rewinding` and so on; `unknown` if the agent does not answer. */
+    /** `primary`, `standby`, `rewinding` and so on; `unknown` if the agent does not respond. */
     readonly state: string
     readonly promised: number | null
     readonly following: string | null
-    /** Bytes of WAL that the primary has and this standby has not flushed; null for the primary, or if nobody knows. */
+    /** Bytes of WAL that the primary has and this standby has not flushed; null for the primary, or if unknown. */
     readonly lagBytes: number | null
   }
   readonly app: {
@@ -37,25 +37,25 @@ export interface RegionState {
     readonly permit: 'valid' | 'none' | 'unknown'
   }
   readonly relayBehindMs: number | null
-  /** The age of the oldest attachment that another region has not copied from here; null: not known. Absent: the world has none. */
+  /** Age of this region's oldest unreplicated attachment. Null if unknown; absent in a world without attachments. */
   readonly objectsBehindMs?: number | null
   readonly fenced: boolean
 }
 
-/** Who is primary of a data set, as its controllers say. */
+/** The state of a data set, as reported by its controllers. */
 export interface DataSetState {
   readonly home: Region
   readonly primary: Region | null
-  /** Null: no controller of it knows of one. */
+  /** Null if no controller reports an epoch. */
   readonly epoch: number | null
-  /** `claimed`: a move is under way. */
+  /** `claimed` means that a failover or switchover is in progress. */
   readonly state: 'claimed' | 'active' | null
   /** Whether the primary's app is ready for writes. */
   readonly takesWrites: boolean
 }
 
 export interface AreaState {
-  /** Whose steering and load these are; null where there is one data set. */
+  /** The data set that the steering and load below refer to; null in a world with a single data set. */
   readonly dataSet: string | null
   readonly containers: readonly ContainerState[]
   readonly writesTo: Region | null
@@ -63,7 +63,7 @@ export interface AreaState {
   readonly load: LoadState | null
 }
 
-/** One second each, the latest last; `endSecond` is the Unix second of the last. Null: nothing is known of that second. */
+/** The arrays have one element per second, ending at Unix time `endSecond`. A null element means no data. */
 export interface LoadState {
   readonly running: boolean
   readonly inFlight: number
@@ -71,20 +71,20 @@ export interface LoadState {
   readonly ok: readonly (number | null)[]
   readonly bad: readonly (number | null)[]
   readonly p99Ms: readonly (number | null)[]
-  /** Over the last five seconds. */
+  /** This and the next two fields cover the last five seconds. */
   readonly perSecond: number
   readonly successShare: number | null
   readonly latencyMs: number | null
-  /** When a write of this area was acknowledged last. */
+  /** Time of this area's most recent acknowledged write. */
   readonly ackedAtMs: number | null
 }
 
-/** One direction. */
+/** The state of one direction of a link. */
 export interface LinkState {
   readonly condition: 'up' | 'down' | 'degraded' | 'fenced'
-  /** Milliseconds one way; the worst class. */
+  /** One-way delay of the slowest traffic class. */
   readonly delayMs: number
-  /** What differs from the base, in words. */
+  /** Describes how the link differs from its normal settings; null if it does not. */
   readonly note: string | null
   readonly bitsPerSecond: number | null
 }
@@ -95,7 +95,7 @@ export interface FaultState {
   readonly drill: string
   readonly sinceMs: number
   readonly untilMs: number
-  /** When the ledger was first seen without it. */
+  /** When the fault was first found missing from the ledger; null while it is active. */
   readonly healedMs: number | null
 }
 
@@ -104,13 +104,13 @@ export interface TimelineEntry {
   readonly source: string
   readonly site: string
   readonly kind: string
-  /** Null in a world that has but one, and for an event of no data set. */
+  /** Null in a world with a single data set, and for events that belong to no data set. */
   readonly dataSet: string | null
   readonly epoch: number | null
   readonly reason: string
 }
 
-/** A drill's process that this dashboard started, until it shows itself as `drill`. */
+/** A drill process started by this dashboard. Displayed until the drill publishes its own state. */
 export interface LaunchState {
   readonly runbook: string
   readonly sinceMs: number
@@ -122,13 +122,13 @@ export interface DashboardState {
   readonly world: string
   readonly topology: {
     readonly pattern: string
-    /** In words. */
+    /** Description of the pattern's disaster recovery level. */
     readonly level: string
     readonly commit: string
     readonly steering: string
     readonly home: Region
   }
-  /** Null: the WAN answers. Else why not, and what to do. */
+  /** An error message if the WAN does not respond; otherwise null. */
   readonly unreachable: string | null
   readonly headline: {
     readonly tone: 'calm' | 'moving' | 'trouble' | 'unknown'
@@ -140,13 +140,13 @@ export interface DashboardState {
     readonly state: string
     readonly primary: Region | null
     readonly owner: Region
-    /** Whose controller says that it holds the epoch. */
+    /** The region whose controller reports being the epoch's leader. */
     readonly holder: Region | null
   } | null
   /** A site that votes and holds no data; null: there is none. */
   readonly witness: (Pick<RegionState, 'containers' | 'controller'> & { readonly name: Region }) | null
   readonly regions: Readonly<Record<Region, RegionState>>
-  /** By name, all of them; empty where there is one, which the rest of the page is about. */
+  /** Data sets by name. Empty in a world with a single data set. */
   readonly dataSets: Readonly<Record<string, DataSetState>>
   readonly areas: Readonly<Record<Area, AreaState>>
   /** By `from>to`. */
@@ -156,9 +156,9 @@ export interface DashboardState {
   readonly timeline: Readonly<Record<string, TimelineEntry>>
   readonly drill: (LiveDrill & { readonly hasReport: boolean; readonly isAlive: boolean }) | null
   readonly launch: LaunchState | null
-  /** The last lines of the guard's log; empty if there is none. */
-  readonly guard: readonly string[]
-  /** Who works on the world now (`run region-loss`), by its lock. */
+  /** The last lines of the watchdog's log. */
+  readonly watchdog: readonly string[]
+  /** The command that has the world locked, such as `run region-loss`. */
   readonly busyWith: string | null
 }
 

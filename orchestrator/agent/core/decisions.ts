@@ -1,117 +1,125 @@
-// What a node may do when it is asked to promise, to be promoted or to follow: steps 3 to 6 of docs/explanation/safety.md, pure.
-// The adapter makes one decision at a time, under its lock, and keeps on disk what a decision says before it answers.
+// Pure rules for handling promise, promote and follow commands (steps 3 to 6 of docs/explanation/safety.md).
+// The caller makes one decision at a time under a lock, and persists the result before responding.
 import { compareLsns, lsnFromBigInt, lsnToBigInt, type History } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { PromiseReply } from '#protocol/agent.ts'
 import { isPair } from '#protocol/topology.ts'
-import { effectiveHistory, extendHistory, historyFlaw, positionAt, relate } from './history.ts'
+import { effectiveHistory, extendHistory, validateHistory, positionAt, compareWal } from './history.ts'
 
 /** Written before a rewind or base backup, removed once the node streams. */
 export type IncompleteCopy = { epoch: number; primary: Region }
 
 /**
- * The node was attached to a standby that is to be promoted under `epoch`, before it is known where the epoch will begin.
- * `timeline` was the newest timeline that the node knew of then: the next one is the epoch's.
+ * Records that the node was attached to the candidate for `epoch` before its promotion, when the epoch's start LSN was
+ * unknown. `timeline` is the node's newest timeline at that moment; the next timeline belongs to the epoch.
  */
-export type Ahead = { epoch: number; timeline: number }
+export type EarlyAttachment = { epoch: number; timeline: number }
 
 /**
- * What a node keeps on disk. `disk` is drawn when the disk is made. `empty`: an earlier disk of the node may have held and promised what
- * this one doesn't know of. `begun`: the highest epoch that the node itself ever began as primary; 0: none, or it was
- * restored from a backup since.
+ * - `disk`: random ID, generated when the disk is initialized.
+ * - `empty`: this disk may replace a lost one, whose data and promises it lacks.
+ * - `begun`: highest epoch that this node started as primary; 0 if none, or if it has since been restored from a backup.
  */
-export type Kept = {
+export type PersistedState = {
   disk: string
   empty: boolean
   promised: number
   history: History
   begun: number
   incomplete: IncompleteCopy | null
-  ahead: Ahead | null
+  ahead: EarlyAttachment | null
 }
 
-/** Nobody knows yet whether it is the node's first one. */
-export function newDisk(disk: string): Kept {
+/** State of a new disk. It is marked `empty`, because it is still unknown whether it replaces a lost disk. */
+export function newDisk(disk: string): PersistedState {
   return { disk, empty: true, promised: 0, history: [], begun: 0, incomplete: null, ahead: null }
 }
 
-/** What Postgres does at the word of a controller, in this run of it. A restart leaves it with none. */
-export type Duty =
+/** The role that a controller assigned to the running Postgres. A restart resets it to `none`. */
+export type AssignedRole =
   | { kind: 'none' }
   | { kind: 'primary'; epoch: number }
   | { kind: 'follower'; epoch: number; primary: Region }
 
-/** `endLsn`: the end of the WAL, known only while no WAL can arrive; null while it isn't known or not final. */
-export type NodeView = { region: Region; kept: Kept; duty: Duty; endLsn: string | null }
+/** `endLsn` is the end of the WAL; null while it is unknown or more WAL can arrive. */
+export type NodeView = { region: Region; persisted: PersistedState; role: AssignedRole; endLsn: string | null }
 
-export type Refuse = { kind: 'refuse'; reason: string }
+export type RefuseDecision = { kind: 'refuse'; reason: string }
 
-const refuse = (reason: string): Refuse => ({ kind: 'refuse', reason })
+const refuse = (reason: string): RefuseDecision => ({ kind: 'refuse', reason })
 
 /**
- * Where a node stands whose WAL ends at `lsn`, as its promise says it. Without a position the promise has no weight: the node is
- * incomplete, the end of its WAL isn't known, or it isn't known to which epochs the last bytes belong (`ahead`).
+ * The state that a node reports with a promise, given that its WAL ends at `lsn`. The position is null, so the promise
+ * does not count, if the node is incomplete, `lsn` is unknown, or the epoch of the last bytes is unknown (`ahead`).
  */
-export function standing(
-  kept: Kept,
+export function promiseStateOf(
+  persisted: PersistedState,
   lsn: string | null,
 ): Pick<PromiseReply, 'consistent' | 'disk' | 'empty' | 'position' | 'history' | 'begun'> {
-  const isKnown = lsn !== null && kept.incomplete === null && kept.ahead === null
+  const isKnown = lsn !== null && persisted.incomplete === null && persisted.ahead === null
   return {
-    consistent: kept.incomplete === null,
-    disk: kept.disk,
-    empty: kept.empty,
-    position: isKnown ? positionAt(kept.history, lsn) : null,
-    history: isKnown ? effectiveHistory(kept.history, lsn) : kept.history,
-    begun: kept.begun,
+    consistent: persisted.incomplete === null,
+    disk: persisted.disk,
+    empty: persisted.empty,
+    position: isKnown ? positionAt(persisted.history, lsn) : null,
+    history: isKnown ? effectiveHistory(persisted.history, lsn) : persisted.history,
+    begun: persisted.begun,
   }
 }
 
-export type PromiseDecision = Refuse | { kind: 'repeat' } | { kind: 'raise'; stopPrimary: boolean }
+export type PromiseDecision = RefuseDecision | { kind: 'repeat' } | { kind: 'raise'; stopPrimary: boolean }
 
 /**
- * A node that was attached ahead and is asked to promise that very epoch is needed for its majority: the plan was given up, and
- * while WAL can still arrive its position is not known.
+ * Repeating a promise is a no-op, unless the node was attached before the promotion. The controller then needs it for
+ * the majority after all, so replication must be cut again: its position is unknown while WAL can arrive.
  */
 export function decidePromise(view: NodeView, epoch: number): PromiseDecision {
-  if (epoch < view.kept.promised) return refuse(`expected epoch ${view.kept.promised} or above, saw ${epoch}`)
-  const isAhead = view.kept.ahead !== null && view.duty.kind === 'follower'
-  if (epoch === view.kept.promised && !isAhead) return { kind: 'repeat' }
-  return { kind: 'raise', stopPrimary: view.duty.kind === 'primary' }
+  if (epoch < view.persisted.promised)
+    return refuse(`epoch ${epoch} is below the promised epoch ${view.persisted.promised}`)
+  const isAhead = view.persisted.ahead !== null && view.role.kind === 'follower'
+  if (epoch === view.persisted.promised && !isAhead) return { kind: 'repeat' }
+  return { kind: 'raise', stopPrimary: view.role.kind === 'primary' }
 }
 
-export type PromoteDecision = Refuse | { kind: 'already' } | { kind: 'promote'; startLsn: string; history: History }
+export type PromoteDecision =
+  | RefuseDecision
+  | { kind: 'already' }
+  | { kind: 'promote'; startLsn: string; history: History }
 
-/** `disk`: the one whose promise was weighed. */
-export type PromoteOrder = { epoch: number; disk: string }
+/** `disk` is the disk ID from the promise that the controller counted. */
+export type PromoteCommand = { epoch: number; disk: string }
 
-/** `history`, and that the node began `epoch`, are to be kept on disk before Postgres is promoted: no byte may be flushed without them. */
-export function decidePromote(view: NodeView, { epoch, disk }: PromoteOrder): PromoteDecision {
-  const { kept, duty } = view
-  if (disk !== kept.disk) return refuse(otherDisk(kept, disk))
-  if (kept.promised !== epoch) return refuse(`expected exactly the promised epoch ${kept.promised}, saw ${epoch}`)
-  if (kept.incomplete !== null) return refuse('the node is incomplete: a rewind or base backup has not ended')
-  if (duty.kind === 'primary' && duty.epoch === epoch) return { kind: 'already' }
-  if (duty.kind !== 'none') return refuse(`the node is ${duty.kind} in epoch ${duty.epoch}`)
-  // Begun once, an epoch is never begun again: its first LSN would be another than the one that followers were told.
-  if (kept.history.some((entry) => entry.epoch >= epoch))
-    return refuse(`epoch ${epoch} has been begun before; take a new one`)
-  if (view.endLsn === null) return refuse('the end of the WAL is not known: Postgres is not up yet; ask again')
-  return { kind: 'promote', startLsn: view.endLsn, history: extendHistory(kept.history, view.endLsn, epoch) }
+/** The caller must persist `history` and `begun` before promoting Postgres, so that no WAL of the epoch precedes them. */
+export function decidePromote(view: NodeView, { epoch, disk }: PromoteCommand): PromoteDecision {
+  const { persisted, role } = view
+  if (disk !== persisted.disk) return refuse(describeDiskMismatch(persisted, disk))
+  if (persisted.promised !== epoch)
+    return refuse(`epoch ${epoch} differs from the promised epoch ${persisted.promised}`)
+  if (persisted.incomplete !== null) return refuse('the node is incomplete: a rewind or base backup has not finished')
+  if (role.kind === 'primary' && role.epoch === epoch) return { kind: 'already' }
+  if (role.kind !== 'none') return refuse(`the node is ${role.kind} in epoch ${role.epoch}`)
+  // Starting an epoch twice would give it a start LSN different from the one that followers received.
+  if (persisted.history.some((entry) => entry.epoch >= epoch))
+    return refuse(`epoch ${epoch} has already been started; claim a new one`)
+  if (view.endLsn === null) return refuse('the end of the WAL is unknown because Postgres is not up yet; retry later')
+  return { kind: 'promote', startLsn: view.endLsn, history: extendHistory(persisted.history, view.endLsn, epoch) }
 }
 
-const otherDisk = (kept: Kept, disk: string): string =>
-  `expected an order for disk ${kept.disk}, saw one for ${disk}: that disk is lost`
-
-/** `disk`: of the node that is to follow. `ahead`: the primary-to-be is still a standby, and `history` is its present one, without `epoch`. */
-export type FollowOrder = { epoch: number; disk: string; primary: Region; history: History; ahead: boolean }
+const describeDiskMismatch = (persisted: PersistedState, disk: string): string =>
+  `the command is for lost disk ${disk}; the current disk is ${persisted.disk}`
 
 /**
- * `adopt`: raise the promise to the order's epoch first, which cuts the node from whom it followed, then decide again. `locate`: the end of the WAL must be found first.
- * `forkLsn`: where the WAL that is to be thrown away begins.
+ * `disk` is the follower's disk ID. With `ahead`, `primary` is not promoted yet, so `history` does not include `epoch`.
+ */
+export type FollowCommand = { epoch: number; disk: string; primary: Region; history: History; ahead: boolean }
+
+/**
+ * - `adopt`: promise the command's epoch, which disconnects the current source, then decide again.
+ * - `locate`: find the end of the WAL, then decide again.
+ * - `rewind`: discard the WAL from `forkLsn` on.
  */
 export type FollowDecision =
-  | Refuse
+  | RefuseDecision
   | { kind: 'adopt' }
   | { kind: 'locate' }
   | { kind: 'repeat' }
@@ -119,108 +127,119 @@ export type FollowDecision =
   | { kind: 'rewind'; forkLsn: string }
   | { kind: 'basebackup' }
 
-export function decideFollow(view: NodeView, order: FollowOrder): FollowDecision {
-  const { kept, duty } = view
-  if (order.epoch < kept.promised) return refuse(`expected epoch ${kept.promised} or above, saw ${order.epoch}`)
-  if (order.disk !== kept.disk) return refuse(otherDisk(kept, order.disk))
-  if (order.primary === view.region) return refuse('a node cannot follow itself')
-  const lastEpoch = order.history.at(-1)?.epoch ?? 0
-  const flaw = historyFlaw(order.history, order.ahead ? lastEpoch : order.epoch)
+export function decideFollow(view: NodeView, command: FollowCommand): FollowDecision {
+  const { persisted, role } = view
+  if (command.epoch < persisted.promised)
+    return refuse(`epoch ${command.epoch} is below the promised epoch ${persisted.promised}`)
+  if (command.disk !== persisted.disk) return refuse(describeDiskMismatch(persisted, command.disk))
+  if (command.primary === view.region) return refuse('a node cannot follow itself')
+  const lastEpoch = command.history.at(-1)?.epoch ?? 0
+  const flaw = validateHistory(command.history, command.ahead ? lastEpoch : command.epoch)
   if (flaw !== null) return refuse(flaw)
-  if (order.ahead && lastEpoch >= order.epoch)
-    return refuse(`expected a history below epoch ${order.epoch}, saw ${lastEpoch}`)
-  if (order.epoch > kept.promised) return { kind: 'adopt' }
-  if (duty.kind === 'primary') return refuse(`the node itself is the primary of epoch ${duty.epoch}`)
-  if (duty.kind === 'follower') {
-    if (duty.primary === order.primary) return { kind: 'repeat' }
-    // Attached ahead of a promotion that another node got: an epoch has one, and the whole order says whose it was.
-    if (kept.ahead !== null && !order.ahead) return { kind: 'adopt' }
-    return refuse(`the primary of epoch ${duty.epoch} is ${duty.primary}, saw ${order.primary}`)
+  if (command.ahead && lastEpoch >= command.epoch)
+    return refuse(`the history must end below epoch ${command.epoch}, but ends with ${lastEpoch}`)
+  if (command.epoch > persisted.promised) return { kind: 'adopt' }
+  if (role.kind === 'primary') return refuse(`the node itself is the primary of epoch ${role.epoch}`)
+  if (role.kind === 'follower') {
+    if (role.primary === command.primary) return { kind: 'repeat' }
+    // The node was attached early to a candidate that was not promoted. The final command names the actual primary.
+    if (persisted.ahead !== null && !command.ahead) return { kind: 'adopt' }
+    return refuse(`the primary of epoch ${role.epoch} is ${role.primary}, not ${command.primary}`)
   }
-  if (order.ahead) return decideAhead(view, order, lastEpoch)
-  // What a broken-off rewind has left can't be rewound again, and what a lost disk had confirmed is in a complete copy only.
-  if (kept.incomplete !== null || kept.empty) return { kind: 'basebackup' }
+  if (command.ahead) return decideAhead(view, command, lastEpoch)
+  // An interrupted rewind cannot be repeated, and only a full copy restores the commits that a lost disk confirmed.
+  if (persisted.incomplete !== null || persisted.empty) return { kind: 'basebackup' }
   if (view.endLsn === null) return { kind: 'locate' }
-  const relation = relate(kept.history, view.endLsn, order.history)
+  const relation = compareWal(persisted.history, view.endLsn, command.history)
   return relation.kind === 'prefix' ? { kind: 'attach' } : { kind: 'rewind', forkLsn: relation.forkLsn }
 }
 
-/** Only a node that has WAL of the primary's last epoch can tell the next timeline from those that it has not seen yet. */
-function decideAhead(view: NodeView, order: FollowOrder, lastEpoch: number): FollowDecision {
-  const { kept, endLsn } = view
-  if (kept.incomplete !== null || kept.empty)
+/**
+ * Attaching early requires WAL of the candidate's last epoch. Otherwise an older timeline could be mistaken for the new
+ * one.
+ */
+function decideAhead(view: NodeView, command: FollowCommand, lastEpoch: number): FollowDecision {
+  const { persisted, endLsn } = view
+  if (persisted.incomplete !== null || persisted.empty)
     return refuse('the node is incomplete or empty: it cannot be attached ahead of a promotion')
   if (endLsn === null) return { kind: 'locate' }
-  if (relate(kept.history, endLsn, order.history).kind !== 'prefix')
-    return refuse('the WAL of the node is no prefix of that of the primary-to-be')
-  const { epoch } = positionAt(kept.history, endLsn)
+  if (compareWal(persisted.history, endLsn, command.history).kind !== 'prefix')
+    return refuse('the WAL of the node is not a prefix of the WAL of the candidate')
+  const { epoch } = positionAt(persisted.history, endLsn)
   return epoch === lastEpoch
     ? { kind: 'attach' }
     : refuse(`the node has no WAL of epoch ${lastEpoch} yet, only of ${epoch}`)
 }
 
-/** What a follower sees when the same order comes once more. */
-export type Attached = { streaming: boolean; primaryAtWork: boolean }
+/** Observed by a follower when it receives a repeated follow command. */
+export type AttachmentStatus = { streaming: boolean; primaryIsUp: boolean }
 
 /**
- * Since when a follower does not stream from a primary that is at work, by all orders since; null if the last one says otherwise.
- * What was before the primary came into sight again, a partition of minutes, is no sign of a stream that can't be had.
+ * Returns the time since which the follower has failed to stream from a reachable primary, or null.
+ * An unreachable primary resets the timer: a long partition is no evidence that the follower needs a rebuild.
  */
-export function strayingSince(since: number | null, seen: Attached, now: number): number | null {
-  return seen.streaming || !seen.primaryAtWork ? null : (since ?? now)
+export function stalledSince(since: number | null, status: AttachmentStatus, now: number): number | null {
+  return status.streaming || !status.primaryIsUp ? null : (since ?? now)
 }
 
-/** A follower that can't be attached to a primary at work for so long needs a fresh copy, ms. */
+/** A follower that cannot stream from a reachable primary for this long is rebuilt. */
 const attachTimeoutMs = 15_000
 
 export function needsCopy(since: number | null, now: number): boolean {
   return since !== null && now - since >= attachTimeoutMs
 }
 
-/** A source that says for so long that it has removed WAL won't have it again, ms: one that was just promoted may say so once. */
+/**
+ * A "WAL removed" error is considered permanent after this long. A newly promoted source may report it once spuriously.
+ */
 const removedTimeoutMs = 1000
 
-/** Since when a source answers each attempt to stream from it without giving data; and whether it says that it has removed the WAL. */
-export type TurnedAway = { sinceMs: number; isRemoved: boolean }
+/** The source has rejected every streaming attempt since `sinceMs`. `isRemoved`: it reported that the WAL was removed. */
+export type StreamRejection = { sinceMs: number; isRemoved: boolean }
 
-/** Whether a follower will never get the WAL that it needs next. @param away null: it has got some, or its source does not answer */
-export function isLeftBehind(away: TurnedAway | null, now: number): boolean {
-  return away !== null && now - away.sinceMs >= (away.isRemoved ? removedTimeoutMs : attachTimeoutMs)
+/**
+ * Whether the WAL that a follower needs is permanently unavailable.
+ * @param rejection null if WAL arrived or the source is unreachable
+ */
+export function isLeftBehind(rejection: StreamRejection | null, now: number): boolean {
+  return rejection !== null && now - rejection.sinceMs >= (rejection.isRemoved ? removedTimeoutMs : attachTimeoutMs)
 }
 
-/** Of the new timeline of a node that was just promoted. */
-export type TimelineWord = { epoch: number; primary: Region; timeline: number; forkLsn: string }
+/** Announces the new timeline of a node that was just promoted. */
+export type TimelineAnnouncement = { epoch: number; primary: Region; timeline: number; forkLsn: string }
 
-/** `keep`: the order to follow has not come yet. */
-export type TimelineDecision = Refuse | { kind: 'keep' } | { kind: 'plant' }
+/** `plant`: install the timeline file now. `keep`: retain it until the follow command arrives. */
+export type TimelineDecision = RefuseDecision | { kind: 'keep' } | { kind: 'plant' }
 
-/** Whether a follower may take its primary's word for the timeline that it would ask it for a little later. */
-export function decideTimeline(view: NodeView, word: TimelineWord): TimelineDecision {
-  const { kept, duty } = view
-  if (kept.promised !== word.epoch)
-    return refuse(`expected exactly the promised epoch ${kept.promised}, saw ${word.epoch}`)
-  if (kept.incomplete !== null) return refuse('the node is incomplete: it gets its timelines with the copy')
-  if (duty.kind === 'none') return { kind: 'keep' }
-  if (duty.kind === 'primary' || duty.primary !== word.primary)
-    return refuse(`the node does not follow ${word.primary} in epoch ${word.epoch}`)
-  if (kept.ahead !== null)
-    return word.timeline > kept.ahead.timeline
+/** Decides whether a follower may install an announced timeline instead of fetching it from the primary. */
+export function decideTimeline(view: NodeView, announcement: TimelineAnnouncement): TimelineDecision {
+  const { persisted, role } = view
+  if (persisted.promised !== announcement.epoch)
+    return refuse(`epoch ${announcement.epoch} differs from the promised epoch ${persisted.promised}`)
+  if (persisted.incomplete !== null) return refuse('the node is incomplete: it gets its timelines with the copy')
+  if (role.kind === 'none') return { kind: 'keep' }
+  if (role.kind === 'primary' || role.primary !== announcement.primary)
+    return refuse(`the node does not follow ${announcement.primary} in epoch ${announcement.epoch}`)
+  if (persisted.ahead !== null)
+    return announcement.timeline > persisted.ahead.timeline
       ? { kind: 'plant' }
-      : refuse(`expected a timeline above ${kept.ahead.timeline}, saw ${word.timeline}`)
-  const last = kept.history.at(-1)
-  return last?.epoch === word.epoch && last.startLsn === word.forkLsn
+      : refuse(`timeline ${announcement.timeline} must be above ${persisted.ahead.timeline}`)
+  const last = persisted.history.at(-1)
+  return last?.epoch === announcement.epoch && last.startLsn === announcement.forkLsn
     ? { kind: 'plant' }
-    : refuse(`expected epoch ${last?.epoch} to begin at ${last?.startLsn}, saw ${word.epoch} at ${word.forkLsn}`)
+    : refuse(
+        `epoch ${announcement.epoch} at ${announcement.forkLsn} conflicts with the recorded epoch ${last?.epoch} at ${last?.startLsn}`,
+      )
 }
 
-/** A timeline that Postgres knows of, and where it forked from the one before. */
+/** A Postgres timeline and the LSN at which it forked from its parent. */
 export type Fork = { timeline: number; forkLsn: string }
 
 /**
- * The history of a node that was attached ahead: if the promotion came, the walreceiver put the new timeline's fork on disk
- * before the first byte past it, so each byte finds its epoch also after a crash.
+ * Completes the history of a node that was attached before the promotion. This is crash-safe: the walreceiver persists
+ * the new timeline's fork point before any WAL beyond it.
  */
-export function resolveAhead(history: History, ahead: Ahead, forks: readonly Fork[]): History {
+export function resolveEarlyAttachment(history: History, ahead: EarlyAttachment, forks: readonly Fork[]): History {
   const later = forks
     .filter((fork) => fork.timeline > ahead.timeline)
     .sort((left, right) => left.timeline - right.timeline)
@@ -229,22 +248,27 @@ export function resolveAhead(history: History, ahead: Ahead, forks: readonly For
 }
 
 /**
- * The whole order has come to a node that was attached ahead: it says where the epoch begins, and so does the timeline that the
- * node has seen. Only if they agree is the history kept, and the promise has weight again.
+ * Handles the final follow command on a node that was attached before the promotion. The history is persisted, and the
+ * node's promises count again, only if the command and the node's timeline agree on the epoch's start LSN.
  */
-export function settleAhead(
-  kept: Kept,
-  order: FollowOrder,
+export function settleEarlyAttachment(
+  persisted: PersistedState,
+  command: FollowCommand,
   forks: readonly Fork[],
-): Refuse | { kind: 'settle' | 'none' } {
-  if (kept.ahead === null || order.ahead) return { kind: 'none' }
-  const seen = resolveAhead(kept.history, kept.ahead, forks).at(-1)
-  const said = order.history.at(-1)
-  if (seen?.epoch === said?.epoch && seen?.startLsn === said?.startLsn) return { kind: 'settle' }
-  return refuse(`expected epoch ${said?.epoch} to begin at ${said?.startLsn}, saw ${seen?.startLsn}`)
+): RefuseDecision | { kind: 'settle' | 'none' } {
+  if (persisted.ahead === null || command.ahead) return { kind: 'none' }
+  const observed = resolveEarlyAttachment(persisted.history, persisted.ahead, forks).at(-1)
+  const expected = command.history.at(-1)
+  if (observed?.epoch === expected?.epoch && observed?.startLsn === expected?.startLsn) return { kind: 'settle' }
+  return refuse(
+    `epoch ${expected?.epoch} should start at ${expected?.startLsn}, but the local timeline starts at ${observed?.startLsn}`,
+  )
 }
 
-/** `copy`: by pg_rewind to `forkLsn` if that works, else (or if null) by a base backup. `mark` and `unmark`: incomplete from here on, and no more. */
+/**
+ * `copy` tries pg_rewind if `forkLsn` is set and falls back to a base backup. `mark` and `unmark` set and clear
+ * `incomplete`.
+ */
 export type RebuildStep =
   | { kind: 'export'; fromLsn: string; toLsn: string }
   | { kind: 'await-primary' }
@@ -253,7 +277,10 @@ export type RebuildStep =
   | { kind: 'await-stream' }
   | { kind: 'unmark' }
 
-/** Rule 5, in its order: what is to be thrown away is exported while it can still be read, and incomplete counts for nothing. */
+/**
+ * The order matters (rule 5): export divergent WAL while it is readable, and mark the node incomplete before changing
+ * data.
+ */
 export function rebuildSteps(forkLsn: string | null, endLsn: string | null): readonly RebuildStep[] {
   const tail: readonly RebuildStep[] =
     forkLsn === null || endLsn === null ? [] : [{ kind: 'export', fromLsn: forkLsn, toLsn: endLsn }]
@@ -267,28 +294,28 @@ export function rebuildSteps(forkLsn: string | null, endLsn: string | null): rea
   ]
 }
 
-/** Whether pg_rewind went back far enough: it goes by timeline ids, which may be equal where histories differ. */
+/** Whether pg_rewind went back far enough: it compares timeline ids, which may be equal where histories differ. */
 export function rewoundFarEnough(rewoundToLsn: string | null, forkLsn: string): boolean {
   return rewoundToLsn !== null && compareLsns(rewoundToLsn, forkLsn) <= 0
 }
 
 /**
- * The name under which a follower streams. It carries the epoch, so that a primary counts only those that follow it in its own
- * epoch: a standby that still streams from a node which was promoted again has not promised that epoch, and must not confirm.
+ * A follower's `application_name`. It includes the epoch, so that a standby still streaming from a re-promoted node
+ * cannot confirm commits of an epoch that it has not promised.
  */
 export function followerName(region: Region, epoch: number): string {
   return `${region}-${epoch}`
 }
 
-/** The region of a follower's name in `epoch`, null if it follows in another one. */
+/** Inverse of `followerName`. Returns null if the name belongs to another epoch. */
 export function followerRegion(regions: readonly Region[], name: string, epoch: number): Region | null {
   return regions.find((region) => followerName(region, epoch) === name) ?? null
 }
 
 /**
- * `synchronous_standby_names` of a primary of `epoch`: k of all others, so that k + 1 is a majority of all regions. Epoch 0,
- * which nobody follows in, is for a node that is no primary: set from the start, so that no commit can slip through without
- * waiting between a promotion and the reload of the setting. One of two nodes is named itself: it confirms while it may commit alone.
+ * Builds `synchronous_standby_names`: any k standbys, where k + 1 is a majority of regions. Standbys use epoch 0, which
+ * matches no follower, so that commits block between a promotion and the configuration reload.
+ * The primary of a two-node cluster also lists itself, so that it can commit alone when permitted.
  */
 export function quorumStandbys(regions: readonly Region[], region: Region, epoch: number): string {
   const named = regions.filter((each) => each !== region || isPair(regions, 'quorum'))
@@ -296,41 +323,46 @@ export function quorumStandbys(regions: readonly Region[], region: Region, epoch
   return `ANY ${needed} (${named.map((each) => `"${followerName(each, epoch)}"`).join(', ')})`
 }
 
-/** Who confirms commits from now on: the node `alone`, or the other one. */
-export type ConfirmOrder = { epoch: number; turn: number; alone: boolean }
+/** Sets whether the primary commits `alone` or waits for its standby. `turn` is a sequence number within the epoch. */
+export type ConfirmCommand = { epoch: number; turn: number; alone: boolean }
 
-/** @param lastTurn of the last such order in this epoch; 0: none */
-export function decideConfirm(view: NodeView, order: ConfirmOrder, lastTurn: number): Refuse | { kind: 'confirm' } {
-  const { duty } = view
-  if (duty.kind !== 'primary' || duty.epoch !== order.epoch)
-    return refuse(`the node is not the primary of epoch ${order.epoch}`)
-  if (order.turn <= lastTurn) return refuse(`expected an order after turn ${lastTurn}, saw turn ${order.turn}`)
+/** @param lastTurn sequence number of the last confirm command in this epoch; 0 if none */
+export function decideConfirm(
+  view: NodeView,
+  command: ConfirmCommand,
+  lastTurn: number,
+): RefuseDecision | { kind: 'confirm' } {
+  const { role } = view
+  if (role.kind !== 'primary' || role.epoch !== command.epoch)
+    return refuse(`the node is not the primary of epoch ${command.epoch}`)
+  if (command.turn <= lastTurn)
+    return refuse(`confirm command ${command.turn} is stale; command ${lastTurn} has already been applied`)
   return { kind: 'confirm' }
 }
 
-/** One look at the startup process, which replays WAL: how often it has gone to sleep, what it waits for, what it has replayed. */
-export type ReplayLook = { sleeps: number; waitEvent: string | null; replayLsn: string | null }
+/** A sample of Postgres's startup (WAL replay) process. `sleeps` counts how often it has gone to sleep. */
+export type ReplaySample = { sleeps: number; waitEvent: string | null; replayLsn: string | null }
 
 /**
- * The rests of the startup process since no walreceiver was left, each for its next attempt to read WAL: with `now`, if that is another one.
- * @param rests the first is the look before them
+ * Appends `now` if it shows the startup process in a new wait between attempts to read WAL.
+ * @param waits a baseline sample taken after the walreceiver exited, followed by one sample per wait
  */
-export function withRest(rests: readonly ReplayLook[], now: ReplayLook): readonly ReplayLook[] {
-  const isNext = now.sleeps > (rests.at(-1)?.sleeps ?? 0) && now.waitEvent === 'RecoveryRetrieveRetryInterval'
-  return isNext ? [...rests, now] : rests
+export function appendRetryWait(waits: readonly ReplaySample[], now: ReplaySample): readonly ReplaySample[] {
+  const isNext = now.sleeps > (waits.at(-1)?.sleeps ?? 0) && now.waitEvent === 'RecoveryRetrieveRetryInterval'
+  return isNext ? [...waits, now] : waits
 }
 
 /**
- * The end of replay, once it is sure: null until then. Postgres may rest before it reads what the last walreceiver has left in pg_wal, if its
- * last attempt was less than `wal_retrieve_retry_interval` ago (`WaitForWALToBecomeAvailable` in xlogrecovery.c); between two rests it has
- * read all of it. Three are counted, since one that begins in the midst of a look may be counted twice.
- * @param rests as `withRest` gives them
+ * Returns the final replay LSN, or null while it is uncertain. Postgres may wait once before reading the WAL left in
+ * pg_wal (`wal_retrieve_retry_interval`; see `WaitForWALToBecomeAvailable` in xlogrecovery.c), but reads all of it
+ * between two waits. Three waits are required, because one that starts during sampling may be counted twice.
+ * Takes the result of `appendRetryWait`.
  */
-export function endOfReplay([, , , third]: readonly ReplayLook[]): string | null {
+export function endOfReplay([, , , third]: readonly ReplaySample[]): string | null {
   return third?.replayLsn ?? null
 }
 
-/** An LSN without leading zeros, so that equal ones are equal as text. */
+/** Removes leading zeros, so that LSNs can be tested for equality as strings. */
 export function canonicalLsn(lsn: string): string {
   return lsnFromBigInt(lsnToBigInt(lsn))
 }

@@ -2,12 +2,19 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { lsnFromBigInt, type History } from '#protocol/epoch.ts'
-import { comparePositions, effectiveHistory, extendHistory, historyFlaw, positionAt, relate } from './history.ts'
+import {
+  comparePositions,
+  effectiveHistory,
+  extendHistory,
+  validateHistory,
+  positionAt,
+  compareWal,
+} from './history.ts'
 
 const lsn = (value: number): string => lsnFromBigInt(BigInt(value))
 const entry = (epoch: number, start: number): History[number] => ({ epoch, startLsn: lsn(start) })
 
-void test('a position is of the epoch of its last byte: an epoch counts once a byte of it is flushed', () => {
+void test('a position has the epoch of its last flushed byte', () => {
   const history = [entry(1, 100), entry(3, 200)]
   assert.deepEqual(positionAt(history, lsn(100)), { epoch: 0, lsn: lsn(100) })
   assert.deepEqual(positionAt(history, lsn(101)), { epoch: 1, lsn: lsn(101) })
@@ -15,12 +22,12 @@ void test('a position is of the epoch of its last byte: an epoch counts once a b
   assert.deepEqual(positionAt(history, lsn(201)), { epoch: 3, lsn: lsn(201) })
 })
 
-void test('the epoch comes before the LSN: a longer tail of a lower epoch is behind', () => {
+void test('positions are compared by epoch before LSN', () => {
   assert.ok(comparePositions({ epoch: 2, lsn: lsn(0x900) }, { epoch: 3, lsn: lsn(0x10) }) < 0)
   assert.ok(comparePositions({ epoch: 3, lsn: '1/0' }, { epoch: 3, lsn: '0/FFFFFFFF' }) > 0)
 })
 
-void test('within an epoch positions are in the order of their bytes, however they are written', () => {
+void test('within an epoch, positions are compared numerically, regardless of padding', () => {
   const bytes = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })
   // Later versions of Postgres may pad the lower half.
   const padded = (value: bigint): string => lsnFromBigInt(value).replace(/[^/]+$/, (low) => low.padStart(8, '0'))
@@ -35,27 +42,27 @@ void test('within an epoch positions are in the order of their bytes, however th
 
 void test('the unacked tail of an old primary is divergent from where the next epoch begins', () => {
   const primary = [entry(1, 100), entry(2, 200)]
-  assert.deepEqual(relate([entry(1, 100)], lsn(250), primary), { kind: 'divergent', forkLsn: lsn(200) })
-  assert.deepEqual(relate([entry(1, 100)], lsn(200), primary), { kind: 'prefix' })
+  assert.deepEqual(compareWal([entry(1, 100)], lsn(250), primary), { kind: 'divergent', forkLsn: lsn(200) })
+  assert.deepEqual(compareWal([entry(1, 100)], lsn(200), primary), { kind: 'prefix' })
 })
 
-void test('an epoch that only one of the two has begun is no part of the other', () => {
+void test('WAL diverges at an epoch that only one node has', () => {
   const own = [entry(1, 100), entry(2, 200)]
-  assert.deepEqual(relate(own, lsn(230), [entry(1, 100), entry(3, 220)]), { kind: 'divergent', forkLsn: lsn(200) })
-  assert.deepEqual(relate(own, lsn(230), [entry(1, 100), entry(3, 150)]), { kind: 'divergent', forkLsn: lsn(150) })
-  // Begun, but not a byte of it flushed: nothing diverges.
-  assert.deepEqual(relate(own, lsn(200), [entry(1, 100), entry(3, 220)]), { kind: 'prefix' })
+  assert.deepEqual(compareWal(own, lsn(230), [entry(1, 100), entry(3, 220)]), { kind: 'divergent', forkLsn: lsn(200) })
+  assert.deepEqual(compareWal(own, lsn(230), [entry(1, 100), entry(3, 150)]), { kind: 'divergent', forkLsn: lsn(150) })
+  // The epoch was started but has no flushed WAL, so nothing diverges.
+  assert.deepEqual(compareWal(own, lsn(200), [entry(1, 100), entry(3, 220)]), { kind: 'prefix' })
 })
 
-void test('a malformed history is named', () => {
-  assert.equal(historyFlaw([entry(1, 100), entry(2, 100)], 2), null)
-  assert.match(historyFlaw([entry(2, 100), entry(2, 200)], 2) ?? '', /rising epochs/)
-  assert.match(historyFlaw([entry(1, 200), entry(2, 100)], 2) ?? '', /start at or after/)
-  assert.match(historyFlaw([entry(1, 100)], 2) ?? '', /ends with epoch 2/)
-  assert.match(historyFlaw([], 2) ?? '', /saw none/)
+void test('validation describes the problem in a malformed history', () => {
+  assert.equal(validateHistory([entry(1, 100), entry(2, 100)], 2), null)
+  assert.match(validateHistory([entry(2, 100), entry(2, 200)], 2) ?? '', /epochs must increase/)
+  assert.match(validateHistory([entry(1, 200), entry(2, 100)], 2) ?? '', /start at or after/)
+  assert.match(validateHistory([entry(1, 100)], 2) ?? '', /must end with epoch 2/)
+  assert.match(validateHistory([], 2) ?? '', /ends with none/)
 })
 
-/** A log of bytes, each marked with its epoch and the writer's run, and the history that its node keeps. */
+/** A model node: its WAL, in which each byte is labelled with its epoch, and its history. */
 type Node = { bytes: string[]; history: History }
 
 const copyUpTo = (source: Node, length: number): Node => ({
@@ -63,7 +70,7 @@ const copyUpTo = (source: Node, length: number): Node => ({
   history: effectiveHistory(source.history, lsn(length)),
 })
 
-/** Nodes that were promoted, wrote and copied each other at will; epochs are never used twice. */
+/** Nodes after a random sequence of promotions, writes and copies. Epochs are unique. */
 const worlds = fc
   .array(
     fc.record({
@@ -90,15 +97,15 @@ const worlds = fc
     return nodes
   })
 
-void test('property: a prefix by history is a prefix byte by byte, and a fork lies in bytes that both share', () => {
+void test('property: comparing histories finds the same prefix or fork point as comparing bytes', () => {
   fc.assert(
     fc.property(worlds, fc.nat(2), fc.nat(2), (nodes, first, second) => {
       const own = nodes[first]
       const primary = nodes[second]
       assert.ok(own !== undefined && primary !== undefined)
-      // The primary begins an epoch of its own, as every primary does before anybody follows it.
+      // Every primary starts its own epoch before it has followers.
       const history = extendHistory(primary.history, lsn(primary.bytes.length), 1000)
-      const relation = relate(own.history, lsn(own.bytes.length), history)
+      const relation = compareWal(own.history, lsn(own.bytes.length), history)
       const shared = own.bytes.findIndex((byte, index) => byte !== primary.bytes[index])
       const isPrefix = shared === -1
       assert.equal(relation.kind === 'prefix', isPrefix)
@@ -108,7 +115,7 @@ void test('property: a prefix by history is a prefix byte by byte, and a fork li
   )
 })
 
-void test('property: positions order nodes as their last epochs do, then as their lengths do', () => {
+void test('property: the epoch of a position is the epoch of the last WAL byte', () => {
   fc.assert(
     fc.property(worlds, (nodes) => {
       for (const node of nodes) {

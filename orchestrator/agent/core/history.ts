@@ -1,19 +1,18 @@
-// Histories and positions: which epoch a byte of WAL belongs to, and whether one node's WAL is the beginning of another's.
-// After Kafka's leader epochs (KIP-101); timeline ids play no part, since two promotions may take the same one.
+// Maps WAL positions to epochs and detects divergence between nodes. Modelled on Kafka's leader epochs (KIP-101).
+// Timeline IDs are not used, because two promotions may choose the same ID.
 import { compareLsns, type History, type Position } from '#protocol/epoch.ts'
 
-/** The entries of which at least one byte lies below `lsn`. An epoch that was begun but of which nothing was flushed is none. */
+/** The entries with at least one byte of WAL below `lsn`. Drops trailing epochs of which nothing was flushed. */
 export function effectiveHistory(history: History, lsn: string): History {
   const count = history.findLastIndex((entry) => compareLsns(entry.startLsn, lsn) < 0) + 1
   return count === history.length ? history : history.slice(0, count)
 }
 
-/** Where a node stands whose WAL ends at `lsn`. */
+/** The position of a node whose WAL ends at `lsn`. */
 export function positionAt(history: History, lsn: string): Position {
   return { epoch: effectiveHistory(history, lsn).at(-1)?.epoch ?? 0, lsn }
 }
 
-/** Negative, zero or positive, by epoch first, then by LSN. */
 export function comparePositions(left: Position, right: Position): number {
   return left.epoch - right.epoch || compareLsns(left.lsn, right.lsn)
 }
@@ -23,27 +22,27 @@ export function extendHistory(history: History, lsn: string, epoch: number): His
   return [...effectiveHistory(history, lsn), { epoch, startLsn: lsn }]
 }
 
-/** What is wrong with a history that was sent, or null: epochs must rise, and LSNs must not fall. */
-export function historyFlaw(history: History, lastEpoch: number): string | null {
+/** Returns an error message, or null if epochs increase, LSNs never decrease and the history ends with `lastEpoch`. */
+export function validateHistory(history: History, lastEpoch: number): string | null {
   for (const [index, entry] of history.entries()) {
     const previous = history[index - 1]
     if (previous === undefined) continue
-    if (entry.epoch <= previous.epoch) return `expected rising epochs, saw ${entry.epoch} after ${previous.epoch}`
+    if (entry.epoch <= previous.epoch) return `epochs must increase, but ${entry.epoch} follows ${previous.epoch}`
     if (compareLsns(entry.startLsn, previous.startLsn) < 0)
-      return `expected epoch ${entry.epoch} to start at or after ${previous.startLsn}, saw ${entry.startLsn}`
+      return `epoch ${entry.epoch} must start at or after ${previous.startLsn}, not at ${entry.startLsn}`
   }
   const last = history.at(-1)?.epoch
-  return last === lastEpoch ? null : `expected a history that ends with epoch ${lastEpoch}, saw ${last ?? 'none'}`
+  return last === lastEpoch ? null : `the history must end with epoch ${lastEpoch}, but ends with ${last ?? 'none'}`
 }
 
-/** `forkLsn`: the first byte at which the two may differ. */
-export type Relation = { kind: 'prefix' } | { kind: 'divergent'; forkLsn: string }
+/** `forkLsn`: the first byte at which the two WALs may differ. */
+export type WalRelation = { kind: 'prefix' } | { kind: 'divergent'; forkLsn: string }
 
 /**
- * Whether the WAL of a node that ends at `lsn` is the beginning of the primary's: each of its epochs is one of the primary's,
- * begun at the same place, and its end is not above the place where the primary's next epoch begins.
+ * Checks whether a node's WAL, ending at `lsn`, is a prefix of the primary's. It is if the primary has all of its epochs
+ * with the same start LSNs, and it does not extend past the start of the primary's next epoch.
  */
-export function relate(own: History, lsn: string, primary: History): Relation {
+export function compareWal(own: History, lsn: string, primary: History): WalRelation {
   const mine = effectiveHistory(own, lsn)
   let common = 0
   while (common < mine.length && isSameEntry(mine[common], primary[common])) common += 1

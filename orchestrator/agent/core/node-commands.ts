@@ -1,73 +1,75 @@
-// What the steps of a node need done: by the agent on a real Postgres, by the simulator on a modelled one.
+// The I/O that `NodeSteps` requires. The agent implements it on a real Postgres, the simulator on a model.
 import type { History } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import type { Procedure } from '#runtime/procedure.ts'
-import type { FollowOrder, Fork, Kept, TurnedAway } from './decisions.ts'
-import type { StreamStart } from './replication-anticipation.ts'
+import type { FollowCommand, Fork, PersistedState, StreamRejection } from './decisions.ts'
+import type { StreamStart } from './replication-pipelining.ts'
 
-/** `crashed`: it ended without having been told to. */
+/** `crashed`: Postgres exited without a stop request. */
 export type ServerState = 'stopped' | 'starting' | 'up' | 'crashed'
 
-/** Ends the waits of whoever was given it. */
+/** The subset of AbortSignal that the simulator also implements. */
 export interface StopSignal {
   readonly aborted: boolean
-  /** @throws the reason of the end */
+  /** @throws the abort reason */
   throwIfAborted(): void
 }
 
-export interface Stop<Signal extends StopSignal> {
+export interface StopController<Signal extends StopSignal> {
   readonly signal: Signal
   abort(reason: Error): void
 }
 
-/** Each takes its time, and may fail. Where a `signal` is given, it ends with the signal's reason once that is aborted. */
+/** Asynchronous operations, which may fail. An operation with a `signal` throws the abort reason when it is aborted. */
 export interface NodeCommands<Signal extends StopSignal> {
-  /** Returns once it is on disk. */
-  save(kept: Kept): void
+  /** Returns once the state is durable. */
+  save(state: PersistedState): void
   /**
-   * Settings that Postgres reads at its start, or at `reload`. `standbys`: who confirms commits, as `synchronous_standby_names`.
-   * `follow`: from whom to take WAL; `start`: what Postgres will ask for, where that is certain.
+   * Writes the settings that Postgres reads on start or `reload`. `standbys` is `synchronous_standby_names`, `follow` names
+   * the replication source, and `start` is the position that Postgres will request, if it is predictable.
    */
-  configure(commit: CommitMode, standbys: string, follow: FollowOrder | null, start: StreamStart | null): void
-  /** As a standby. Returns once the process runs. */
+  configure(commit: CommitMode, standbys: string, follow: FollowCommand | null, start: StreamStart | null): void
+  /** Starts Postgres as a standby. Returns once the process is running. */
   start(): void
-  /** `immediate`: no goodbye to anybody, as a fence must be; `fast`: a clean end. */
-  stop(how: 'immediate' | 'fast'): void
-  /** Returns once Postgres answers: a standby does once it is consistent. Fails if it ends before, or if `isHopeless`. */
-  ready(isHopeless: () => boolean, signal: Signal): void
-  /** Fails if one is left after so long. */
+  /** Use `immediate` for fencing and `fast` for a clean shutdown. */
+  stop(mode: 'immediate' | 'fast'): void
+  /** Waits until Postgres accepts connections. Fails if it exits first or `shouldGiveUp` returns true. */
+  ready(shouldGiveUp: () => boolean, signal: Signal): void
+  /** Fails if a walreceiver is still running after `withinMs`. */
   awaitNoReceiver(withinMs: number): void
   /** The end of the WAL of a standby that has no source. */
   findEndOfWal(signal: Signal): string
-  /** The timelines that the node knows of. */
   readForks(): readonly Fork[]
-  /** Returns once Postgres takes writes. Fails if its new timeline does not begin at `startLsn`. */
+  /** Returns once Postgres accepts writes. Fails if its new timeline does not begin at `startLsn`. */
   promotePostgres(epoch: number, startLsn: string, signal: Signal): void
-  /** Returns once a commit that writes the epoch's number has its quorum. */
+  /** Writes the epoch number and waits until a quorum has confirmed the commit. */
   commitEpoch(epoch: number, signal: Signal): void
-  /** One of two nodes: its own disk confirms its commits, until `signal` is aborted. Returns once it does. */
+  /** Lets the primary of a two-node cluster confirm its own commits until `signal` is aborted. Returns once in effect. */
   confirmItself(epoch: number, signal: Signal): void
-  /** Returns once nobody but followers confirms. */
+  /** Waits until the node has stopped confirming its own commits. */
   awaitOthersOnly(epoch: number, signal: Signal): void
-  /** Puts the transactions between two LSNs into a file. */
+  /** Exports the transactions between two LSNs into a file. */
   exportTail(epoch: number, fromLsn: string, toLsn: string): void
   /** Whether the node of that region accepts sessions and is a primary. */
-  seesPrimary(region: Region, signal: Signal): boolean
-  /** Gives Postgres the new timeline of the epoch, if this node was told of it. */
+  isReachablePrimary(region: Region, signal: Signal): boolean
+  /** Installs the epoch's timeline file, if the primary has announced it. */
   expectTimeline(epoch: number, endLsn: string | null, signal: Signal): StreamStart | null
-  /** @returns the LSN to which the cluster went back; null if that failed, or nothing was seen to do */
+  /** @returns the LSN to which the cluster was rewound; null if pg_rewind failed or found nothing to do */
   rewind(primary: Region, signal: Signal): string | null
   baseBackup(primary: Region, signal: Signal): void
-  /** The cluster becomes the newest backup of the region, with the archived WAL still to be replayed. @returns its history */
+  /**
+   * Replaces the data with the region's newest backup, without replaying the archived WAL.
+   * @returns the backup's history
+   */
   restoreBackup(signal: Signal): History
-  /** Returns as soon as the condition holds, which is looked at again at each `wake`, or after so long. */
+  /** Waits until the condition is true or `withinMs` has passed. The condition is re-evaluated on each `wake`. */
   until(condition: () => boolean, withinMs: number, signal: Signal | null): void
   pause(ms: number): void
 }
 
-/** An epoch that this node began, and what became of its first commit. */
-export interface Begun {
+/** An epoch that this node started, with the times of its promotion and first commit. */
+export interface StartedEpoch {
   readonly epoch: number
   readonly startLsn: string
   readonly history: History
@@ -77,39 +79,39 @@ export interface Begun {
 
 export interface FirstCommit {
   readonly epoch: number
-  result: Begun | Error | null
+  result: StartedEpoch | Error | null
 }
 
 export type Steps<Signal extends StopSignal, Result> = Procedure<NodeCommands<Signal>, Result>
 
-/** What takes no time. */
+/** Synchronous dependencies of `NodeSteps`. */
 export interface NodePorts<Signal extends StopSignal> {
   readonly regions: readonly Region[]
   readonly region: Region
   readonly serverState: () => ServerState
-  /** As the agent's look at Postgres has seen it since the last order. */
+  /** Whether a probe has observed streaming since the last command. */
   readonly isStreaming: () => boolean
-  /** By the present source, in the time of `nowMs`. */
-  readonly turnedAway: () => TurnedAway | null
+  /** Rejections by the current replication source, timed with `nowMs`. */
+  readonly streamRejection: () => StreamRejection | null
   readonly nowMs: () => number
-  /** Monotonic, as text. */
+  /** Monotonic time as a decimal string. */
   readonly nowNs: () => string
-  readonly newStop: () => Stop<Signal>
-  /** Carries steps out beside all others. They never fail. */
+  readonly newStop: () => StopController<Signal>
+  /** Runs steps in the background. They must not throw. */
   readonly begin: (steps: Steps<Signal, void>) => void
-  /** Not a byte of WAL comes through any more, whatever Postgres asks for. */
+  /** Blocks all incoming WAL immediately, regardless of the state of Postgres. */
   readonly cutStream: () => void
-  /** The order will be followed: whom it names may be connected to ahead. */
-  readonly prepareStream: (order: FollowOrder) => void
-  /** What was seen of a stream says nothing of the present order. */
+  /** Hints that the node will follow this primary, so that a connection can be opened early. */
+  readonly prepareStream: (command: FollowCommand) => void
+  /** Discards observations of the previous stream. */
   readonly forgetStream: () => void
-  /** Makes Postgres read its settings. */
+  /** Makes Postgres reload its configuration. */
   readonly reload: () => void
-  /** Something has changed that others decide by. */
+  /** Signals a status change that controllers need to know about. */
   readonly changed: () => void
-  /** Something has changed that steps may be waiting for. */
+  /** Re-evaluates the conditions of pending `until` calls. */
   readonly wake: () => void
   readonly note: (kind: string, epoch: number, reason: string, detail?: Readonly<Record<string, unknown>>) => void
-  /** `promise`, `promote`, `follow`, `settle`: which way was taken. */
-  readonly decided: (what: string, kind: string) => void
+  /** Records the outcome of a decision such as `promise`, `promote`, `follow` or `settle`. */
+  readonly decided: (decision: string, kind: string) => void
 }

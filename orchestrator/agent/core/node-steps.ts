@@ -1,11 +1,11 @@
-// One Postgres node under orders: promise, promote, follow. Decisions are in decisions.ts; this is the order of the steps around them,
-// one order at a time. The agent carries them out, and so does the simulator.
+// Procedures that execute promise, promote and follow commands on a Postgres node, one command at a time.
+// The rules are in decisions.ts. Both the agent and the simulator run this code.
 import type { FollowReply, NodeState } from '#protocol/agent.ts'
-import type { RestoreOrder, RestoreReply } from '#protocol/backups.ts'
-import type { History, Position } from '#protocol/epoch.ts'
+import type { RestoreRequest, RestoreReply } from '#protocol/backups.ts'
+import type { Position } from '#protocol/epoch.ts'
 import type { CommitMode } from '#protocol/topology.ts'
-import { asks } from '#runtime/procedure.ts'
-import { Confirming } from './confirming.ts'
+import { createCommandCaller } from '#runtime/procedure.ts'
+import { CommitConfirmation } from './commit-confirmation.ts'
 import {
   canonicalLsn,
   decideFollow,
@@ -13,83 +13,93 @@ import {
   decidePromote,
   quorumStandbys,
   rebuildSteps,
-  resolveAhead,
+  resolveEarlyAttachment,
   rewoundFarEnough,
-  settleAhead,
-  standing,
-  type ConfirmOrder,
-  type Duty,
+  settleEarlyAttachment,
+  promiseStateOf,
+  type ConfirmCommand,
+  type AssignedRole,
   type FollowDecision,
-  type FollowOrder,
-  type Kept,
+  type FollowCommand,
+  type PersistedState,
   type NodeView,
-  type PromoteOrder,
+  type PromoteCommand,
   type RebuildStep,
 } from './decisions.ts'
 import { positionAt } from './history.ts'
-import type { Begun, FirstCommit, NodeCommands, NodePorts, Steps, Stop, StopSignal } from './node-commands.ts'
+import type {
+  StartedEpoch,
+  FirstCommit,
+  NodeCommands,
+  NodePorts,
+  Steps,
+  StopController,
+  StopSignal,
+} from './node-commands.ts'
 import { Refused, Superseded } from './refused.ts'
-import type { StreamStart } from './replication-anticipation.ts'
-import { Restoring } from './restoring.ts'
-import { Straying } from './straying.ts'
-import { Turns } from './turns.ts'
+import type { StreamStart } from './replication-pipelining.ts'
+import { NodeRestore } from './restoring.ts'
+import { StallDetector } from './stall-detector.ts'
+import { StepLock } from './step-lock.ts'
 
-/** A walreceiver that outlives this time is ended with the whole of Postgres. */
+/** Postgres is stopped if its walreceiver has not exited within this time. */
 const cutTimeoutMs = 1000
-/** A promise is answered without a position if the end of the WAL isn't known by then; at once, where Postgres has to start for it. */
+/**
+ * Maximum wait for the end of the WAL before a promise is returned without a position. Skipped if Postgres must start.
+ */
 const positionTimeoutMs = 2000
-const primaryLookMs = 100
+const primaryPollMs = 100
 
-type Copying = 'rewind' | 'basebackup'
-export type Standing = ReturnType<typeof standing>
+type EpochStart = Pick<StartedEpoch, 'startLsn' | 'history'>
+type CopyMethod = 'rewind' | 'basebackup'
+export type PromiseState = ReturnType<typeof promiseStateOf>
 
 /** A search for the end of the WAL, once no more can arrive. */
 type Search = { isOver: boolean }
 
 export class NodeSteps<Signal extends StopSignal> {
   readonly #ports: NodePorts<Signal>
-  readonly #ask = asks<NodeCommands<Signal>>()
-  #kept: Kept
+  readonly #io = createCommandCaller<NodeCommands<Signal>>()
+  #persisted: PersistedState
   #commit: CommitMode
-  #duty: Duty = { kind: 'none' }
-  /** Of orders, and of changes of what is kept. */
-  readonly #turns: Turns<Signal>
-  readonly #saves: Turns<Signal>
+  #role: AssignedRole = { kind: 'none' }
+  readonly #commandLock: StepLock<Signal>
+  readonly #saveLock: StepLock<Signal>
   #search: Search | null = null
   #endLsn: string | null = null
-  /** Ends what runs on in the background under the present promise. */
-  #background: Stop<Signal>
-  #copying: Copying | null = null
+  /** Aborts background work started under the current promise. */
+  #background: StopController<Signal>
+  #copying: CopyMethod | null = null
   #first: FirstCommit | null = null
   #isPromoting = false
-  readonly #restoring: Restoring<Signal>
-  readonly #straying: Straying<Signal>
-  readonly #confirming: Confirming<Signal>
+  readonly #restoring: NodeRestore<Signal>
+  readonly #stallDetector: StallDetector<Signal>
+  readonly #confirming: CommitConfirmation<Signal>
 
-  constructor(ports: NodePorts<Signal>, kept: Kept, commit: CommitMode) {
+  constructor(ports: NodePorts<Signal>, persisted: PersistedState, commit: CommitMode) {
     this.#ports = ports
-    this.#kept = kept
+    this.#persisted = persisted
     this.#commit = commit
-    this.#turns = new Turns(ports)
-    this.#saves = new Turns(ports)
+    this.#commandLock = new StepLock(ports)
+    this.#saveLock = new StepLock(ports)
     this.#background = ports.newStop()
-    this.#confirming = new Confirming(ports)
-    this.#straying = new Straying(ports)
-    this.#restoring = new Restoring(ports, {
+    this.#confirming = new CommitConfirmation(ports)
+    this.#stallDetector = new StallDetector(ports)
+    this.#restoring = new NodeRestore(ports, {
       view: () => this.view(),
       raise: (epoch) => this.#raise(epoch),
-      keep: (change) => this.#keep(change),
+      persist: (change) => this.#persist(change),
       forgetEnd: () => this.#forgetEnd(),
       background: () => this.#background.signal,
     })
   }
 
-  get kept(): Kept {
-    return this.#kept
+  get persisted(): PersistedState {
+    return this.#persisted
   }
 
-  get duty(): Duty {
-    return this.#duty
+  get role(): AssignedRole {
+    return this.#role
   }
 
   get isCopying(): boolean {
@@ -98,182 +108,183 @@ export class NodeSteps<Signal extends StopSignal> {
 
   get epochCommitted(): boolean {
     const result = this.#first?.result ?? null
-    return this.#duty.kind === 'primary' && result !== null && !(result instanceof Error)
+    return this.#role.kind === 'primary' && result !== null && !(result instanceof Error)
   }
 
   view(): NodeView {
-    return { region: this.#ports.region, kept: this.#kept, duty: this.#duty, endLsn: this.#endLsn }
+    return { region: this.#ports.region, persisted: this.#persisted, role: this.#role, endLsn: this.#endLsn }
   }
 
   state(): NodeState {
     if (this.#isPromoting) return 'promoting'
-    if (this.#restoring.isUnderWay || (this.#copying !== null && this.#kept.incomplete !== null)) return 'rewinding'
+    if (this.#restoring.isUnderWay || (this.#copying !== null && this.#persisted.incomplete !== null))
+      return 'rewinding'
     const server = this.#ports.serverState()
     if (server !== 'up') return server
-    return this.#duty.kind === 'primary' ? 'primary' : 'standby'
+    return this.#role.kind === 'primary' ? 'primary' : 'standby'
   }
 
-  /** Where the node stands; null while it is incomplete, or nothing is known of its WAL. @param seenLsn at the last look */
-  positionFrom(seenLsn: string | null): Position | null {
-    const lsn = this.#endLsn ?? seenLsn
-    return lsn === null || this.#kept.incomplete !== null ? null : positionAt(this.#kept.history, lsn)
+  /** Null if the node is incomplete or its LSN is unknown. @param sampledLsn LSN from the latest probe */
+  positionFrom(sampledLsn: string | null): Position | null {
+    const lsn = this.#endLsn ?? sampledLsn
+    return lsn === null || this.#persisted.incomplete !== null ? null : positionAt(this.#persisted.history, lsn)
   }
 
-  /** Postgres ended by itself: whatever it was told to be, it is that no more. */
+  /** Clears the assigned role after Postgres exits unexpectedly. */
   postgresCrashed(): void {
     if (this.#copying !== null || this.#restoring.isUnderWay) return
-    const was = this.#duty.kind
-    this.#duty = { kind: 'none' }
+    const was = this.#role.kind
+    this.#role = { kind: 'none' }
     this.#first = null
     this.#forgetEnd()
-    this.#endBackground(new Error('Postgres ended'))
-    this.#ports.note('agent-crashed', this.#kept.promised, 'Postgres ended by itself', { was })
+    this.#endBackground(new Error('Postgres exited'))
+    this.#ports.note('agent-crashed', this.#persisted.promised, 'Postgres exited unexpectedly', { was })
   }
 
   shutDown(): void {
-    this.#endBackground(new Error('the agent ends'))
+    this.#endBackground(new Error('the agent is shutting down'))
   }
 
-  // ---- orders
+  // ---- commands
 
-  /** Starts Postgres as a standby without a source; an incomplete cluster stays down until an order comes. */
+  /** Starts Postgres as a standby without a source; an incomplete cluster stays down until a command arrives. */
   *boot(): Steps<Signal, void> {
-    yield* this.#turns.inTurn(() => this.#revive())
+    yield* this.#commandLock.withLock(() => this.#revive())
   }
 
   /** @throws Refused, Superseded */
-  *promise(epoch: number): Steps<Signal, Standing> {
+  *promise(epoch: number): Steps<Signal, PromiseState> {
     this.#interruptBelow(epoch)
-    const { waitMs, isNew } = yield* this.#turns.inTurn(() => this.#promiseInTurn(epoch))
+    const { waitMs, isNew } = yield* this.#commandLock.withLock(() => this.#promiseLocked(epoch))
     yield* this.#awaitEnd(waitMs, null)
-    const stands = standing(this.#kept, this.#endLsn)
-    const { position, consistent } = stands
-    // A node that is starting is asked again and again.
-    if (isNew || position !== null)
-      this.#ports.note('agent-promised', epoch, `below epoch ${epoch} this node neither takes WAL nor is primary`, {
-        position,
-        consistent,
-      })
-    return stands
+    const state = promiseStateOf(this.#persisted, this.#endLsn)
+    const { position, consistent } = state
+    const reason = `promised not to accept WAL or act as primary below epoch ${epoch}`
+    // Controllers poll a node that is starting. Do not log every repeat.
+    if (isNew || position !== null) this.#ports.note('agent-promised', epoch, reason, { position, consistent })
+    return state
   }
 
-  *#promiseInTurn(epoch: number): Steps<Signal, { readonly waitMs: number; readonly isNew: boolean }> {
+  *#promiseLocked(epoch: number): Steps<Signal, { readonly waitMs: number; readonly isNew: boolean }> {
     const decision = decidePromise(this.view(), epoch)
     this.#ports.decided('promise', decision.kind)
-    if (decision.kind === 'refuse') throw new Refused(this.#kept.promised, decision.reason)
+    if (decision.kind === 'refuse') throw this.#refusal(decision.reason)
     const isNew = decision.kind === 'raise'
     const staysUp = this.#ports.serverState() === 'up' && !(isNew && decision.stopPrimary)
     yield* isNew ? this.#raise(epoch) : this.#locate()
     return { waitMs: staysUp ? positionTimeoutMs : 0, isNew }
   }
 
-  /** Nothing was ever confirmed by an earlier disk of this node. @throws Refused */
-  *beOriginal(disk: string): Steps<Signal, void> {
-    if (disk !== this.#kept.disk) throw new Refused(this.#kept.promised, `the disk is ${this.#kept.disk}, saw ${disk}`)
-    if (this.#kept.empty) yield* this.#keep({ empty: false })
+  /** Clears `empty`, because no earlier disk of this node confirmed a commit. @throws Refused */
+  *markOriginal(disk: string): Steps<Signal, void> {
+    if (disk !== this.#persisted.disk) throw this.#refusal(`the disk is ${this.#persisted.disk}, not ${disk}`)
+    if (this.#persisted.empty) yield* this.#persist({ empty: false })
   }
 
   /** Returns once the epoch's first commit has its quorum. @throws Refused, Superseded */
-  *promote(order: PromoteOrder, commit: CommitMode): Steps<Signal, Begun> {
-    const first = yield* this.#turns.inTurn((signal) => this.#promoteInTurn(order, commit, signal))
-    if (first?.epoch !== order.epoch)
-      throw new Refused(this.#kept.promised, `epoch ${order.epoch} has ended on this node`)
-    yield* this.#turns.until(() => first.result !== null)
+  *promote(command: PromoteCommand, commit: CommitMode): Steps<Signal, StartedEpoch> {
+    const first = yield* this.#commandLock.withLock((signal) => this.#promoteLocked(command, commit, signal))
+    if (first?.epoch !== command.epoch) throw this.#refusal(`epoch ${command.epoch} has ended on this node`)
+    yield* this.#commandLock.until(() => first.result !== null)
     if (first.result instanceof Error) throw first.result
-    return first.result as Begun
+    return first.result as StartedEpoch
   }
 
-  *#promoteInTurn(order: PromoteOrder, commit: CommitMode, signal: Signal): Steps<Signal, FirstCommit | null> {
+  *#promoteLocked(command: PromoteCommand, commit: CommitMode, signal: Signal): Steps<Signal, FirstCommit | null> {
     yield* this.#awaitEnd(positionTimeoutMs, signal)
-    const decision = decidePromote(this.view(), order)
+    const decision = decidePromote(this.view(), command)
     this.#ports.decided('promote', decision.kind)
-    if (decision.kind === 'refuse') throw new Refused(this.#kept.promised, decision.reason)
-    if (decision.kind === 'promote') yield* this.#becomePrimary(order.epoch, commit, decision, signal)
+    if (decision.kind === 'refuse') throw this.#refusal(decision.reason)
+    if (decision.kind === 'promote') yield* this.#becomePrimary(command.epoch, commit, decision, signal)
     return this.#first
   }
 
-  /** Returns once commits are confirmed as the order says. @throws Refused, Superseded */
-  *confirm(order: ConfirmOrder): Steps<Signal, void> {
-    yield* this.#turns.inTurn((signal) => this.#confirming.take(order, this.view(), signal))
-    yield* this.#confirming.settle(order, this.#background.signal)
+  /** Returns once the requested confirmation mode is in effect. @throws Refused, Superseded */
+  *confirm(command: ConfirmCommand): Steps<Signal, void> {
+    yield* this.#commandLock.withLock((signal) => this.#confirming.take(command, this.view(), signal))
+    yield* this.#confirming.settle(command, this.#background.signal)
   }
 
   /** @throws Refused, Superseded */
-  *follow(order: FollowOrder): Steps<Signal, FollowReply['way']> {
-    this.#interruptBelow(order.epoch)
-    return yield* this.#turns.inTurn((signal) => this.#followInTurn(order, signal))
+  *follow(command: FollowCommand): Steps<Signal, FollowReply['way']> {
+    this.#interruptBelow(command.epoch)
+    return yield* this.#commandLock.withLock((signal) => this.#followLocked(command, signal))
   }
 
-  *#followInTurn(order: FollowOrder, signal: Signal): Steps<Signal, FollowReply['way']> {
-    let decision = this.#decideFollow(order)
-    // A primary has more than any backup.
+  *#followLocked(command: FollowCommand, signal: Signal): Steps<Signal, FollowReply['way']> {
+    let decision = this.#decideFollow(command)
+    // Cancel a running restore: a live primary has newer data than any backup.
     if (decision.kind === 'adopt' || (decision.kind !== 'refuse' && this.#restoring.isUnderWay)) {
-      yield* this.#raise(order.epoch)
-      decision = this.#decideFollow(order)
+      yield* this.#raise(command.epoch)
+      decision = this.#decideFollow(command)
     }
     if (decision.kind === 'locate') {
       yield* this.#locate()
       yield* this.#awaitEnd(positionTimeoutMs, signal)
-      decision = this.#decideFollow(order)
+      decision = this.#decideFollow(command)
     }
     switch (decision.kind) {
       case 'refuse':
-        throw new Refused(this.#kept.promised, decision.reason)
+        throw this.#refusal(decision.reason)
       case 'adopt':
       case 'locate':
-        throw new Refused(this.#kept.promised, 'the end of the WAL is not known: Postgres is not up yet; ask again')
+        throw this.#refusal('the end of the WAL is unknown because Postgres is not up yet; retry later')
       case 'repeat':
-        return yield* this.#repeat(order, signal)
+        return yield* this.#repeat(command, signal)
       case 'attach':
-        yield* this.#attach(order, signal)
+        yield* this.#attach(command, signal)
         return 'attach'
       case 'rewind':
-        return this.#startCopy(order, decision.forkLsn)
+        return this.#startCopy(command, decision.forkLsn)
       case 'basebackup':
         break
     }
-    return this.#startCopy(order, null)
+    return this.#startCopy(command, null)
   }
 
-  #decideFollow(order: FollowOrder): FollowDecision {
-    const decision = decideFollow(this.view(), order)
+  #refusal(reason: string): Refused {
+    return new Refused(this.#persisted.promised, reason)
+  }
+
+  #decideFollow(command: FollowCommand): FollowDecision {
+    const decision = decideFollow(this.view(), command)
     this.#ports.decided('follow', decision.kind)
     return decision
   }
 
-  /** Whoever has the turn may be waiting for something that a higher epoch makes pointless. */
+  /** Interrupts the running command, which may be waiting for something that the higher epoch makes obsolete. */
   #interruptBelow(epoch: number): void {
-    if (epoch > this.#kept.promised) this.#turns.interrupt(new Superseded(epoch))
+    if (epoch > this.#persisted.promised) this.#commandLock.interrupt(new Superseded(epoch))
   }
 
-  /** Changes what is kept, on disk first; one change after another, each upon the last. */
-  *#keep(change: Partial<Kept>): Steps<Signal, void> {
-    yield* this.#saves.inTurn(() => this.#save(change))
+  /** Updates the state on disk, then in memory. Updates are serialized, so none is lost. */
+  *#persist(change: Partial<PersistedState>): Steps<Signal, void> {
+    yield* this.#saveLock.withLock(() => this.#save(change))
     this.#ports.changed()
   }
 
-  *#save(change: Partial<Kept>): Steps<Signal, void> {
-    const next = { ...this.#kept, ...change }
-    yield* this.#ask('save', next)
-    this.#kept = next
+  *#save(change: Partial<PersistedState>): Steps<Signal, void> {
+    const next = { ...this.#persisted, ...change }
+    yield* this.#io('save', next)
+    this.#persisted = next
   }
 
   // ---- promise
 
-  /** Rule 1, in turn. */
+  /** Raises the promised epoch and cuts replication (rule 1). The caller must have the command lock. */
   *#raise(epoch: number): Steps<Signal, void> {
     this.#ports.cutStream()
     this.#endBackground(new Superseded(epoch))
-    yield* this.#turns.until(() => this.#copying === null && !this.#restoring.isUnderWay)
-    const wasPrimary = this.#duty.kind === 'primary'
-    this.#duty = { kind: 'none' }
+    yield* this.#commandLock.until(() => this.#copying === null && !this.#restoring.isUnderWay)
+    const wasPrimary = this.#role.kind === 'primary'
+    this.#role = { kind: 'none' }
     this.#first = null
-    // Nothing is answered before both are done, and a node that is cut off for nothing does no harm.
-    yield* this.#turns.sideBySide(this.#keep({ promised: epoch }), this.#cut(wasPrimary))
+    // Safe to run concurrently: the response waits for both, and cutting replication needlessly is harmless.
+    yield* this.#commandLock.concurrently(this.#persist({ promised: epoch }), this.#cut(wasPrimary))
   }
 
   *#cut(wasPrimary: boolean): Steps<Signal, void> {
-    if (wasPrimary || this.#kept.incomplete !== null) yield* this.#ask('stop', 'immediate')
+    if (wasPrimary || this.#persisted.incomplete !== null) yield* this.#io('stop', 'immediate')
     yield* this.#revive()
   }
 
@@ -284,22 +295,22 @@ export class NodeSteps<Signal extends StopSignal> {
     this.#ports.wake()
   }
 
-  /** Postgres up without a source, if its cluster is consistent. */
+  /** Runs Postgres without a replication source, unless its data is incomplete. */
   *#revive(): Steps<Signal, void> {
-    if (this.#kept.incomplete === null) yield* this.#makeBare()
+    if (this.#persisted.incomplete === null) yield* this.#detach()
     else this.#forgetEnd()
   }
 
-  /** Sees to it that the end of the WAL is sought, unless it is known, or WAL arrives. A search that failed is begun again. */
+  /** Starts or retries the search for the end of the WAL, unless the end is known or WAL can still arrive. */
   *#locate(): Steps<Signal, void> {
     const state = this.#ports.serverState()
     if (state === 'starting' && this.#search !== null) return
     if (state !== 'up') yield* this.#revive()
-    else if (this.#duty.kind === 'none' && this.#kept.incomplete === null && this.#search === null) this.#seekEnd()
+    else if (this.#role.kind === 'none' && this.#persisted.incomplete === null && this.#search === null) this.#seekEnd()
   }
 
-  /** Takes the source away and sees to it that no WAL arrives; Postgres is started if it was down. */
-  *#makeBare(): Steps<Signal, void> {
+  /** Removes the replication source and ensures that no more WAL arrives. Starts Postgres if it is down. */
+  *#detach(): Steps<Signal, void> {
     const { serverState } = this.#ports
     this.#endLsn = null
     this.#forgetStream()
@@ -307,14 +318,14 @@ export class NodeSteps<Signal extends StopSignal> {
     if (serverState() === 'up') {
       this.#ports.reload()
       try {
-        yield* this.#ask('awaitNoReceiver', cutTimeoutMs)
+        yield* this.#io('awaitNoReceiver', cutTimeoutMs)
       } catch (error) {
-        const reason = `Postgres could not be cut off from its source in time and is stopped: ${(error as Error).message}`
-        this.#ports.note('agent-cut-late', this.#kept.promised, reason)
-        yield* this.#ask('stop', 'immediate')
+        const reason = `stopping Postgres because it did not disconnect from its source in time: ${(error as Error).message}`
+        this.#ports.note('agent-cut-late', this.#persisted.promised, reason)
+        yield* this.#io('stop', 'immediate')
       }
     }
-    if (serverState() === 'stopped' || serverState() === 'crashed') yield* this.#ask('start')
+    if (serverState() === 'stopped' || serverState() === 'crashed') yield* this.#io('start')
     this.#seekEnd()
   }
 
@@ -324,7 +335,7 @@ export class NodeSteps<Signal extends StopSignal> {
   }
 
   #forgetStream(): void {
-    this.#straying.forget()
+    this.#stallDetector.reset()
     this.#ports.forgetStream()
   }
 
@@ -336,20 +347,21 @@ export class NodeSteps<Signal extends StopSignal> {
 
   *#findEnd(search: Search, signal: Signal): Steps<Signal, void> {
     try {
-      if (this.#ports.serverState() !== 'up') yield* this.#ask('ready', this.#straying.isLeftBehind, signal)
-      yield* this.#ask('awaitNoReceiver', cutTimeoutMs)
-      const endLsn = canonicalLsn(yield* this.#ask('findEndOfWal', signal))
-      const { history, ahead } = this.#kept
+      if (this.#ports.serverState() !== 'up') yield* this.#io('ready', this.#stallDetector.isLeftBehind, signal)
+      yield* this.#io('awaitNoReceiver', cutTimeoutMs)
+      const endLsn = canonicalLsn(yield* this.#io('findEndOfWal', signal))
+      const { history, ahead } = this.#persisted
       if (ahead !== null) {
-        const forks = yield* this.#ask('readForks')
-        yield* this.#keep({ history: resolveAhead(history, ahead, forks), ahead: null })
+        const forks = yield* this.#io('readForks')
+        yield* this.#persist({ history: resolveEarlyAttachment(history, ahead, forks), ahead: null })
       }
       if (this.#search === search) this.#endLsn = endLsn
       this.#ports.changed()
     } catch (error) {
-      // Whoever needs it asks again.
+      // The next command that needs the position retries.
       if (this.#search === search) this.#search = null
-      this.#ports.note('agent-end-not-found', this.#kept.promised, `the end of the WAL: ${(error as Error).message}`)
+      const reason = `cannot find the end of the WAL: ${(error as Error).message}`
+      this.#ports.note('agent-end-not-found', this.#persisted.promised, reason)
     }
     search.isOver = true
     this.#ports.wake()
@@ -357,185 +369,175 @@ export class NodeSteps<Signal extends StopSignal> {
 
   *#awaitEnd(withinMs: number, signal: Signal | null): Steps<Signal, void> {
     const search = this.#search
-    if (search !== null) yield* this.#turns.until(() => search.isOver, withinMs, signal)
+    if (search !== null) yield* this.#commandLock.until(() => search.isOver, withinMs, signal)
   }
 
-  /** @param epoch whose followers confirm commits; 0 while the node is no primary */
-  #configure(epoch: number, follow: FollowOrder | null, start: StreamStart | null): Steps<Signal, void> {
+  /** @param epoch the epoch whose followers may confirm commits; 0 unless the node is primary */
+  #configure(epoch: number, follow: FollowCommand | null, start: StreamStart | null): Steps<Signal, void> {
     const standbys = this.#commit === 'quorum' ? quorumStandbys(this.#ports.regions, this.#ports.region, epoch) : ''
-    return this.#ask('configure', this.#commit, standbys, follow, start)
+    return this.#io('configure', this.#commit, standbys, follow, start)
   }
 
   // ---- promotion
 
-  *#becomePrimary(
-    epoch: number,
-    commit: CommitMode,
-    { startLsn, history }: { readonly startLsn: string; readonly history: History },
-    signal: Signal,
-  ): Steps<Signal, void> {
+  *#becomePrimary(epoch: number, commit: CommitMode, start: EpochStart, signal: Signal): Steps<Signal, void> {
+    const { startLsn, history } = start
     if (commit !== this.#commit) yield* this.#changeCommitMode(commit, startLsn, signal)
-    // Not a byte of the epoch may be on disk before its beginning is.
-    yield* this.#turns.sideBySide(
-      this.#keep({ history, begun: epoch, empty: false }),
-      this.#configure(epoch, null, null),
-    )
-    this.#duty = { kind: 'primary', epoch }
+    // The epoch's start LSN must be durable before any of its WAL is written.
+    const persistStart = this.#persist({ history, begun: epoch, empty: false })
+    yield* this.#commandLock.concurrently(persistStart, this.#configure(epoch, null, null))
+    this.#role = { kind: 'primary', epoch }
     this.#isPromoting = true
     this.#ports.changed()
     try {
       signal.throwIfAborted()
       this.#ports.reload()
-      yield* this.#ask('promotePostgres', epoch, startLsn, signal)
+      yield* this.#io('promotePostgres', epoch, startLsn, signal)
     } catch (error) {
-      this.#duty = { kind: 'none' }
+      this.#role = { kind: 'none' }
       this.#isPromoting = false
       const reason = `the promotion failed: ${(error as Error).message}`
-      this.#ports.note('agent-not-promoted', epoch, `${reason}; Postgres is stopped and started as a standby`)
-      yield* this.#ask('stop', 'immediate')
+      this.#ports.note('agent-not-promoted', epoch, `${reason}; restarting Postgres as a standby`)
+      yield* this.#io('stop', 'immediate')
       yield* this.#revive()
-      throw new Refused(this.#kept.promised, `${reason}; take a new epoch`)
+      throw this.#refusal(`${reason}; claim a new epoch`)
     }
     this.#isPromoting = false
     this.#forgetEnd()
-    this.#ports.note(
-      'agent-promoted',
-      epoch,
-      `Postgres takes writes from ${startLsn} on; the first commit waits for its quorum`,
-    )
+    const reason = `Postgres accepts writes from ${startLsn}; waiting for a quorum on the first commit`
+    this.#ports.note('agent-promoted', epoch, reason)
     this.#first = { epoch, result: null }
     const begun = { epoch, startLsn, history, promotedNs: this.#ports.nowNs() }
     this.#ports.begin(this.#commitFirst(this.#first, begun, this.#background.signal))
     this.#ports.changed()
   }
 
-  /** Synchronous standbys are set from the start of Postgres or not at all, so that no commit falls into a gap. */
+  /** Restarts Postgres. With a reload, a commit could complete before the synchronous standbys take effect. */
   *#changeCommitMode(commit: CommitMode, startLsn: string, signal: Signal): Steps<Signal, void> {
     this.#commit = commit
-    yield* this.#ask('stop', 'fast')
-    yield* this.#makeBare()
+    yield* this.#io('stop', 'fast')
+    yield* this.#detach()
     yield* this.#awaitEnd(positionTimeoutMs, signal)
     if (this.#endLsn !== startLsn)
-      throw new Refused(
-        this.#kept.promised,
-        `expected the WAL to end at ${startLsn} after a restart, saw ${this.#endLsn}`,
-      )
+      throw this.#refusal(`the end of the WAL moved from ${startLsn} to ${this.#endLsn} during a restart`)
   }
 
-  *#commitFirst(first: FirstCommit, begun: Omit<Begun, 'committedNs'>, signal: Signal): Steps<Signal, void> {
+  *#commitFirst(first: FirstCommit, begun: Omit<StartedEpoch, 'committedNs'>, signal: Signal): Steps<Signal, void> {
     try {
       yield* this.#confirming.begin(begun.epoch, this.#commit)
-      yield* this.#ask('commitEpoch', begun.epoch, signal)
+      yield* this.#io('commitEpoch', begun.epoch, signal)
       first.result = { ...begun, committedNs: this.#ports.nowNs() }
-      this.#ports.note('agent-committed', begun.epoch, 'the first commit of the epoch has its quorum')
+      this.#ports.note('agent-committed', begun.epoch, 'a quorum confirmed the first commit of the epoch')
       this.#ports.changed()
     } catch (error) {
-      first.result = new Refused(this.#kept.promised, `the first commit had no quorum: ${(error as Error).message}`)
+      first.result = this.#refusal(`the first commit had no quorum: ${(error as Error).message}`)
     }
     this.#ports.wake()
   }
 
-  /** Begins it, or tells how it stands. @throws Refused, also once for each restore that has failed; Superseded */
-  *restore(order: RestoreOrder): Steps<Signal, RestoreReply> {
-    this.#interruptBelow(order.epoch)
-    return { isDone: yield* this.#turns.inTurn(() => this.#restoring.take(order, this.#commit)) }
+  /** Starts a restore or reports its progress. @throws Refused (also once per failed restore), Superseded */
+  *restore(command: RestoreRequest): Steps<Signal, RestoreReply> {
+    this.#interruptBelow(command.epoch)
+    return { isDone: yield* this.#commandLock.withLock(() => this.#restoring.take(command, this.#commit)) }
   }
 
   // ---- following
 
-  #beginFollowing({ epoch, primary }: FollowOrder): void {
-    this.#duty = { kind: 'follower', epoch, primary }
+  #beginFollowing({ epoch, primary }: FollowCommand): void {
+    this.#role = { kind: 'follower', epoch, primary }
     this.#forgetEnd()
     this.#forgetStream()
     this.#ports.changed()
   }
 
-  *#attach(order: FollowOrder, signal: Signal): Steps<Signal, void> {
-    this.#ports.prepareStream(order)
+  *#attach(command: FollowCommand, signal: Signal): Steps<Signal, void> {
+    this.#ports.prepareStream(command)
     const endLsn = this.#endLsn
-    const timeline = Math.max(1, ...(yield* this.#ask('readForks')).map((fork) => fork.timeline))
+    const timeline = Math.max(1, ...(yield* this.#io('readForks')).map((fork) => fork.timeline))
     // Before the first byte arrives, the node must know to which epoch it belongs.
-    yield* this.#keep({ history: order.history, ahead: order.ahead ? { epoch: order.epoch, timeline } : null })
-    this.#beginFollowing(order)
-    const start = order.ahead ? null : yield* this.#ask('expectTimeline', order.epoch, endLsn, signal)
-    yield* this.#configure(0, order, start)
+    yield* this.#persist({ history: command.history, ahead: command.ahead ? { epoch: command.epoch, timeline } : null })
+    this.#beginFollowing(command)
+    const start = command.ahead ? null : yield* this.#io('expectTimeline', command.epoch, endLsn, signal)
+    yield* this.#configure(0, command, start)
     this.#ports.reload()
-    this.#ports.note('agent-attach', order.epoch, `takes WAL from ${order.primary}: its own is a prefix`)
+    this.#ports.note('agent-attach', command.epoch, `attached to ${command.primary}; the local WAL has not diverged`)
   }
 
-  /** The same order once more. A follower that can't be attached to a living primary needs a fresh copy. */
-  *#repeat(order: FollowOrder, signal: Signal): Steps<Signal, FollowReply['way']> {
+  /** Handles a repeated follow command. Rebuilds a follower that cannot stream from a reachable primary. */
+  *#repeat(command: FollowCommand, signal: Signal): Steps<Signal, FollowReply['way']> {
     if (this.#copying !== null) return this.#copying
-    const forks = this.#kept.ahead === null ? [] : yield* this.#ask('readForks')
-    const settled = settleAhead(this.#kept, order, forks)
+    const forks = this.#persisted.ahead === null ? [] : yield* this.#io('readForks')
+    const settled = settleEarlyAttachment(this.#persisted, command, forks)
     this.#ports.decided('settle', settled.kind)
-    if (settled.kind === 'refuse') throw new Refused(this.#kept.promised, settled.reason)
-    if (settled.kind === 'settle') yield* this.#keep({ history: order.history, ahead: null })
-    if (!(yield* this.#straying.isLost(order.primary, signal))) return this.#ports.isStreaming() ? 'already' : 'attach'
-    return this.#startCopy(order, null)
+    if (settled.kind === 'refuse') throw this.#refusal(settled.reason)
+    if (settled.kind === 'settle') yield* this.#persist({ history: command.history, ahead: null })
+    if (!(yield* this.#stallDetector.isStalled(command.primary, signal)))
+      return this.#ports.isStreaming() ? 'already' : 'attach'
+    return this.#startCopy(command, null)
   }
 
-  #startCopy(order: FollowOrder, forkLsn: string | null): Copying {
+  #startCopy(command: FollowCommand, forkLsn: string | null): CopyMethod {
     const way = forkLsn === null ? 'basebackup' : 'rewind'
     const endLsn = this.#endLsn
-    this.#beginFollowing(order)
+    this.#beginFollowing(command)
     this.#copying = way
-    this.#ports.note('agent-rebuild', order.epoch, `becomes a copy of ${order.primary} by ${way}`, { forkLsn, endLsn })
-    this.#ports.begin(this.#copy(order, forkLsn, endLsn, this.#background.signal))
+    const reason = `rebuilding from ${command.primary} by ${way}`
+    this.#ports.note('agent-rebuild', command.epoch, reason, { forkLsn, endLsn })
+    this.#ports.begin(this.#copy(command, forkLsn, endLsn, this.#background.signal))
     return way
   }
 
-  *#copy(order: FollowOrder, forkLsn: string | null, endLsn: string | null, signal: Signal): Steps<Signal, void> {
-    const { epoch, primary } = order
+  *#copy(command: FollowCommand, forkLsn: string | null, endLsn: string | null, signal: Signal): Steps<Signal, void> {
+    const { epoch, primary } = command
     try {
-      for (const step of rebuildSteps(forkLsn, endLsn)) yield* this.#copyStep(step, order, signal)
-      this.#ports.note('agent-streaming', epoch, `consistent again, streams from ${primary}`)
+      for (const step of rebuildSteps(forkLsn, endLsn)) yield* this.#copyStep(step, command, signal)
+      this.#ports.note('agent-streaming', epoch, `consistent again and streaming from ${primary}`)
     } catch (error) {
-      this.#duty = { kind: 'none' }
-      this.#ports.note('agent-rebuild-ended', epoch, `not consistent: ${(error as Error).message}`)
-      if (this.#kept.incomplete !== null) yield* this.#ask('stop', 'immediate')
+      this.#role = { kind: 'none' }
+      this.#ports.note('agent-rebuild-ended', epoch, `the rebuild did not finish: ${(error as Error).message}`)
+      if (this.#persisted.incomplete !== null) yield* this.#io('stop', 'immediate')
     }
     this.#copying = null
     this.#ports.changed()
     this.#ports.wake()
   }
 
-  *#copyStep(step: RebuildStep, order: FollowOrder, signal: Signal): Steps<Signal, void> {
-    const { epoch, primary, history } = order
+  *#copyStep(step: RebuildStep, command: FollowCommand, signal: Signal): Steps<Signal, void> {
+    const { epoch, primary, history } = command
     switch (step.kind) {
       case 'export':
-        yield* this.#ask('exportTail', epoch, step.fromLsn, step.toLsn)
+        yield* this.#io('exportTail', epoch, step.fromLsn, step.toLsn)
         return
       case 'await-primary':
-        // For the promotion, not for the epoch's first commit: that commit may be waiting for this very node.
-        while (!(yield* this.#ask('seesPrimary', primary, signal))) {
+        // Wait only for the promotion. The epoch's first commit may itself be waiting for this node.
+        while (!(yield* this.#io('isReachablePrimary', primary, signal))) {
           signal.throwIfAborted()
-          yield* this.#ask('pause', primaryLookMs)
+          yield* this.#io('pause', primaryPollMs)
         }
         return
       case 'mark':
-        yield* this.#keep({ incomplete: { epoch, primary } })
+        yield* this.#persist({ incomplete: { epoch, primary } })
         return
       case 'copy':
-        yield* this.#becomeCopy(order, step.forkLsn, signal)
+        yield* this.#becomeCopy(command, step.forkLsn, signal)
         return
       case 'await-stream':
-        yield* this.#straying.awaitStream(primary, signal)
+        yield* this.#stallDetector.awaitStream(primary, signal)
         return
       case 'unmark':
-        yield* this.#keep({ incomplete: null, empty: false, history, ahead: null })
+        yield* this.#persist({ incomplete: null, empty: false, history, ahead: null })
     }
   }
 
-  /** By a rewind to `forkLsn`, if that goes back far enough, else (or if it is null) by a base backup. */
-  *#becomeCopy(order: FollowOrder, forkLsn: string | null, signal: Signal): Steps<Signal, void> {
-    const { primary } = order
-    yield* this.#ask('stop', 'fast')
-    const isRewound = forkLsn !== null && rewoundFarEnough(yield* this.#ask('rewind', primary, signal), forkLsn)
-    if (!isRewound) yield* this.#ask('baseBackup', primary, signal)
+  /** Rewinds to `forkLsn`. Takes a base backup if `forkLsn` is null or the rewind does not go back far enough. */
+  *#becomeCopy(command: FollowCommand, forkLsn: string | null, signal: Signal): Steps<Signal, void> {
+    const { primary } = command
+    yield* this.#io('stop', 'fast')
+    const isRewound = forkLsn !== null && rewoundFarEnough(yield* this.#io('rewind', primary, signal), forkLsn)
+    if (!isRewound) yield* this.#io('baseBackup', primary, signal)
     signal.throwIfAborted()
-    yield* this.#configure(0, order, null)
-    yield* this.#ask('start')
-    yield* this.#ask('ready', this.#straying.isLeftBehind, signal)
+    yield* this.#configure(0, command, null)
+    yield* this.#io('start')
+    yield* this.#io('ready', this.#stallDetector.isLeftBehind, signal)
   }
 }

@@ -4,18 +4,18 @@ import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#protocol/heart
 import type { Region } from '#protocol/sites.ts'
 import { type CommitMode, isPair } from '#protocol/topology.ts'
 
-export interface Pace {
+export interface AgentIntervals {
   readonly heartbeatMs: number
   readonly probeMs: number
 }
 
-const full: Pace = { heartbeatMs: heartbeatIntervalMs, probeMs: 100 }
-const ofPrimary: Pace = { heartbeatMs: heartbeatIntervalMs, probeMs: 200 }
-const ofStandby: Pace = { heartbeatMs: standbyHeartbeatIntervalMs, probeMs: 600 }
+const fastIntervals: AgentIntervals = { heartbeatMs: heartbeatIntervalMs, probeMs: 100 }
+const primaryIntervals: AgentIntervals = { heartbeatMs: heartbeatIntervalMs, probeMs: 200 }
+const standbyIntervals: AgentIntervals = { heartbeatMs: standbyHeartbeatIntervalMs, probeMs: 600 }
 
-export function paceOf(status: AgentStatus, regions: readonly Region[], commit: CommitMode): Pace {
-  // Here controllers decide by WAL positions: the loss window, and whether the primary of a pair commits alone.
-  if (commit === 'async' || isPair(regions, commit) || !status.responsive) return full
-  if (status.state === 'primary' && status.epochCommitted) return ofPrimary
-  return status.state === 'standby' && status.streaming ? ofStandby : full
+export function chooseIntervals(status: AgentStatus, regions: readonly Region[], commit: CommitMode): AgentIntervals {
+  // In these modes, controllers need fresh WAL positions to estimate data loss or to let the primary commit alone.
+  if (commit === 'async' || isPair(regions, commit) || !status.responsive) return fastIntervals
+  if (status.state === 'primary' && status.epochCommitted) return primaryIntervals
+  return status.state === 'standby' && status.streaming ? standbyIntervals : fastIntervals
 }

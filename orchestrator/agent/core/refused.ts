@@ -1,6 +1,4 @@
-// Why an order was not obeyed or not carried through.
-
-/** An order that the node does not obey: 409. */
+/** The node rejected a command (HTTP 409). */
 export class Refused extends Error {
   readonly statusCode = 409
   readonly promised: number
@@ -11,10 +9,10 @@ export class Refused extends Error {
   }
 }
 
-/** A higher epoch came while this was under way. */
+/** The operation was interrupted by a higher epoch. */
 export class Superseded extends Error {
   constructor(epoch: number) {
-    super(`epoch ${epoch} was promised meanwhile`)
+    super(`superseded by a promise for epoch ${epoch}`)
     this.name = 'Superseded'
   }
 }

@@ -1,9 +1,9 @@
-// Frames of Postgres's protocol 3 (its manual, "Frontend/Backend Protocol"), as far as a relay of replication must see them.
+// The message framing that a replication proxy needs (PostgreSQL manual, "Frontend/Backend Protocol", version 3).
 
-/** Bytes of a message's type and length, which come before what it carries. */
+/** One byte for the type and four for the length. */
 const headerBytes = 5
-/** A walreceiver's longest message is its startup packet; what claims to be longer is not one of its messages. */
-const longestAsked = 65_536
+/** Upper bound on a walreceiver message. The longest is the startup packet. */
+const maxRequestBytes = 65_536
 
 const protocolVersion = 0x00030000
 
@@ -20,40 +20,39 @@ export const messageTypes = {
   terminate: code('X'),
 } as const
 
-/** A place in the server's stream: `left` bytes of a message of `type` are still to come; 0: the next message begins here. */
-export type Place = { type: number; left: number }
+/** Position in the server's stream: `left` bytes remain of a message of `type`. 0 means a message boundary. */
+export type FramePosition = { type: number; left: number }
 
 function lengthAt(bytes: Uint8Array, offset: number): number {
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(offset)
 }
 
 /**
- * What begins at `offset`; null if its header is not whole yet.
- * @throws Error if a length is shorter than itself
+ * Parses the message header at `offset`. Returns null if it is incomplete.
+ * @throws Error if the length is below 4, the size of the length field
  */
-export function messageAt(bytes: Uint8Array, offset: number): Place | null {
+export function messageAt(bytes: Uint8Array, offset: number): FramePosition | null {
   const type = bytes[offset]
   if (type === undefined || bytes.length - offset < headerBytes) return null
   const length = lengthAt(bytes, offset + 1)
-  if (length < 4) throw new Error(`expected the length of a message to be at least 4, saw ${length}`)
+  if (length < 4) throw new Error(`invalid message length ${length}: must be at least 4`)
   return { type, left: 1 + length }
 }
 
 /**
- * The whole messages at the beginning of what a walreceiver sent, and what is left over. Its very first message, the startup
- * packet, has no type.
- * @param hasBegun whether the startup packet has been taken before
- * @throws Error if a length can't be one of a walreceiver's message
+ * Splits walreceiver bytes into complete messages and a remainder. The startup packet has no type byte.
+ * @param hasStarted whether the startup packet has already been consumed
+ * @throws Error if a message length is out of range
  */
-export function takeMessages(bytes: Uint8Array, hasBegun: boolean): { messages: Uint8Array[]; rest: Uint8Array } {
+export function takeMessages(bytes: Uint8Array, hasStarted: boolean): { messages: Uint8Array[]; rest: Uint8Array } {
   const messages: Uint8Array[] = []
   let offset = 0
   for (;;) {
-    const typeBytes = hasBegun || messages.length > 0 ? 1 : 0
+    const typeBytes = hasStarted || messages.length > 0 ? 1 : 0
     if (bytes.length - offset < typeBytes + 4) break
     const length = lengthAt(bytes, offset + typeBytes)
-    if (length < 4 || length > longestAsked)
-      throw new Error(`expected the length of a walreceiver's message, 4 to ${longestAsked}, saw ${length}`)
+    if (length < 4 || length > maxRequestBytes)
+      throw new Error(`invalid walreceiver message length ${length}: must be 4 to ${maxRequestBytes}`)
     const end = offset + typeBytes + length
     if (end > bytes.length) break
     messages.push(bytes.subarray(offset, end))
@@ -62,8 +61,7 @@ export function takeMessages(bytes: Uint8Array, hasBegun: boolean): { messages: 
   return { messages, rest: bytes.subarray(offset) }
 }
 
-/** `left` followed by `right`. */
-export function join(left: Uint8Array, right: Uint8Array): Uint8Array {
+export function concatBytes(left: Uint8Array, right: Uint8Array): Uint8Array {
   if (left.length === 0) return right
   const both = new Uint8Array(left.length + right.length)
   both.set(left)
@@ -71,12 +69,12 @@ export function join(left: Uint8Array, right: Uint8Array): Uint8Array {
   return both
 }
 
-export function isSame(left: Uint8Array, right: Uint8Array): boolean {
+export function bytesEqual(left: Uint8Array, right: Uint8Array): boolean {
   return left.length === right.length && left.every((byte, index) => byte === right[index])
 }
 
 /** A simple query, as libpq's `PQsendQuery` writes it; ASCII only. */
-export function query(text: string): Uint8Array {
+export function encodeQuery(text: string): Uint8Array {
   const length = 4 + text.length + 1
   const bytes = new Uint8Array(1 + length)
   bytes[0] = messageTypes.query
@@ -97,8 +95,8 @@ export function startupPacket(parameters: Readonly<Record<string, string>>): Uin
   return bytes
 }
 
-/** The text of a simple query or the parameters of a startup packet; the message's type if it is another one. */
-export function textOf(message: Uint8Array): string {
+/** Returns the text of a simple query, the parameters of a startup packet, or the type of any other message. */
+export function describeMessage(message: Uint8Array): string {
   if (message[0] === 0)
     return String.fromCharCode(...message.subarray(8))
       .replaceAll('\0', ' ')
@@ -107,11 +105,11 @@ export function textOf(message: Uint8Array): string {
   return String.fromCharCode(...message.subarray(headerBytes, -1))
 }
 
-/** The SQLSTATE of a whole error message of the server (its field C); null if it names none. */
+/** The SQLSTATE (field C) of a complete ErrorResponse; null if absent. */
 export function sqlStateOf(message: Uint8Array): string | null {
   const fields = String.fromCharCode(...message.subarray(headerBytes)).split('\0')
   return fields.find((field) => field.startsWith('C'))?.slice(1) ?? null
 }
 
-/** What ends a copy, as `PQputCopyEnd` writes it. */
+/** The CopyDone message, as `PQputCopyEnd` writes it. */
 export const copyDone: Uint8Array = Uint8Array.of(messageTypes.copyDone, 0, 0, 0, 4)

@@ -1,25 +1,29 @@
-// The restore of an empty node: who may order it, what ends it, and what the node tells meanwhile.
+// Restoring an empty node: preconditions, cancellation and status reporting.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'
 import type { History } from '#protocol/epoch.ts'
-import { carryOut, type Performer } from '#runtime/procedure.ts'
+import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { type Duty, type Kept, newDisk } from './decisions.ts'
+import { type AssignedRole, type PersistedState, newDisk } from './decisions.ts'
 import type { NodeCommands, NodePorts, ServerState, Steps } from './node-commands.ts'
 import { NodeSteps } from './node-steps.ts'
 import { decideRestore } from './restoring.ts'
 
-const order = { epoch: 4, disk: 'disk' }
+const command = { epoch: 4, disk: 'disk' }
 const history: History = [{ epoch: 3, startLsn: '0/1000' }]
 const nothing = (): void => {}
 
-function decided(kept: Partial<Kept>, commit: 'async' | 'quorum' = 'async', duty: Duty = { kind: 'none' }): string {
-  const view = { region: b, kept: { ...newDisk('disk'), promised: 4, ...kept }, duty, endLsn: null }
-  return decideRestore(view, order, commit).kind
+function decided(
+  persisted: Partial<PersistedState>,
+  commit: 'async' | 'quorum' = 'async',
+  role: AssignedRole = { kind: 'none' },
+): string {
+  const view = { region: b, persisted: { ...newDisk('disk'), promised: 4, ...persisted }, role, endLsn: null }
+  return decideRestore(view, command, commit).kind
 }
 
-void test('a restore needs commit: async, an epoch that stands, the right disk, and a node without data or duty', () => {
+void test('a restore requires commit: async, a current epoch, the right disk, and a node without data or a role', () => {
   assert.equal(decided({}), 'restore')
   assert.equal(decided({ promised: 3 }), 'adopt')
   assert.equal(decided({ empty: false }), 'whole')
@@ -29,7 +33,7 @@ void test('a restore needs commit: async, an epoch that stands, the right disk, 
   assert.equal(decided({}, 'async', { kind: 'follower', epoch: 4, primary: a }), 'refuse')
 })
 
-/** A node whose commands end at once, but for copies: the test ends a restore, and a base backup never ends. */
+/** A node with instantaneous I/O, except that the test completes restores and base backups never finish. */
 class Node {
   readonly steps: NodeSteps<AbortSignal>
   readonly restores: { readonly signal: AbortSignal; readonly end: (outcome: History | Error) => void }[] = []
@@ -37,7 +41,7 @@ class Node {
   #endLsn = '0/100'
   #woken = Promise.withResolvers<void>()
 
-  constructor(kept: Partial<Kept> = {}) {
+  constructor(persisted: Partial<PersistedState> = {}) {
     const ports: Partial<NodePorts<AbortSignal>> = {
       regions: [a, b, c],
       region: b,
@@ -49,14 +53,14 @@ class Node {
         this.#woken = Promise.withResolvers()
       },
     }
-    const told = { cutStream: nothing, forgetStream: nothing, reload: nothing, changed: nothing }
-    const all = { ...ports, ...told, note: nothing, decided: nothing } as NodePorts<AbortSignal>
-    this.steps = new NodeSteps(all, { ...newDisk('disk'), ...kept }, 'async')
+    const noOps = { cutStream: nothing, forgetStream: nothing, reload: nothing, changed: nothing }
+    const all = { ...ports, ...noOps, note: nothing, decided: nothing } as NodePorts<AbortSignal>
+    this.steps = new NodeSteps(all, { ...newDisk('disk'), ...persisted }, 'async')
   }
 
-  /** Returns once all that it has begun rests. */
+  /** Runs the steps and waits for background work to settle. */
   async run<Result>(steps: Steps<AbortSignal, Result>): Promise<Result> {
-    const commands: Partial<Performer<NodeCommands<AbortSignal>>> = {
+    const commands: Partial<CommandHandlers<NodeCommands<AbortSignal>>> = {
       save: nothing,
       configure: nothing,
       ready: nothing,
@@ -64,14 +68,14 @@ class Node {
       start: () => void (this.#server = 'up'),
       stop: () => void (this.#server = 'stopped'),
       findEndOfWal: () => this.#endLsn,
-      seesPrimary: () => true,
+      isReachablePrimary: () => true,
       baseBackup: () => new Promise(nothing),
       restoreBackup: (signal) => this.#restore(signal),
       until: async (condition) => {
         while (!condition()) await this.#woken.promise
       },
     }
-    const result = await carryOut(steps, commands as Performer<NodeCommands<AbortSignal>>)
+    const result = await runProcedure(steps, commands as CommandHandlers<NodeCommands<AbortSignal>>)
     await settled()
     return result
   }
@@ -92,18 +96,18 @@ class Node {
   }
 }
 
-/** It has promised, and so knows where the WAL of its empty cluster ends. */
+/** A node that is restoring, after a promise in which it reported the position of its empty cluster. */
 async function restoring(): Promise<Node> {
   const node = new Node()
   await node.run(node.steps.boot())
   const { empty, position } = await node.run(node.steps.promise(4))
   assert.deepEqual([empty, position], [true, { epoch: 0, lsn: '0/100' }])
-  assert.deepEqual(await node.run(node.steps.restore(order)), { isDone: false })
+  assert.deepEqual(await node.run(node.steps.restore(command)), { isDone: false })
   return node
 }
 
 suite('a node that is restored', () => {
-  test('tells no position meanwhile, and then that of the backup, never that of its empty cluster', async () => {
+  test('reports no position during the restore, and the position of the backup afterwards', async () => {
     const node = await restoring()
     const meanwhile = await node.run(node.steps.promise(4))
     assert.deepEqual([meanwhile.consistent, meanwhile.position, node.steps.positionFrom('0/100')], [false, null, null])
@@ -112,42 +116,42 @@ suite('a node that is restored', () => {
     assert.deepEqual([consistent, empty, position], [true, false, { epoch: 3, lsn: '0/2000' }])
   })
 
-  test('may be what a broken-off rewind has left; no epoch that it began is on it afterwards', async () => {
+  test('can replace an interrupted rewind, and resets its last started epoch', async () => {
     const node = new Node({ empty: false, begun: 3, promised: 4, incomplete: { epoch: 4, primary: c } })
-    assert.deepEqual(await node.run(node.steps.restore(order)), { isDone: false })
+    assert.deepEqual(await node.run(node.steps.restore(command)), { isDone: false })
     await node.endRestore(history)
     const { position, begun } = await node.run(node.steps.promise(4))
     assert.deepEqual([position, begun], [{ epoch: 3, lsn: '0/2000' }, 0])
   })
 
-  test('is restored once, however often it is ordered', async () => {
+  test('restores only once if the command is repeated', async () => {
     const node = await restoring()
-    assert.deepEqual(await node.run(node.steps.restore(order)), { isDone: false })
+    assert.deepEqual(await node.run(node.steps.restore(command)), { isDone: false })
     await node.endRestore(history)
-    assert.deepEqual(await node.run(node.steps.restore({ ...order, epoch: 5 })), { isDone: true })
+    assert.deepEqual(await node.run(node.steps.restore({ ...command, epoch: 5 })), { isDone: true })
     assert.equal(node.restores.length, 1)
   })
 
-  test('tells a failure once, stays without weight, and tries again at the next order', async () => {
+  test('reports a failure once, has no position, and retries on the next command', async () => {
     const node = await restoring()
     await node.endRestore(new Error('no backup'))
-    await assert.rejects(node.run(node.steps.restore(order)), { name: 'Refused', message: 'no backup' })
+    await assert.rejects(node.run(node.steps.restore(command)), { name: 'Refused', message: 'no backup' })
     assert.equal((await node.run(node.steps.promise(4))).position, null)
-    await node.run(node.steps.restore(order))
+    await node.run(node.steps.restore(command))
     assert.equal(node.restores.length, 2)
   })
 
-  test('gives up for a higher promise, which is no failure', async () => {
+  test('cancels the restore for a higher promise without reporting a failure', async () => {
     const node = await restoring()
     const { empty, position } = await node.run(node.steps.promise(5))
     assert.deepEqual([node.restores[0]?.signal.aborted, empty, position], [true, true, null])
-    await assert.rejects(node.run(node.steps.restore(order)), /expected epoch 5 or above/)
-    assert.deepEqual(await node.run(node.steps.restore({ ...order, epoch: 5 })), { isDone: false })
+    await assert.rejects(node.run(node.steps.restore(command)), /below the promised epoch 5/)
+    assert.deepEqual(await node.run(node.steps.restore({ ...command, epoch: 5 })), { isDone: false })
   })
 
-  test('gives up for an order to follow, and copies the primary', async () => {
+  test('cancels the restore for a follow command and copies the primary', async () => {
     const node = await restoring()
-    const follow = { ...order, primary: a, history: [...history, { epoch: 4, startLsn: '0/3000' }], ahead: false }
+    const follow = { ...command, primary: a, history: [...history, { epoch: 4, startLsn: '0/3000' }], ahead: false }
     assert.equal(await node.run(node.steps.follow(follow)), 'basebackup')
     assert.equal(node.restores[0]?.signal.aborted, true)
   })

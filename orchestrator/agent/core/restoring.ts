@@ -1,43 +1,50 @@
-// A node without data is made from the backups of its region, where no primary is left to copy (docs/decisions/015).
-import type { RestoreOrder } from '#protocol/backups.ts'
+// Restores a node without data from its region's backups when there is no primary to copy (docs/decisions/015).
+import type { RestoreRequest } from '#protocol/backups.ts'
 import type { CommitMode } from '#protocol/topology.ts'
-import { asks } from '#runtime/procedure.ts'
-import type { Kept, NodeView, Refuse } from './decisions.ts'
+import { createCommandCaller } from '#runtime/procedure.ts'
+import type { PersistedState, NodeView, RefuseDecision } from './decisions.ts'
 import type { NodeCommands, NodePorts, Steps, StopSignal } from './node-commands.ts'
 import { Refused } from './refused.ts'
 
-/** `adopt`: raise the promise to the order's epoch first. `whole`: the node has data of its own, which nothing may replace. */
-export type RestoreDecision = Refuse | { kind: 'adopt' | 'whole' | 'restore' }
+/** `adopt`: promise the command's epoch first. `whole`: the node already has data, which must not be replaced. */
+export type RestoreDecision = RefuseDecision | { kind: 'adopt' | 'whole' | 'restore' }
 
-/** What a broken-off copy has left is of no use without its source; what the node itself had was exported before that copy. */
-const hasData = ({ empty, incomplete }: Kept): boolean => !empty && incomplete === null
+/** An incomplete copy is safe to replace: it is unusable, and the node's divergent WAL was exported before it started. */
+const hasData = ({ empty, incomplete }: PersistedState): boolean => !empty && incomplete === null
 
-export function decideRestore({ kept, duty }: NodeView, order: RestoreOrder, commit: CommitMode): RestoreDecision {
-  const refuse = (reason: string): Refuse => ({ kind: 'refuse', reason })
-  if (commit === 'quorum') return refuse('a backup may lack what a quorum has confirmed: it needs commit: async')
-  if (order.epoch < kept.promised) return refuse(`expected epoch ${kept.promised} or above, saw ${order.epoch}`)
-  if (order.disk !== kept.disk) return refuse(`expected an order for disk ${kept.disk}, saw one for ${order.disk}`)
-  if (hasData(kept)) return { kind: 'whole' }
-  if (order.epoch > kept.promised) return { kind: 'adopt' }
-  return duty.kind === 'none' ? { kind: 'restore' } : refuse(`the node is ${duty.kind} in epoch ${duty.epoch}`)
+export function decideRestore(
+  { persisted, role }: NodeView,
+  command: RestoreRequest,
+  commit: CommitMode,
+): RestoreDecision {
+  const refuse = (reason: string): RefuseDecision => ({ kind: 'refuse', reason })
+  if (commit === 'quorum')
+    return refuse('restoring requires commit: async, because a backup may lack quorum-confirmed writes')
+  if (command.epoch < persisted.promised)
+    return refuse(`epoch ${command.epoch} is below the promised epoch ${persisted.promised}`)
+  if (command.disk !== persisted.disk)
+    return refuse(`the command is for disk ${command.disk}; the current disk is ${persisted.disk}`)
+  if (hasData(persisted)) return { kind: 'whole' }
+  if (command.epoch > persisted.promised) return { kind: 'adopt' }
+  return role.kind === 'none' ? { kind: 'restore' } : refuse(`the node is ${role.kind} in epoch ${role.epoch}`)
 }
 
-/** What it needs of the node's other steps. */
+/** The parts of `NodeSteps` that a restore uses. */
 export interface RestoredNode<Signal extends StopSignal> {
   view(): NodeView
   raise(epoch: number): Steps<Signal, void>
-  keep(change: Partial<Kept>): Steps<Signal, void>
+  persist(change: Partial<PersistedState>): Steps<Signal, void>
   forgetEnd(): void
   /** Aborted by the next promise. */
   background(): Signal
 }
 
-export class Restoring<Signal extends StopSignal> {
+export class NodeRestore<Signal extends StopSignal> {
   readonly #ports: NodePorts<Signal>
   readonly #node: RestoredNode<Signal>
-  readonly #ask = asks<NodeCommands<Signal>>()
+  readonly #io = createCommandCaller<NodeCommands<Signal>>()
   isUnderWay = false
-  /** Of the last one, until it is told. */
+  /** Error of the last restore. Cleared once it has been reported. */
   #failure: Error | null = null
 
   constructor(ports: NodePorts<Signal>, node: RestoredNode<Signal>) {
@@ -45,39 +52,39 @@ export class Restoring<Signal extends StopSignal> {
     this.#node = node
   }
 
-  /** In turn. @returns whether the node has data by now @throws Refused */
-  *take(order: RestoreOrder, commit: CommitMode): Steps<Signal, boolean> {
+  /** Starts or polls a restore under the command lock. @returns whether the node has data @throws Refused */
+  *take(command: RestoreRequest, commit: CommitMode): Steps<Signal, boolean> {
     const node = this.#node
-    const decision = decideRestore(node.view(), order, commit)
+    const decision = decideRestore(node.view(), command, commit)
     this.#ports.decided('restore', decision.kind)
-    if (decision.kind === 'refuse') throw new Refused(node.view().kept.promised, decision.reason)
-    if (decision.kind === 'adopt') yield* node.raise(order.epoch)
-    const { kept } = node.view()
-    if (hasData(kept) || this.isUnderWay) return hasData(kept)
+    if (decision.kind === 'refuse') throw new Refused(node.view().persisted.promised, decision.reason)
+    if (decision.kind === 'adopt') yield* node.raise(command.epoch)
+    const { persisted } = node.view()
+    if (hasData(persisted) || this.isUnderWay) return hasData(persisted)
     const failure = this.#failure
     this.#failure = null
-    if (failure !== null) throw new Refused(kept.promised, failure.message)
-    yield* node.keep({ incomplete: { epoch: order.epoch, primary: this.#ports.region } })
-    // The end of the empty cluster's WAL is not that of the restored one.
+    if (failure !== null) throw new Refused(persisted.promised, failure.message)
+    yield* node.persist({ incomplete: { epoch: command.epoch, primary: this.#ports.region } })
+    // The restored cluster's WAL ends at a different LSN.
     node.forgetEnd()
     this.isUnderWay = true
-    this.#ports.begin(this.#fromBackup(order.epoch, node.background()))
+    this.#ports.begin(this.#fromBackup(command.epoch, node.background()))
     return false
   }
 
   *#fromBackup(epoch: number, signal: Signal): Steps<Signal, void> {
     try {
-      yield* this.#ask('stop', 'immediate')
-      const history = yield* this.#ask('restoreBackup', signal)
-      yield* this.#ask('configure', 'async', '', null, null)
-      yield* this.#ask('start')
-      yield* this.#ask('ready', () => false, signal)
-      // A backup may lack what the node wrote in an epoch of its own.
-      yield* this.#node.keep({ incomplete: null, empty: false, history, begun: 0, ahead: null })
-      this.#ports.note('agent-restored', epoch, 'consistent by its backup, and replays the rest of the archive')
+      yield* this.#io('stop', 'immediate')
+      const history = yield* this.#io('restoreBackup', signal)
+      yield* this.#io('configure', 'async', '', null, null)
+      yield* this.#io('start')
+      yield* this.#io('ready', () => false, signal)
+      // Reset `begun`: the backup may lack writes that this node made as primary.
+      yield* this.#node.persist({ incomplete: null, empty: false, history, begun: 0, ahead: null })
+      this.#ports.note('agent-restored', epoch, 'restored from a backup; replaying the remaining archived WAL')
     } catch (error) {
       this.#failure = signal.aborted ? null : (error as Error)
-      yield* this.#ask('stop', 'immediate')
+      yield* this.#io('stop', 'immediate')
     }
     this.isUnderWay = false
     this.#ports.changed()

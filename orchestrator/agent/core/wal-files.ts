@@ -1,16 +1,16 @@
 // Names of WAL files: timeline and segment, in hexadecimal.
 import { lsnFromBigInt, lsnToBigInt } from '#protocol/epoch.ts'
 
-/** As the clusters are made (initdb's --wal-segsize). */
+/** Must match initdb's --wal-segsize. */
 export const segmentBytes = 1_048_576n
-/** What Postgres says of WAL that it has removed: undefined_file (WalSndSegmentOpen, wal_segment_open). */
-export const walRemoved = '58P01'
+/** SQLSTATE for removed WAL: undefined_file (WalSndSegmentOpen, wal_segment_open). */
+export const walRemovedSqlState = '58P01'
 
 const segmentsPerId = 0x1_0000_0000n / segmentBytes
 
-/** Where the WAL begins that is there without a gap up to `endLsn`, of whichever timeline. @param names of the files among the WAL */
-export function keptFrom(names: readonly string[], endLsn: string): string {
-  const kept = new Set(
+/** The first LSN from which segments exist without a gap up to `endLsn`, on any timeline. @param names files in pg_wal */
+export function oldestContiguousLsn(names: readonly string[], endLsn: string): string {
+  const segments = new Set(
     names.flatMap((name) => {
       const [, id, segment] = /^[0-9A-F]{8}([0-9A-F]{8})([0-9A-F]{8})$/.exec(name) ?? []
       return id === undefined || segment === undefined
@@ -20,7 +20,7 @@ export function keptFrom(names: readonly string[], endLsn: string): string {
   )
   const end = lsnToBigInt(endLsn)
   let first = end / segmentBytes
-  while (kept.has(first - 1n)) first -= 1n
+  while (segments.has(first - 1n)) first -= 1n
   const startLsn = first * segmentBytes
   return lsnFromBigInt(startLsn < end ? startLsn : end)
 }

@@ -1,15 +1,15 @@
-// What a standby answers to the WAL that it is sent (Postgres's manual, "Streaming Replication Protocol").
+// Standby status updates (PostgreSQL manual, "Streaming Replication Protocol").
 import { messageTypes } from './replication-framing.ts'
 
 const code = (letter: string): number => letter.charCodeAt(0)
-/** Of a message with WAL: its type, where the WAL begins, where the server's ends, and the server's time. */
+/** XLogData header: type, start LSN, server's end LSN and server time. */
 const walHeaderBytes = 25
 const replyBytes = 34
-/** Type and length of the `CopyData` message around it. */
+/** Type and length of the enclosing `CopyData` message. */
 const frameBytes = 5
 
 /**
- * The LSN where the WAL ends that a message brings; null for one that brings none, such as a keepalive.
+ * The end LSN of the WAL in a message; null for a message without WAL, such as a keepalive.
  * @param message the content of a `CopyData` message of the server
  */
 export function endOfWalIn(message: Uint8Array): bigint | null {
@@ -18,7 +18,7 @@ export function endOfWalIn(message: Uint8Array): bigint | null {
   return view.getBigUint64(1) + BigInt(message.length - walHeaderBytes)
 }
 
-/** A whole `CopyData` message which says that all WAL up to `lsn` is written, flushed and applied. */
+/** Builds a `CopyData` message that reports all WAL up to `lsn` as written, flushed and applied. */
 export function statusUpdate(lsn: bigint): Uint8Array {
   const reply = new Uint8Array(frameBytes + replyBytes)
   const view = new DataView(reply.buffer)
@@ -29,7 +29,10 @@ export function statusUpdate(lsn: bigint): Uint8Array {
   return reply
 }
 
-/** The flush LSN of a whole `CopyData` message with a status update; null for any other message, and for an update that requests a reply. */
+/**
+ * The flush LSN of a whole `CopyData` message with a status update; null for any other message, and for an update that
+ * requests a reply.
+ */
 export function flushPositionIn(message: Uint8Array): bigint | null {
   const isUpdate =
     message.length === frameBytes + replyBytes &&

@@ -1,12 +1,12 @@
-// What a new epoch replaces: it decides what its fence must hold against with commit: async.
+// With commit: async, the required fence depends on the state of the record that a claim replaces.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { EpochRecord } from '#protocol/epoch.ts'
-import { begin, endAttempt } from './attempt.ts'
-import { claimFromSwap, type Replaced } from './evidence.ts'
+import { beginAttempt, endAttempt } from './attempt.ts'
+import { claimFromSwap, type ReplacedRecordState } from './evidence.ts'
 import { failoverFrom, fenceAroundA, fencingMove, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { initialState, type Move, type State, type Turn } from './state.ts'
+import { initialState, type Move, type State, type Transition } from './state.ts'
 
 const active: EpochRecord = {
   epoch: 3,
@@ -41,33 +41,33 @@ function promoting(): Move {
   }
 }
 
-/** What the next epoch of controller b (run b1) replaces, by a record that it has read, after its own attempt has ended. */
-function replaces(record: EpochRecord | null, ended: Move | null = null): Replaced | null {
+/** The `replaced` value of controller b's next claim, given the record it has read and the attempt it has abandoned. */
+function replaces(record: EpochRecord | null, ended: Move | null = null): ReplacedRecordState | null {
   const state: State = {
     ...initialState(settingsOf({ region: b, commit: 'async' }), 0),
     record: { record, revision: '7', askedMs: 0, holders: [] },
     move: ended,
   }
-  const turn: Turn = { state, effects: [], now: 0 }
-  endAttempt(turn, 'x')
-  begin(turn, goal)
-  return turn.state.move?.phase === 'claiming' ? turn.state.move.replaced : null
+  const transition: Transition = { state, effects: [], now: 0 }
+  endAttempt(transition, 'x')
+  beginAttempt(transition, goal)
+  return transition.state.move?.phase === 'claiming' ? transition.state.move.replaced : null
 }
 
-void test('an epoch replaces nothing, an active one, or one under which anybody may have been promoted', () => {
+void test('a claim replaces no record, an active epoch or a claimed epoch', () => {
   assert.equal(replaces(null), 'nothing')
   assert.equal(replaces(active), 'active')
   assert.equal(replaces(claimed), 'claimed')
 })
 
-void test('an epoch of this run that ended before a promotion was ordered counts as what it had replaced', () => {
+void test('an epoch that this process abandoned before promoting is skipped', () => {
   assert.equal(replaces(claimed, fencing), 'active')
-  const asked = { phase: 'claiming', goal, epoch: 4, sinceMs: 0, record: claimed, replaced: 'active' } as const
-  assert.equal(replaces(claimed, asked), 'active')
+  const claiming = { phase: 'claiming', goal, epoch: 4, sinceMs: 0, record: claimed, replaced: 'active' } as const
+  assert.equal(replaces(claimed, claiming), 'active')
   assert.equal(replaces(claimed, { ...fencing, claim: claimFromSwap(4, '7', 'claimed') }), 'claimed')
 })
 
-void test('not so one in which a promotion was ordered, another epoch, or one of another run', () => {
+void test('an epoch is not skipped after a promote command, or if another attempt or process claimed it', () => {
   assert.equal(replaces(claimed, promoting()), 'claimed')
   assert.equal(replaces({ ...claimed, epoch: 5 }, fencing), 'claimed')
   assert.equal(replaces({ ...claimed, incarnation: 'b0' }, fencing), 'claimed')

@@ -1,21 +1,21 @@
-// An attempt to begin a new epoch: how it starts, how it ends without a promotion, and whom it answers.
+// Starts and abandons attempts to establish a new epoch, and replies to the operator who requested them.
 import type { EpochRecord } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { timings } from './settings.ts'
-import type { Replaced } from './evidence.ts'
-import { announce, claimOf, type Goal, type Move, type State, type Turn } from './state.ts'
+import type { ReplacedRecordState } from './evidence.ts'
+import { announce, claimOf, type MoveGoal, type Move, type State, type Transition } from './state.ts'
 
-/** The primary that the record names, or the last one that it named. */
+/** The current primary, or the previous one while the epoch is only claimed. */
 export function lastPrimary(record: EpochRecord | null): Region | null {
   return record === null ? null : (record.primary ?? record.previous)
 }
 
-/** Take a fresh epoch: above everything seen, so that no promise refuses it. */
-export function begin(turn: Turn, goal: Goal): void {
-  const { state, now } = turn
+/** Claims an epoch above all observed ones, so that no existing promise rejects it. */
+export function beginAttempt(transition: Transition, goal: MoveGoal): void {
+  const { state, now } = transition
   const { settings } = state
   const current = state.record?.record ?? null
-  const epoch = 1 + Math.max(current?.epoch ?? 0, state.seenEpoch)
+  const epoch = 1 + Math.max(current?.epoch ?? 0, state.maxObservedEpoch)
   const record: EpochRecord = {
     epoch,
     owner: settings.region,
@@ -26,41 +26,44 @@ export function begin(turn: Turn, goal: Goal): void {
     history: current?.history ?? [],
     alone: current?.alone ?? null,
   }
-  turn.state = { ...state, move: { phase: 'claiming', goal, epoch, sinceMs: now, record, replaced: replaced(state) } }
-  turn.effects.push({ kind: 'claim', record, expectRevision: state.record?.revision ?? '0' })
+  transition.state = {
+    ...state,
+    move: { phase: 'claiming', goal, epoch, sinceMs: now, record, replaced: replaced(state) },
+  }
+  transition.effects.push({ kind: 'claim', record, expectRevision: state.record?.revision ?? '0' })
 }
 
-/** An epoch of this run under which nothing was promoted counts as what it had replaced. */
-function replaced({ record: view, settings, unused }: State): Replaced {
+/** The state of the record being replaced. Skips an epoch that this process claimed but never used for a promotion. */
+function replaced({ record: view, settings, unused }: State): ReplacedRecordState {
   const record = view?.record ?? null
   if (record === null) return 'nothing'
   if (record.state === 'active') return 'active'
   return record.incarnation === settings.incarnation && record.epoch === unused?.epoch ? unused.replaced : 'claimed'
 }
 
-export function goalReason(goal: Goal): string {
-  if (goal.kind === 'first-start') return 'No epoch yet and a majority of nodes waits'
+export function describeGoal(goal: MoveGoal): string {
+  if (goal.kind === 'first-start') return 'No epoch exists yet and a majority of nodes is waiting'
   if (goal.kind === 'switchover') return `Planned switchover from ${goal.from} to ${goal.to} (${goal.why})`
   return `Failover (${goal.why})`
 }
 
-/** The attempt is over without a promotion; a fresh epoch after a hold-down that grows. */
-export function endAttempt(turn: Turn, why: string): void {
-  const { move } = turn.state
+/** Abandons the attempt. The next one uses a new epoch, after a linear backoff. */
+export function endAttempt(transition: Transition, why: string): void {
+  const { move } = transition.state
   if (move === null) return
-  const attempts = turn.state.attempts + 1
-  const notBeforeMs = turn.now + timings.retryMs * Math.min(attempts, 5)
+  const attempts = transition.state.attempts + 1
+  const notBeforeMs = transition.now + timings.retryMs * Math.min(attempts, 5)
   const epoch = move.phase === 'claiming' ? move.epoch : claimOf(move).epoch
-  announce(turn, 'attempt-ended', why, epoch)
-  answerGoal(turn, move.goal, false, why)
+  announce(transition, 'attempt-ended', why, epoch)
+  replyToOperator(transition, move.goal, false, why)
   if (move.goal.kind === 'switchover' && move.phase !== 'claiming')
-    turn.effects.push({ kind: 'undrain', claim: claimOf(move), region: move.goal.from })
-  // Nothing was promoted: whoever was cut off may go on, or be failed over from again.
+    transition.effects.push({ kind: 'undrain', claim: claimOf(move), region: move.goal.from })
+  // No node was promoted, so the fenced region can safely resume.
   if (move.phase === 'fencing' && move.device !== 'none' && move.goal.kind === 'failover' && move.goal.old !== null)
-    turn.effects.push({ kind: 'unfence', claim: move.claim, region: move.goal.old })
-  const { unused } = turn.state
-  turn.state = { ...turn.state, move: null, attempts, notBeforeMs, unused: unusedOf(move) ?? unused }
-  turn.effects.push({ kind: 'read-record' }, { kind: 'heartbeat' })
+    transition.effects.push({ kind: 'unfence', claim: move.claim, region: move.goal.old })
+  const { unused } = transition.state
+  transition.state = { ...transition.state, move: null, attempts, notBeforeMs, unused: unusedOf(move) ?? unused }
+  transition.effects.push({ kind: 'read-record' }, { kind: 'heartbeat' })
 }
 
 function unusedOf(move: Move): State['unused'] {
@@ -69,17 +72,21 @@ function unusedOf(move: Move): State['unused'] {
   return { epoch: move.claim.epoch, replaced: move.claim.replaced }
 }
 
-/** Somebody took a higher epoch: this attempt is over, whatever it had. */
-export function higherEpoch(turn: Turn, region: Region, promised: number): void {
-  turn.state = { ...turn.state, seenEpoch: Math.max(turn.state.seenEpoch, promised), seenEpochMs: turn.now }
-  endAttempt(turn, `${region} has promised epoch ${promised}, which is higher`)
+/** Abandons the attempt because a node has promised a higher epoch. */
+export function yieldToHigherEpoch(transition: Transition, region: Region, promised: number): void {
+  transition.state = {
+    ...transition.state,
+    maxObservedEpoch: Math.max(transition.state.maxObservedEpoch, promised),
+    maxObservedEpochMs: transition.now,
+  }
+  endAttempt(transition, `${region} has promised epoch ${promised}, which is higher`)
 }
 
-export function answerGoal(turn: Turn, goal: Goal, done: boolean, reason: string): void {
+export function replyToOperator(transition: Transition, goal: MoveGoal, done: boolean, reason: string): void {
   if (goal.kind === 'first-start' || goal.request === null) return
-  const record = turn.state.record?.record ?? null
-  const primary = turn.state.hold?.promotion.region ?? record?.primary ?? null
-  turn.effects.push({
+  const record = transition.state.record?.record ?? null
+  const primary = transition.state.leadership?.promotion.region ?? record?.primary ?? null
+  transition.effects.push({
     kind: 'answer',
     request: goal.request,
     reply: { done, epoch: record?.epoch ?? 0, primary, reason },

@@ -1,24 +1,21 @@
-// Who acts on a suspicion, and when: witnesses, the order of candidates, hold-downs.
+// Decides which controller acts on a suspicion, and when: votes, candidate ranking and hold-down periods.
 import type { Region } from '#protocol/sites.ts'
 import { isPair } from '#protocol/topology.ts'
-import { isFit } from './disks.ts'
+import { hasIntactData } from './disks.ts'
 import { agentSilenceMs, controllerSilenceMs } from './health.ts'
 import { majorityOf, type Settings, timings } from './settings.ts'
 import type { State, Suspicion } from './state.ts'
 
-type Held = NonNullable<State['suspicion']>
+type ActiveSuspicion = NonNullable<State['suspicion']>
 
-/** Home first, then the other replicas; last those that only vote, since they would do everything over the WAN. */
-export function order({ home, regions, electorate }: Settings): readonly Region[] {
+/** Home first, then the other replicas. Vote-only sites come last, because all their calls would cross the WAN. */
+export function regionsByPriority({ home, regions, electorate }: Settings): readonly Region[] {
   return [home, ...regions.filter((each) => each !== home), ...electorate.filter((each) => !regions.includes(each))]
 }
 
-/**
- * Candidates for a failover away from `old`: home first, then the others; the suspected region's own controller comes last, since
- * it would do everything over the WAN.
- */
-export function candidates(settings: Settings, old: Region | null): readonly Region[] {
-  const all = order(settings)
+/** The controllers that may lead a failover, by priority. `old` comes last, because all its calls would cross the WAN. */
+export function failoverCandidates(settings: Settings, old: Region | null): readonly Region[] {
+  const all = regionsByPriority(settings)
   return old === null ? all : [...all.filter((each) => each !== old), old]
 }
 
@@ -31,8 +28,8 @@ function suspects(state: State, region: Region, suspicion: Suspicion): boolean {
   return state.controllers[region]?.heartbeat.suspects.some((each) => each.region === suspicion.region) ?? false
 }
 
-/** Regions, this one included, whose controllers are reachable and suspect the same. */
-export function witnesses(state: State, suspicion: Suspicion, now: number): readonly Region[] {
+/** Regions, this one included, whose controllers are reachable and suspect the same region. */
+export function agreeingRegions(state: State, suspicion: Suspicion, now: number): readonly Region[] {
   return state.settings.electorate.filter(
     (each) =>
       isReachable(state, each, now) &&
@@ -41,8 +38,8 @@ export function witnesses(state: State, suspicion: Suspicion, now: number): read
   )
 }
 
-/** How many candidates stand before this controller: they are reachable, could act, and will have seen the same. */
-export function rank(state: State, suspicion: Suspicion, now: number): number {
+/** The number of higher-priority controllers that are reachable and able to act on the same suspicion. */
+export function candidateRank(state: State, suspicion: Suspicion, now: number): number {
   const self = state.settings.region
   const sequence = rankOrder(state, suspicion)
   const before = sequence.slice(0, sequence.indexOf(self))
@@ -57,8 +54,8 @@ export function rank(state: State, suspicion: Suspicion, now: number): number {
 
 function rankOrder(state: State, suspicion: Suspicion): readonly Region[] {
   const { settings } = state
-  if (suspicion.rule !== 'orphan') return candidates(settings, suspicion.region)
-  return [suspicion.region, ...order(settings).filter((each) => each !== suspicion.region)]
+  if (suspicion.rule !== 'orphan') return failoverCandidates(settings, suspicion.region)
+  return [suspicion.region, ...regionsByPriority(settings).filter((each) => each !== suspicion.region)]
 }
 
 /** Whether this controller may start a move for its suspicion now. */
@@ -66,50 +63,52 @@ export function mayAct(state: State, now: number): boolean {
   const { suspicion } = state
   if (suspicion === null || !state.etcdReachable) return false
   if (now < state.notBeforeMs || now - suspicion.sinceMs < holdDownLeft(state, suspicion)) return false
-  if (lacksAlone(state, now)) return false
+  if (isSoleCopyUnreachable(state, now)) return false
   if (
     !suspicion.hard &&
-    !isOwnOrphan(state, suspicion) &&
-    witnesses(state, suspicion, now).length < majorityOf(state.settings.electorate.length)
+    !isPrimaryWithoutLeader(state, suspicion) &&
+    agreeingRegions(state, suspicion, now).length < majorityOf(state.settings.electorate.length)
   )
     return false
-  const position = rank(state, suspicion, now)
+  const position = candidateRank(state, suspicion, now)
   const step = suspicion.rule === 'orphan' ? timings.orphanMs : timings.staggerMs
   const patienceMs = suspicion.rule === 'region-silent' ? timings.silentMs - timings.witnessMs : 0
   return now - suspicion.sinceMs >= patienceMs + position * step
 }
 
-/** Of two nodes the one is not in sight that may hold what the other lacks: an epoch that is taken here would come to nothing. */
-function lacksAlone(state: State, now: number): boolean {
+/**
+ * In a two-node cluster, a claim is useless while the node that committed alone is unreachable: only it has all writes.
+ */
+function isSoleCopyUnreachable(state: State, now: number): boolean {
   const alone = state.record?.record?.alone ?? null
   return alone !== null && agentSilenceMs(state, alone, now) > timings.witnessMs
 }
 
 /**
- * The primary is here, and the other region holds its epoch and is out of touch: of two nodes it may need the holder's word to go on alone.
- * That etcd's majority is on this side is seen by the claim.
+ * Whether this region is the primary of a two-node cluster and cannot reach the epoch's leader in the other region. It then
+ * needs a new epoch to commit alone. No votes are required, because a successful claim proves an etcd majority.
  */
-export function isOwnOrphan({ record, settings }: State, { rule }: Suspicion): boolean {
+export function isPrimaryWithoutLeader({ record, settings }: State, { rule }: Suspicion): boolean {
   const { primary, owner } = record?.record ?? {}
-  const isHeldThere = owner !== undefined && settings.regions.includes(owner)
+  const isOwnerInRegions = owner !== undefined && settings.regions.includes(owner)
   return (
     isPair(settings.regions, settings.commit) &&
     rule === 'controller-silent' &&
     primary === settings.region &&
-    isHeldThere
+    isOwnerInRegions
   )
 }
 
-/** Rest of the hold-down at the time of the suspicion. Hard facts are acted on at once. */
-function holdDownLeft(state: State, suspicion: Held): number {
+/** Hold-down time remaining when the suspicion arose, in ms. Self-reported (`hard`) failures have none. */
+function holdDownLeft(state: State, suspicion: ActiveSuspicion): number {
   if (suspicion.hard || state.activeSinceMs === null) return 0
   const hold = suspicion.rule === 'region-silent' ? timings.holdDownMs : timings.softHoldDownMs
   return Math.max(0, state.activeSinceMs + hold - suspicion.sinceMs)
 }
 
-/** Regions that could lead a failover away from `primary` now, the first candidate first. */
-export function ableCandidates(state: State, primary: Region, now: number): readonly Region[] {
-  return order(state.settings).filter((each) => {
+/** Regions that could lead a failover away from `primary` now, by priority. */
+export function eligibleCandidates(state: State, primary: Region, now: number): readonly Region[] {
+  return regionsByPriority(state.settings).filter((each) => {
     if (each === primary || !state.settings.regions.includes(each)) return false
     if (agentSilenceMs(state, each, now) > timings.reachableMs) return false
     if (each === state.settings.region) return state.etcdReachable
@@ -118,13 +117,13 @@ export function ableCandidates(state: State, primary: Region, now: number): read
 }
 
 /**
- * Where etcd's leader may live, the best place first: with whoever would lead a failover, so that it costs no election, unless another
- * data set is at home there. Of two regions
- * either may be lost, and the epoch record has to be written for both: so it lives with the witness.
+ * Preferred regions for the etcd leader, best first. Placing it with the failover candidate avoids an election during a
+ * failover. Home regions of other data sets rank lower. With a two-node cluster the witness ranks first, because the loss
+ * of either node requires a write to the epoch record.
  */
-export function leaderPlaces(state: State, primary: Region, now: number): readonly Region[] {
+export function preferredEtcdLeaders(state: State, primary: Region, now: number): readonly Region[] {
   const { electorate, regions, hasPair, leaderAvoids } = state.settings
-  const able = ableCandidates(state, primary, now)
+  const able = eligibleCandidates(state, primary, now)
   const avoidance = (each: Region): number => Number(leaderAvoids?.includes(each) === true)
   const places = able.some(avoidance) ? able.toSorted((left, right) => avoidance(left) - avoidance(right)) : able
   if (!hasPair) return places
@@ -140,15 +139,18 @@ export function leaderPlaces(state: State, primary: Region, now: number): readon
 }
 
 /**
- * First start: home at once, the others later, once every node waits as a consistent standby. Nothing is lost by waiting, and a node that comes
- * after the first epoch was taken has to be made by a base backup; but one that does not come at all is waited for only so long.
+ * Whether this controller may claim the first epoch. Home goes first. Waits a limited time for all nodes to be consistent
+ * standbys, because a node that joins later needs a base backup.
  */
 export function mayStartFirst(state: State, now: number): boolean {
   const { standbysReady: ready, settings } = state
   if (ready === null || now < state.notBeforeMs || !state.etcdReachable) return false
-  const gatherMs = isFit(state, settings.home) ? timings.firstStartGatherMs : timings.firstStartHomeMs
+  const gatherMs = hasIntactData(state, settings.home) ? timings.firstStartGatherMs : timings.firstStartHomeMs
   const patienceMs = ready.all ? 0 : gatherMs
-  return now - ready.sinceMs >= patienceMs + order(settings).indexOf(settings.region) * timings.firstStartStaggerMs
+  return (
+    now - ready.sinceMs >=
+    patienceMs + regionsByPriority(settings).indexOf(settings.region) * timings.firstStartStaggerMs
+  )
 }
 
 export function standbyReadyCount(state: State, now: number): number {
@@ -158,7 +160,7 @@ export function standbyReadyCount(state: State, now: number): number {
       view !== undefined &&
       now - view.receivedMs <= timings.reachableMs &&
       view.status.state === 'standby' &&
-      isFit(state, each)
+      hasIntactData(state, each)
     )
   }).length
 }

@@ -1,4 +1,4 @@
-// Who is chosen of those that have promised.
+// Property test of the choice of the new primary.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
@@ -7,8 +7,8 @@ import { standardLayout } from '#protocol/layout.ts'
 import { settingsOf } from '#test/fixtures/core-states.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { comparePositions } from '../../agent/core/history.ts'
-import { claimFromSwap, fenceByPromises, weigh } from './evidence.ts'
-import { choose } from './fencing.ts'
+import { claimFromSwap, fenceByPromises, toCountedPromise } from './evidence.ts'
+import { chooseNewPrimary } from './fencing.ts'
 import { initialState } from './state.ts'
 
 const { regions } = standardLayout
@@ -22,7 +22,7 @@ const reply = fc.record({
   lsn: fc.integer({ min: 1, max: 4000 }),
 })
 
-void test('a fence needs a majority of weighted promises, and the choice is the greatest of them', () => {
+void test('a fence needs a majority of counted promises, and the greatest position is chosen', () => {
   fc.assert(
     fc.property(fc.uniqueArray(reply, { maxLength: 3, selector: (each) => each.region }), (replies) => {
       const promises = replies
@@ -40,14 +40,14 @@ void test('a fence needs a majority of weighted promises, and the choice is the 
             atNs: '0',
           }
         })
-        .map(weigh)
+        .map(toCountedPromise)
         .filter((each) => each !== null)
       const fence = fenceByPromises(claimFromSwap(5, '1', 'active'), regions, promises)
       const weighted = replies.filter((each) => each.consistent && each.known && !each.empty).length
       assert.equal(fence !== null, weighted >= 2)
       if (fence === null) return
       const settings = settingsOf({ region: b, maxLossMs: 0 })
-      const chosen = choose(initialState(settings, 0), { kind: 'first-start' }, fence)
+      const chosen = chooseNewPrimary(initialState(settings, 0), { kind: 'first-start' }, fence)
       assert.ok(chosen !== null && promises.every((each) => comparePositions(each.position, chosen.position) <= 0))
     }),
   )

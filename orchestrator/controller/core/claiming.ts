@@ -1,39 +1,48 @@
-// The compare-and-swap has been answered: won, lost, or nobody knows.
-import { endAttempt, goalReason } from './attempt.ts'
+// Handles the result of the compare-and-swap that claims an epoch: won, lost or unknown.
+import { endAttempt, describeGoal } from './attempt.ts'
 import { claimFromSwap } from './evidence.ts'
 import { beginFencing } from './fencing.ts'
-import { dropHold } from './holder.ts'
+import { endLeadership } from './leader.ts'
 import type { SwapOutcome } from './inputs.ts'
 import { beginPreparing } from './switchover.ts'
-import { announce, type Move, type State, type Turn } from './state.ts'
+import { announce, type Move, type State, type Transition } from './state.ts'
 
-export function onClaimReply(turn: Turn, epoch: number, outcome: SwapOutcome): void {
-  const { move } = turn.state
+export function onClaimReply(transition: Transition, epoch: number, outcome: SwapOutcome): void {
+  const { move } = transition.state
   if (move === null || move.phase !== 'claiming' || move.epoch !== epoch) return
   if (outcome.result === 'won') {
     const claim = claimFromSwap(epoch, outcome.revision, move.replaced, move.record.alone)
-    turn.state = { ...turn.state, record: claimedView(turn, move, outcome), attempts: 0 }
-    dropHold(turn, `epoch ${epoch} was taken here`)
-    announce(turn, 'epoch-taken', `${goalReason(move.goal)}: the compare-and-swap for epoch ${epoch} was won`, epoch)
-    turn.effects.push({ kind: 'heartbeat' })
-    if (move.goal.kind === 'switchover') beginPreparing(turn, move.goal, claim)
-    else beginFencing(turn, { goal: move.goal, claim, attached: [], promises: [], floor: null })
+    transition.state = { ...transition.state, record: claimedView(transition, move, outcome), attempts: 0 }
+    endLeadership(transition, `this controller claimed epoch ${epoch}`)
+    announce(
+      transition,
+      'epoch-taken',
+      `${describeGoal(move.goal)}: the compare-and-swap for epoch ${epoch} was won`,
+      epoch,
+    )
+    transition.effects.push({ kind: 'heartbeat' })
+    if (move.goal.kind === 'switchover') beginPreparing(transition, move.goal, claim)
+    else beginFencing(transition, { goal: move.goal, claim, attached: [], promises: [], floor: null })
     return
   }
   const why =
     outcome.result === 'lost'
       ? `the compare-and-swap for epoch ${epoch} was lost: another controller was first`
       : `the outcome of the compare-and-swap for epoch ${epoch} is unknown (${outcome.reason}), so it counts as not ours`
-  turn.state = { ...turn.state, seenEpoch: Math.max(turn.state.seenEpoch, epoch), seenEpochMs: turn.now }
-  endAttempt(turn, why)
+  transition.state = {
+    ...transition.state,
+    maxObservedEpoch: Math.max(transition.state.maxObservedEpoch, epoch),
+    maxObservedEpochMs: transition.now,
+  }
+  endAttempt(transition, why)
 }
 
-/** It took effect after it was sent: what was received later than that it doesn't cover. */
+/** Uses the swap's send time as the read time, because the record may not reflect anything received after that. */
 function claimedView(
-  turn: Turn,
+  transition: Transition,
   { record, sinceMs }: Extract<Move, { phase: 'claiming' }>,
   won: { revision: string; leaseId: string },
 ): State['record'] {
-  const holders = [...(turn.state.record?.holders ?? []), { epoch: record.epoch, leaseId: won.leaseId }]
+  const holders = [...(transition.state.record?.holders ?? []), { epoch: record.epoch, leaseId: won.leaseId }]
   return { record, revision: won.revision, askedMs: sinceMs, holders }
 }

@@ -1,5 +1,5 @@
-// Evidence: values that only the phase before can make. A promotion needs a Fence, steering needs a Promotion; so an effect in
-// the wrong order can't be written down. The brand is not exported: nothing outside this file builds these values.
+// Branded types that prove a failover phase has completed. Promoting requires a Fence and steering requires a Promotion,
+// so the compiler rejects effects in the wrong order. Only this file can construct these values.
 import type { History, Position } from '#protocol/epoch.ts'
 import type { PromiseReply } from '#protocol/agent.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -8,28 +8,28 @@ import { majorityOf } from './settings.ts'
 
 declare const brand: unique symbol
 
-/** What a claim replaced in the record; under an epoch that was only claimed any node may have been promoted, and may have acked. */
-export type Replaced = 'nothing' | 'active' | 'claimed'
+/** State of the record that a claim replaced. If it was `claimed`, any node may have been promoted and acked writes. */
+export type ReplacedRecordState = 'nothing' | 'active' | 'claimed'
 
 /** This process won the compare-and-swap for `epoch` in this run, at etcd revision `revision`. */
 export interface Claim {
   readonly [brand]: 'claim'
   readonly epoch: number
   readonly revision: string
-  readonly replaced: Replaced
-  /** As the record names it (protocol/epoch.ts). */
+  readonly replaced: ReplacedRecordState
+  /** The record's `alone` field (protocol/epoch.ts). */
   readonly alone: Region | null
 }
 
-/** The record says, at etcd revision `revision`, that nobody else than `region` may hold what is acknowledged in `epoch`. */
-export interface Alone {
+/** Proof that the epoch record, at etcd `revision`, allows `region` to commit without its standby in `epoch`. */
+export interface CommitAloneGrant {
   readonly [brand]: 'alone'
   readonly epoch: number
   readonly region: Region
   readonly revision: string
 }
 
-export type FenceWay =
+export type FenceMethod =
   | 'promises'
   | 'last-primary'
   | 'first-epoch'
@@ -39,15 +39,15 @@ export type FenceWay =
   | 'lease-expired'
   | 'loss-accepted'
 
-/** Below `claim.epoch` nothing can be acknowledged any more. `promises` holds the positions to choose from. */
+/** Proof that no write can be acknowledged below `claim.epoch`. The new primary is chosen from `promises`. */
 export interface Fence {
   readonly [brand]: 'fence'
   readonly claim: Claim
-  readonly way: FenceWay
-  readonly promises: readonly WeightedPromise[]
+  readonly way: FenceMethod
+  readonly promises: readonly CountedPromise[]
 }
 
-/** The epoch's first commit has its quorum on `region`. */
+/** Proof that a quorum confirmed the epoch's first commit on `region`. */
 export interface Promotion {
   readonly [brand]: 'promotion'
   readonly fence: Fence
@@ -56,57 +56,62 @@ export interface Promotion {
 }
 
 /** The promise of a consistent node with a known position. */
-export interface WeightedPromise {
+export interface CountedPromise {
   readonly region: Region
   readonly disk: string
   readonly position: Position
   readonly history: History
 }
 
-/** By region, of those that have promised, with weight or without: the highest epoch that the node itself ever began; 0: none. */
-export type Begun = Readonly<Partial<Record<Region, number>>>
+/** For each node that has promised, the highest epoch that it started as primary; 0 if none. */
+export type StartedEpochs = Readonly<Partial<Record<Region, number>>>
 
 /**
- * A standby that adopted the epoch by a `follow` of the target and was seen streaming from it: it confirms nobody else, and
- * its history is a prefix of the target's, so it counts in a majority but is never chosen.
+ * A standby that streams from the switchover target in the new epoch. It cannot confirm another primary's commits and has
+ * no more WAL than the target, so it counts towards the majority but is never promoted.
  */
 export interface Attachment {
   readonly region: Region
   readonly to: Region
 }
 
-/** Call only with the answer `won` of the compare-and-swap. */
-export function claimFromSwap(epoch: number, revision: string, replaced: Replaced, alone: Region | null = null): Claim {
+/** Call only after winning the compare-and-swap. */
+export function claimFromSwap(
+  epoch: number,
+  revision: string,
+  replaced: ReplacedRecordState,
+  alone: Region | null = null,
+): Claim {
   return { epoch, revision, replaced, alone } as Claim
 }
 
-/** Call only with the answer `won` of the compare-and-swap that wrote `alone: region` into the record of `epoch`. */
-export function aloneFromSwap(epoch: number, region: Region, revision: string): Alone {
-  return { epoch, region, revision } as Alone
+/** Call only after winning the compare-and-swap that wrote `alone: region` into the record of `epoch`. */
+export function commitAloneGrantFromSwap(epoch: number, region: Region, revision: string): CommitAloneGrant {
+  return { epoch, region, revision } as CommitAloneGrant
 }
 
-/** Null if the promise has no weight: incomplete node, lost disk, or no position known yet. */
-export function weigh(reply: PromiseReply): WeightedPromise | null {
+/** Null if the promise does not count: the node is incomplete, has lost its disk, or has no position yet. */
+export function toCountedPromise(reply: PromiseReply): CountedPromise | null {
   return reply.empty ? null : positioned(reply)
 }
 
-/** Of a node that has lost its disk. Counts by an operator's decision only. */
-export function weighEmpty(reply: PromiseReply): WeightedPromise | null {
+/** The promise of a node that has lost its disk. It counts only if an operator accepts data loss. */
+export function toEmptyDiskPromise(reply: PromiseReply): CountedPromise | null {
   return reply.empty ? positioned(reply) : null
 }
 
-function positioned({ region, disk, consistent, position, history }: PromiseReply): WeightedPromise | null {
+function positioned({ region, disk, consistent, position, history }: PromiseReply): CountedPromise | null {
   return consistent && position !== null ? { region, disk, position, history } : null
 }
 
 /**
- * `commit: quorum`: a majority of all nodes has promised (or follows a promised one in this epoch). Of two nodes one is enough, if it is
- * the one that the record names, or none is named: each ack is on both then, and needs the one that has promised.
+ * Fence for `commit: quorum`: a majority has promised, or follows a node that has. In a two-node cluster one promise
+ * suffices: that of the node that commits alone or, if commits need both nodes, that of either one.
  */
 export function fenceByPromises(
   claim: Claim,
   regions: readonly Region[],
-  promises: readonly WeightedPromise[],
+  promises: readonly CountedPromise[],
   attached: readonly Attachment[] = [],
 ): Fence | null {
   const nodes = new Set<Region>(promises.map((each) => each.region))
@@ -120,59 +125,59 @@ export function fenceByPromises(
 }
 
 /**
- * `commit: quorum`, where no majority of consistent nodes is left, since the others are being recreated: every node has promised, and the
- * one that began the highest epoch of all has weight. It was chosen by a majority when it began, and what was acked since it wrote
- * itself, so nothing was acked that it lacks; and since every node has promised, nobody began a higher epoch unknown to them.
+ * Fallback for `commit: quorum` while too many nodes are rebuilding to form a majority. Requires promises from all nodes,
+ * and intact data on the node that started the highest epoch. That node has every acked write: a majority chose it,
+ * it made all later writes itself, and the other promises show that it had no successor.
  */
 export function fenceByLastPrimary(
   claim: Claim,
   regions: readonly Region[],
-  promises: readonly WeightedPromise[],
-  begun: Begun,
+  promises: readonly CountedPromise[],
+  begun: StartedEpochs,
 ): Fence | null {
   const epochs = regions.map((region) => begun[region] ?? Number.POSITIVE_INFINITY)
   const highest = Math.max(...epochs)
-  const isWhole = promises.some((each) => begun[each.region] === highest)
-  return highest > 0 && isWhole ? ({ claim, way: 'last-primary', promises } as Fence) : null
+  const includesLastPrimary = promises.some((each) => begun[each.region] === highest)
+  return highest > 0 && includesLastPrimary ? ({ claim, way: 'last-primary', promises } as Fence) : null
 }
 
 /**
- * Disks are lost, and an operator accepts by name that what only they held is gone. Every node has promised, with weight or without: so
- * nothing below the epoch can be acknowledged, and no node that holds more is left out.
+ * Fence for lost disks after an operator has explicitly accepted data loss. Every node must have promised, so that no
+ * lower epoch can acknowledge a write and no node with more data is overlooked.
  */
 export function fenceByAcceptedLoss(
   claim: Claim,
   regions: readonly Region[],
   promised: readonly Region[],
-  promises: readonly WeightedPromise[],
+  promises: readonly CountedPromise[],
 ): Fence | null {
   if (promises.length === 0 || !regions.every((each) => promised.includes(each))) return null
   return { claim, way: 'loss-accepted', promises } as Fence
 }
 
-/** What `commit: async` knows about the old primary. */
+/** The information needed to fence the old primary with `commit: async`. */
 export interface AsyncFacts {
   /** Region of the last primary that a record named; null if none ever did. */
   readonly old: Region | null
   readonly oldPromised: boolean
-  /** All regions but the old primary's have promised, with weight or without. */
+  /** All other regions have promised, including those whose promises do not count. */
   readonly othersPromised: boolean
   readonly deviceConfirmed: boolean
-  /** No holder key of a lower epoch is left in etcd, by a read that began after the claim. */
+  /** A read that started after the claim found no leader key of a lower epoch in etcd. */
   readonly leaseExpired: boolean
 }
 
 /**
- * `commit: async`: the old primary's own promise, the fence device, or the expiry of the lease that its permits hang on. An epoch
- * that was only claimed may have a primary that no record names: then every other node must have promised, or its lease be gone.
+ * Fence for `commit: async`: the old primary's promise, the fence device, or expiry of the lease behind its permits.
+ * An epoch that never became active may have an unrecorded primary. Then all other nodes must promise, or the lease expire.
  */
-export function fenceByAuthority(claim: Claim, promises: readonly WeightedPromise[], facts: AsyncFacts): Fence | null {
-  const way = authorityWay(claim.replaced, facts)
+export function fenceByAuthority(claim: Claim, promises: readonly CountedPromise[], facts: AsyncFacts): Fence | null {
+  const way = asyncFenceMethod(claim.replaced, facts)
   if (way === null || promises.length === 0) return null
   return { claim, way, promises } as Fence
 }
 
-function authorityWay(replaced: Replaced, facts: AsyncFacts): FenceWay | null {
+function asyncFenceMethod(replaced: ReplacedRecordState, facts: AsyncFacts): FenceMethod | null {
   if (replaced === 'nothing') return 'first-epoch'
   if (replaced === 'active' || facts.othersPromised) {
     if (facts.old === null) return 'all-promised'
@@ -182,7 +187,7 @@ function authorityWay(replaced: Replaced, facts: AsyncFacts): FenceWay | null {
   return facts.leaseExpired ? 'lease-expired' : null
 }
 
-/** Call only once the promoted node has said that the epoch's first commit has its quorum. */
+/** Call only after the promoted node reports that a quorum confirmed the epoch's first commit. */
 export function promotionFromCommit(fence: Fence, region: Region, history: History): Promotion {
   return { fence, region, history } as Promotion
 }

@@ -1,21 +1,21 @@
-// Fencing from single states: whom a planned move may promote when its target does not answer.
+// Tests the fencing phase from hand-built states.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import type { PromiseReply } from '#protocol/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Effect } from './effects.ts'
-import { claimFromSwap, type Replaced } from './evidence.ts'
+import { claimFromSwap, type ReplacedRecordState } from './evidence.ts'
 import { agentStatus, controllerHeartbeat, failoverFrom, fencingMove, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import type { Input } from './inputs.ts'
 import { timings } from './settings.ts'
-import { initialState, type Goal, type Move, type State } from './state.ts'
+import { initialState, type MoveGoal, type Move, type State } from './state.ts'
 import { step } from './step.ts'
 
 const history = [{ epoch: 3, startLsn: '0/1000' }]
 const drainedLsn = '0/3000'
 
-/** Controller c repairs the epoch of a by a planned move from a to a, after the drain; a's WAL reached the drained LSN. */
+/** Controller c is renewing the epoch with a switchover from a to a. The drain has completed at `drainedLsn`. */
 function drained(): State {
   const settings = settingsOf({ region: c, incarnation: 'c2', commit: 'async', maxLossMs: 500 })
   const record = {
@@ -34,7 +34,7 @@ function drained(): State {
     ...initialState(settings, 0),
     record: { record, revision: '7', askedMs: 10, holders: [] },
     etcdReachable: true,
-    seenEpoch: 4,
+    maxObservedEpoch: 4,
     primaryWal: [
       { region: a, receivedMs: -4000, earliestMs: -4000, epoch: 3, lsn: '0/2000' },
       { region: a, receivedMs: -10, earliestMs: -10, epoch: 3, lsn: drainedLsn },
@@ -74,8 +74,8 @@ const promoted = (effects: readonly Effect[]): readonly Region[] =>
 
 const late = timings.plannedPreferMs + 100
 
-suite('commit: async, a planned move whose target does not answer', () => {
-  test('a node that lacks drained writes passes the data-loss gate or is not promoted', () => {
+suite('commit: async, a switchover whose target does not respond', () => {
+  test('a node that lacks drained writes is subject to the data-loss check', () => {
     const behind = [
       [50, promise(c, '0/2000')],
       [late, tick],
@@ -99,7 +99,7 @@ suite('commit: async, a planned move whose target does not answer', () => {
   })
 })
 
-suite('commit: async, an old primary that has promised and is starting again', () => {
+suite('commit: async, an old primary that has promised and is restarting', () => {
   const agents = Object.fromEntries(
     [a, b, c].map((region) => [
       region,
@@ -113,17 +113,17 @@ suite('commit: async, an old primary that has promised and is starting again', (
       },
     ]),
   )
-  const begun = (goal: Goal, replaced: Replaced = 'active'): State => {
+  const fencingState = (goal: MoveGoal, replaced: ReplacedRecordState = 'active'): State => {
     const { record, ...rest } = drained()
     assert.ok(record)
     const floor = goal.kind === 'failover' ? null : drainedLsn
     const move = fencingMove(goal, claimFromSwap(4, '7', replaced), { floor })
-    // The lease of its epoch has not run out.
+    // The old epoch's lease has not expired.
     return { ...rest, record: { ...record, holders: [{ epoch: 3, leaseId: 'lease' }] }, agents, move }
   }
 
-  test('is not waited for where the target of a plan has every drained write', () => {
-    const plan = begun({ kind: 'switchover', from: a, to: b, why: 'asked for', request: null })
+  test('is not awaited if the switchover target has every drained write', () => {
+    const plan = fencingState({ kind: 'switchover', from: a, to: b, why: 'asked for', request: null })
     const promotedAt = (atMs: number): readonly Region[] => {
       const promises = [
         [50, promise(b, drainedLsn)],
@@ -132,14 +132,14 @@ suite('commit: async, an old primary that has promised and is starting again', (
       return promoted(after(promises, plan))
     }
     assert.deepEqual(promotedAt(60), ['b'])
-    // Its app takes writes again once the drain's time is over, of which the drain itself has used some.
+    // The old primary resumes writes after `drainHoldMs`, part of which the drain itself has used.
     const coveredMs = timings.drainHoldMs - 2 * timings.drainMs
     assert.deepEqual(promotedAt(coveredMs - 1), ['b'])
     assert.deepEqual(promotedAt(coveredMs), [])
   })
 
-  test('is waited for in a failover: it may hold what nobody else has', () => {
-    const lost = begun({ ...failoverFrom(a), acceptDataLoss: true })
+  test('is awaited in a failover, because it may have unreplicated writes', () => {
+    const lost = fencingState({ ...failoverFrom(a), acceptDataLoss: true })
     const others = [
       [50, promise(b, '0/2000')],
       [55, promise(c, '0/2000')],
@@ -151,14 +151,14 @@ suite('commit: async, an old primary that has promised and is starting again', (
     assert.deepEqual(promoted(after([...waited, [60 + timings.positionMs, tick]], lost)), ['c'])
   })
 
-  test('is waited for, whoever it is, where the epoch before was only claimed: it may have acknowledged writes', () => {
+  test('may be any node if the previous epoch never became active, and is then also awaited', () => {
     const others = [
       [50, promise(a, '0/2000')],
       [55, promise(c, '0/2000')],
       [60, promise(b, null)],
     ] as const
-    const ended = (replaced: Replaced): readonly Region[] => {
-      const lost = begun({ ...failoverFrom(a), acceptDataLoss: true }, replaced)
+    const ended = (replaced: ReplacedRecordState): readonly Region[] => {
+      const lost = fencingState({ ...failoverFrom(a), acceptDataLoss: true }, replaced)
       const waited = [
         ...others,
         [60 + timings.positionMs - 10, tick],
@@ -170,7 +170,7 @@ suite('commit: async, an old primary that has promised and is starting again', (
   })
 })
 
-test('an operator who accepts lost disks waits for the node that has its own and is just starting', () => {
+test('accepting disk loss still waits for an intact node that is starting', () => {
   const goal = { ...failoverFrom(a), acceptDataLoss: true }
   const begun = {
     ...drained(),
@@ -189,7 +189,7 @@ test('an operator who accepts lost disks waits for the node that has its own and
   )
 })
 
-test('a node that has just started is not called dead, and an order that was refused is not carried out later', () => {
+test('a starting node gets time to recover, and a refused command is not executed later', () => {
   const goal = { ...failoverFrom(a), acceptDataLoss: true, request: 'order' }
   const begun = {
     ...drained(),
@@ -210,7 +210,7 @@ test('a node that has just started is not called dead, and an order that was ref
   assert.deepEqual([promoted(back), answers(back)], [[], 1])
 })
 
-test('a promise goes with the disk that it was made on: the new one is asked for its own, and what was lost is not ordered', () => {
+test('a promise is discarded when its disk is lost, and requested again', () => {
   const goal = { ...failoverFrom(a), acceptDataLoss: true }
   const begun = {
     ...drained(),
@@ -242,7 +242,7 @@ test('a promise goes with the disk that it was made on: the new one is asked for
 })
 
 suite('commit: async, the fence device', () => {
-  const asked = (receivedMs: number, isConsistent = true): readonly Region[] => {
+  const fencedRegions = (receivedMs: number, isConsistent = true): readonly Region[] => {
     const { record, move: _, ...rest } = drained()
     assert.ok(record?.record)
     const move: Move = {
@@ -270,7 +270,7 @@ suite('commit: async, the fence device', () => {
         heartbeat,
         receivedMs,
         appDownSinceMs: null,
-        appSeenAlive: true,
+        appWasAlive: true,
         suspectsUsSinceMs: null,
         transitMs: 0,
         votesFromMs: 0,
@@ -285,20 +285,19 @@ suite('commit: async, the fence device', () => {
     return effects.flatMap((each) => (each.kind === 'fence' ? [each.region] : []))
   }
 
-  test('cuts the old primary off', () => assert.deepEqual(asked(9900), ['b']))
+  test('cuts the old primary off', () => assert.deepEqual(fencedRegions(9900), ['b']))
 
-  test('is not asked to cut off a region without which no majority is left: nobody could take an epoch and lift it', () =>
-    assert.deepEqual(asked(5000), []))
+  test('is not used if no majority would remain to lift the fence', () => assert.deepEqual(fencedRegions(5000), []))
 
-  test('is not asked to cut off the only node that could be promoted', () => assert.deepEqual(asked(9900, false), []))
+  test('is not used on the only node that could be promoted', () => assert.deepEqual(fencedRegions(9900, false), []))
 })
 
-suite('commit: async, a fence behind which nobody can be promoted', () => {
-  /** Controller c had a cut off; nobody has promised with weight, and the call to a has just timed out. */
+suite('commit: async, a fence that leaves no node to promote', () => {
+  /** Controller c has fenced a. No promise counts yet, and the call to a has just timed out. */
   const stuck = (): State => {
     const { move, record, ...rest } = drained()
     assert.ok(move?.phase === 'fencing' && record !== null)
-    // The lease of a's epoch has not run out.
+    // The old epoch's lease has not expired.
     const held = { ...record, holders: [{ epoch: 3, leaseId: 'lease' }] }
     return {
       ...rest,
@@ -306,27 +305,27 @@ suite('commit: async, a fence behind which nobody can be promoted', () => {
       move: { ...move, goal: failoverFrom(a), device: 'confirmed', floor: null, asks: { ...move.asks, [a]: 100 } },
     }
   }
-  const orders = (effects: readonly Effect[]): readonly string[] =>
+  const commands = (effects: readonly Effect[]): readonly string[] =>
     effects.flatMap((each) =>
       each.kind === 'unfence' || each.kind === 'promise' ? [`${each.kind} ${each.region}`] : [],
     )
 
-  test('is lifted, and the old primary asked for its own promise', () => {
+  test('is lifted, and a promise is requested from the old primary', () => {
     const lifted = step(stuck(), tick, timings.lastPrimaryMs)
-    assert.deepEqual(orders(lifted.effects), ['unfence a', 'promise a'])
+    assert.deepEqual(commands(lifted.effects), ['unfence a', 'promise a'])
     const { effects } = step(lifted.state, promise(a, drainedLsn), timings.lastPrimaryMs + 100)
     assert.deepEqual(promoted(effects), ['a'])
   })
 
-  test('no longer counts as one', () => {
+  test('no longer counts once it is lifted', () => {
     const { state } = step(stuck(), tick, timings.lastPrimaryMs)
     const { effects } = step(state, promise(c, drainedLsn), timings.lastPrimaryMs + 100)
     assert.deepEqual(promoted(effects), [])
   })
 
-  test('stays while somebody else may still promise, or has', () => {
-    assert.deepEqual(orders(step(stuck(), tick, timings.lastPrimaryMs - 1).effects), ['promise a'])
+  test('stays while another node has promised or may still do so', () => {
+    assert.deepEqual(commands(step(stuck(), tick, timings.lastPrimaryMs - 1).effects), ['promise a'])
     const { state } = step({ ...stuck(), primaryWal: [] }, promise(c, '0/2000'), 200)
-    assert.deepEqual(orders(step(state, tick, timings.lastPrimaryMs).effects), ['promise a'])
+    assert.deepEqual(commands(step(state, tick, timings.lastPrimaryMs).effects), ['promise a'])
   })
 })

@@ -1,25 +1,27 @@
-// Who follows whom, by what the nodes say of themselves.
+// Derives the replication topology from the agents' status reports.
 import type { Region } from '#protocol/sites.ts'
 import { timings } from './settings.ts'
 import type { State } from './state.ts'
 
-export interface Following {
+export interface FollowerAssignment {
   readonly region: Region
   readonly primary: Region
   readonly epoch: number
 }
 
 /** The node streams from the primary in this epoch. */
-export function follows(state: State, { region, primary, epoch }: Following): boolean {
+export function isFollowing(state: State, { region, primary, epoch }: FollowerAssignment): boolean {
   const status = state.agents[region]?.status
   return status?.promised === epoch && status.streaming && status.following === primary
 }
 
-/** The node is reachable, and neither follows the primary in this epoch nor is being made to. One that has promised more is another's. */
-export function strays(state: State, following: Following, now: number): boolean {
+/**
+ * Whether the node is reachable but neither streaming nor rebuilding in this epoch, and has not promised a higher one.
+ */
+export function needsFollowCommand(state: State, following: FollowerAssignment, now: number): boolean {
   const view = state.agents[following.region]
   if (view === undefined || now - view.receivedMs > timings.reachableMs) return false
   const { status } = view
-  const isBeingMade = status.state === 'rewinding' && status.promised === following.epoch
-  return !follows(state, following) && !isBeingMade && status.promised <= following.epoch
+  const isRebuilding = status.state === 'rewinding' && status.promised === following.epoch
+  return !isFollowing(state, following) && !isRebuilding && status.promised <= following.epoch
 }

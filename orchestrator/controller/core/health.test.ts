@@ -1,12 +1,12 @@
-// Suspicion and its hold-downs, from single states.
+// Tests the failure detector from hand-built states.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { agentStatus, controllerHeartbeat, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { suspect as suspectNow, suspectableMs } from './health.ts'
-import type { ReceivedController } from './inputs.ts'
+import { detectFailure as suspectNow, lossWindowEndMs } from './health.ts'
+import type { ReceivedControllerHeartbeat } from './inputs.ts'
 import { nextTickMs } from './pacing.ts'
 import { initialState, type State } from './state.ts'
 import { step } from './step.ts'
@@ -25,14 +25,14 @@ const record: EpochRecord = {
 
 const agent = (changes: Partial<AgentStatus> = {}): AgentStatus =>
   agentStatus({ state: 'primary', epochCommitted: true, ...changes })
-const controller = (changes: Partial<ReceivedController> = {}): ReceivedController =>
+const controller = (changes: Partial<ReceivedControllerHeartbeat> = {}): ReceivedControllerHeartbeat =>
   controllerHeartbeat({ holdsEpoch: true, ...changes })
 
-/** A controller in b that knows the record, and received agent and controller of a at `receivedMs`. */
+/** A controller in b that knows the record, and received heartbeats from a's agent and controller at `receivedMs`. */
 function reportedAt(
   receivedMs: number,
   status: AgentStatus = agent(),
-  heartbeat: ReceivedController = controller(),
+  heartbeat: ReceivedControllerHeartbeat = controller(),
 ): State {
   let state = step(initialState(settings, 0), { kind: 'tick', lateMs: 0 }, receivedMs).state
   state = step(state, { kind: 'record', askedMs: 0, record, revision: '7', holders: [] }, receivedMs).state
@@ -50,8 +50,12 @@ suite('suspicion', () => {
   })
 
   test('the lateness that an agent or a controller reports widens the limits, by at most 400 ms', () => {
-    const ofAgent = step(reportedAt(1000), { kind: 'agent-heartbeat', lateMs: 9000, region: a, status: agent() }, 1000)
-    for (const state of [ofAgent.state, reportedAt(1000, agent(), controller({ lateMs: 9000 }))]) {
+    const lateAgent = step(
+      reportedAt(1000),
+      { kind: 'agent-heartbeat', lateMs: 9000, region: a, status: agent() },
+      1000,
+    )
+    for (const state of [lateAgent.state, reportedAt(1000, agent(), controller({ lateMs: 9000 }))]) {
       assert.equal(suspect(state, 1639), null)
       assert.equal(suspect(state, 1641)?.rule, 'region-silent')
     }
@@ -64,12 +68,12 @@ suite('suspicion', () => {
     assert.equal(Math.ceil(nextAt(1200)), 1241)
   })
 
-  test('silence of both is suspected after 240 ms, and not before', () => {
+  test('a region is suspected after 240 ms of silence from both agent and controller', () => {
     assert.equal(suspect(reportedAt(1000), 1239), null)
     assert.equal(suspect(reportedAt(1000), 1241)?.rule, 'region-silent')
   })
 
-  test('silence is told to the others first and acted upon later, and only with a witness', () => {
+  test('a suspicion is announced first, and acted on only after a delay and a second vote', () => {
     const claimsAt = (now: number, witness: boolean): number => {
       const suspects = witness ? [{ region: a, why: 'silent' }] : []
       let state = step(reportedAt(1000), { kind: 'agent-heartbeat', lateMs: 0, region: a, status: agent() }, 5000).state
@@ -92,7 +96,7 @@ suite('suspicion', () => {
     assert.equal(suspect(late, 1641)?.rule, 'region-silent')
   })
 
-  test("the agent's own word that Postgres is down counts at once and needs no second witness", () => {
+  test('a Postgres crash reported by the agent triggers a failover immediately, without votes', () => {
     const { effects } = step(
       reportedAt(1000),
       { kind: 'agent-heartbeat', lateMs: 0, region: a, status: agent({ state: 'crashed' }) },
@@ -109,18 +113,18 @@ suite('suspicion', () => {
     assert.equal(suspect(reportedAt(1000, agent({ state: 'stopped', promised: 5 })), 1000), null)
   })
 
-  test('an owner that was restarted does not hold its epoch', () => {
+  test('a restarted leader leaves its epoch orphaned', () => {
     assert.equal(
       suspect(reportedAt(1000, agent(), controller({ incarnation: 'a2', holdsEpoch: false })), 1000)?.rule,
       'orphan',
     )
   })
 
-  test('an owner that has learnt of a higher epoch before this controller did is not suspected', () => {
+  test('a leader that already knows of a higher epoch is not suspected', () => {
     assert.equal(suspect(reportedAt(1000, agent(), controller({ epoch: 5, holdsEpoch: false })), 1000), null)
   })
 
-  test('an app is missed only after it was alive, and only by a region whose own app is', () => {
+  test('an app is suspected only if it was previously alive and the local app is up', () => {
     const dead = controller({ local: { app: false, postgres: true, redis: true, kafka: true, objects: false } })
     const wait = (state: State): State => {
       let next = step(
@@ -138,18 +142,18 @@ suite('suspicion', () => {
     assert.equal(suspect(wait(reportedAt(1000)), 3300)?.rule, 'unwell')
   })
 
-  test('a loss is measured up to when the old primary was last reported as one, not over its silence', () => {
+  test('the loss window ends when the old primary last reported being primary', () => {
     const state = reportedAt(5000)
-    assert.equal(suspectableMs(state, a, 5400), 5400)
-    assert.equal(suspectableMs(state, a, 15_000), 5000)
-    assert.equal(suspectableMs(state, null, 15_000), 15_000)
-    // It lost its disk, say, and came back 4 s later as an empty standby: those 4 s are not counted.
+    assert.equal(lossWindowEndMs(state, a, 5400), 5400)
+    assert.equal(lossWindowEndMs(state, a, 15_000), 5000)
+    assert.equal(lossWindowEndMs(state, null, 15_000), 15_000)
+    // The node returns as a standby 4 s later, for example after disk loss. Those 4 s do not count.
     const returned = step(state, { kind: 'agent-heartbeat', lateMs: 0, region: a, status: agentStatus() }, 9000).state
-    assert.equal(suspectableMs(returned, a, 9100), 5000)
-    // With commit: async no majority is needed, so that the order is taken.
+    assert.equal(lossWindowEndMs(returned, a, 9100), 5000)
+    // Use commit: async, so that the command is accepted without a majority.
     const async = { ...state, settings: { ...state.settings, commit: 'async' as const } }
-    const asked = step(async, { kind: 'failover', request: 'x', to: null, acceptDataLoss: false }, 15_000).state.move
-      ?.goal
-    assert.equal(asked?.kind === 'failover' ? asked.suspectedMs : null, 5000)
+    const requestedGoal = step(async, { kind: 'failover', request: 'x', to: null, acceptDataLoss: false }, 15_000).state
+      .move?.goal
+    assert.equal(requestedGoal?.kind === 'failover' ? requestedGoal.suspectedMs : null, 5000)
   })
 })

@@ -9,7 +9,7 @@ function listener(): (incarnation: string, seq: number, region?: Region) => bool
   return (incarnation, seq, region = a) => order.accept({ from: 'agent', region, incarnation, seq })
 }
 
-test('what was overtaken is dropped', () => {
+test('reordered and duplicate heartbeats are dropped', () => {
   const accept = listener()
   assert.deepEqual(
     [accept('first', 5), accept('first', 4), accept('first', 5), accept('first', 6)],
@@ -17,7 +17,7 @@ test('what was overtaken is dropped', () => {
   )
 })
 
-test('a word that comes late of a run that has ended is not believed, however many come between those of the present one', () => {
+test('isolated late heartbeats from a replaced incarnation are dropped', () => {
   const accept = listener()
   accept('first', 5)
   assert.equal(accept('second', 0), true)
@@ -28,14 +28,14 @@ test('a word that comes late of a run that has ended is not believed, however ma
   assert.equal(accept('second', 9), true)
 })
 
-test('a late first word of a run that nobody had heard silences the present one for one word', () => {
+test('a late heartbeat from an unknown incarnation costs the current one a single heartbeat', () => {
   const accept = listener()
   accept('third', 0)
   assert.equal(accept('second', 9), true)
   assert.deepEqual([accept('third', 1), accept('third', 2), accept('third', 3)], [false, true, true])
 })
 
-test('runs that are long gone are forgotten, the present one is not', () => {
+test('old incarnations are forgotten, but the current one is not', () => {
   const accept = listener()
   for (let run = 0; run < 300; run += 1) assert.ok(accept(`run ${run}`, 3))
   assert.equal(accept('run 299', 3), false)

@@ -1,4 +1,4 @@
-// What the core receives. Every input comes with `now`: milliseconds of a monotonic clock.
+// Inputs to the core. Each is accompanied by `now`, in milliseconds on a monotonic clock.
 import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/agent.ts'
 import type { ControllerHeartbeat } from '#protocol/heartbeat.ts'
 import type { EpochRecord, History } from '#protocol/epoch.ts'
@@ -6,19 +6,19 @@ import type { PermitRequest } from '#protocol/permit.ts'
 import type { RestoreReply } from '#protocol/backups.ts'
 import type { Region } from '#protocol/sites.ts'
 
-/** How a call failed: the node holds a higher promise, or nothing is known. */
+/** A failed call. `promised` is the node's promised epoch if it refused, and null if the outcome is unknown. */
 export type Failure =
   | { readonly promised: number; readonly reason: string }
   | { readonly promised: null; readonly reason: string }
 
-export type ReceivedController = Omit<ControllerHeartbeat, 'dataSet' | 'from' | 'seq' | 'hybrid'>
+export type ReceivedControllerHeartbeat = Omit<ControllerHeartbeat, 'dataSet' | 'from' | 'seq' | 'hybrid'>
 
 export type Input =
-  | { readonly kind: 'tick'; /** How late the loop was at worst in the last second. */ readonly lateMs: number }
+  | { readonly kind: 'tick'; /** Maximum event loop delay in the last second. */ readonly lateMs: number }
   | { readonly kind: 'agent-heartbeat'; readonly region: Region; readonly status: AgentStatus; readonly lateMs: number }
-  | { readonly kind: 'controller-heartbeat'; readonly heartbeat: ReceivedController }
+  | { readonly kind: 'controller-heartbeat'; readonly heartbeat: ReceivedControllerHeartbeat }
   | { readonly kind: 'local'; readonly probes: ControllerHeartbeat['local'] }
-  /** A linearizable read that began at `askedMs`. `holders`: the holder keys, by epoch, and the lease that each hangs on. */
+  /** A linearizable read that began at `askedMs`. `holders` lists the leader keys with their epochs and leases. */
   | {
       readonly kind: 'record'
       readonly askedMs: number
@@ -62,7 +62,7 @@ export type Input =
       readonly region: Region
       readonly outcome: FollowReply | Failure
     }
-  /** The request of the primary's app that the next permit answers; null: it gave none. */
+  /** The gate's request for its next permit; null if the call failed. */
   | { readonly kind: 'permit-request'; readonly epoch: number; readonly request: PermitRequest | null }
   | {
       readonly kind: 'provision-reply'
@@ -76,17 +76,17 @@ export type Input =
       readonly region: Region
       readonly outcome: RestoreReply | Failure
     }
-  /** The primary's app took the write region of `epoch`. */
+  /** The primary's gate acknowledged that it is the write region in `epoch`. */
   | { readonly kind: 'steered'; readonly epoch: number; readonly region: Region }
   | { readonly kind: 'activate-reply'; readonly epoch: number; readonly outcome: SwapOutcome }
-  /** `alone`: what the record was to say. */
+  /** `alone` is the value that the swap tried to write. */
   | {
       readonly kind: 'alone-reply'
       readonly epoch: number
       readonly alone: Region | null
       readonly outcome: SwapOutcome
     }
-  /** `way`: who confirms commits now; null: the node did not say that the order is carried out. */
+  /** `way` is the confirmation mode now in effect; null if the node did not acknowledge the command. */
   | {
       readonly kind: 'confirm-reply'
       readonly epoch: number
@@ -101,7 +101,7 @@ export type Input =
       readonly acceptDataLoss: boolean
     }
 
-/** `refused`: also where the provisioner gave no answer. */
+/** `refused` includes the case that the provisioner did not respond. */
 export type ProvisionOutcome =
   | { readonly stage: 'taken' }
   | { readonly stage: 'done' }
@@ -110,5 +110,5 @@ export type ProvisionOutcome =
 export type SwapOutcome =
   | { readonly result: 'won'; readonly revision: string; readonly leaseId: string }
   | { readonly result: 'lost' }
-  /** Nobody knows whether it was done. It is never taken as done. */
+  /** The swap may or may not have been applied. It is never treated as won. */
   | { readonly result: 'unknown'; readonly reason: string }

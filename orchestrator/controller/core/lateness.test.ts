@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Lateness } from './lateness.ts'
+import { LatenessTracker } from './lateness.ts'
 
-test('the worst lateness of the last second is told, and forgotten after it', () => {
-  const lateness = new Lateness()
+test('reports the maximum lateness of the last second', () => {
+  const lateness = new LatenessTracker()
   assert.equal(lateness.observe(0, 0), 0)
   assert.equal(lateness.observe(25, 0), 0)
   assert.equal(lateness.observe(250, 200), 200)
@@ -13,8 +13,8 @@ test('the worst lateness of the last second is told, and forgotten after it', ()
   assert.equal(last, 0)
 })
 
-test("the timer's own grain is no lateness", () => {
-  const lateness = new Lateness()
+test('ignores timer jitter', () => {
+  const lateness = new LatenessTracker()
   lateness.observe(0, 0)
   assert.equal(lateness.observe(31, 6), 0)
 })

@@ -1,8 +1,8 @@
-// How late this process's own loop was: a controller that lagged distrusts its own suspicion first (Lifeguard).
+// Measures event loop delay, so that a slow controller does not blame others for missing heartbeats (Lifeguard).
 
 const windowMs = 1000
 
-export class Lateness {
+export class LatenessTracker {
   readonly #worst: { readonly atMs: number; readonly lateMs: number }[] = []
 
   /** Records that a timer fired `late` ms after it was due. Returns the worst lateness of the last second, ms. */
@@ -12,7 +12,7 @@ export class Lateness {
     while (now - (this.#worst[0]?.atMs ?? now) >= windowMs) this.#worst.shift()
     this.#worst.push({ atMs: now, lateMs: late })
     const worst = this.#worst[0]?.lateMs ?? 0
-    // A few milliseconds are the timer's own grain.
+    // Ignore normal timer jitter.
     return worst < 10 ? 0 : worst
   }
 }

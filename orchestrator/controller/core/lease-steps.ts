@@ -1,88 +1,93 @@
-// The lease of a controller's process in etcd, and the changes that hang on it: which request follows on which. What becomes of a
-// permit when the lease ends is the holder's (holder.ts).
+// Procedures for a controller's etcd lease and the transactions that use it. See leader.ts for the effect on permits.
 import type { EpochRecord } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import { asks, type Procedure } from '#runtime/procedure.ts'
+import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
 import type { SwapOutcome } from './inputs.ts'
 
-/** Of the epoch record, if that still has revision `expect`; all of it or nothing. */
-export interface Change {
+/** An atomic update that applies only if the epoch record still has revision `expect`. */
+export interface RecordChange {
   readonly expect: string
-  /** Null leaves it as it is. */
+  /** Null leaves the record unchanged. */
   readonly record: EpochRecord | null
-  /** The epoch whose holder key is put on the lease; null: none. */
-  readonly holder: number | null
+  /** The epoch whose leader key is attached to the lease, or null to write no key. */
+  readonly leaderEpoch: number | null
   readonly owner: Region
   readonly leaseId: string
 }
 
-/** A lease, and when the request that granted or renewed it was sent: by the process's monotonic clock. */
-export interface Granted {
+/** `sentMs` is the monotonic time at which the grant or renewal request was sent. */
+export interface LeaseGrant {
   readonly sentMs: number
   readonly leaseId: string
 }
 
 export interface LeaseCommands {
-  /** Fails if no member answers. */
+  /** Returns the lease ID. Fails if no etcd member responds. */
   grant(): string
-  /** False: it has run out. Fails if no member answers. */
+  /** Returns false if the lease has expired. Fails if no etcd member responds. */
   keepAlive(leaseId: string): boolean
-  swap(change: Change): SwapOutcome
+  swap(change: RecordChange): SwapOutcome
   until(condition: () => boolean): void
 }
 
 export interface LeasePorts {
   readonly nowMs: () => number
-  /** Whoever waits `until` something looks again. */
+  /** Re-evaluates the conditions of pending `until` calls. */
   readonly wake: () => void
 }
 
 type Steps<Result> = Procedure<LeaseCommands, Result>
-const ask = asks<LeaseCommands>()
+const io = createCommandCaller<LeaseCommands>()
 
 export class LeaseSteps {
   readonly #ports: LeasePorts
-  #lease: Granted | null = null
+  #lease: LeaseGrant | null = null
   #isGranting = false
 
   constructor(ports: LeasePorts) {
     this.#ports = ports
   }
 
-  /** Grants or renews the lease. @returns null if it has run out: the next call grants one */
-  *renew(): Steps<Granted | null> {
+  /** Grants or renews the lease. @returns null if it has expired; the next call requests a new one */
+  *renew(): Steps<LeaseGrant | null> {
     if (this.#lease === null) return yield* this.#grant()
     const { leaseId } = this.#lease
     const sentMs = this.#ports.nowMs()
-    if (yield* ask('keepAlive', leaseId)) return { sentMs, leaseId }
+    if (yield* io('keepAlive', leaseId)) return { sentMs, leaseId }
     this.#lease = null
     return null
   }
 
-  /** Takes the record and puts this process's holder key, in one transaction. */
+  /** Writes the record and this process's leader key in one transaction. */
   *claim(record: EpochRecord, expect: string): Steps<SwapOutcome> {
     const lease = this.#lease ?? (yield* this.#grantIfPossible())
-    if (lease === null) return { result: 'unknown', reason: 'etcd gave this controller no lease' }
-    return yield* ask('swap', { expect, record, holder: record.epoch, owner: record.owner, leaseId: lease.leaseId })
+    if (lease === null) return { result: 'unknown', reason: 'etcd did not grant this controller a lease' }
+    return yield* io('swap', {
+      expect,
+      record,
+      leaderEpoch: record.epoch,
+      owner: record.owner,
+      leaseId: lease.leaseId,
+    })
   }
 
   *activate(record: EpochRecord, expect: string): Steps<SwapOutcome> {
-    return yield* ask('swap', {
+    return yield* io('swap', {
       expect,
       record,
-      holder: null,
+      leaderEpoch: null,
       owner: record.owner,
       leaseId: this.#lease?.leaseId ?? '',
     })
   }
 
-  /** Hangs the holder key on the present lease, if the record still has revision `expect`. */
-  *attachHolder(epoch: number, owner: Region, expect: string): Steps<SwapOutcome> {
+  /** Attaches the leader key to the current lease, if the record still has revision `expect`. */
+  *attachLeaderKey(epoch: number, owner: Region, expect: string): Steps<SwapOutcome> {
     if (this.#lease === null) return { result: 'unknown', reason: 'this controller has no lease in etcd yet' }
-    return yield* ask('swap', { expect, record: null, holder: epoch, owner, leaseId: this.#lease.leaseId })
+    return yield* io('swap', { expect, record: null, leaderEpoch: epoch, owner, leaseId: this.#lease.leaseId })
   }
 
-  *#grantIfPossible(): Steps<Granted | null> {
+  *#grantIfPossible(): Steps<LeaseGrant | null> {
     try {
       return yield* this.#grant()
     } catch {
@@ -90,16 +95,16 @@ export class LeaseSteps {
     }
   }
 
-  /** One request at a time: a claim by a process that has just started may need a lease before its first round. */
-  *#grant(): Steps<Granted | null> {
+  /** Concurrent callers share one request. Just after startup, a claim can race with the first periodic renewal. */
+  *#grant(): Steps<LeaseGrant | null> {
     if (this.#isGranting) {
-      yield* ask('until', () => !this.#isGranting)
+      yield* io('until', () => !this.#isGranting)
       return this.#lease
     }
     this.#isGranting = true
     try {
       const sentMs = this.#ports.nowMs()
-      this.#lease = { sentMs, leaseId: yield* ask('grant') }
+      this.#lease = { sentMs, leaseId: yield* io('grant') }
       return this.#lease
     } finally {
       this.#isGranting = false

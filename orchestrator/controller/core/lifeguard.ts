@@ -1,9 +1,9 @@
 // Distinguishes a slow region from a lost one, after Lifeguard (Dadgar, Phillips and Currey, 2018, arXiv:1707.00788): evidence of slow
 // processing lengthens the failure detector's limits for a while. Without such evidence the limits are unchanged.
 import type { Region } from '#protocol/sites.ts'
-import type { ReceivedController } from './inputs.ts'
+import type { ReceivedControllerHeartbeat } from './inputs.ts'
 import { timings } from './settings.ts'
-import type { ControllerView, State, Turn } from './state.ts'
+import type { ControllerView, State, Transition } from './state.ts'
 
 /** Garbage collection causes this much lateness on an idle machine. */
 const normalLateMs = 20
@@ -19,10 +19,10 @@ function fadedMs({ grace }: State, region: Region, now: number): number {
   return peak === undefined ? 0 : peak.peakMs * Math.max(0, 1 - (now - peak.atMs) / timings.graceFadeMs)
 }
 
-function raise(turn: Turn, region: Region, peakMs: number): void {
-  const { state, now } = turn
+function raise(transition: Transition, region: Region, peakMs: number): void {
+  const { state, now } = transition
   if (peakMs > fadedMs(state, region, now))
-    turn.state = { ...state, grace: { ...state.grace, [region]: { peakMs, atMs: now } } }
+    transition.state = { ...state, grace: { ...state.grace, [region]: { peakMs, atMs: now } } }
 }
 
 /** The time to add to every limit for suspecting `region`: 0 to `timings.maxGraceMs`. */
@@ -31,13 +31,13 @@ export function graceMs(state: State, region: Region, now: number): number {
 }
 
 /** Records the event loop lateness that a process of `region` reported in a heartbeat. */
-export function noteLateness(turn: Turn, region: Region, lateMs: number): void {
-  raise(turn, region, Math.min(graceFactor * (lateMs - normalLateMs), highestPeakMs))
+export function noteLateness(transition: Transition, region: Region, lateMs: number): void {
+  raise(transition, region, Math.min(graceFactor * (lateMs - normalLateMs), highestPeakMs))
 }
 
 /** Records that a suspected region turned out to be healthy. */
-export function noteRefutation(turn: Turn, region: Region): void {
-  raise(turn, region, highestPeakMs)
+export function noteRefutation(transition: Transition, region: Region): void {
+  raise(transition, region, highestPeakMs)
 }
 
 /**
@@ -47,7 +47,7 @@ export function noteRefutation(turn: Turn, region: Region): void {
  */
 export function timeVote(
   before: ControllerView | undefined,
-  { sentMs, suspects }: ReceivedController,
+  { sentMs, suspects }: ReceivedControllerHeartbeat,
   now: number,
 ): Pick<ControllerView, 'transitMs' | 'votesFromMs'> {
   const tookMs = now - sentMs

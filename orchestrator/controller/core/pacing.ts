@@ -1,39 +1,39 @@
-// When a controller wakes up and which periodic work it does. A calm controller has one timer, which fires every heartbeat interval.
+// Schedules a controller's periodic work. In steady state there is a single timer, which fires every heartbeat interval.
 import { isPair } from '#protocol/topology.ts'
 import { mayAct } from './candidate.ts'
-import { suspect } from './health.ts'
-import { calmRounds, rounds, timings } from './settings.ts'
-import type { Hold, State } from './state.ts'
+import { detectFailure } from './health.ts'
+import { steadyIntervals, taskIntervals, timings } from './settings.ts'
+import type { Leadership, State } from './state.ts'
 
 export type Task = 'heartbeat' | 'probe' | 'lease' | 'leader' | 'read'
 
-/** A failed lease renewal ends the calm, so trouble with etcd is noticed between the rare reads. */
-function isCalm({ record, seenEpoch, suspicion, move, etcdReachable, lease }: State, now: number): boolean {
-  const isSettled = record?.record?.state === 'active' && record.record.epoch >= seenEpoch
-  const hasLease = lease !== null && now - lease.sentMs <= calmRounds.leaseMs + timings.reachableMs
+/** Requires a recent lease renewal, so that etcd problems are detected between the infrequent reads. */
+function isSteady({ record, maxObservedEpoch, suspicion, move, etcdReachable, lease }: State, now: number): boolean {
+  const isSettled = record?.record?.state === 'active' && record.record.epoch >= maxObservedEpoch
+  const hasLease = lease !== null && now - lease.sentMs <= steadyIntervals.leaseMs + timings.reachableMs
   return isSettled && suspicion === null && move === null && etcdReachable && hasLease
 }
 
 /** The periodic work of this heartbeat interval. @param isDue whether a period, in ms, ends in this interval */
 export function dueTasks(state: State, now: number, isDue: (periodMs: number) => boolean): readonly Task[] {
-  const { settings, record, hold, lease } = state
+  const { settings, record, leadership, lease } = state
   // With commit: async, heartbeats relay the primary's WAL position. The record of a pair changes within an epoch.
-  const pace = isCalm(state, now) ? calmRounds : rounds
-  const health = record?.record?.primary === settings.region || settings.commit === 'async' ? rounds : pace
-  const etcd = hold !== null || isPair(settings.regions, settings.commit) ? rounds : pace
+  const pace = isSteady(state, now) ? steadyIntervals : taskIntervals
+  const health = record?.record?.primary === settings.region || settings.commit === 'async' ? taskIntervals : pace
+  const etcd = leadership !== null || isPair(settings.regions, settings.commit) ? taskIntervals : pace
   // The first permit of a new epoch needs a recent renewal, so a candidate does not wait for the end of the period.
-  const isLeaseOld = lease !== null && now - lease.sentMs > etcd.leaseMs + rounds.readAgainMs
-  const isRecordOld = now - (record?.askedMs ?? 0) > etcd.readMs - rounds.heartbeatMs
+  const isLeaseOld = lease !== null && now - lease.sentMs > etcd.leaseMs + taskIntervals.readAgainMs
+  const isRecordOld = now - (record?.askedMs ?? 0) > etcd.readMs - taskIntervals.heartbeatMs
   const tasks: Task[] = []
   if (isDue(health.heartbeatMs)) tasks.push('heartbeat')
   if (isDue(health.probeMs)) tasks.push('probe')
   if (isDue(etcd.leaseMs) || (isLeaseOld && state.etcdReachable)) tasks.push('lease')
   if (isDue(pace.leaderMs)) tasks.push('leader')
-  if (isDue(rounds.readAgainMs) && (isRecordOld || !state.etcdReachable)) tasks.push('read')
+  if (isDue(taskIntervals.readAgainMs) && (isRecordOld || !state.etcdReachable)) tasks.push('read')
   return tasks
 }
 
-function isChanging({ active, steered, pairing }: Hold, now: number): boolean {
+function isChanging({ active, steered, pairing }: Leadership, now: number): boolean {
   if (!active || !steered) return true
   return pairing !== null && (!pairing.isTogether || now - pairing.markMs > timings.behindMs)
 }
@@ -42,13 +42,14 @@ function isChanging({ active, steered, pairing }: Hold, now: number): boolean {
  * The time of an extra tick, on the clock of `now`; Infinity if the next regular tick is early enough. Call it after every step.
  * @param tickMs the period of ticks during a move, and with commit: async, whose loss window depends on noticing short stalls
  */
-export function nextTickMs(state: State, now: number, tickMs: number = rounds.tickMs): number {
-  const { move, hold, settings, suspicion, tickedMs } = state
-  const isBusy = move !== null || settings.commit === 'async' || (hold !== null && isChanging(hold, now))
+export function nextTickMs(state: State, now: number, tickMs: number = taskIntervals.tickMs): number {
+  const { move, leadership, settings, suspicion, tickedMs } = state
+  const isBusy = move !== null || settings.commit === 'async' || (leadership !== null && isChanging(leadership, now))
   const busyMs = isBusy ? Math.max(now, tickedMs + tickMs) : Infinity
-  const decides = (atMs: number): boolean => (suspicion === null ? suspect(state, atMs) !== null : mayAct(state, atMs))
+  const decides = (atMs: number): boolean =>
+    suspicion === null ? detectFailure(state, atMs) !== null : mayAct(state, atMs)
   let earlyMs = now
-  let lateMs = tickedMs + rounds.heartbeatMs
+  let lateMs = tickedMs + taskIntervals.heartbeatMs
   if (lateMs <= now || !decides(lateMs) || decides(now)) return busyMs
   // Bisecting the rules themselves finds the deadline without a second copy of their limits.
   while (lateMs - earlyMs > 1) {

@@ -1,28 +1,34 @@
-// Two regions: when the primary may commit alone, and what has to be done before and after it.
+// Two-node clusters: the order of steps for starting and stopping to commit alone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import { agentStatus, holdOf, settingsOf } from '#test/fixtures/core-states.ts'
+import { agentStatus, leaderState, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, w } from '#test/fixtures/layouts.ts'
 import type { Effect } from './effects.ts'
-import { aloneFromSwap, claimFromSwap, fenceByPromises, promotionFromCommit, type WeightedPromise } from './evidence.ts'
+import {
+  commitAloneGrantFromSwap,
+  claimFromSwap,
+  fenceByPromises,
+  promotionFromCommit,
+  type CountedPromise,
+} from './evidence.ts'
 import type { Input } from './inputs.ts'
 import { beginFencing } from './fencing.ts'
-import { firstPairing, isNamed } from './pairing.ts'
+import { initialPairing, ensureRecordedAlone } from './pairing.ts'
 import { timings } from './settings.ts'
-import { initialState, type State, type Turn } from './state.ts'
+import { initialState, type State, type Transition } from './state.ts'
 import { step } from './step.ts'
 
 const settings = settingsOf({ regions: [a, b], electorate: [a, b, w], region: w })
 const epoch = 2
 
-function promiseOf(region: Region): WeightedPromise {
+function promiseOf(region: Region): CountedPromise {
   return { region, disk: `disk-${region}`, position: { epoch: 1, lsn: '0/2000' }, history: [] }
 }
 
-/** The witness holds epoch 2, which has begun on a; a commits alone. */
-function holding(): State {
+/** The witness leads epoch 2, in which a is primary and commits alone. */
+function leading(): State {
   const fence = fenceByPromises(claimFromSwap(epoch, '7', 'active'), settings.regions, [promiseOf(a)])
   assert.ok(fence)
   const record: EpochRecord = {
@@ -35,16 +41,16 @@ function holding(): State {
     history: [],
     alone: a,
   }
-  const pairing = firstPairing(aloneFromSwap(epoch, a, '8'), 0)
-  const hold = holdOf(promotionFromCommit(fence, a, []), { revision: '8', pairing })
+  const pairing = initialPairing(commitAloneGrantFromSwap(epoch, a, '8'), 0)
+  const leadership = leaderState(promotionFromCommit(fence, a, []), { revision: '8', pairing })
   const view = { record, revision: '8', askedMs: 0, holders: [] }
-  return { ...initialState(settings, -10_000), etcdReachable: true, record: view, seenEpoch: epoch, hold }
+  return { ...initialState(settings, -10_000), etcdReachable: true, record: view, maxObservedEpoch: epoch, leadership }
 }
 
-/** a writes on; b has flushed as much of it, or nothing after the beginning. */
-function heartbeats(now: number, isKeptUp: boolean): readonly Input[] {
+/** Heartbeats while a keeps writing. b either keeps up or flushes nothing new. */
+function heartbeats(now: number, followerKeepsUp: boolean): readonly Input[] {
   const end = `0/${(0x3000 + now).toString(16).toUpperCase()}`
-  const flushLsn = isKeptUp ? end : '0/3000'
+  const flushLsn = followerKeepsUp ? end : '0/3000'
   const common = { promised: epoch, position: { epoch, lsn: end } }
   return [
     {
@@ -63,17 +69,18 @@ function heartbeats(now: number, isKeptUp: boolean): readonly Input[] {
   ]
 }
 
-/** What is told to the node, and written into the record, in its order; each is answered at once as `answers` says. */
-class Told {
-  state = holding()
+/** Logs confirm commands and record updates in order, and responds to each immediately according to `answers`. */
+class PairingDriver {
+  state = leading()
   now = 0
   readonly lines: string[] = []
   answers: 'done' | 'unknown' = 'done'
 
-  run(forMs: number, isKeptUp: boolean, isHeard = true): readonly string[] {
+  run(forMs: number, followerKeepsUp: boolean, deliversHeartbeats = true): readonly string[] {
     const from = this.lines.length
     for (const endMs = this.now + forMs; this.now < endMs; this.now += 100)
-      for (const input of heartbeats(this.now, isKeptUp)) if (isHeard || input.kind === 'tick') this.#take(input)
+      for (const input of heartbeats(this.now, followerKeepsUp))
+        if (deliversHeartbeats || input.kind === 'tick') this.#take(input)
     return this.lines.slice(from)
   }
 
@@ -92,34 +99,34 @@ class Told {
       this.#take({ kind: 'alone-reply', epoch, alone, outcome })
     }
     if (effect.kind === 'confirm') {
-      const way = effect.alone === null ? 'together' : 'alone'
-      this.lines.push(`node: ${way}`)
-      this.#take({ kind: 'confirm-reply', epoch, turn: effect.turn, way: this.answers === 'done' ? way : null })
+      const mode = effect.alone === null ? 'together' : 'alone'
+      this.lines.push(`node: ${mode}`)
+      this.#take({ kind: 'confirm-reply', epoch, turn: effect.turn, way: this.answers === 'done' ? mode : null })
     }
   }
 }
 
-void test('the node stops committing alone before the record says so, and begins after it', () => {
-  const told = new Told()
-  assert.deepEqual(told.run(1000, true), ['node: together', 'record: nobody'])
-  assert.deepEqual(told.run(1000, true), [])
-  assert.deepEqual(told.run(1000, false), ['record: a', 'node: alone'])
-  assert.deepEqual(told.run(1000, true), ['node: together', 'record: nobody'])
+void test('the node commits alone only while the record allows it', () => {
+  const driver = new PairingDriver()
+  assert.deepEqual(driver.run(1000, true), ['node: together', 'record: nobody'])
+  assert.deepEqual(driver.run(1000, true), [])
+  assert.deepEqual(driver.run(1000, false), ['record: a', 'node: alone'])
+  assert.deepEqual(driver.run(1000, true), ['node: together', 'record: nobody'])
 })
 
-void test('a primary that is silent is not taken for one whose other node is behind', () => {
-  const told = new Told()
-  told.run(1000, true)
-  assert.deepEqual(told.run(1000, true, false), [])
+void test('a silent primary is not mistaken for a lagging standby', () => {
+  const driver = new PairingDriver()
+  driver.run(1000, true)
+  assert.deepEqual(driver.run(1000, true, false), [])
 })
 
-void test('once the record may name nobody, the node is not told to commit alone before the record has named it again', () => {
-  const told = new Told()
-  told.run(timings.keptUpMs, true)
-  told.answers = 'unknown'
-  told.run(1000, true)
-  told.answers = 'done'
-  const lines = [...told.lines, ...told.run(2000, false)]
+void test('after an unknown outcome, the record is set again before the node commits alone', () => {
+  const driver = new PairingDriver()
+  driver.run(timings.keptUpMs, true)
+  driver.answers = 'unknown'
+  driver.run(1000, true)
+  driver.answers = 'done'
+  const lines = [...driver.lines, ...driver.run(2000, false)]
   const last = lines.lastIndexOf('node: alone')
   assert.ok(last > 0, lines.join('; '))
   assert.equal(
@@ -129,7 +136,7 @@ void test('once the record may name nobody, the node is not told to commit alone
   )
 })
 
-void test('nobody is promoted without the node that the record names; where it names none either is enough', () => {
+void test('promotion needs the promise of the node that commits alone, or otherwise of either node', () => {
   const mayPromote = (alone: Region | null, promised: readonly Region[]): boolean =>
     fenceByPromises(claimFromSwap(3, '9', 'active', alone), settings.regions, promised.map(promiseOf)) !== null
   assert.equal(mayPromote(null, []), false)
@@ -139,7 +146,7 @@ void test('nobody is promoted without the node that the record names; where it n
 })
 
 void test('a node is not promoted while the record is being changed to name the other one', () => {
-  const turn: Turn = { state: { ...holding(), hold: null }, now: 0, effects: [] }
+  const transition: Transition = { state: { ...leading(), leadership: null }, now: 0, effects: [] }
   const goal = {
     kind: 'failover',
     old: b,
@@ -149,11 +156,17 @@ void test('a node is not promoted while the record is being changed to name the 
     acceptDataLoss: false,
     request: null,
   } as const
-  beginFencing(turn, { goal, claim: claimFromSwap(epoch, '8', 'active', a), attached: [], promises: [], floor: null })
+  beginFencing(transition, {
+    goal,
+    claim: claimFromSwap(epoch, '8', 'active', a),
+    attached: [],
+    promises: [],
+    floor: null,
+  })
   const mayBePromoted = (region: Region): boolean => {
-    const { move } = turn.state
+    const { move } = transition.state
     assert.ok(move?.phase === 'fencing')
-    return isNamed(turn, move, region)
+    return ensureRecordedAlone(transition, move, region)
   }
   assert.deepEqual([a, b, a].map(mayBePromoted), [true, false, false])
 })

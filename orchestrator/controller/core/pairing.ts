@@ -1,176 +1,200 @@
-// Two regions with commit: quorum. A commit is confirmed by both nodes, or by the primary alone while the record says so: the record
-// changes before the node commits alone, and after it no longer does (docs/decisions/008).
+// Two-node clusters with commit: quorum. Commits need both nodes unless the epoch record lets the primary commit alone.
+// The record is set before the primary starts committing alone, and cleared after it has stopped (docs/decisions/008).
 import type { AgentStatus } from '#protocol/agent.ts'
 import { compareLsns, type EpochRecord } from '#protocol/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { isPair } from '#protocol/topology.ts'
 import { endAttempt } from './attempt.ts'
-import { isFit } from './disks.ts'
-import { type Alone, aloneFromSwap, type Claim } from './evidence.ts'
-import { follows } from './following.ts'
+import { hasIntactData } from './disks.ts'
+import { type CommitAloneGrant, commitAloneGrantFromSwap, type Claim } from './evidence.ts'
+import { isFollowing } from './following.ts'
 import { agentSilenceMs } from './health.ts'
 import type { SwapOutcome } from './inputs.ts'
 import { timings } from './settings.ts'
-import { announce, type Hold, type Move, type Pairing, type State, type Turn } from './state.ts'
+import { announce, type Leadership, type Move, type Pairing, type State, type Transition } from './state.ts'
 
 type Fencing = Extract<Move, { phase: 'fencing' }>
 
 // ---- before a promotion
 
 /**
- * Whom a new epoch will most probably begin on: named in the record beside the promises, which saves a write to etcd after them. Only where the
- * old primary is lost: if the successor is lost as well, before it has begun, the one that is left must not go on.
+ * Records the likely successor while promises are collected, which saves an etcd write afterwards. Use only in a failover:
+ * if the recorded successor then fails, the other node cannot take over.
  */
-export function nameSuccessor(turn: Turn, target: Region | null, old: Region | null): void {
-  const { move, settings } = turn.state
+export function nameSuccessor(transition: Transition, target: Region | null, old: Region | null): void {
+  const { move, settings } = transition.state
   if (move?.phase !== 'fencing' || !isPair(settings.regions, settings.commit) || move.alone.is !== null) return
   const isAble = (region: Region): boolean =>
-    agentSilenceMs(turn.state, region, turn.now) <= timings.reachableMs && isFit(turn.state, region)
-  const order = [target, ...settings.regions.filter((each) => each !== old), old].filter((each) => each !== null)
-  const successor = order.find(isAble)
-  if (successor !== undefined) nameAlone(turn, successor)
+    agentSilenceMs(transition.state, region, transition.now) <= timings.reachableMs &&
+    hasIntactData(transition.state, region)
+  const candidates = [target, ...settings.regions.filter((each) => each !== old), old].filter((each) => each !== null)
+  const successor = candidates.find(isAble)
+  if (successor !== undefined) nameAlone(transition, successor)
 }
 
-/** @returns whether `region` may be promoted: the record names it. If it does not, it is asked to. */
-export function isNamed(turn: Turn, move: Fencing, region: Region): boolean {
-  const { settings } = turn.state
+/** Whether the record allows `region` to be promoted. If not, starts updating the record. */
+export function ensureRecordedAlone(transition: Transition, move: Fencing, region: Region): boolean {
+  const { settings } = transition.state
   if (!isPair(settings.regions, settings.commit)) return true
   // While a swap is under way, the record may name the other node already.
   if (move.alone.asked === null && move.alone.is?.region === region) return true
-  nameAlone(turn, region)
+  nameAlone(transition, region)
   return false
 }
 
-function nameAlone(turn: Turn, region: Region): void {
-  const { move } = turn.state
-  const record = turn.state.record?.record ?? null
+function nameAlone(transition: Transition, region: Region): void {
+  const { move } = transition.state
+  const record = transition.state.record?.record ?? null
   if (move?.phase !== 'fencing' || move.alone.asked !== null || record?.epoch !== move.claim.epoch) return
-  turn.state = { ...turn.state, move: { ...move, alone: { ...move.alone, asked: region } } }
-  swap(turn, move.claim, { ...record, alone: region }, move.alone.is?.revision ?? move.claim.revision)
+  transition.state = { ...transition.state, move: { ...move, alone: { ...move.alone, asked: region } } }
+  swap(transition, move.claim, { ...record, alone: region }, move.alone.is?.revision ?? move.claim.revision)
 }
 
-function swap(turn: Turn, claim: Claim, record: EpochRecord, expectRevision: string): void {
-  turn.effects.push({ kind: 'record-alone', claim, record, expectRevision })
+function swap(transition: Transition, claim: Claim, record: EpochRecord, expectRevision: string): void {
+  transition.effects.push({ kind: 'record-alone', claim, record, expectRevision })
 }
 
-/** @returns whether a move went on by it, so that it is to be judged again */
-export function onAloneReply(turn: Turn, epoch: number, alone: Region | null, outcome: SwapOutcome): boolean {
-  if (outcome.result === 'won') noteRecord(turn, epoch, alone, outcome.revision)
-  const { move, hold } = turn.state
+/** @returns whether the move has advanced and must be re-evaluated */
+export function onAloneReply(
+  transition: Transition,
+  epoch: number,
+  alone: Region | null,
+  outcome: SwapOutcome,
+): boolean {
+  if (outcome.result === 'won') noteRecord(transition, epoch, alone, outcome.revision)
+  const { move, leadership } = transition.state
   if (move?.phase === 'fencing' && move.claim.epoch === epoch && alone !== null) {
     if (outcome.result !== 'won') {
-      endAttempt(turn, `the record could not be made to name ${alone}`)
+      endAttempt(transition, `could not record ${alone} as the node that commits alone`)
       return false
     }
-    const is = aloneFromSwap(epoch, alone, outcome.revision)
-    turn.state = { ...turn.state, move: { ...move, alone: { asked: null, is } } }
+    const is = commitAloneGrantFromSwap(epoch, alone, outcome.revision)
+    transition.state = { ...transition.state, move: { ...move, alone: { asked: null, is } } }
     return true
   }
-  if (hold?.promotion.fence.claim.epoch === epoch) recorded(turn, hold, alone, outcome)
+  if (leadership?.promotion.fence.claim.epoch === epoch) recorded(transition, leadership, alone, outcome)
   return false
 }
 
-function noteRecord(turn: Turn, epoch: number, alone: Region | null, revision: string): void {
-  const view = turn.state.record
+function noteRecord(transition: Transition, epoch: number, alone: Region | null, revision: string): void {
+  const view = transition.state.record
   if (view?.record?.epoch !== epoch) return
-  turn.state = { ...turn.state, record: { ...view, record: { ...view.record, alone }, revision } }
+  transition.state = { ...transition.state, record: { ...view, record: { ...view.record, alone }, revision } }
 }
 
-// ---- while an epoch is held
+// ---- while leading an epoch
 
-/** The epoch has begun with a primary that commits alone; null in worlds of other sizes. */
-export function firstPairing(alone: Alone | null, now: number): Pairing | null {
+/** The initial state, in which the primary commits alone. Null unless the cluster has two nodes. */
+export function initialPairing(alone: CommitAloneGrant | null, now: number): Pairing | null {
   if (alone === null) return null
-  const orders = { turn: 0, isBusy: false, nextMs: now }
-  return { alone, isTogether: false, way: 'alone', ...orders, markLsn: null, markMs: now, keptSinceMs: null }
+  const commands = { turn: 0, isBusy: false, nextMs: now }
+  return { alone, isTogether: false, way: 'alone', ...commands, markLsn: null, markMs: now, keptSinceMs: null }
 }
 
-/** The primary has told where its WAL ends, and up to where the other node has flushed it. */
-export function noteFollower(turn: Turn, region: Region): void {
-  const { hold, agents } = turn.state
+/** Updates the standby's lag from a heartbeat of the primary. */
+export function trackStandbyLag(transition: Transition, region: Region): void {
+  const { leadership, agents } = transition.state
   const end = agents[region]?.status.position?.lsn ?? null
-  if (hold?.pairing == null || hold.promotion.region !== region || end === null) return
-  const { markLsn, markMs, keptSinceMs } = hold.pairing
+  if (leadership?.pairing == null || leadership.promotion.region !== region || end === null) return
+  const { markLsn, markMs, keptSinceMs } = leadership.pairing
   const flushed = agents[region]?.status.followers[0]?.flushLsn ?? null
-  const hasKept = flushed !== null && (markLsn === null || compareLsns(flushed, markLsn) >= 0)
-  const isBehind = turn.now - markMs > timings.behindMs
-  const pace = hasKept
-    ? { markLsn: end, markMs: turn.now, keptSinceMs: isBehind ? null : (keptSinceMs ?? turn.now) }
+  const hasReachedMark = flushed !== null && (markLsn === null || compareLsns(flushed, markLsn) >= 0)
+  const isBehind = transition.now - markMs > timings.behindMs
+  const pace = hasReachedMark
+    ? { markLsn: end, markMs: transition.now, keptSinceMs: isBehind ? null : (keptSinceMs ?? transition.now) }
     : { markLsn: markLsn ?? end, markMs, keptSinceMs: isBehind ? null : keptSinceMs }
-  change(turn, hold, pace)
+  change(transition, leadership, pace)
 }
 
-function change(turn: Turn, hold: Hold, changed: Partial<Pairing>): void {
-  if (hold.pairing === null) return
-  turn.state = { ...turn.state, hold: { ...hold, pairing: { ...hold.pairing, ...changed } } }
+function change(transition: Transition, leadership: Leadership, changed: Partial<Pairing>): void {
+  if (leadership.pairing === null) return
+  transition.state = {
+    ...transition.state,
+    leadership: { ...leadership, pairing: { ...leadership.pairing, ...changed } },
+  }
 }
 
-/** On each tick: what is to be changed next, one thing at a time. */
-export function supervisePairing(turn: Turn): void {
-  const { hold } = turn.state
-  if (hold?.pairing == null || !hold.active || hold.pairing.isBusy || turn.now < hold.pairing.nextMs) return
-  const { alone, isTogether, way } = hold.pairing
-  const wish = wishOf(turn.state, hold, hold.pairing, turn.now)
-  if (wish === 'alone' && alone === null) record(turn, hold, hold.promotion.region)
-  else if (wish === 'alone' && way !== 'alone') order(turn, hold, alone)
-  else if (wish === 'together' && way !== 'together') order(turn, hold, null)
-  else if (wish === 'together' && !isTogether) record(turn, hold, null)
+/** Takes one step towards the desired confirmation mode. Call on every tick. */
+export function supervisePairing(transition: Transition): void {
+  const { leadership } = transition.state
+  if (
+    leadership?.pairing == null ||
+    !leadership.active ||
+    leadership.pairing.isBusy ||
+    transition.now < leadership.pairing.nextMs
+  )
+    return
+  const { alone, isTogether, way } = leadership.pairing
+  const desired = desiredMode(transition.state, leadership, leadership.pairing, transition.now)
+  if (desired === 'alone' && alone === null) record(transition, leadership, leadership.promotion.region)
+  else if (desired === 'alone' && way !== 'alone') sendConfirmCommand(transition, leadership, alone)
+  else if (desired === 'together' && way !== 'together') sendConfirmCommand(transition, leadership, null)
+  else if (desired === 'together' && !isTogether) record(transition, leadership, null)
 }
 
-/** Who should confirm; null: it stays as it is. */
-function wishOf(state: State, { promotion }: Hold, pairing: Pairing, now: number): Pairing['way'] {
+/** Returns null to keep the current mode. */
+function desiredMode(state: State, { promotion }: Leadership, pairing: Pairing, now: number): Pairing['way'] {
   const { region: primary, fence } = promotion
-  // One that is silent may be lost itself, and one that hangs is failed over from: only a primary at work tells that the other is behind.
+  // Only a healthy primary's report shows that the standby is behind. Otherwise the primary itself may have failed.
   const view = state.agents[primary]
-  if (view === undefined || now - view.receivedMs > timings.witnessMs || !isAtWork(view.status)) return null
-  const heardMs = view.receivedMs
-  if (heardMs - pairing.markMs > timings.behindMs) return 'alone'
+  if (view === undefined || now - view.receivedMs > timings.witnessMs || !isHealthyPrimary(view.status)) return null
+  const lastHeartbeatMs = view.receivedMs
+  if (lastHeartbeatMs - pairing.markMs > timings.behindMs) return 'alone'
   const other = state.settings.regions.find((each) => each !== primary)
   if (other === undefined || pairing.keptSinceMs === null || now - pairing.keptSinceMs < timings.keptUpMs) return null
-  const isBeside = agentSilenceMs(state, other, now) <= timings.reachableMs && isFit(state, other)
-  return isBeside && follows(state, { region: other, primary, epoch: fence.claim.epoch }) ? 'together' : null
+  const isAvailable = agentSilenceMs(state, other, now) <= timings.reachableMs && hasIntactData(state, other)
+  return isAvailable && isFollowing(state, { region: other, primary, epoch: fence.claim.epoch }) ? 'together' : null
 }
 
-function isAtWork({ state, responsive, position }: AgentStatus): boolean {
+function isHealthyPrimary({ state, responsive, position }: AgentStatus): boolean {
   return state === 'primary' && responsive && position !== null
 }
 
-/** From the moment on in which the record may name nobody any more, the node must not be told to commit alone. */
-function record(turn: Turn, hold: Hold, alone: Region | null): void {
-  const known = turn.state.record?.record ?? null
-  const { claim } = hold.promotion.fence
+/** Updates `alone` in the epoch record. Drops the local commit-alone grant first, since the update may revoke it. */
+function record(transition: Transition, leadership: Leadership, alone: Region | null): void {
+  const known = transition.state.record?.record ?? null
+  const { claim } = leadership.promotion.fence
   if (known?.epoch !== claim.epoch || known.state !== 'active') return
-  change(turn, hold, { isBusy: true, alone: null, isTogether: false })
-  swap(turn, claim, { ...known, alone }, hold.revision)
+  change(transition, leadership, { isBusy: true, alone: null, isTogether: false })
+  swap(transition, claim, { ...known, alone }, leadership.revision)
 }
 
-function recorded(turn: Turn, hold: Hold, alone: Region | null, outcome: SwapOutcome): void {
+function recorded(transition: Transition, leadership: Leadership, alone: Region | null, outcome: SwapOutcome): void {
   if (outcome.result !== 'won') {
-    // What it says now is read first.
-    change(turn, hold, { isBusy: false, nextMs: turn.now + timings.confirmRetryMs })
-    turn.effects.push({ kind: 'read-record' })
+    // Read the record before retrying.
+    change(transition, leadership, { isBusy: false, nextMs: transition.now + timings.confirmRetryMs })
+    transition.effects.push({ kind: 'read-record' })
     return
   }
-  const { claim } = hold.promotion.fence
-  const evidence = alone === null ? null : aloneFromSwap(claim.epoch, alone, outcome.revision)
-  change(turn, { ...hold, revision: outcome.revision }, { isBusy: false, alone: evidence, isTogether: alone === null })
+  const { claim } = leadership.promotion.fence
+  const evidence = alone === null ? null : commitAloneGrantFromSwap(claim.epoch, alone, outcome.revision)
+  change(
+    transition,
+    { ...leadership, revision: outcome.revision },
+    { isBusy: false, alone: evidence, isTogether: alone === null },
+  )
   const reason =
     alone === null
       ? 'Each commit is confirmed by both nodes: either can be lost'
-      : `The other node is behind: ${alone} commits alone, and nobody can take over from it`
-  announce(turn, alone === null ? 'together' : 'alone', reason, claim.epoch, { region: alone })
+      : `The standby is behind: ${alone} commits alone, so failover is not possible`
+  announce(transition, alone === null ? 'together' : 'alone', reason, claim.epoch, { region: alone })
 }
 
-function order(turn: Turn, hold: Hold, alone: Alone | null): void {
-  const next = (hold.pairing?.turn ?? 0) + 1
-  change(turn, hold, { isBusy: true, turn: next, way: null })
-  turn.effects.push({ kind: 'confirm', promotion: hold.promotion, turn: next, alone })
+function sendConfirmCommand(transition: Transition, leadership: Leadership, alone: CommitAloneGrant | null): void {
+  const next = (leadership.pairing?.turn ?? 0) + 1
+  change(transition, leadership, { isBusy: true, turn: next, way: null })
+  transition.effects.push({ kind: 'confirm', promotion: leadership.promotion, turn: next, alone })
 }
 
-/** @param way what the node does now; null: that isn't known */
-export function onConfirmReply(turn: Turn, epoch: number, replied: number, way: Pairing['way']): void {
-  const { hold } = turn.state
-  if (hold?.pairing == null || hold.promotion.fence.claim.epoch !== epoch || hold.pairing.turn !== replied) return
-  const nextMs = way === null ? turn.now + timings.confirmRetryMs : turn.now
-  change(turn, hold, { isBusy: false, way, nextMs })
+/** @param way the node's current confirmation mode; null if unknown */
+export function onConfirmReply(transition: Transition, epoch: number, replied: number, way: Pairing['way']): void {
+  const { leadership } = transition.state
+  if (
+    leadership?.pairing == null ||
+    leadership.promotion.fence.claim.epoch !== epoch ||
+    leadership.pairing.turn !== replied
+  )
+    return
+  const nextMs = way === null ? transition.now + timings.confirmRetryMs : transition.now
+  change(transition, leadership, { isBusy: false, way, nextMs })
 }

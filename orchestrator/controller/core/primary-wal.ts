@@ -1,49 +1,52 @@
-// commit: async: where the last primary's WAL was, and when, from its own heartbeats and from what other controllers heard of it: a
-// link that is down between two regions must not make a loss look small.
+// Tracks the last primary's WAL position over time (commit: async). Controllers relay positions to each other, so that
+// a broken link does not cause data loss to be underestimated.
 import type { ControllerHeartbeat } from '#protocol/heartbeat.ts'
 import type { Region } from '#protocol/sites.ts'
 import { comparePositions } from '../../agent/core/history.ts'
 import type { ReceivedWal, State } from './state.ts'
 
-/** How long positions are remembered, and how dense. */
+/** Retention period and sampling interval of positions. */
 const keepMs = 120_000
 const sampleMs = 100
 
-type Known = Pick<State, 'heardWal' | 'primaryWal'>
+type WalTracking = Pick<State, 'directWal' | 'primaryWal'>
 
-/** What the node itself says. */
-export function hearWal({ heardWal, primaryWal }: State, received: ReceivedWal): Known {
+/** Records a position from the primary's own heartbeat. */
+export function recordDirectWal({ directWal, primaryWal }: State, received: ReceivedWal): WalTracking {
   return {
-    heardWal: saysMore(received, heardWal ?? undefined) ? received : heardWal,
+    directWal: isNewer(received, directWal ?? undefined) ? received : directWal,
     primaryWal: remember(primaryWal, received),
   }
 }
 
-/** What another controller has heard. It is told as what that one heard itself: what goes round would never grow old. */
-export function learnWal({ heardWal, primaryWal }: State, received: ReceivedWal): Known {
-  return { heardWal, primaryWal: remember(primaryWal, received) }
+/**
+ * Records a position relayed by another controller. It is not relayed again, because a circulating report would never
+ * age.
+ */
+export function recordRelayedWal({ directWal, primaryWal }: State, received: ReceivedWal): WalTracking {
+  return { directWal, primaryWal: remember(primaryWal, received) }
 }
 
 function remember(known: State['primaryWal'], received: ReceivedWal): State['primaryWal'] {
   const [before, last] = known.slice(-2)
-  if (!saysMore(received, last)) return known
-  // The latest is always kept: it is where the loss ends.
+  if (!isNewer(received, last)) return known
+  // Always keep the latest position, which marks the end of the loss window.
   const isOneNode = last?.region === received.region && before?.region === received.region
   if (isOneNode && last.receivedMs - before.receivedMs < sampleMs) return known.toSpliced(-1, 1, received)
   const isOld = known[0] !== undefined && received.receivedMs - known[0].receivedMs > keepMs
   return (isOld ? known.slice(1) : known).concat([received])
 }
 
-/** A node that was rewound since says less than it had written, and others may tell what is known here. */
-function saysMore(received: ReceivedWal, last: ReceivedWal | undefined): boolean {
+/** Rejects duplicates, and the lower positions that a node reports after a rewind. */
+function isNewer(received: ReceivedWal, last: ReceivedWal | undefined): boolean {
   if (last?.region !== received.region) return true
   const order = comparePositions(received, last)
   return order > 0 || (order === 0 && received.earliestMs > last.earliestMs)
 }
 
-export function tellWal({ heardWal, agents }: State, now: number): ControllerHeartbeat['lastPrimary'] {
-  if (heardWal === null) return null
-  const { region, epoch, lsn, receivedMs, earliestMs } = heardWal
+export function walReportOf({ directWal, agents }: State, now: number): ControllerHeartbeat['lastPrimary'] {
+  if (directWal === null) return null
+  const { region, epoch, lsn, receivedMs, earliestMs } = directWal
   const primaryAtMs = agents[region]?.primaryAtMs ?? null
   return {
     region,
@@ -55,10 +58,10 @@ export function tellWal({ heardWal, agents }: State, now: number): ControllerHea
   }
 }
 
-/** When another controller last heard that `region` is primary; none: no controller that was heard here has. */
-export function toldPrimaryMs({ controllers }: State, region: Region): readonly number[] {
+/** The times at which other controllers last observed `region` as primary. */
+export function relayedPrimaryTimesMs({ controllers }: State, region: Region): readonly number[] {
   return Object.values(controllers).flatMap((view) => {
-    const told = view?.heartbeat.lastPrimary
-    return told?.region === region && told.primaryMsAgo !== null ? [view!.receivedMs - told.primaryMsAgo] : []
+    const report = view?.heartbeat.lastPrimary
+    return report?.region === region && report.primaryMsAgo !== null ? [view!.receivedMs - report.primaryMsAgo] : []
   })
 }

@@ -1,10 +1,10 @@
-// While the first commit of an epoch is awaited, from single states.
+// Tests the promotion phase from hand-built states.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import { standardLayout } from '#protocol/layout.ts'
-import { claimFromSwap, fenceByPromises, type WeightedPromise } from './evidence.ts'
+import { claimFromSwap, fenceByPromises, type CountedPromise } from './evidence.ts'
 import { agentStatus, failoverFrom, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { timings } from './settings.ts'
@@ -14,9 +14,9 @@ import { step } from './step.ts'
 const { regions } = standardLayout
 const settings = settingsOf({ maxLossMs: 0 })
 
-/** Controller a has b promoted in epoch 3; it has told c to follow. */
+/** Controller a is promoting b in epoch 3 and has sent c a follow command. */
 function promoting(): State {
-  const promises = [b, c].map((region): WeightedPromise => ({
+  const promises = [b, c].map((region): CountedPromise => ({
     region,
     disk: region,
     position: { epoch: 2, lsn: '0/2000' },
@@ -55,45 +55,45 @@ function promoting(): State {
   }
   return {
     ...initialState(settings, -10_000),
-    seenEpoch: 3,
+    maxObservedEpoch: 3,
     move,
     agents: { [c]: { status: agentStatus({ region: c }), ...received } },
     record: { record, revision: '7', askedMs: -500, holders: [] },
   }
 }
 
-/** Times at which c is told to follow, after it has said that it does, while its heartbeats say this. */
-function orders(changes: Partial<AgentStatus>): readonly number[] {
+/** The times at which c is sent another follow command after accepting one, while its heartbeats report `changes`. */
+function followTimes(changes: Partial<AgentStatus>): readonly number[] {
   const accepted = { kind: 'follow-reply', epoch: 3, region: c, outcome: { epoch: 3, way: 'attach' } } as const
   let { state } = step(promoting(), accepted, 0)
-  const seen: number[] = []
+  const times: number[] = []
   for (let now = 100; now <= 2500; now += 100) {
-    for (const [region, said] of [
+    for (const [region, reported] of [
       [b, { state: 'primary' }],
       [c, changes],
     ] as const)
       state = step(
         state,
-        { kind: 'agent-heartbeat', lateMs: 0, region, status: agentStatus({ region, promised: 3, ...said }) },
+        { kind: 'agent-heartbeat', lateMs: 0, region, status: agentStatus({ region, promised: 3, ...reported }) },
         now,
       ).state
     const next = step(state, { kind: 'tick', lateMs: 0 }, now)
     state = next.state
-    for (const effect of next.effects) if (effect.kind === 'follow' && effect.region === c) seen.push(now)
+    for (const effect of next.effects) if (effect.kind === 'follow' && effect.region === c) times.push(now)
   }
-  return seen
+  return times
 }
 
-void test('a follower that crashed after it had accepted is told again: without it the first commit may never come', () => {
-  const [first] = orders({ state: 'crashed' })
+void test('the follow command is repeated if the follower crashes after accepting it', () => {
+  const [first] = followTimes({ state: 'crashed' })
   assert.ok(first !== undefined && first >= timings.followPaceMs && first <= 2 * timings.followPaceMs)
 })
 
-void test('a node whose disk was first seen after the last read of the record is told nothing before the next read', () => {
-  assert.deepEqual(orders({ state: 'crashed', disk: 'another' }), [])
+void test('a node with a new disk gets no command until the record has been read again', () => {
+  assert.deepEqual(followTimes({ state: 'crashed', disk: 'another' }), [])
 })
 
-void test('one that streams, or is being made, is left in peace', () => {
-  assert.deepEqual(orders({ streaming: true, following: b }), [])
-  assert.deepEqual(orders({ state: 'rewinding', consistent: false }), [])
+void test('a streaming or rebuilding follower gets no further command', () => {
+  assert.deepEqual(followTimes({ streaming: true, following: b }), [])
+  assert.deepEqual(followTimes({ state: 'rewinding', consistent: false }), [])
 })

@@ -1,53 +1,53 @@
-// What the control plane does differently where standbys are small or stopped.
+// Tests the controller in patterns with reduced or stopped standbys.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { EpochRecord } from '#protocol/epoch.ts'
 import type { PatternName } from '#protocol/patterns/patterns.ts'
-import { agentStatus, controllerHeartbeat, fenceAroundA, holdOf, settingsOf } from '#test/fixtures/core-states.ts'
+import { agentStatus, controllerHeartbeat, fenceAroundA, leaderState, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { claimFromSwap, promotionFromCommit } from './evidence.ts'
 import type { Input, ProvisionOutcome } from './inputs.ts'
 import { initialState, type State } from './state.ts'
 import { step } from './step.ts'
 
-/** b holds epoch 2 for 5 s. @returns when it asked the provisioner, and what it told */
-function holdFor5s(pattern: PatternName, answerAt: (now: number) => ProvisionOutcome): [number[], string[]] {
+/** b leads epoch 2 for 5 s. @returns the times of its provisioning requests and the kinds of its events */
+function leadFor5s(pattern: PatternName, answerAt: (now: number) => ProvisionOutcome): [number[], string[]] {
   const fence = fenceAroundA(claimFromSwap(2, '7', 'active'), 1, 'promise')
-  const hold = holdOf(promotionFromCommit(fence, b, []), { followMs: { [a]: 0, [b]: 0, [c]: 0 } })
-  let state: State = { ...initialState(settingsOf({ region: b, pattern }), 0), hold }
-  const [asked, told]: [number[], string[]] = [[], []]
+  const leadership = leaderState(promotionFromCommit(fence, b, []), { followMs: { [a]: 0, [b]: 0, [c]: 0 } })
+  let state: State = { ...initialState(settingsOf({ region: b, pattern }), 0), leadership }
+  const [requestTimes, events]: [number[], string[]] = [[], []]
   for (let now = 0; now < 5000; now += 100) {
     const ticked = step(state, { kind: 'tick', lateMs: 0 }, now)
     state = ticked.state
     if (!ticked.effects.some(({ kind }) => kind === 'provision')) continue
-    asked.push(now)
+    requestTimes.push(now)
     const answered = step(state, { kind: 'provision-reply', epoch: 2, region: b, outcome: answerAt(now) }, now)
     state = answered.state
-    told.push(...answered.effects.flatMap((each) => (each.kind === 'announce' ? [each.event.kind] : [])))
+    events.push(...answered.effects.flatMap((each) => (each.kind === 'announce' ? [each.event.kind] : [])))
   }
-  return [asked, told]
+  return [requestTimes, events]
 }
 
-void test('the holder asks for its primary until that is at full size, also while the provisioner is down', () => {
+void test('the leader requests full size until it is reached, even while the provisioner is down', () => {
   const answerAt = (now: number): ProvisionOutcome =>
     now < 1000 ? { stage: 'refused', reason: 'down' } : now < 2000 ? { stage: 'taken' } : { stage: 'done' }
-  assert.deepEqual(holdFor5s('pilot-light', answerAt), [
+  assert.deepEqual(leadFor5s('pilot-light', answerAt), [
     [0, 500, 1000, 1500, 2000],
     ['provision-refused', 'provision', 'provisioned'],
   ])
-  assert.deepEqual(holdFor5s('active-passive', answerAt), [[], []])
+  assert.deepEqual(leadFor5s('active-passive', answerAt), [[], []])
 })
 
-/** What dormant c suspects after 10 s. b is primary from 3 s on. */
+/** The suspicion of dormant region c after 10 s. b becomes primary at 3 s. */
 function suspicionOfC(isAppAlive: (now: number) => boolean): string | null {
   const epoch = { epoch: 2, owner: b, incarnation: 'b1', primary: b, previous: a, alone: null }
   const record: EpochRecord = { ...epoch, state: 'active', history: [] }
   let state = initialState(settingsOf({ region: c, pattern: 'pilot-light' }), 0)
   for (let now = 0; now < 10_000; now += 100) {
-    const usual = controllerHeartbeat({ region: b, incarnation: 'b1', epoch: 2, holdsEpoch: true })
+    const base = controllerHeartbeat({ region: b, incarnation: 'b1', epoch: 2, holdsEpoch: true })
     const inputs: Input[] = [
       { kind: 'tick', lateMs: 0 },
-      { kind: 'controller-heartbeat', heartbeat: { ...usual, local: { ...usual.local, app: isAppAlive(now) } } },
+      { kind: 'controller-heartbeat', heartbeat: { ...base, local: { ...base.local, app: isAppAlive(now) } } },
       {
         kind: 'agent-heartbeat',
         lateMs: 0,

@@ -1,35 +1,51 @@
-// In a pattern with small or stopped standbys, the holder of an epoch has its primary's region brought to full size. No promotion waits
-// for that, and nothing is ever scaled down from here (docs/decisions/014). Cold standby asks before: restoring.ts.
+// In patterns with reduced standbys, the leader scales the new primary's region to full size. Promotion does not wait for
+// this, and controllers never scale down (docs/decisions/014). Cold standby provisions earlier: see restoring.ts.
 import { patterns } from '#protocol/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { ProvisionOutcome } from './inputs.ts'
 import { timings } from './settings.ts'
-import { announce, type ProvisionStage, type Turn } from './state.ts'
+import { announce, type ProvisionStage, type Transition } from './state.ts'
 
-/** Asks, and asks again until the order is done: the provisioner may be down, and may come back. */
-export function provision(turn: Turn): void {
-  const { hold, settings } = turn.state
-  if (hold === null || patterns[settings.pattern].standby === null) return
-  const { askedMs, stage } = hold.provisioning
-  if (stage === 'done' || turn.now - askedMs < timings.provisionPaceMs) return
-  turn.effects.push({ kind: 'provision', claim: hold.promotion.fence.claim, region: hold.promotion.region })
-  turn.state = { ...turn.state, hold: { ...hold, provisioning: { askedMs: turn.now, stage } } }
+/** Repeats the request until it completes, because the provisioner may be temporarily down. */
+export function provision(transition: Transition): void {
+  const { leadership, settings } = transition.state
+  if (leadership === null || patterns[settings.pattern].standby === null) return
+  const { askedMs, stage } = leadership.provisioning
+  if (stage === 'done' || transition.now - askedMs < timings.provisionPaceMs) return
+  transition.effects.push({
+    kind: 'provision',
+    claim: leadership.promotion.fence.claim,
+    region: leadership.promotion.region,
+  })
+  transition.state = {
+    ...transition.state,
+    leadership: { ...leadership, provisioning: { askedMs: transition.now, stage } },
+  }
 }
 
-/** Each change is told once. */
-export function onProvisionReply(turn: Turn, epoch: number, region: Region, outcome: ProvisionOutcome): void {
-  const { hold, move } = turn.state
+/** Emits one event per change of stage. */
+export function onProvisionReply(
+  transition: Transition,
+  epoch: number,
+  region: Region,
+  outcome: ProvisionOutcome,
+): void {
+  const { leadership, move } = transition.state
   const { stage } = outcome
   const isNew = (before: ProvisionStage): boolean => before !== stage && before !== 'done'
-  if (hold?.promotion.fence.claim.epoch === epoch && hold.promotion.region === region) {
-    if (!isNew(hold.provisioning.stage)) return
-    turn.state = { ...turn.state, hold: { ...hold, provisioning: { ...hold.provisioning, stage } } }
+  if (leadership?.promotion.fence.claim.epoch === epoch && leadership.promotion.region === region) {
+    if (!isNew(leadership.provisioning.stage)) return
+    transition.state = {
+      ...transition.state,
+      leadership: { ...leadership, provisioning: { ...leadership.provisioning, stage } },
+    }
   } else if (move?.phase === 'fencing' && move.claim.epoch === epoch && move.restoring.region === region) {
     if (!isNew(move.restoring.stage)) return
-    turn.state = { ...turn.state, move: { ...move, restoring: { ...move.restoring, stage } } }
+    transition.state = { ...transition.state, move: { ...move, restoring: { ...move.restoring, stage } } }
   } else return
   if (stage === 'refused')
-    announce(turn, 'provision-refused', `${region} can't be scaled up: ${outcome.reason}`, epoch, { region })
-  else if (stage === 'taken') announce(turn, 'provision', `The provisioner scales ${region} up`, epoch, { region })
-  else announce(turn, 'provisioned', `${region} is at full size`, epoch, { region })
+    announce(transition, 'provision-refused', `${region} can't be scaled up: ${outcome.reason}`, epoch, { region })
+  else if (stage === 'taken')
+    announce(transition, 'provision', `The provisioner is scaling up ${region}`, epoch, { region })
+  else announce(transition, 'provisioned', `${region} is at full size`, epoch, { region })
 }

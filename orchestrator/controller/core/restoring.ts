@@ -1,75 +1,81 @@
-// Cold standby: no node with data is in sight, so a region is started, and its node is made from the backups there. After that the node
-// promises as any other does, and the gate judges what its position would lose (docs/decisions/015).
+// Cold standby: if no node with data is reachable, starts a region and restores its node from backups. The node then
+// promises as usual, and the data-loss check applies to its position (docs/decisions/015).
 import type { RestoreReply } from '#protocol/backups.ts'
 import { isCold } from '#protocol/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
-import { higherEpoch } from './attempt.ts'
-import { diskToOrder, isFit } from './disks.ts'
-import { failOver } from './fencing.ts'
+import { yieldToHigherEpoch } from './attempt.ts'
+import { diskForCommand, hasIntactData } from './disks.ts'
+import { convertToFailover } from './fencing.ts'
 import { agentSilenceMs, controllerSilenceMs } from './health.ts'
 import type { Failure } from './inputs.ts'
 import { timings } from './settings.ts'
-import { announce, type Move, type Restoring, type State, type Turn } from './state.ts'
-import { policyWords, successors } from './successors.ts'
+import { announce, type Move, type RestoreProgress, type State, type Transition } from './state.ts'
+import { describePolicyChoice, successors } from './successors.ts'
 
 type Fencing = Extract<Move, { phase: 'fencing' }>
 
-const isInSight = (state: State, region: Region, now: number): boolean =>
+const isReachable = (state: State, region: Region, now: number): boolean =>
   state.agents[region] !== undefined && agentSilenceMs(state, region, now) <= timings.reachableMs
 
-function keep(turn: Turn, move: Fencing, restoring: Partial<Restoring>): void {
-  turn.state = { ...turn.state, move: { ...move, restoring: { ...move.restoring, ...restoring } } }
+function updateRestore(transition: Transition, move: Fencing, restoring: Partial<RestoreProgress>): void {
+  transition.state = { ...transition.state, move: { ...move, restoring: { ...move.restoring, ...restoring } } }
 }
 
-/** The one that was begun with, for as long as it is of use; else the region that was asked for, one that runs, or the best choice. */
-function regionToRestore({ state, now }: Turn, { goal, restoring }: Fencing): Region | null {
+/** In order of preference: the region already being restored, the requested one, a running one, the best successor. */
+function regionToRestore({ state, now }: Transition, { goal, restoring }: Fencing): Region | null {
   const old = goal.kind === 'failover' ? goal.old : null
   const all = successors(state, goal)
-  const asked = all.find((each) => goal.kind === 'failover' && each === goal.to) ?? null
-  const running = all.filter((each) => isInSight(state, each, now))
-  // The old primary's region is not started again: whatever has stopped it may still hold it.
+  const requestedRegion = all.find((each) => goal.kind === 'failover' && each === goal.to) ?? null
+  const running = all.filter((each) => isReachable(state, each, now))
+  // Do not restart the old primary's region: the cause of its failure may persist.
   const stopped = all.filter((each) => each !== old)
-  const isOfUse = (each: Region | null): each is Region =>
+  const isUsable = (each: Region | null): each is Region =>
     each !== null &&
     !restoring.failed.includes(each) &&
     controllerSilenceMs(state, each, now) <= timings.controllerSilentMs
-  return [restoring.region, asked, ...running, ...stopped].find(isOfUse) ?? null
+  return [restoring.region, requestedRegion, ...running, ...stopped].find(isUsable) ?? null
 }
 
-/** On each tick. */
-export function restoreRegion(turn: Turn): void {
-  const { state, now } = turn
+/** Call on every tick. */
+export function restoreRegion(transition: Transition): void {
+  const { state, now } = transition
   const { move, settings } = state
   if (move?.phase !== 'fencing' || move.goal.kind === 'first-start' || !isCold(settings.pattern)) return
-  const hasData = (region: Region): boolean => isInSight(state, region, now) && isFit(state, region)
+  const hasData = (region: Region): boolean => isReachable(state, region, now) && hasIntactData(state, region)
   if (now < move.restoring.nextMs || move.promises.length > 0 || settings.regions.some(hasData)) return
   const { claim, goal, restoring } = move
-  if (goal.kind === 'switchover') return failOver(turn, move, goal, 'no node with data is in sight')
-  const region = regionToRestore(turn, move)
-  if (region === null) return keep(turn, move, { region, failed: [], nextMs: now + timings.restoreAgainMs })
+  if (goal.kind === 'switchover') return convertToFailover(transition, move, goal, 'no node with data is reachable')
+  const region = regionToRestore(transition, move)
+  if (region === null)
+    return updateRestore(transition, move, { region, failed: [], nextMs: now + timings.restoreRetryMs })
   if (region !== restoring.region) {
-    const whyNot = (each: Region): string => (restoring.failed.includes(each) ? 'has failed' : 'is not in sight')
-    const reason = `No node with data is in sight: ${region} is restored from its backups${policyWords(state, goal, region, whyNot)}`
-    announce(turn, 'restore', reason, claim.epoch, { region })
+    const whyNot = (each: Region): string => (restoring.failed.includes(each) ? 'has failed' : 'is unreachable')
+    const reason = `No node with data is reachable: restoring ${region} from its backups${describePolicyChoice(state, goal, region, whyNot)}`
+    announce(transition, 'restore', reason, claim.epoch, { region })
   }
-  keep(turn, move, {
+  updateRestore(transition, move, {
     region,
     nextMs: now + timings.restorePaceMs,
     stage: region === restoring.region ? restoring.stage : null,
   })
-  turn.effects.push({ kind: 'provision', claim, region })
-  const disk = isInSight(state, region, now) ? diskToOrder(state, region, claim.epoch) : null
-  if (disk !== null) turn.effects.push({ kind: 'restore', claim, region, disk })
-  // Its disk is newer than the last read.
-  else if (isInSight(state, region, now)) turn.effects.push({ kind: 'read-record' })
+  transition.effects.push({ kind: 'provision', claim, region })
+  const disk = isReachable(state, region, now) ? diskForCommand(state, region, claim.epoch) : null
+  if (disk !== null) transition.effects.push({ kind: 'restore', claim, region, disk })
+  // The node's disk appeared after the last read of the record.
+  else if (isReachable(state, region, now)) transition.effects.push({ kind: 'read-record' })
 }
 
-/** A region that has no backup to restore leaves it to the next one. */
-export function onRestoreReply(turn: Turn, epoch: number, region: Region, outcome: RestoreReply | Failure): void {
-  const { move } = turn.state
+/** If the restore failed, the next tick tries another region. */
+export function onRestoreReply(
+  transition: Transition,
+  epoch: number,
+  region: Region,
+  outcome: RestoreReply | Failure,
+): void {
+  const { move } = transition.state
   if (move?.phase !== 'fencing' || move.claim.epoch !== epoch || move.restoring.region !== region) return
   if ('isDone' in outcome || outcome.promised === null) return
-  if (outcome.promised > epoch) return higherEpoch(turn, region, outcome.promised)
-  announce(turn, 'restore-failed', `${region} can't be restored: ${outcome.reason}`, epoch, { region })
-  keep(turn, move, { region: null, failed: [...move.restoring.failed, region] })
+  if (outcome.promised > epoch) return yieldToHigherEpoch(transition, region, outcome.promised)
+  announce(transition, 'restore-failed', `${region} can't be restored: ${outcome.reason}`, epoch, { region })
+  updateRestore(transition, move, { region: null, failed: [...move.restoring.failed, region] })
 }

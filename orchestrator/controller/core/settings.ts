@@ -1,4 +1,4 @@
-// The numbers that the control plane decides by, in one frozen object, and what a controller knows of itself.
+// The control plane's timeouts and intervals, and a controller's settings.
 import type { DataSet } from '#protocol/data-set.ts'
 import type { Successors } from '#protocol/failover-policy.ts'
 import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#protocol/heartbeat.ts'
@@ -8,112 +8,115 @@ import type { Region } from '#protocol/sites.ts'
 import { type CommitMode, isPair } from '#protocol/topology.ts'
 
 export const timings = Object.freeze({
-  /** Rule 1: neither controller nor agent of the primary's region has sent a heartbeat for so long. Told to the others. */
+  /**
+   * Rule 1: suspect the primary's region, and vote so, when both its controller and its agent are silent for this long.
+   */
   witnessMs: 240,
-  /** Acted upon by a candidate. Its witness's word takes a way over the WAN: told earlier, it is there by now. */
+  /** A candidate acts after this much silence. The margin over `witnessMs` lets the other votes cross the WAN. */
   silentMs: 300,
   /** Rule 3: the primary's agent alone is silent. */
   agentSilentMs: 600,
   /** Rule 4: the controller that owns the epoch is silent. */
   controllerSilentMs: 1500,
-  /** Rule 5: Postgres does not answer, or the app is not alive. */
-  unwellMs: 2000,
-  /** The most that a region's CPU starvation adds to these limits, and the time in which the addition fades. */
+  /** Rule 5: Postgres is unresponsive or the app is down. */
+  unhealthyMs: 2000,
+  /** Maximum extension of these limits for a CPU-starved region, and the time over which it decays. */
   maxGraceMs: 400,
   graceFadeMs: 10_000,
-  /** A suspicion that was delayed in transit counts only after as long again, up to this limit. */
+  /** A vote that was delayed in transit is ignored for the length of that delay, up to this limit. */
   maxBacklogMs: 200,
-  /** A primary that says it is a standby, after the record called it primary. */
+  /** The recorded primary is considered down after reporting another role for this long. */
   deposedMs: 700,
-  /** The owner of the epoch runs, but does not hold it: how long others leave the repair to it. */
+  /** How long other controllers wait for a restarted leader to replace its own epoch. */
   orphanMs: 4000,
-  /** A controller or agent that has sent no heartbeat in this run counts as received from so long after the start. */
+  /** Silence from a peer that has never sent a heartbeat is counted from this long after startup. */
   startupGraceMs: 3000,
-  /** Each candidate after the first waits so much longer. */
+  /** Additional delay per candidate rank. */
   staggerMs: 400,
-  /** The same at the very first start of a world. */
+  /** Replaces `staggerMs` for a world's first epoch. */
   firstStartStaggerMs: 5000,
-  /** How long a majority waits at the very first start for the nodes that lack. */
+  /** How long a majority waits for the remaining nodes before the first epoch. */
   firstStartGatherMs: 20_000,
   /** How long each step of the first start waits for a slow home region. No client is waiting yet. */
   firstStartHomeMs: 60_000,
-  /** Whoever has sent a heartbeat within this time is taken as reachable. */
+  /** A peer is reachable if it has sent a heartbeat within this time. */
   reachableMs: 500,
-  /** After a completed move: no move for a lost region, and none for softer suspicions, for so long. */
+  /** Minimum time after a move before failing over again: for a silent region, and for other suspicions. */
   holdDownMs: 1000,
   softHoldDownMs: 5000,
-  /** After a failed attempt, times the number of attempts, at most five of them. */
+  /** Backoff after a failed attempt, multiplied by the number of attempts (at most 5). */
   retryMs: 300,
-  /** A promise that failed or had no position yet is asked for again after this. */
+  /** Retry delay for a promise that failed or had no position. */
   promiseRetryMs: 100,
-  /** How long a failover waits for promises that would spare it the old primary, or an asked target. */
+  /** How long a failover waits for the requested target, or for a majority that excludes the old primary. */
   preferMs: 300,
   plannedPreferMs: 3000,
-  /** How long consistent nodes are waited for, before the last primary's copy is taken because all others are incomplete. */
+  /** How long to wait for a consistent majority before falling back to the last primary's data. */
   lastPrimaryMs: 2000,
-  /** How long a Postgres that has just started may take to know the end of its WAL, where nobody is promoted without it. */
+  /** How long a starting Postgres may take to find the end of its WAL before the failover is reported as stuck. */
   recoveryMs: 30_000,
-  /** commit: async: how long to wait for further promises once the fence stands, since the greatest position loses least. */
+  /** commit: async: how long to wait for more promises after fencing, to minimize data loss. */
   asyncGatherMs: 300,
-  /** commit: async: how long an old primary that has promised gets to tell the end of its WAL: it may hold what nobody else has. */
+  /** commit: async: how long to wait for the position of an old primary, which may have unreplicated writes. */
   positionMs: 2000,
-  /** How long the old primary's writes in flight get to be answered before its Postgres is stopped. */
+  /** Time for in-flight writes to complete before the old primary is stopped. */
   settleMs: 150,
   prepareMs: 2000,
   drainMs: 2000,
-  /** A promotion that nobody carries on is given up after this; one that waits for a rewind gets longer. */
+  /** Timeout of a promotion. The longer one applies while the node is alive, since it may be waiting for a rewind. */
   promotingMs: 3000,
   promotingLongMs: 120_000,
   followRetryMs: 300,
   followPaceMs: 1000,
   writeRegionRepeatMs: 3000,
   leaderMovePaceMs: 5000,
-  /** A region that has just come back gets etcd's leader only after this: its member, too, must have caught up and stay. */
+  /**
+   * A recovered region must stay reachable for this long, so that its etcd member catches up, before it may lead etcd.
+   */
   leaderSettleMs: 10_000,
   readPaceMs: 100,
-  /** The epoch record must have been read so recently for a permit to be renewed. */
+  /** Maximum age of the last read of the epoch record when a permit is renewed. */
   recordFreshMs: 3000,
-  /** The holder's lease in etcd lives so long after its last renewal was sent. */
+  /** TTL of the etcd lease, counted from when the last renewal was sent. */
   leaseTtlMs: 5000,
   permitRenewMs,
   permitValidMs,
-  /** By this share at most the monotonic clocks of two machines run apart. */
+  /** Maximum relative drift between the monotonic clocks of two machines. */
   clockDrift: 0.001,
-  /** Greatest lag, bytes, at which a planned switchover starts. */
+  /** Maximum replication lag at which a switchover may start. */
   switchoverLagBytes: 1_048_576,
   drainHoldMs: 5000,
   /**
-   * Of two regions: the primary commits alone once the other node has been behind for so long. Longer than its agent needs to notice that its own
-   * Postgres hangs (0.6 s). They commit together again once it has kept up for so long.
+   * Two-node cluster: the primary commits alone after the standby has lagged for `behindMs`, until it has kept up for
+   * `keptUpMs`. `behindMs` exceeds the 0.6 s that the primary's agent needs to detect that its own Postgres hangs.
    */
   behindMs: 800,
   keptUpMs: 300,
-  /** Who can't reach the node that committed alone leaves it to the others for so long. */
+  /** Backoff of a controller that cannot reach the node that committed alone. */
   standBackMs: 15_000,
   confirmRetryMs: 300,
   provisionPaceMs: 500,
   restorePaceMs: 200,
-  /** After every region has failed to be restored. */
-  restoreAgainMs: 5000,
+  /** Retry delay after the restore has failed in every region. */
+  restoreRetryMs: 5000,
 })
 
-/** How long each call may take, ms. */
-export const callLimits = Object.freeze({
+export const callTimeouts = Object.freeze({
   etcdMs: 1000,
-  /** Short: it is on the way to a promotion, and an unknown outcome leads to a fresh epoch. */
+  /** Short, because it delays the promotion. After a timeout, the controller simply claims a new epoch. */
   swapMs: 1500,
-  /** The claim of epoch 1 meets an etcd that is starting beside everything else. */
+  /** Longer for epoch 1, when etcd may still be starting. */
   firstSwapMs: 10_000,
   promiseMs: 3000,
   originalMs: 1000,
   promoteMs: 10_000,
   followMs: 3000,
-  /** Writes wait for the other node as long. */
+  /** Writes may block on the standby for this long. */
   confirmMs: 1000,
-  /** Beyond the time that the node itself waits. */
+  /** Added to the node's own timeout. */
   reachGraceMs: 500,
   undrainMs: 1000,
-  /** No shorter than a permit is valid: over a slow link the answer still brings the request that the next one needs. */
+  /** At least the permit's lifetime, so that on a slow link the response still delivers the next permit request. */
   permitMs: permitValidMs,
   fenceMs: 1500,
   provisionMs: 1500,
@@ -121,21 +124,21 @@ export const callLimits = Object.freeze({
   writeRegionMs: 1000,
 })
 
-/** How often a controller does what it does without being asked, ms. */
-export const rounds = Object.freeze({
+/** Intervals of a controller's periodic tasks. */
+export const taskIntervals = Object.freeze({
   /** Only while `nextTickMs` asks for it; otherwise the core ticks with each heartbeat interval. */
   tickMs: 25,
   heartbeatMs: heartbeatIntervalMs,
   probeMs: 500,
   leaseMs: 700,
   readMs: 1000,
-  /** While etcd can't be read it is asked more often: its answer is what service waits for. */
+  /** Replaces `readMs` while etcd is unreachable, because recovery waits for a successful read. */
   readAgainMs: 200,
   leaderMs: 1000,
 })
 
-/** The longer periods of a calm controller, for work on which no failure detection depends (pacing.ts), ms. */
-export const calmRounds = Object.freeze({
+/** Longer steady-state intervals for tasks that failure detection does not depend on (pacing.ts). */
+export const steadyIntervals = Object.freeze({
   heartbeatMs: standbyHeartbeatIntervalMs,
   probeMs: 1000,
   leaseMs: 2000,
@@ -143,23 +146,25 @@ export const calmRounds = Object.freeze({
   leaderMs: 4000,
 })
 
-/** The holder of a lower epoch may have sent its last permit when its read of the record, from before this epoch was taken, was just still fresh. */
+/**
+ * How long after a claim an older permit can be valid: the old leader may issue one until its last read becomes stale.
+ */
 export const lastLowerPermitMs = timings.recordFreshMs + timings.permitValidMs
 
 export interface Settings {
   /** The regions that hold the data set, in the order in which they are candidates after home. */
   readonly regions: readonly Region[]
-  /** All that have a controller: the world's regions, and its witness if it has one. More than half of them have to suspect the same. */
+  /** All sites with a controller, including any witness. A majority must agree on a suspicion. */
   readonly electorate: readonly Region[]
   readonly region: Region
   readonly incarnation: string
   readonly dataSet: string
   /**
-   * etcd has one leader: the first data set alone says where it lives, best not in these regions. Others are at home there, and to lose one
-   * would cost them an election. Null: another data set says it.
+   * Regions to avoid for the etcd leader, because other data sets have their home there. Null for all but the first data
+   * set, which alone places the etcd leader.
    */
   readonly leaderAvoids: readonly Region[] | null
-  /** Some data set of the world has two nodes only (`isPair`): etcd's leader then lives with the witness. */
+  /** Whether any data set has only two nodes (`isPair`). If so, the etcd leader is placed on the witness. */
   readonly hasPair: boolean
   readonly pattern: PatternName
   readonly successors: Successors
@@ -186,5 +191,5 @@ export function majorityOf(count: number): number {
 
 /** The time limit of a compare-and-swap on the epoch record; revision `0` means that there is no record yet. */
 export function swapLimitMs(expectRevision: string): number {
-  return expectRevision === '0' ? callLimits.firstSwapMs : callLimits.swapMs
+  return expectRevision === '0' ? callTimeouts.firstSwapMs : callTimeouts.swapMs
 }

@@ -1,58 +1,70 @@
-// Everything a controller remembers between two inputs. Plain values, replaced and never changed in place.
+// The controller's immutable state.
 import type { AgentStatus } from '#protocol/agent.ts'
 import type { ControllerHeartbeat } from '#protocol/heartbeat.ts'
 import type { EpochRecord, History, Position } from '#protocol/epoch.ts'
 import type { PermitRequest } from '#protocol/permit.ts'
-import { tableOf } from '#protocol/layout.ts'
+import { mapSites } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { ofStores, storeNames } from '#protocol/stores.ts'
+import { mapStores, storeNames } from '#protocol/stores.ts'
 import type { Effect } from './effects.ts'
-import type { Alone, Attachment, Begun, Claim, Fence, Promotion, Replaced, WeightedPromise } from './evidence.ts'
-import type { ReceivedController } from './inputs.ts'
+import type {
+  CommitAloneGrant,
+  Attachment,
+  StartedEpochs,
+  Claim,
+  Fence,
+  Promotion,
+  ReplacedRecordState,
+  CountedPromise,
+} from './evidence.ts'
+import type { ReceivedControllerHeartbeat } from './inputs.ts'
 import type { Settings } from './settings.ts'
 
 export interface AgentView {
   readonly status: AgentStatus
   readonly receivedMs: number
-  /** When its present disk was first seen. */
+  /** When the current disk was first observed. */
   readonly diskSinceMs: number
   readonly unresponsiveSinceMs: number | null
-  /** Since when the node says that it is no primary. */
+  /** Since when the node has reported a state other than primary. */
   readonly notPrimarySinceMs: number | null
-  /** When the node last said that it is one, at the earliest; null: never. */
+  /** Lower bound on when the node last reported being primary; null if never. */
   readonly primaryAtMs: number | null
 }
 
 export interface ReceivedWal extends Position {
   readonly region: Region
-  /** When it was read, and since when it may have waited for that. */
+  /** When the heartbeat was processed. If this process stalled, it may have arrived as early as `earliestMs`. */
   readonly receivedMs: number
   readonly earliestMs: number
 }
 
 export interface ControllerView {
-  readonly heartbeat: ReceivedController
+  readonly heartbeat: ReceivedControllerHeartbeat
   readonly receivedMs: number
   readonly appDownSinceMs: number | null
-  readonly appSeenAlive: boolean
-  /** Since when it says that it suspects this region. */
+  readonly appWasAlive: boolean
+  /** Since when that controller has suspected this region. */
   readonly suspectsUsSinceMs: number | null
-  /** Arrival time minus `sentMs` for a heartbeat that is not delayed: the link's latency plus the offset between the clocks. */
+  /**
+   * Arrival time minus `sentMs` for a heartbeat that is not delayed: the link's latency plus the offset between the
+   * clocks.
+   */
   readonly transitMs: number
   /** Its current suspicion counts as a vote from this time on. */
   readonly votesFromMs: number
 }
 
 export interface RecordView {
-  /** Null: etcd says that there is none. */
+  /** Null if etcd has no record yet. */
   readonly record: EpochRecord | null
   readonly revision: string
-  /** When the read that gave it was sent; what was received before that is covered by it. */
+  /** When the read was sent. The record is at least as new as any message received before then. */
   readonly askedMs: number
   readonly holders: readonly { readonly epoch: number; readonly leaseId: string }[]
 }
 
-export type Goal =
+export type MoveGoal =
   | { readonly kind: 'first-start' }
   | {
       readonly kind: 'failover'
@@ -71,53 +83,53 @@ export type Goal =
       readonly request: string | null
     }
 
-/** When to ask a node next; null while an answer is awaited or none is needed any more. */
-export type Asks = Readonly<Record<Region, number | null>>
+/** Time of the next request to each node; null while one is pending or none is needed. */
+export type RequestSchedule = Readonly<Record<Region, number | null>>
 
 export type Move =
   | {
       readonly phase: 'claiming'
-      readonly goal: Goal
+      readonly goal: MoveGoal
       readonly epoch: number
       readonly sinceMs: number
       readonly record: EpochRecord
-      readonly replaced: Replaced
+      readonly replaced: ReplacedRecordState
     }
   | {
       readonly phase: 'preparing'
-      readonly goal: Extract<Goal, { kind: 'switchover' }>
+      readonly goal: Extract<MoveGoal, { kind: 'switchover' }>
       readonly claim: Claim
       readonly sinceMs: number
       readonly third: Region
-      /** `asked`: to follow the target ahead; `accepted`: it does, and is watched for; `promising`: it was asked to promise instead. */
+      /** The third node was sent an early follow command (`asked`), has `accepted` it, or is `promising` instead. */
       readonly way: 'asked' | 'accepted' | 'promising'
     }
   | {
       readonly phase: 'draining'
-      readonly goal: Extract<Goal, { kind: 'switchover' }>
+      readonly goal: Extract<MoveGoal, { kind: 'switchover' }>
       readonly claim: Claim
       readonly sinceMs: number
       readonly attached: readonly Attachment[]
-      /** What the third node promised ahead of the drain. */
-      readonly promises: readonly WeightedPromise[]
+      /** The third node's promise, if it made one before the drain. */
+      readonly promises: readonly CountedPromise[]
       readonly lsn: string | null
     }
   | {
       readonly phase: 'fencing'
-      readonly goal: Goal
+      readonly goal: MoveGoal
       readonly claim: Claim
       readonly sinceMs: number
-      readonly asks: Asks
-      /** Nodes that promised, with weight or without. */
+      readonly asks: RequestSchedule
+      /** All nodes that have promised, including those whose promises do not count. */
       readonly promised: readonly Region[]
-      readonly begun: Begun
-      readonly promises: readonly WeightedPromise[]
-      /** Nodes whose disks are lost, and the promises of those whose new one is no incomplete copy. */
+      readonly begun: StartedEpochs
+      readonly promises: readonly CountedPromise[]
+      /** Nodes that have lost their disks. `empties` has the promises of those that are not rebuilding. */
       readonly lost: readonly Region[]
-      readonly empties: readonly WeightedPromise[]
-      /** Consistent nodes with their own disks that don't know their position yet: they may hold more than all others. */
-      readonly mute: readonly { readonly region: Region; readonly sinceMs: number }[]
-      /** When unreachable regions last got their links back. */
+      readonly empties: readonly CountedPromise[]
+      /** Intact nodes whose position is still unknown. They may have the most WAL. */
+      readonly awaitingPosition: readonly { readonly region: Region; readonly sinceMs: number }[]
+      /** When unreachable regions were last unfenced. */
       readonly unfenceMs: number
       readonly attached: readonly Attachment[]
       readonly device: 'none' | 'asked' | 'confirmed'
@@ -125,46 +137,46 @@ export type Move =
       /** The drain's LSN, which the target's position must cover. */
       readonly floor: string | null
       readonly refused: boolean
-      /** Of two regions: whom the record was last asked to name, and what it says by now. */
-      readonly alone: { readonly asked: Region | null; readonly is: Alone | null }
-      readonly restoring: Restoring
+      /** Two-node cluster: the pending (`asked`) and the confirmed (`is`) value of the record's `alone` field. */
+      readonly alone: { readonly asked: Region | null; readonly is: CommitAloneGrant | null }
+      readonly restoring: RestoreProgress
     }
   | {
       readonly phase: 'promoting'
-      readonly goal: Goal
+      readonly goal: MoveGoal
       readonly fence: Fence
       readonly region: Region
       readonly history: History
-      readonly alone: Alone | null
+      readonly alone: CommitAloneGrant | null
       readonly sinceMs: number
-      readonly asks: Asks
+      readonly asks: RequestSchedule
       readonly accepted: readonly Region[]
       readonly device: 'none' | 'asked' | 'confirmed'
     }
 
-/** Of two regions: who confirms the primary's commits (docs/decisions/008). */
+/** Tracks whether the primary of a two-node cluster commits alone or with its standby (docs/decisions/008). */
 export interface Pairing {
-  /** The record names the primary; null: it names nobody, or it isn't known. */
-  readonly alone: Alone | null
-  /** The record surely names nobody. */
+  /** Set only while the record is known to let the primary commit alone. */
+  readonly alone: CommitAloneGrant | null
+  /** True only while the record is known to require both nodes. */
   readonly isTogether: boolean
-  /** What the node does by its last answer; null: not known. */
+  /** The mode that the primary last acknowledged; null if unknown. */
   readonly way: 'alone' | 'together' | null
-  /** Of the last order to the node. */
+  /** Sequence number of the last confirm command. */
   readonly turn: number
-  /** An answer of etcd or of the node is awaited. */
+  /** A request to etcd or to the node is pending. */
   readonly isBusy: boolean
   readonly nextMs: number
-  /** Where the primary's WAL ended at `markMs`, which the other node has still to flush; and since when it has done so in time. */
+  /** The primary's LSN at `markMs`, which the standby must flush next. It has kept up since `keptSinceMs`. */
   readonly markLsn: string | null
   readonly markMs: number
   readonly keptSinceMs: number | null
 }
 
-/** The epoch that this process took in this run and carries. */
-export interface Hold {
+/** State of the epoch that this process leads. */
+export interface Leadership {
   readonly promotion: Promotion
-  readonly goal: Goal
+  readonly goal: MoveGoal
   readonly revision: string
   readonly active: boolean
   readonly activating: boolean
@@ -173,27 +185,29 @@ export interface Hold {
   /** When the last permit was given. */
   readonly permitMs: number
   readonly nextPermitMs: number
-  /** What the next one answers, and when it came; null: the app must be asked. */
+  /** The gate's request for the next permit; null if one must be fetched. */
   readonly permitRequest: { readonly request: PermitRequest; readonly receivedMs: number } | null
   readonly writeRegionMs: number
   readonly leaderMoveMs: number
-  /** Since when each region could lead a failover, without a break. */
-  readonly ableSinceMs: Readonly<Partial<Record<Region, number>>>
+  /** Since when each region has been continuously eligible to host the etcd leader. */
+  readonly eligibleSinceMs: Readonly<Partial<Record<Region, number>>>
   readonly reattachMs: number
   readonly followMs: Readonly<Record<Region, number>>
   readonly consistent: readonly Region[]
-  /** When the links of cut regions were last given back. */
+  /** When unreachable regions were last unfenced. */
   readonly unfenceMs: number
-  /** Of two regions: who confirms commits; null elsewhere. */
+  /** Null unless the cluster has two nodes. */
   readonly pairing: Pairing | null
-  /** When the provisioner was last asked for the primary's region, and what it has said; null: nothing yet. */
+  /**
+   * Time of the last request to scale up the primary's region, and its reported stage (null before the first response).
+   */
   readonly provisioning: { readonly askedMs: number; readonly stage: ProvisionStage }
 }
 
 export type ProvisionStage = 'taken' | 'done' | 'refused' | null
 
-/** Cold standby: the region that is started and restored, when it is asked next, and those that could not be restored. */
-export interface Restoring {
+/** Cold standby: the region being restored, the time of the next request, and the regions whose restore failed. */
+export interface RestoreProgress {
   readonly region: Region | null
   readonly stage: ProvisionStage
   readonly nextMs: number
@@ -204,7 +218,7 @@ export interface Suspicion {
   readonly region: Region
   readonly why: string
   readonly rule: 'region-silent' | 'postgres-down' | 'agent-silent' | 'controller-silent' | 'unwell' | 'orphan'
-  /** Stated by the suspected side itself: needs no second witness. */
+  /** The suspected region reported the failure itself, so no votes are needed. */
   readonly hard: boolean
 }
 
@@ -215,7 +229,9 @@ export interface State {
   readonly lateMs: number
   /** The latest peak of each region's grace period (lifeguard.ts). */
   readonly grace: Readonly<Partial<Record<Region, { readonly peakMs: number; readonly atMs: number }>>>
-  /** Undefined: never heard. Both have all regions from the beginning on, and so one shape, which is quick to copy. */
+  /**
+   * Undefined until the first heartbeat. All keys exist from the start, because a fixed object shape is faster to copy.
+   */
   readonly agents: Readonly<Record<Region, AgentView | undefined>>
   readonly controllers: Readonly<Record<Region, ControllerView | undefined>>
   readonly local: ControllerHeartbeat['local']
@@ -224,26 +240,29 @@ export interface State {
   readonly etcdLeader: Region | null
   /** This process's lease in etcd, and when its last renewal was sent. */
   readonly lease: { readonly id: string; readonly sentMs: number } | null
-  readonly readAskedMs: number
-  /** The highest epoch seen from anyone, and when it rose. */
-  readonly seenEpoch: number
-  readonly seenEpochMs: number
+  readonly readSentMs: number
+  /** The highest epoch observed in any message, and when it last increased. */
+  readonly maxObservedEpoch: number
+  readonly maxObservedEpochMs: number
   /** When the record last became active, as seen here. */
   readonly activeSinceMs: number | null
   readonly suspicion: (Suspicion & { readonly sinceMs: number }) | null
-  /** Before the first epoch: a majority of nodes waits as consistent standbys since then; `all`: every node does. */
+  /** Before the first epoch: since when a majority of nodes (or `all` of them) have been consistent standbys. */
   readonly standbysReady: { readonly all: boolean; readonly sinceMs: number } | null
-  /** When each node was last told that its disk is its first one. */
+  /** When each node was last sent an `original` command. */
   readonly originalMs: Readonly<Partial<Record<Region, number>>>
   readonly attempts: number
   readonly notBeforeMs: number
   readonly move: Move | null
-  readonly hold: Hold | null
-  /** The last epoch that this run took, or may have taken, and ended before it ordered a promotion; and what it had replaced. */
-  readonly unused: { readonly epoch: number; readonly replaced: Replaced } | null
+  readonly leadership: Leadership | null
+  /** The last epoch that this process claimed, or may have claimed, and abandoned before sending a promote command. */
+  readonly unused: { readonly epoch: number; readonly replaced: ReplacedRecordState } | null
   readonly releases: readonly { readonly epoch: number; readonly atMs: number }[]
-  /** commit: async: what the last primary itself last said of its WAL; and where the WAL of a primary was at which time. */
-  readonly heardWal: ReceivedWal | null
+  /**
+   * commit: async: the last WAL position received directly from the primary. `primaryWal` also has older and relayed
+   * ones.
+   */
+  readonly directWal: ReceivedWal | null
   readonly primaryWal: readonly ReceivedWal[]
 }
 
@@ -254,16 +273,16 @@ export function initialState(settings: Settings, now: number): State {
     tickedMs: now,
     lateMs: 0,
     grace: {},
-    agents: tableOf(settings.regions, () => undefined),
-    controllers: tableOf(settings.electorate, () => undefined),
-    local: { app: false, ...ofStores(storeNames, () => false) },
+    agents: mapSites(settings.regions, () => undefined),
+    controllers: mapSites(settings.electorate, () => undefined),
+    local: { app: false, ...mapStores(storeNames, () => false) },
     record: null,
     etcdReachable: false,
     etcdLeader: null,
     lease: null,
-    readAskedMs: Number.NEGATIVE_INFINITY,
-    seenEpoch: 0,
-    seenEpochMs: Number.NEGATIVE_INFINITY,
+    readSentMs: Number.NEGATIVE_INFINITY,
+    maxObservedEpoch: 0,
+    maxObservedEpochMs: Number.NEGATIVE_INFINITY,
     activeSinceMs: null,
     suspicion: null,
     standbysReady: null,
@@ -271,38 +290,38 @@ export function initialState(settings: Settings, now: number): State {
     attempts: 0,
     notBeforeMs: Number.NEGATIVE_INFINITY,
     move: null,
-    hold: null,
+    leadership: null,
     unused: null,
     releases: [],
-    heardWal: null,
+    directWal: null,
     primaryWal: [],
   }
 }
 
-/** One step under way: the state so far, and the effects in the order in which they are to happen. */
-export interface Turn {
+/** Accumulates the new state and the ordered effects while one input is processed. */
+export interface Transition {
   state: State
   readonly effects: Effect[]
   readonly now: number
 }
 
 export function announce(
-  turn: Turn,
+  transition: Transition,
   kind: string,
   reason: string,
   epoch?: number,
   detail?: Readonly<Record<string, unknown>>,
 ): void {
-  turn.effects.push({
+  transition.effects.push({
     kind: 'announce',
     event: { kind, reason, ...(epoch === undefined ? {} : { epoch }), ...(detail === undefined ? {} : { detail }) },
   })
 }
 
-/** The epoch that this process holds now: claimed by its move, or carried. */
+/** The epoch that this process has claimed or leads; null if none. */
 export function ownEpoch(state: State): number | null {
   if (state.move !== null && state.move.phase !== 'claiming') return claimOf(state.move).epoch
-  return state.hold?.promotion.fence.claim.epoch ?? null
+  return state.leadership?.promotion.fence.claim.epoch ?? null
 }
 
 export function claimOf(move: Exclude<Move, { phase: 'claiming' }>): Claim {

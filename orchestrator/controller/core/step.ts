@@ -1,132 +1,142 @@
-// The control plane's decisions: one pure step from a state and an input to the next state and the effects, in their order.
+// The controller's state machine: a pure function from a state and an input to the next state and an ordered list of effects.
 import type { AgentStatus } from '#protocol/agent.ts'
 import { isCold } from '#protocol/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { isPair } from '#protocol/topology.ts'
-import { isOwnOrphan, mayAct, mayStartFirst, standbyReadyCount } from './candidate.ts'
+import { isPrimaryWithoutLeader, mayAct, mayStartFirst, standbyReadyCount } from './candidate.ts'
 import type { Effect } from './effects.ts'
-import { answerGoal, begin, endAttempt, lastPrimary } from './attempt.ts'
+import { replyToOperator, beginAttempt, endAttempt, lastPrimary } from './attempt.ts'
 import { onClaimReply } from './claiming.ts'
-import { isFit, lostDisks, tellOriginals } from './disks.ts'
-import { askPromises, evaluate, forgetPromise, onFenceReply, onPromiseReply } from './fencing.ts'
-import { askFollows, noticePromoted, onPromoteReply, superviseMove } from './promoting.ts'
-import { suspect, suspectableMs, waitedMs } from './health.ts'
-import { confirmHold, onActivateReply, onFollowReply, onPermitRequest, onSteered, supervise } from './holder.ts'
-import type { ReceivedController, Input } from './inputs.ts'
+import { hasIntactData, lostDisks, markOriginalDisks } from './disks.ts'
+import { requestPromises, tryPromote, forgetPromise, onFenceReply, onPromiseReply } from './fencing.ts'
+import { sendDueFollowCommands, detectPromotion, onPromoteReply, superviseMove } from './promoting.ts'
+import { detectFailure, lossWindowEndMs, waitedMs } from './health.ts'
+import {
+  verifyLeadership,
+  onActivateReply,
+  onFollowReply,
+  onPermitRequest,
+  onSteered,
+  runLeaderTasks,
+} from './leader.ts'
+import type { ReceivedControllerHeartbeat, Input } from './inputs.ts'
 import { noteLateness, noteRefutation, timeVote } from './lifeguard.ts'
-import { noteFollower, onAloneReply, onConfirmReply } from './pairing.ts'
-import { hearWal, learnWal } from './primary-wal.ts'
+import { trackStandbyLag, onAloneReply, onConfirmReply } from './pairing.ts'
+import { recordDirectWal, recordRelayedWal } from './primary-wal.ts'
 import { onProvisionReply } from './provisioning.ts'
 import { onRestoreReply, restoreRegion } from './restoring.ts'
 import {
   onDrainReply,
   onEarlyPromise,
-  onPositioned,
+  onCatchUpReply,
   onPrepareReply,
   onSwitchover,
   superviseSwitchover,
 } from './switchover.ts'
 import { majorityOf, timings } from './settings.ts'
-import { announce, type AgentView, claimOf, type Move, ownEpoch, type State, type Turn } from './state.ts'
+import { announce, type AgentView, claimOf, type Move, ownEpoch, type State, type Transition } from './state.ts'
 
-/** @param now milliseconds of a monotonic clock; never smaller than in the step before */
+/** @param now monotonic time in ms; must not decrease between calls */
 export function step(
   state: State,
   input: Input,
   now: number,
 ): { readonly state: State; readonly effects: readonly Effect[] } {
-  const turn: Turn = { state, effects: [], now }
-  take(turn, input)
-  decide(turn)
-  return { state: turn.state, effects: turn.effects }
+  const transition: Transition = { state, effects: [], now }
+  handleInput(transition, input)
+  decide(transition)
+  return { state: transition.state, effects: transition.effects }
 }
 
-function take(turn: Turn, input: Input): void {
+function handleInput(transition: Transition, input: Input): void {
   switch (input.kind) {
     case 'tick':
-      turn.state = { ...turn.state, tickedMs: turn.now, lateMs: input.lateMs }
-      return tick(turn)
+      transition.state = { ...transition.state, tickedMs: transition.now, lateMs: input.lateMs }
+      return tick(transition)
     case 'agent-heartbeat':
-      onAgentHeartbeat(turn, input.region, input.status)
-      return adjustGrace(turn, input)
+      onAgentHeartbeat(transition, input.region, input.status)
+      return adjustGrace(transition, input)
     case 'controller-heartbeat':
-      onControllerHeartbeat(turn, input.heartbeat)
-      return adjustGrace(turn, input.heartbeat)
+      onControllerHeartbeat(transition, input.heartbeat)
+      return adjustGrace(transition, input.heartbeat)
     case 'local':
-      turn.state = { ...turn.state, local: input.probes }
+      transition.state = { ...transition.state, local: input.probes }
       return
     case 'record':
-      return onRecord(turn, input)
+      return onRecord(transition, input)
     case 'record-unreadable':
-      if (turn.state.etcdReachable)
-        announce(turn, 'etcd-unreachable', `The epoch record can't be read: ${input.reason}`)
-      turn.state = { ...turn.state, etcdReachable: false }
+      if (transition.state.etcdReachable)
+        announce(transition, 'etcd-unreachable', `The epoch record can't be read: ${input.reason}`)
+      transition.state = { ...transition.state, etcdReachable: false }
       return
     case 'etcd-leader':
-      turn.state = { ...turn.state, etcdLeader: input.leader }
+      transition.state = { ...transition.state, etcdLeader: input.leader }
       return
     case 'lease':
-      turn.state = { ...turn.state, lease: { id: input.leaseId, sentMs: input.sentMs } }
+      transition.state = { ...transition.state, lease: { id: input.leaseId, sentMs: input.sentMs } }
       return
     case 'claim-reply':
-      return onClaimReply(turn, input.epoch, input.outcome)
+      return onClaimReply(transition, input.epoch, input.outcome)
     case 'prepare-reply':
-      return onPrepareReply(turn, input.epoch, input.region, input.outcome)
+      return onPrepareReply(transition, input.epoch, input.region, input.outcome)
     case 'drain-reply':
-      return onDrainReply(turn, input.epoch, input.outcome)
+      return onDrainReply(transition, input.epoch, input.outcome)
     case 'positioned':
-      return onPositioned(turn, input.epoch, input.region, input.reached)
+      return onCatchUpReply(transition, input.epoch, input.region, input.reached)
     case 'promise-reply':
-      if (turn.state.move?.phase === 'preparing')
-        return onEarlyPromise(turn, turn.state.move, input.epoch, input.outcome)
-      return onPromiseReply(turn, input.epoch, input.region, input.outcome)
+      if (transition.state.move?.phase === 'preparing')
+        return onEarlyPromise(transition, transition.state.move, input.epoch, input.outcome)
+      return onPromiseReply(transition, input.epoch, input.region, input.outcome)
     case 'fence-reply':
-      return onFenceReply(turn, input.epoch, input.fenced, input.reason)
+      return onFenceReply(transition, input.epoch, input.fenced, input.reason)
     case 'promote-reply':
-      return onPromoteReply(turn, input.epoch, input.region, input.outcome)
+      return onPromoteReply(transition, input.epoch, input.region, input.outcome)
     case 'follow-reply':
-      return onFollowReply(turn, input.epoch, input.region, input.outcome)
+      return onFollowReply(transition, input.epoch, input.region, input.outcome)
     case 'permit-request':
-      return onPermitRequest(turn, input.epoch, input.request)
+      return onPermitRequest(transition, input.epoch, input.request)
     case 'provision-reply':
-      return onProvisionReply(turn, input.epoch, input.region, input.outcome)
+      return onProvisionReply(transition, input.epoch, input.region, input.outcome)
     case 'restore-reply':
-      return onRestoreReply(turn, input.epoch, input.region, input.outcome)
+      return onRestoreReply(transition, input.epoch, input.region, input.outcome)
     case 'steered':
-      return onSteered(turn, input.epoch, input.region)
+      return onSteered(transition, input.epoch, input.region)
     case 'activate-reply':
-      return onActivateReply(turn, input.epoch, input.outcome)
+      return onActivateReply(transition, input.epoch, input.outcome)
     case 'alone-reply':
-      if (onAloneReply(turn, input.epoch, input.alone, input.outcome)) evaluate(turn)
+      if (onAloneReply(transition, input.epoch, input.alone, input.outcome)) tryPromote(transition)
       return
     case 'confirm-reply':
-      return onConfirmReply(turn, input.epoch, input.turn, input.way)
+      return onConfirmReply(transition, input.epoch, input.turn, input.way)
     case 'switchover':
-      return onSwitchover(turn, input.request, input.to)
+      return onSwitchover(transition, input.request, input.to)
     case 'failover':
-      return onFailover(turn, input)
+      return onFailover(transition, input)
   }
 }
 
-function tick(turn: Turn): void {
-  askPromises(turn)
-  restoreRegion(turn)
-  askFollows(turn)
-  evaluate(turn)
-  superviseSwitchover(turn)
-  superviseMove(turn)
-  supervise(turn)
+function tick(transition: Transition): void {
+  requestPromises(transition)
+  restoreRegion(transition)
+  sendDueFollowCommands(transition)
+  tryPromote(transition)
+  superviseSwitchover(transition)
+  superviseMove(transition)
+  runLeaderTasks(transition)
 }
 
-function adjustGrace(turn: Turn, { region, lateMs }: Pick<ReceivedController, 'region' | 'lateMs'>): void {
-  const { suspicion, move } = turn.state
+function adjustGrace(
+  transition: Transition,
+  { region, lateMs }: Pick<ReceivedControllerHeartbeat, 'region' | 'lateMs'>,
+): void {
+  const { suspicion, move } = transition.state
   const wasSuspected = suspicion?.region === region && !suspicion.hard && move === null
-  if (wasSuspected && suspect(turn.state, turn.now) === null) noteRefutation(turn, region)
-  noteLateness(turn, region, lateMs)
+  if (wasSuspected && detectFailure(transition.state, transition.now) === null) noteRefutation(transition, region)
+  noteLateness(transition, region, lateMs)
 }
 
-function onAgentHeartbeat(turn: Turn, region: Region, status: AgentStatus): void {
-  const { state, now } = turn
+function onAgentHeartbeat(transition: Transition, region: Region, status: AgentStatus): void {
+  const { state, now } = transition
   const before = state.agents[region]
   const unresponsive = status.state === 'primary' && !status.responsive
   const earliestMs = now - waitedMs(state, now)
@@ -138,38 +148,38 @@ function onAgentHeartbeat(turn: Turn, region: Region, status: AgentStatus): void
     notPrimarySinceMs: status.state === 'primary' ? null : (before?.notPrimarySinceMs ?? now),
     primaryAtMs: status.state === 'primary' ? earliestMs : (before?.primaryAtMs ?? null),
   }
-  // Also while its successor is chosen, since until it is fenced it may go on; and then where it stopped.
+  // Keep tracking during a failover: the old primary may write until it is fenced, and then reports its final position.
   const isLastPrimary = lastPrimary(state.record?.record ?? null) === region
-  // The end of a backup is not where it stopped.
+  // A restored node reports the end of its backup, which is not its final position as primary.
   const mayBeRestored = isCold(state.settings.pattern) && status.state !== 'primary'
-  const { heardWal, primaryWal } =
+  const { directWal, primaryWal } =
     state.settings.commit === 'async' && isLastPrimary && !mayBeRestored && status.position !== null
-      ? hearWal(state, { region, receivedMs: now, earliestMs, ...status.position })
+      ? recordDirectWal(state, { region, receivedMs: now, earliestMs, ...status.position })
       : state
   const agents = { ...state.agents }
   agents[region] = view
-  turn.state = { ...state, agents, heardWal, primaryWal }
-  if (before !== undefined && before.status.disk !== status.disk) forgetPromise(turn, region)
-  noteEpoch(turn, status.promised)
-  noticePromoted(turn, region)
-  noteFollower(turn, region)
-  superviseSwitchover(turn)
+  transition.state = { ...state, agents, directWal, primaryWal }
+  if (before !== undefined && before.status.disk !== status.disk) forgetPromise(transition, region)
+  noteEpoch(transition, status.promised)
+  detectPromotion(transition, region)
+  trackStandbyLag(transition, region)
+  superviseSwitchover(transition)
 }
 
-function onControllerHeartbeat(turn: Turn, heartbeat: ReceivedController): void {
-  const { state, now } = turn
+function onControllerHeartbeat(transition: Transition, heartbeat: ReceivedControllerHeartbeat): void {
+  const { state, now } = transition
   if (heartbeat.region === state.settings.region) return
   const before = state.controllers[heartbeat.region]
   const same = before?.heartbeat.incarnation === heartbeat.incarnation
-  const appSeenAlive = heartbeat.local.app || (same && (before?.appSeenAlive ?? false))
-  const appDown = appSeenAlive && !heartbeat.local.app
+  const appWasAlive = heartbeat.local.app || (same && (before?.appWasAlive ?? false))
+  const appDown = appWasAlive && !heartbeat.local.app
   const { transitMs, votesFromMs } = timeVote(same ? before : undefined, heartbeat, now)
   const view = {
     heartbeat,
     transitMs,
     votesFromMs,
     receivedMs: now,
-    appSeenAlive,
+    appWasAlive,
     appDownSinceMs: appDown ? (before?.appDownSinceMs ?? now) : null,
     suspectsUsSinceMs: heartbeat.suspects.some((each) => each.region === state.settings.region)
       ? (before?.suspectsUsSinceMs ?? now)
@@ -177,127 +187,130 @@ function onControllerHeartbeat(turn: Turn, heartbeat: ReceivedController): void 
   }
   const controllers = { ...state.controllers }
   controllers[heartbeat.region] = view
-  const told = heartbeat.lastPrimary
-  const { heardWal, primaryWal } =
-    told !== null && lastPrimary(state.record?.record ?? null) === told.region
-      ? learnWal(state, {
-          region: told.region,
-          epoch: told.epoch,
-          lsn: told.lsn,
-          receivedMs: now - told.receivedMsAgo,
-          earliestMs: now - waitedMs(state, now) - told.earliestMsAgo,
+  const report = heartbeat.lastPrimary
+  const { directWal, primaryWal } =
+    report !== null && lastPrimary(state.record?.record ?? null) === report.region
+      ? recordRelayedWal(state, {
+          region: report.region,
+          epoch: report.epoch,
+          lsn: report.lsn,
+          receivedMs: now - report.receivedMsAgo,
+          earliestMs: now - waitedMs(state, now) - report.earliestMsAgo,
         })
       : state
-  turn.state = { ...state, controllers, heardWal, primaryWal }
-  noteEpoch(turn, heartbeat.epoch)
+  transition.state = { ...state, controllers, directWal, primaryWal }
+  noteEpoch(transition, heartbeat.epoch)
 }
 
-/** Of a higher epoch: what etcd says counts, so it is asked before anything else is decided. */
-function noteEpoch(turn: Turn, epoch: number): void {
-  const { state } = turn
-  if (epoch <= state.seenEpoch) return
+/** Records a higher epoch. `decide` then reads etcd, which is authoritative, before acting. */
+function noteEpoch(transition: Transition, epoch: number): void {
+  const { state } = transition
+  if (epoch <= state.maxObservedEpoch) return
   const own = ownEpoch(state)
-  turn.state = { ...state, seenEpoch: epoch, seenEpochMs: turn.now }
+  transition.state = { ...state, maxObservedEpoch: epoch, maxObservedEpochMs: transition.now }
   if (own !== null && epoch > own && state.move !== null && state.move.phase !== 'claiming')
-    endAttempt(turn, `epoch ${epoch} was seen, which is higher than ${own}`)
+    endAttempt(transition, `epoch ${own} was superseded by epoch ${epoch}`)
 }
 
-function onRecord(turn: Turn, input: Extract<Input, { kind: 'record' }>): void {
-  const before = turn.state.record
+function onRecord(transition: Transition, input: Extract<Input, { kind: 'record' }>): void {
+  const before = transition.state.record
   const beforeEpoch = before?.record?.epoch ?? 0
   const epoch = input.record?.epoch ?? 0
-  if (!turn.state.etcdReachable) turn.state = { ...turn.state, etcdReachable: true }
+  if (!transition.state.etcdReachable) transition.state = { ...transition.state, etcdReachable: true }
   if (before !== null && (input.askedMs < before.askedMs || epoch < beforeEpoch)) return
   const activated = input.record?.state === 'active' && (epoch > beforeEpoch || before?.record?.state !== 'active')
-  turn.state = {
-    ...turn.state,
+  transition.state = {
+    ...transition.state,
     record: { record: input.record, revision: input.revision, askedMs: input.askedMs, holders: input.holders },
-    activeSinceMs: activated ? turn.now : turn.state.activeSinceMs,
+    activeSinceMs: activated ? transition.now : transition.state.activeSinceMs,
   }
-  noteEpoch(turn, epoch)
-  confirmHold(turn)
-  releaseStray(turn)
-  const { move } = turn.state
+  noteEpoch(transition, epoch)
+  verifyLeadership(transition)
+  releaseStaleLeaderKeys(transition)
+  const { move } = transition.state
   if (move !== null && move.phase !== 'claiming' && epoch > claimOf(move).epoch)
-    endAttempt(turn, `${input.record?.owner} took epoch ${epoch}`)
-  evaluate(turn)
+    endAttempt(transition, `${input.record?.owner} took epoch ${epoch}`)
+  tryPromote(transition)
 }
 
-/** Holder keys of this process for epochs that it doesn't carry: from a compare-and-swap whose answer was lost. */
-function releaseStray(turn: Turn): void {
-  const { state } = turn
+/**
+ * Deletes this process's leader keys for epochs that it does not lead. A swap whose response was lost leaves such a
+ * key.
+ */
+function releaseStaleLeaderKeys(transition: Transition): void {
+  const { state } = transition
   const carried = [
     ownEpoch(state),
-    state.hold?.promotion.fence.claim.epoch,
+    state.leadership?.promotion.fence.claim.epoch,
     ...state.releases.map((each) => each.epoch),
   ]
   const claiming = state.move?.phase === 'claiming' ? state.move.epoch : null
   for (const each of state.record?.holders ?? []) {
     if (each.leaseId === state.lease?.id && each.epoch !== claiming && !carried.includes(each.epoch))
-      turn.effects.push({ kind: 'release-holder', epoch: each.epoch })
+      transition.effects.push({ kind: 'release-holder', epoch: each.epoch })
   }
 }
 
-function onFailover(turn: Turn, input: Extract<Input, { kind: 'failover' }>): void {
-  const { state, now } = turn
+function onFailover(transition: Transition, input: Extract<Input, { kind: 'failover' }>): void {
+  const { state, now } = transition
   const record = state.record?.record ?? null
   const refuse = (reason: string): void => {
     const reply = { done: false, epoch: record?.epoch ?? 0, primary: record?.primary ?? null, reason }
-    turn.effects.push({ kind: 'answer', request: input.request, reply })
+    transition.effects.push({ kind: 'answer', request: input.request, reply })
   }
   const hasLostDisks = lostDisks(state, now).length > 0
   if (input.acceptDataLoss && state.settings.commit === 'quorum' && !hasLostDisks)
     return refuse(
-      'commit: quorum loses no acked write while no disk is lost, so there is nothing to accept; bring back the regions that are away',
+      'there is nothing to accept: commit: quorum loses no acked write unless a disk is lost; restore the unreachable regions',
     )
-  if (state.move?.phase === 'fencing' && input.acceptDataLoss) return acceptLoss(turn, state.move, input.request)
-  if (state.move !== null) return refuse(`a ${state.move.goal.kind} is under way; ask again when it is done`)
+  if (state.move?.phase === 'fencing' && input.acceptDataLoss) return acceptLoss(transition, state.move, input.request)
+  if (state.move !== null) return refuse(`a ${state.move.goal.kind} is in progress; retry when it has finished`)
   if (!state.etcdReachable) return refuse('etcd cannot be read, so no epoch can be taken')
-  if (input.to !== null && input.to === record?.primary) return refuse(`${input.to} is the primary already`)
-  const hopeless = input.acceptDataLoss ? null : lacksMajority(state, now)
-  if (hopeless !== null) return refuse(hopeless)
+  if (input.to !== null && input.to === record?.primary) return refuse(`${input.to} is already the primary`)
+  const blocker = input.acceptDataLoss ? null : checkMajority(state, now)
+  if (blocker !== null) return refuse(blocker)
   const old = lastPrimary(record)
-  begin(turn, {
+  beginAttempt(transition, {
     kind: 'failover',
     old,
     to: input.to,
-    why: 'ordered by the operator',
-    suspectedMs: suspectableMs(state, old, now),
+    why: 'requested by the operator',
+    suspectedMs: lossWindowEndMs(state, old, now),
     acceptDataLoss: input.acceptDataLoss,
     request: input.request,
   })
 }
 
-/** Whatever the move was begun for: from here on it is a failover whose loss is accepted. */
-function acceptLoss(turn: Turn, move: Extract<Move, { phase: 'fencing' }>, request: string): void {
+/** Converts the current move, whatever its goal, into a failover that accepts data loss. */
+function acceptLoss(transition: Transition, move: Extract<Move, { phase: 'fencing' }>, request: string): void {
   const { goal } = move
-  const old = goal.kind === 'failover' ? goal.old : lastPrimary(turn.state.record?.record ?? null)
-  const before = goal.kind === 'failover' ? goal : { to: null, why: 'ordered by the operator' }
-  if (goal.kind !== 'failover') answerGoal(turn, goal, false, 'the operator has ordered a failover instead')
+  const old = goal.kind === 'failover' ? goal.old : lastPrimary(transition.state.record?.record ?? null)
+  const before = goal.kind === 'failover' ? goal : { to: null, why: 'requested by the operator' }
+  if (goal.kind !== 'failover') replyToOperator(transition, goal, false, 'the operator requested a failover instead')
   const accepted = {
     kind: 'failover',
     old,
     to: before.to,
     why: before.why,
-    suspectedMs: goal.kind === 'failover' ? goal.suspectedMs : suspectableMs(turn.state, old, turn.now),
+    suspectedMs: goal.kind === 'failover' ? goal.suspectedMs : lossWindowEndMs(transition.state, old, transition.now),
     acceptDataLoss: true,
     request,
   } as const
-  turn.state = { ...turn.state, move: { ...move, goal: accepted, floor: null, refused: false } }
-  announce(turn, 'data-loss-accepted', 'The operator accepts by name that data is lost', move.claim.epoch)
-  evaluate(turn)
+  transition.state = { ...transition.state, move: { ...move, goal: accepted, floor: null, refused: false } }
+  announce(transition, 'data-loss-accepted', 'The operator explicitly accepted data loss', move.claim.epoch)
+  tryPromote(transition)
 }
 
 /**
- * Why a fresh epoch could not be promoted now, null if it could. A promise of it would stop the present primary, and the rewind of
- * a node that is about to follow it, all the same.
+ * Explains why no node could be promoted now, or returns null. Checked before claiming, because the promises of a futile
+ * attempt would still stop the current primary and interrupt any rewind.
  */
-function lacksMajority(state: State, now: number): string | null {
+function checkMajority(state: State, now: number): string | null {
   const { settings, agents } = state
   if (settings.commit === 'async') return null
   const fit = settings.regions.filter((each) => {
     const view = agents[each]
-    return view !== undefined && now - view.receivedMs <= timings.reachableMs && isFit(state, each)
+    return view !== undefined && now - view.receivedMs <= timings.reachableMs && hasIntactData(state, each)
   })
   const alone = state.record?.record?.alone ?? null
   const isEnough = isPair(settings.regions, settings.commit)
@@ -305,36 +318,36 @@ function lacksMajority(state: State, now: number): string | null {
     : fit.length >= majorityOf(settings.regions.length)
   if (isEnough) return null
   if (alone !== null)
-    return `${alone} may hold acked writes that nobody else has, and is not reachable or not consistent; the present epoch stays`
-  const named = fit.length === 0 ? 'none' : `only that of ${fit.join(', ')}`
+    return `${alone} may have the only copy of acked writes and is unreachable or inconsistent; keeping the current epoch`
+  const named = fit.length === 0 ? 'none' : fit.join(', ')
   const lost = lostDisks(state, now)
   const isLost = lost.length === 0 ? '' : ` (the disk of ${lost.join(', ')} is lost)`
-  return `of ${settings.regions.length} nodes ${named} is consistent and reachable${isLost}, so no majority could promise; the present epoch stays`
+  return `a majority of the ${settings.regions.length} nodes must be consistent and reachable (available: ${named})${isLost}; keeping the current epoch`
 }
 
-/** After every input: what is suspected, and whether to act on it. */
-function decide(turn: Turn): void {
-  updateSuspicion(turn)
-  if (turn.state.record?.record == null) updateReadiness(turn)
-  const { state, now } = turn
-  const lowRecord = (state.record?.record?.epoch ?? 0) < state.seenEpoch
-  const covered = state.record !== null && state.record.askedMs >= state.seenEpochMs
-  const lacksRead = tellOriginals(turn)
-  if ((lowRecord && !covered) || lacksRead) return askRecord(turn)
+/** Updates the suspicion and decides whether to act on it. Runs after every input. */
+function decide(transition: Transition): void {
+  updateSuspicion(transition)
+  if (transition.state.record?.record == null) updateReadiness(transition)
+  const { state, now } = transition
+  const lowRecord = (state.record?.record?.epoch ?? 0) < state.maxObservedEpoch
+  const covered = state.record !== null && state.record.askedMs >= state.maxObservedEpochMs
+  const lacksRead = markOriginalDisks(transition)
+  if ((lowRecord && !covered) || lacksRead) return requestRecordRead(transition)
   if (state.move !== null || state.record === null) return
   if (state.record.record === null) {
-    if (mayStartFirst(state, now)) begin(turn, { kind: 'first-start' })
+    if (mayStartFirst(state, now)) beginAttempt(transition, { kind: 'first-start' })
     return
   }
-  if (state.suspicion !== null && mayAct(state, now)) act(turn, state.suspicion)
+  if (state.suspicion !== null && mayAct(state, now)) act(transition, state.suspicion)
 }
 
-function act(turn: Turn, suspicion: NonNullable<State['suspicion']>): void {
-  const { state, now } = turn
+function act(transition: Transition, suspicion: NonNullable<State['suspicion']>): void {
+  const { state, now } = transition
   const record = state.record?.record ?? null
   const primary = record?.state === 'active' ? record.primary : null
   const view = primary === null ? undefined : state.agents[primary]
-  // A controller that has only just started waits to learn how the primary is.
+  // A controller that has just started waits for the primary's first heartbeat.
   if (
     suspicion.rule === 'orphan' &&
     primary !== null &&
@@ -342,72 +355,76 @@ function act(turn: Turn, suspicion: NonNullable<State['suspicion']>): void {
     now - state.startedMs < timings.startupGraceMs
   )
     return
-  const well =
+  const isHealthy =
     view !== undefined &&
     now - view.receivedMs <= timings.reachableMs &&
     view.status.state === 'primary' &&
     view.status.responsive
-  const keepsRole = suspicion.rule === 'orphan' || isOwnOrphan(state, suspicion)
-  if (keepsRole && primary !== null && well) {
+  const keepsRole = suspicion.rule === 'orphan' || isPrimaryWithoutLeader(state, suspicion)
+  if (keepsRole && primary !== null && isHealthy) {
     const goal = { from: primary, to: primary, why: suspicion.why, request: null } as const
     announce(
-      turn,
+      transition,
       'switchover',
-      `${suspicion.why}; ${primary} is well and keeps the role in a new epoch`,
+      `${suspicion.why}; ${primary} is healthy and remains primary in a new epoch`,
       record?.epoch,
       { to: primary },
     )
-    return begin(turn, { kind: 'switchover', ...goal })
+    return beginAttempt(transition, { kind: 'switchover', ...goal })
   }
   const old = lastPrimary(record)
-  const lostMs = suspectableMs(state, old, now)
-  begin(turn, {
+  const lostMs = lossWindowEndMs(state, old, now)
+  beginAttempt(transition, {
     kind: 'failover',
     old,
     to: null,
     why: suspicion.why,
-    // Whoever is unwell goes on to say that it is primary.
+    // An unhealthy node still reports being primary, so end the loss window when the suspicion began.
     suspectedMs: suspicion.rule === 'unwell' ? Math.min(suspicion.sinceMs, lostMs) : lostMs,
     acceptDataLoss: false,
     request: null,
   })
 }
 
-function askRecord(turn: Turn): void {
-  if (turn.now - turn.state.readAskedMs < timings.readPaceMs) return
-  turn.state = { ...turn.state, readAskedMs: turn.now }
-  turn.effects.push({ kind: 'read-record' })
+function requestRecordRead(transition: Transition): void {
+  if (transition.now - transition.state.readSentMs < timings.readPaceMs) return
+  transition.state = { ...transition.state, readSentMs: transition.now }
+  transition.effects.push({ kind: 'read-record' })
 }
 
-function updateSuspicion(turn: Turn): void {
-  const before = turn.state.suspicion
-  const found = suspect(turn.state, turn.now)
+function updateSuspicion(transition: Transition): void {
+  const before = transition.state.suspicion
+  const found = detectFailure(transition.state, transition.now)
   if (found === null && before === null) return
   if (found !== null && before !== null && found.region === before.region && found.rule === before.rule) return
-  const epoch = turn.state.record?.record?.epoch
-  turn.state = {
-    ...turn.state,
-    suspicion: found === null ? null : { ...found, sinceMs: keptSince(turn, before, found) },
+  const epoch = transition.state.record?.record?.epoch
+  transition.state = {
+    ...transition.state,
+    suspicion: found === null ? null : { ...found, sinceMs: suspectedSince(transition, before, found) },
   }
-  const isAlone = found !== null && turn.state.record?.record?.alone === found.region
-  const stays = isAlone ? '; it committed alone, so nobody takes over before it is back' : ''
+  const isAlone = found !== null && transition.state.record?.record?.alone === found.region
+  const stays = isAlone ? '; it committed alone, so no failover is possible until it returns' : ''
   if (found !== null)
-    announce(turn, 'suspect', `${found.why}${stays}`, epoch, { region: found.region, rule: found.rule })
-  else if (turn.state.move === null && before !== null)
-    announce(turn, 'suspicion-ended', `${before.region} is no longer suspected`, epoch)
-  turn.effects.push({ kind: 'heartbeat' })
+    announce(transition, 'suspect', `${found.why}${stays}`, epoch, { region: found.region, rule: found.rule })
+  else if (transition.state.move === null && before !== null)
+    announce(transition, 'suspicion-ended', `${before.region} is no longer suspected`, epoch)
+  transition.effects.push({ kind: 'heartbeat' })
 }
 
-/** A suspicion that only changes its rule goes on; it does not start again. */
-function keptSince(turn: Turn, before: State['suspicion'], found: { readonly region: Region }): number {
-  return before !== null && before.region === found.region ? before.sinceMs : turn.now
+/** A suspicion keeps its start time if only its rule changes. */
+function suspectedSince(
+  transition: Transition,
+  before: State['suspicion'],
+  found: { readonly region: Region },
+): number {
+  return before !== null && before.region === found.region ? before.sinceMs : transition.now
 }
 
-function updateReadiness(turn: Turn): void {
-  const { settings, standbysReady: before } = turn.state
-  const count = standbyReadyCount(turn.state, turn.now)
+function updateReadiness(transition: Transition): void {
+  const { settings, standbysReady: before } = transition.state
+  const count = standbyReadyCount(transition.state, transition.now)
   const ready = count >= majorityOf(settings.regions.length)
   const all = count === settings.regions.length
   if (ready === (before !== null) && (before === null || before.all === all)) return
-  turn.state = { ...turn.state, standbysReady: ready ? { all, sinceMs: turn.now } : null }
+  transition.state = { ...transition.state, standbysReady: ready ? { all, sinceMs: transition.now } : null }
 }

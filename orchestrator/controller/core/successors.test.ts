@@ -1,29 +1,29 @@
-// Which region takes over under each `failover-region`, and that no policy costs WAL.
+// Tests the `failover-region` policies. None may choose a node with less WAL.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import { dataSetsOf, firstOf } from '#protocol/data-set.ts'
+import { dataSetsOf, builtInDataSet } from '#protocol/data-set.ts'
 import { type FailoverPolicy, failoverPolicy, successorsOf } from '#protocol/failover-policy.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { controllerHeartbeat, failoverFrom } from '#test/fixtures/core-states.ts'
-import { FailingOver } from '#test/fixtures/failing-over.ts'
+import { FailoverFixture } from '#test/fixtures/failing-over.ts'
 import { a, ap, b, c, eu, na } from '#test/fixtures/layouts.ts'
 import { timings } from './settings.ts'
 import { successors } from './successors.ts'
 
 const { regions } = standardLayout
-const orders = firstOf({ home: a, regions })
-const usual = { ...standardLayout, pattern: 'active-passive' } as const
+const orders = builtInDataSet({ home: a, regions })
+const defaultLayout = { ...standardLayout, pattern: 'active-passive' } as const
 
 suite('the order of a policy', () => {
-  test('a list comes first, and what it leaves out follows', () => {
-    assert.deepEqual(successorsOf([c], usual, orders, [orders]), { by: 'a list', order: [c, a, b] })
-    assert.deepEqual(successorsOf([c, b], usual, orders, [orders]).order, [c, b, a])
+  test('listed regions come first, followed by the others', () => {
+    assert.deepEqual(successorsOf([c], defaultLayout, orders, [orders]), { by: 'a list', order: [c, a, b] })
+    assert.deepEqual(successorsOf([c, b], defaultLayout, orders, [orders]).order, [c, b, a])
     for (const bad of [[], [b, b], 'fastest']) assert.equal(failoverPolicy.safeParse(bad).success, false)
   })
 
-  test('nearest goes by the clients that use the data set', () => {
-    const world = { ...usual, areas: { [na]: a, [eu]: c, [ap]: c } }
+  test('nearest ranks by the clients that use the data set', () => {
+    const world = { ...defaultLayout, areas: { [na]: a, [eu]: c, [ap]: c } }
     assert.deepEqual(successorsOf('nearest', world, orders, [orders]).order, [c, a, b])
     const all = dataSetsOf({ regions, home: a, 'more-data-sets': { orders2: c } })
     assert.deepEqual(successorsOf('nearest', { ...world, pattern: 'active-active' }, orders, all).order, [a, b, c])
@@ -31,7 +31,7 @@ suite('the order of a policy', () => {
 
   test('capacity avoids the homes of other data sets', () => {
     const all = dataSetsOf({ regions, home: a, 'more-data-sets': { stock: b } })
-    assert.deepEqual(successorsOf('capacity', usual, orders, all).order, [a, c, b])
+    assert.deepEqual(successorsOf('capacity', defaultLayout, orders, all).order, [a, c, b])
   })
 
   test('capacity prefers a region whose app runs, and the old primary is last', () => {
@@ -42,12 +42,12 @@ suite('the order of a policy', () => {
 })
 
 /** Controller b, with commit: quorum. */
-function failingOver(policy: FailoverPolicy, to: Region | null = null): FailingOver {
-  const settings = { region: b, successors: successorsOf(policy, usual, orders, [orders]) }
-  return new FailingOver(settings, { ...failoverFrom(a), to })
+function failingOver(policy: FailoverPolicy, to: Region | null = null): FailoverFixture {
+  const settings = { region: b, successors: successorsOf(policy, defaultLayout, orders, [orders]) }
+  return new FailoverFixture(settings, { ...failoverFrom(a), to })
 }
 
-function promised(run: FailingOver, lsns: Readonly<Record<Region, string>>): FailingOver {
+function promised(run: FailoverFixture, lsns: Readonly<Record<Region, string>>): FailoverFixture {
   for (const region of regions) {
     const lsn = lsns[region]
     if (lsn !== undefined) run.promise(region, lsn)
@@ -57,38 +57,38 @@ function promised(run: FailingOver, lsns: Readonly<Record<Region, string>>): Fai
 
 const equal = { [b]: '0/2000', [c]: '0/2000' }
 
-suite('who is promoted', () => {
-  test("without a policy: of equals the controller's own region, and no policy is named", () => {
+suite('the choice of the new primary', () => {
+  test("without a policy, a tie goes to the controller's own region", () => {
     const run = promised(failingOver('most-wal'), equal)
-    assert.deepEqual(run.ordered('promote'), [b])
-    assert.doesNotMatch(run.told('promote'), /failover-region/)
+    assert.deepEqual(run.commandedRegions('promote'), [b])
+    assert.doesNotMatch(run.eventReasons('promote'), /failover-region/)
   })
 
-  test('of equals the first choice, and the reason is told', () => {
+  test('a tie goes to the first choice of the policy, and the event explains why', () => {
     const run = promised(failingOver([c, b]), equal)
-    assert.deepEqual(run.ordered('promote'), [c])
-    assert.match(run.told('promote'), /failover-region is a list \(c, b, a\): it is the first choice/)
+    assert.deepEqual(run.commandedRegions('promote'), [c])
+    assert.match(run.eventReasons('promote'), /failover-region is a list \(c, b, a\): it is the first choice/)
   })
 
-  test('never one with less WAL for the sake of the policy', () => {
+  test('the policy never selects a node with less WAL', () => {
     const run = promised(failingOver([c, b]), { [b]: '0/2080', [c]: '0/2000' })
-    assert.deepEqual(run.ordered('promote'), [b])
-    assert.match(run.told('promote'), /: c has less WAL/)
+    assert.deepEqual(run.commandedRegions('promote'), [b])
+    assert.match(run.eventReasons('promote'), /: c has less WAL/)
   })
 
-  test('a region that was asked for by name goes before the policy', () => {
+  test('an explicit target overrides the policy', () => {
     const run = promised(failingOver([c, b], b), equal)
-    assert.deepEqual(run.ordered('promote'), [b])
-    assert.doesNotMatch(run.told('promote'), /failover-region/)
+    assert.deepEqual(run.commandedRegions('promote'), [b])
+    assert.doesNotMatch(run.eventReasons('promote'), /failover-region/)
   })
 })
 
 suite('a first choice that has not promised', () => {
-  /** The fence stands at once, by b's promise and the end of the old lease. */
-  function withoutC(isInSight: boolean): FailingOver {
-    const policy = successorsOf([c, b], usual, orders, [orders])
-    const run = new FailingOver({ region: b, successors: policy, commit: 'async', acceptDataLoss: true })
-    if (isInSight) run.hear(c)
+  /** b's promise and the expiry of the old lease establish the fence immediately. */
+  function withoutC(isReachable: boolean): FailoverFixture {
+    const policy = successorsOf([c, b], defaultLayout, orders, [orders])
+    const run = new FailoverFixture({ region: b, successors: policy, commit: 'async', acceptDataLoss: true })
+    if (isReachable) run.receiveAgentHeartbeat(c)
     run.read()
     run.promise(b, '0/2000')
     return run
@@ -96,20 +96,20 @@ suite('a first choice that has not promised', () => {
 
   test('is not waited for if it is dead', () => {
     const run = withoutC(false)
-    assert.deepEqual(run.ordered('promote'), [b])
-    assert.match(run.told('promote'), /: c has not promised/)
+    assert.deepEqual(run.commandedRegions('promote'), [b])
+    assert.match(run.eventReasons('promote'), /: c has not promised/)
   })
 
-  test('is promoted if its promise comes in a moment', () => {
+  test('is promoted if its promise arrives within preferMs', () => {
     const run = withoutC(true)
     run.tick(timings.preferMs - 10)
     run.promise(c, '0/2000')
-    assert.deepEqual(run.ordered('promote'), [c])
+    assert.deepEqual(run.commandedRegions('promote'), [c])
   })
 
-  test('is waited for no longer than that', () => {
+  test('is skipped after preferMs', () => {
     const run = withoutC(true)
     run.tick(timings.preferMs)
-    assert.deepEqual(run.ordered('promote'), [b])
+    assert.deepEqual(run.commandedRegions('promote'), [b])
   })
 })

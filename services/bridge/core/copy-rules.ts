@@ -1,34 +1,34 @@
-// What a bridge copies, what it passes over, and where it begins: pure.
+// Pure rules that decide which records a bridge copies and where it resumes.
 //
-// A region's Kafka that was recreated has lost what was born in its own region too, and rows that are done are in no outbox any
-// more; but every other region's Kafka holds all of it. So a new Kafka is filled from each other region's log, up to the end
-// that the log has when it is first seen, with whatever lies there, wherever it was born and under whatever epoch.
+// A recreated Kafka has also lost the events of its own region, and the outbox no longer has the completed ones.
+// The other regions still do, so a new Kafka is backfilled from their logs. "History" means the records that a source
+// log contains when the backfill starts; these are copied regardless of origin and epoch.
 import { bridgeHeaders, type BridgeCheckpoint, copiesPartition } from '#protocol/bus.ts'
 import type { Region } from '#protocol/sites.ts'
 import { eventHeaders } from '#protocol/order.ts'
 
-/** `held`: history that the bridge's own Kafka has already. */
-export type Verdict = 'copy' | 'held' | 'foreign' | 'refused'
+/** `held`: already in the local Kafka. `foreign`: not produced by the source region. `refused`: from a stale epoch. */
+export type CopyDecision = 'copy' | 'held' | 'foreign' | 'refused'
 
-/** Offsets of a partition's oldest record and of the next one to come. */
+/** Offsets of a partition's oldest record and of the next record to be written. */
 export interface LogSpan {
   readonly first: number
   readonly end: number
 }
 
 /**
- * Of what isn't history only records that were born in the source are copied, so none can come back or go round. What the
- * source's bridge has brought back to it (it bears a bridge's headers) is history there, and every Kafka that isn't new has it.
+ * Decides whether to copy a record. Outside a backfill, only records produced in the source region are copied, which
+ * prevents loops. Records with bridge headers were backfilled into the source, so the other regions already have them.
  *
- * A record of an epoch below the highest known one was written by a deposed primary, and is refused. That loses nothing: its
- * outbox row isn't done, since this bridge had not passed it when the higher epoch began, and so the new primary sends it
- * again. It is not so for history: those rows may be done long since, so it is always copied.
+ * A record below the highest known epoch comes from a deposed primary and is refused. Nothing is lost: this bridge
+ * never confirmed it, so its outbox row is still pending and the new primary resends it. Backfilled records are exempt,
+ * because their outbox rows may have been completed long ago.
  */
-export function judge(
+export function classifyRecord(
   headers: Readonly<Record<string, string>>,
   source: Region,
   known: { readonly epoch: number; readonly isHistory: boolean; readonly isHeld: boolean },
-): Verdict {
+): CopyDecision {
   const origin = headers[eventHeaders.origin]
   if (known.isHistory && origin !== undefined) return known.isHeld ? 'held' : 'copy'
   if (origin !== source || headers[bridgeHeaders.topicId] !== undefined) return 'foreign'
@@ -36,10 +36,10 @@ export function judge(
 }
 
 /**
- * Where to go on in the source's topic: at the checkpoint, or, if the topic is another one, at its beginning. A log that ends
- * below the checkpoint has lost its tail, and what was written there since may count as copied without having been: history.
+ * Returns the position at which to resume: the checkpoint, or the start of the topic if it was recreated. A log that
+ * ends before the checkpoint was truncated and may have reused offsets, so it is backfilled from the start.
  */
-export function beginAt(
+export function resumePosition(
   checkpoint: BridgeCheckpoint | null,
   source: Region,
   topic: { readonly id: string; readonly log: readonly LogSpan[] },
@@ -62,12 +62,11 @@ export function isHistory(checkpoint: BridgeCheckpoint, partition: number, offse
   return offset < (checkpoint.historyTo?.[partition] ?? 0)
 }
 
-/** Whether all history has been read. */
-export function isFilled(checkpoint: BridgeCheckpoint): boolean {
+export function isBackfillComplete(checkpoint: BridgeCheckpoint): boolean {
   return checkpoint.offsets.every((offset, partition) => !isHistory(checkpoint, partition, offset))
 }
 
-/** Next offset of each partition to fetch. The source's own copies are needed only as history. */
+/** Next offset to fetch, by partition. The source's partition of copied records is read only during a backfill. */
 export function fetchOffsets(checkpoint: BridgeCheckpoint): ReadonlyMap<number, number> {
   const offsets = new Map(checkpoint.offsets.entries())
   if (!isHistory(checkpoint, copiesPartition, offsets.get(copiesPartition) ?? 0)) offsets.delete(copiesPartition)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { BridgeCheckpoint } from '#protocol/bus.ts'
 import { eventHeaders } from '#protocol/order.ts'
-import { carryOut } from '#runtime/procedure.ts'
+import { runProcedure } from '#runtime/procedure.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { CopySteps, type SourceRecord } from './copy-steps.ts'
 
@@ -29,8 +29,8 @@ async function copy(checkpoint: BridgeCheckpoint | null, { failsOnce = false } =
     nowMs: () => 0,
     isStopped: () => fetches.length === 2,
     isFilling: () => false,
-    isHeld: () => false,
-    nowHeld: ignore,
+    hasEvent: () => false,
+    markCopied: ignore,
     endTurn: ignore,
     filled: ignore,
     copying: ignore,
@@ -38,7 +38,7 @@ async function copy(checkpoint: BridgeCheckpoint | null, { failsOnce = false } =
     close: ignore,
     interrupted: () => false,
   })
-  await carryOut(steps.run(), {
+  await runProcedure(steps.run(), {
     openLocal: () => 'local',
     readCheckpoint: () => structuredClone(checkpoint),
     openSource: () => ({ id: 'source', log: source.map(({ length }) => ({ first: 0, end: length })) }),

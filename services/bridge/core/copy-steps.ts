@@ -1,81 +1,87 @@
-// Copies one source region's orders into the region's own Kafka, for as long as it is told to; failures only make it begin again.
-// A Kafka of its own that was lost with its disk is filled first: with all that the source's log holds, what was born in the own
-// region included, each event once (copy-rules.ts says which and why). The steps that the bridge carries out, and the simulator too.
+// Copies order events from one source region into the local Kafka until stopped, reconnecting after any failure.
+// A recreated local Kafka is backfilled first (see copy-rules.ts). The bridge and the simulator both run this procedure.
 import { bridgeHeaders, type BridgeCheckpoint, type BridgeSource, copiesPartition } from '#protocol/bus.ts'
 import { eventHeaders } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
-import { asks, type Procedure } from '#runtime/procedure.ts'
-import { beginAt, fetchOffsets, isFilled, isHistory, judge, type LogSpan, type Verdict } from './copy-rules.ts'
+import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
+import {
+  resumePosition,
+  fetchOffsets,
+  isBackfillComplete,
+  isHistory,
+  classifyRecord,
+  type LogSpan,
+  type CopyDecision,
+} from './copy-rules.ts'
 
 const checkpointEveryMs = 5000
 const firstPauseMs = 100
-const longestPauseMs = 1000
+const maxPauseMs = 1000
 
 export interface SourceRecord {
   readonly offset: number
   readonly headers: Readonly<Record<string, string>>
 }
 
-/** What one partition gave. */
-export interface Fetched<Copied extends SourceRecord> {
+export interface PartitionBatch<Copied extends SourceRecord> {
   readonly partition: number
   readonly records: readonly Copied[]
   readonly nextOffset: number
 }
 
-/** Each fails if its Kafka does not answer: then both are opened again. */
+/** A command fails if its broker does not respond. Both connections are then reopened. */
 export interface CopyCommands<Copied extends SourceRecord> {
-  /** @returns the id of the own Kafka's topic */
+  /** @returns the ID of the local topic */
   openLocal(): string | null
   readCheckpoint(): BridgeCheckpoint | null
   openSource(): { readonly id: string; readonly log: readonly LogSpan[] }
-  /** The own Kafka is to be filled: what it holds already has to be known. */
+  /** Starts a backfill by loading the IDs of the events that the local Kafka already has. */
   beginFilling(localTopicId: string): void
   /** @param offsets by partition */
-  fetch(offsets: ReadonlyMap<number, number>): readonly Fetched<Copied>[]
-  /** While the own Kafka is being filled each copier must know what the others have brought: one after another. */
+  fetch(offsets: ReadonlyMap<number, number>): readonly PartitionBatch<Copied>[]
+  /** Acquires the mutex that serializes copiers during a backfill, so that no event is copied twice. */
   takeTurn(): void
-  /** By partition. */
+  /** @param copies records by destination partition */
   produce(copies: ReadonlyMap<number, readonly Copied[]>): void
   writeCheckpoint(checkpoint: BridgeCheckpoint): void
-  /** Fails if the own Kafka is gone, and perhaps recreated. */
+  /** Fails if the connection to the local Kafka was lost. */
   expectLocal(): void
   pause(ms: number): void
 }
 
-/** What all copiers of a bridge know together. */
-export interface Knowledge {
-  /** The highest epoch that any controller or record told of. */
+/** State shared by all copiers of a bridge. */
+export interface SharedCopyState {
+  /** Highest epoch received from a controller or found in a record. */
   epoch: number
   copied: number
   refused: number
 }
 
-export interface CopyFacts {
+export interface CopyContext {
   readonly source: Region
-  readonly knowledge: Knowledge
+  readonly knowledge: SharedCopyState
   readonly nowMs: () => number
   readonly isStopped: () => boolean
-  /** Whether the own Kafka is being filled, and holds an event. */
+  /** Whether a backfill is in progress. */
   readonly isFilling: () => boolean
-  readonly isHeld: (eventId: string) => boolean
-  readonly nowHeld: (eventIds: ReadonlySet<string>) => void
+  readonly hasEvent: (eventId: string) => boolean
+  readonly markCopied: (eventIds: ReadonlySet<string>) => void
   readonly endTurn: () => void
-  /** All that the source has was brought. */
+  /** Called when the backfill from this source is complete. */
   readonly filled: () => void
   readonly copying: (from: BridgeCheckpoint) => void
-  readonly judged: (verdict: Verdict) => void
-  /** Both ends are let go of. */
+  readonly judged: (verdict: CopyDecision) => void
+  /** Closes both Kafka connections. */
   readonly close: () => void
-  /** @returns whether the source has no such offset any more */
+  /** @returns true if the error means that the source no longer has the requested offset */
   readonly interrupted: (error: Error) => boolean
 }
 
 type Steps<Copied extends SourceRecord, Result> = Procedure<CopyCommands<Copied>, Result>
 
 export class CopySteps<Copied extends SourceRecord> {
-  readonly #facts: CopyFacts
-  readonly #ask = asks<CopyCommands<Copied>>()
+  readonly #facts: CopyContext
+  readonly #io = createCommandCaller<CopyCommands<Copied>>()
   /** Highest epoch copied in this session, by source partition. */
   readonly #copiedEpochs = new Map<number, number>()
   #state: BridgeCheckpoint | null = null
@@ -83,11 +89,11 @@ export class CopySteps<Copied extends SourceRecord> {
   #checkpointedAtMs = Number.NEGATIVE_INFINITY
   #isDirty = false
 
-  constructor(facts: CopyFacts) {
+  constructor(facts: CopyContext) {
     this.#facts = facts
   }
 
-  /** What is safely in the region's own Kafka; null before the first look at it. */
+  /** Source offsets up to which records are stored locally; null until the first connection. */
   position(): BridgeSource | null {
     if (this.#state === null) return null
     const { source, topicId, offsets, historyTo } = this.#state
@@ -107,29 +113,29 @@ export class CopySteps<Copied extends SourceRecord> {
       } finally {
         close()
       }
-      pauseMs = knowledge.copied > before ? firstPauseMs : Math.min(pauseMs * 2, longestPauseMs)
-      yield* this.#ask('pause', pauseMs)
+      pauseMs = knowledge.copied > before ? firstPauseMs : Math.min(pauseMs * 2, maxPauseMs)
+      yield* this.#io('pause', pauseMs)
     }
   }
 
   *#session(): Steps<Copied, void> {
     const { source, knowledge, isStopped, isFilling, endTurn } = this.#facts
-    const localTopicId = yield* this.#ask('openLocal')
-    // What was copied into a Kafka that is no more must be copied again.
+    const localTopicId = yield* this.#io('openLocal')
+    // The local topic was recreated, so everything must be copied again.
     if (localTopicId !== this.#localTopicId) this.#state = null
     this.#localTopicId = localTopicId
     this.#copiedEpochs.clear()
-    const known = this.#state ?? (yield* this.#ask('readCheckpoint'))
-    const state = { ...beginAt(known, source, yield* this.#ask('openSource')) }
-    if (state.historyTo !== null) yield* this.#ask('beginFilling', localTopicId ?? '')
+    const known = this.#state ?? (yield* this.#io('readCheckpoint'))
+    const state = { ...resumePosition(known, source, yield* this.#io('openSource')) }
+    if (state.historyTo !== null) yield* this.#io('beginFilling', localTopicId ?? '')
     this.#state = state
     knowledge.epoch = Math.max(knowledge.epoch, state.epoch)
     this.#facts.copying(state)
     yield* this.#checkpoint(state, this.#endHistory(state))
     while (!isStopped()) {
-      const fetched = yield* this.#ask('fetch', fetchOffsets(state))
+      const fetched = yield* this.#io('fetch', fetchOffsets(state))
       if (isFilling()) {
-        yield* this.#ask('takeTurn')
+        yield* this.#io('takeTurn')
         try {
           yield* this.#take(state, fetched)
         } finally {
@@ -137,20 +143,20 @@ export class CopySteps<Copied extends SourceRecord> {
         }
       } else yield* this.#take(state, fetched)
       yield* this.#checkpoint(state, this.#endHistory(state))
-      // While nothing is copied nothing else would tell that the own Kafka is gone.
-      if (fetched.every((each) => each.records.length === 0)) yield* this.#ask('expectLocal')
+      // An idle copier would not otherwise notice that the local Kafka is gone.
+      if (fetched.every((each) => each.records.length === 0)) yield* this.#io('expectLocal')
     }
   }
 
-  /** @returns whether history ended just now */
+  /** @returns true if this call completed the backfill */
   #endHistory(state: BridgeCheckpoint): boolean {
-    if (state.historyTo === null || !isFilled(state)) return false
+    if (state.historyTo === null || !isBackfillComplete(state)) return false
     state.historyTo = null
     this.#facts.filled()
     return true
   }
 
-  *#take(state: BridgeCheckpoint, fetched: readonly Fetched<Copied>[]): Steps<Copied, void> {
+  *#take(state: BridgeCheckpoint, fetched: readonly PartitionBatch<Copied>[]): Steps<Copied, void> {
     const { knowledge } = this.#facts
     const eventIds = new Set<string>()
     const copies = new Map<number, Copied[]>()
@@ -161,10 +167,10 @@ export class CopySteps<Copied extends SourceRecord> {
         records.push(record)
         copies.set(partition, records)
       }
-    // What decides refusals must outlast the bridge, hence before it takes effect: else what is refused now is taken in later.
+    // Persist the new epoch first. Otherwise a restarted bridge could accept records that it refuses now.
     if (knowledge.epoch > state.epoch) yield* this.#checkpoint(state, true)
-    if (copies.size > 0) yield* this.#ask('produce', copies)
-    this.#facts.nowHeld(eventIds)
+    if (copies.size > 0) yield* this.#io('produce', copies)
+    this.#facts.markCopied(eventIds)
     for (const records of copies.values()) knowledge.copied += records.length
     for (const { partition, nextOffset } of fetched) {
       if (state.offsets[partition] === nextOffset) continue
@@ -184,16 +190,16 @@ export class CopySteps<Copied extends SourceRecord> {
     return sourcePartition
   }
 
-  /** @param eventIds those of the batch so far */
-  #copiesOf(state: BridgeCheckpoint, fetched: Fetched<Copied>, eventIds: Set<string>): readonly Copied[] {
-    const { source, knowledge, isHeld, judged } = this.#facts
+  /** @param eventIds IDs already selected for this batch; extended by this call */
+  #copiesOf(state: BridgeCheckpoint, fetched: PartitionBatch<Copied>, eventIds: Set<string>): readonly Copied[] {
+    const { source, knowledge, hasEvent, judged } = this.#facts
     const copies: Copied[] = []
     for (const record of fetched.records) {
       const eventId = record.headers[eventHeaders.id] ?? ''
-      const verdict = judge(record.headers, source, {
+      const verdict = classifyRecord(record.headers, source, {
         epoch: knowledge.epoch,
         isHistory: isHistory(state, fetched.partition, record.offset),
-        isHeld: isHeld(eventId) || eventIds.has(eventId),
+        isHeld: hasEvent(eventId) || eventIds.has(eventId),
       })
       judged(verdict)
       if (verdict === 'refused') knowledge.refused += 1
@@ -213,7 +219,7 @@ export class CopySteps<Copied extends SourceRecord> {
     const isDue = this.#isDirty && nowMs - this.#checkpointedAtMs >= checkpointEveryMs
     if (!isDue && !isUrgent) return
     state.epoch = this.#facts.knowledge.epoch
-    yield* this.#ask('writeCheckpoint', state)
+    yield* this.#io('writeCheckpoint', state)
     this.#checkpointedAtMs = nowMs
     this.#isDirty = false
   }

@@ -1,7 +1,7 @@
-// What a client may conclude from how an attempt ended: ok, failed (definitely not done) or unknown.
+// Classifies the result of a request as ok, failed (definitely not applied) or unknown.
 import { errorReply, order, orderReply, orderTotal } from '#protocol/order.ts'
-import type { Ending } from '#runtime/attempt.ts'
-import type { Conclusion } from './workload.ts'
+import type { AttemptOutcome } from '#runtime/attempt.ts'
+import type { OperationResult } from './workload.ts'
 
 const nothing = { orderId: null, region: null, epoch: null }
 
@@ -13,48 +13,47 @@ function parseJson(text: string | null): unknown {
   }
 }
 
-/** Reason sentence of an answer that is not a success. */
-function explain(ending: Ending): string {
-  if (ending.error !== null) return ending.error
-  const reply = errorReply.safeParse(parseJson(ending.body))
-  return reply.success ? `${reply.data.error}: ${reply.data.reason}` : `status ${ending.status}`
+function describeFailure(result: AttemptOutcome): string {
+  if (result.error !== null) return result.error
+  const reply = errorReply.safeParse(parseJson(result.body))
+  return reply.success ? `${reply.data.error}: ${reply.data.reason}` : `status ${result.status}`
 }
 
-/** A write. What was not sent, and what the other side says it refused, is `failed`; anything else without an ack is `unknown`. */
-export function classifyWrite(ending: Ending): Conclusion {
-  if (ending.sentNs === null) return { ...nothing, outcome: 'failed', reason: `not sent: ${explain(ending)}` }
-  const { status } = ending
-  if (status === null) return { ...nothing, outcome: 'unknown', reason: explain(ending) }
-  const body = parseJson(ending.body)
+/** A write is `failed` if it was never sent or was explicitly rejected. Any other unacknowledged write is `unknown`. */
+export function classifyWrite(result: AttemptOutcome): OperationResult {
+  if (result.sentNs === null) return { ...nothing, outcome: 'failed', reason: `not sent: ${describeFailure(result)}` }
+  const { status } = result
+  if (status === null) return { ...nothing, outcome: 'unknown', reason: describeFailure(result) }
+  const body = parseJson(result.body)
   if (status === 200 || status === 201) {
     const reply = orderReply.safeParse(body)
-    if (!reply.success) return { ...nothing, outcome: 'unknown', reason: ending.error ?? 'success without an order' }
+    if (!reply.success) return { ...nothing, outcome: 'unknown', reason: result.error ?? 'success without an order' }
     return { outcome: 'ok', orderId: reply.data.id, region: reply.data.region, epoch: reply.data.epoch, reason: null }
   }
-  const reason = explain(ending)
+  const reason = describeFailure(result)
   if (status >= 400 && status < 500) return { ...nothing, outcome: 'failed', reason }
   const reply = errorReply.safeParse(body)
   return { ...nothing, outcome: reply.success ? reply.data.outcome : 'unknown', reason }
 }
 
-/** A read without what it asked for. @param otherwise what is wrong with a success */
-function unanswered(ending: Ending, otherwise: string): Conclusion {
-  const reason = ending.status === 200 ? (ending.error ?? otherwise) : explain(ending)
-  return { ...nothing, outcome: 'failed', reason: ending.sentNs === null ? `not sent: ${reason}` : reason }
+/** @param otherwise the reason to report if the status was 200 but the body was wrong */
+function failedRead(result: AttemptOutcome, otherwise: string): OperationResult {
+  const reason = result.status === 200 ? (result.error ?? otherwise) : describeFailure(result)
+  return { ...nothing, outcome: 'failed', reason: result.sentNs === null ? `not sent: ${reason}` : reason }
 }
 
-/** A read of `orderId`. It changes nothing, so it is `ok` or `failed`. */
-export function classifyRead(ending: Ending, orderId: string): Conclusion {
-  const seen = ending.status === 200 ? order.safeParse(parseJson(ending.body)) : null
-  if (seen?.success && seen.data.id === orderId) {
-    return { outcome: 'ok', orderId, region: seen.data.region, epoch: seen.data.epoch, reason: null }
+/** Reads have no side effects, so the outcome is `ok` or `failed`, never `unknown`. */
+export function classifyRead(result: AttemptOutcome, orderId: string): OperationResult {
+  const parsed = result.status === 200 ? order.safeParse(parseJson(result.body)) : null
+  if (parsed?.success && parsed.data.id === orderId) {
+    return { outcome: 'ok', orderId, region: parsed.data.region, epoch: parsed.data.epoch, reason: null }
   }
-  return { ...unanswered(ending, 'success with another or no order'), orderId }
+  return { ...failedRead(result, 'success with another or no order'), orderId }
 }
 
-/** A read of what a customer has ordered in all. */
-export function classifyTotal(ending: Ending): Conclusion {
-  const seen = ending.status === 200 ? orderTotal.safeParse(parseJson(ending.body)) : null
-  if (!seen?.success) return unanswered(ending, 'success without a total')
-  return { ...nothing, outcome: 'ok', orderId: seen.data.latest, total: seen.data.total, reason: null }
+/** Classifies a read of a customer's total order quantity. */
+export function classifyTotal(result: AttemptOutcome): OperationResult {
+  const parsed = result.status === 200 ? orderTotal.safeParse(parseJson(result.body)) : null
+  if (!parsed?.success) return failedRead(result, 'success without a total')
+  return { ...nothing, outcome: 'ok', orderId: parsed.data.latest, total: parsed.data.total, reason: null }
 }

@@ -3,12 +3,12 @@ import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
 import { arrivals } from '#runtime/arrivals.ts'
 import { eu, na } from '#test/fixtures/layouts.ts'
-import { createCounter } from './counter.ts'
+import { createCounterWorkload } from './counter.ts'
 
-void test('all areas add to the counters that they read, each write with a key of its own', () => {
+void test('all areas write and read the same counters, and every write has a unique key', () => {
   const plan = { seed: 3, rate: 1000, reads: 0.5, durationMs: 2000 }
   const all = [na, eu].flatMap((area) => {
-    const workload = createCounter({ drill: 'drill-1' }, area)
+    const workload = createCounterWorkload({ drill: 'drill-1' }, area)
     return [...arrivals(standardLayout, plan, area)].map((arrival) => workload.generate(arrival, 0n))
   })
   const keys = (kind: string): readonly string[] => all.filter((each) => each.kind === kind).map(({ key }) => key)

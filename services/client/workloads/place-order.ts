@@ -1,8 +1,8 @@
-// The write of every workload: an order, whatever it stands for there.
+// Every workload implements its writes as shop orders.
 import type { OrderRequest } from '#protocol/order.ts'
-import type { Described } from './workload.ts'
+import type { PlannedOperation } from './workload.ts'
 
-export function placeOrder(key: string, order: OrderRequest): Described {
+export function placeOrder(key: string, order: OrderRequest): PlannedOperation {
   return {
     kind: 'write',
     key,

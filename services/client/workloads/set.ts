@@ -1,33 +1,33 @@
-// The workload `set`: each write adds an order with a key of its own, and each read asks for one that was acknowledged. In the end every
-// acknowledged order must be there.
+// The `set` workload: a write adds an order with a unique key and a read fetches an acknowledged order.
+// Every acknowledged order must still exist at the end.
 import type { LoadPlan } from '#protocol/operation.ts'
 import { loadCustomer } from '#protocol/own-customers.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { Arrival } from '#runtime/arrivals.ts'
 import { classifyRead, classifyWrite } from './classify.ts'
 import { placeOrder } from './place-order.ts'
-import type { Described, Workload } from './workload.ts'
+import type { PlannedOperation, Workload } from './workload.ts'
 
-/** Reads ask for own orders whose ack is at least so old: a healthy standby has them. */
+/** Minimum age of an order before it is read, by which time a healthy standby has replicated it. */
 const readableAfterNs = 1_000_000_000n
 const rememberedOrders = 1000
 const items = ['anvil', 'bellows', 'crucible', 'tongs'] as const
 
-interface Acked {
+interface AckedOrder {
   readonly id: string
   readonly ackedNs: bigint
 }
 
-/** Orders that this area was given an ack for, the latest ones. */
+/** The most recent orders acknowledged to this area. */
 class AckedOrders {
-  #orders: Acked[] = []
+  #orders: AckedOrder[] = []
 
-  add(order: Acked): void {
+  add(order: AckedOrder): void {
     this.#orders.push(order)
     if (this.#orders.length > 2 * rememberedOrders) this.#orders = this.#orders.slice(-rememberedOrders)
   }
 
-  /** One that is old enough, chosen by `pick` in [0, 1); null if there is none. */
+  /** Selects an order that is old enough to read, using `pick` in [0, 1). Returns null if there is none. */
   choose(pick: number, nowNs: bigint): string | null {
     let eligible = this.#orders.length
     while (eligible > 0 && nowNs - this.#orders[eligible - 1]!.ackedNs < readableAfterNs) eligible -= 1
@@ -35,11 +35,11 @@ class AckedOrders {
   }
 }
 
-export function createSet({ drill }: Pick<LoadPlan, 'drill'>, area: Area): Workload {
+export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area): Workload {
   const acked = new AckedOrders()
   return {
     generate(arrival, intendedNs) {
-      // Before there is an order to read, a read is a write.
+      // Reads become writes until there is an order to read.
       const orderId = arrival.kind === 'read' ? acked.choose(arrival.pick, intendedNs) : null
       return orderId === null ? describeWrite(drill, area, arrival) : describeRead(orderId)
     },
@@ -53,14 +53,14 @@ export function createSet({ drill }: Pick<LoadPlan, 'drill'>, area: Area): Workl
   }
 }
 
-function describeWrite(drill: string, area: Area, { pick, seq }: Arrival): Described {
+function describeWrite(drill: string, area: Area, { pick, seq }: Arrival): PlannedOperation {
   const key = `${drill}-${area}-${String(seq).padStart(6, '0')}`
   const item = items[Math.floor(pick * items.length)]!
   const quantity = 1 + Math.floor(pick * 9)
   return placeOrder(key, { customer: loadCustomer(area, seq), item, quantity })
 }
 
-function describeRead(orderId: string): Described {
+function describeRead(orderId: string): PlannedOperation {
   return {
     kind: 'read',
     key: orderId,

@@ -1,24 +1,24 @@
-// What the clients of an area do, apart from when they do it and how long they wait (load.ts).
+// A workload defines the requests that clients send. load.ts handles scheduling and timeouts.
 import type { Arrival } from '#runtime/arrivals.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { AttemptRequest } from '#runtime/attempt.ts'
-import type { Ending } from '#runtime/attempt.ts'
+import type { AttemptOutcome } from '#runtime/attempt.ts'
 
-export interface Described {
+export interface PlannedOperation {
   readonly kind: Operation['kind']
-  /** Of a write: what tells it from all others, and a second attempt from none. Of a read: what is read. */
+  /** The idempotency key of a write, or the ID of the item that a read fetches. */
   readonly key: string
-  /** The order that a read asks for; null: it asks for something else, or is a write. */
+  /** The order to read; null for writes and for other kinds of reads. */
   readonly orderId: string | null
   readonly request: Omit<AttemptRequest, 'origin' | 'timeoutMs'>
 }
 
-export type Conclusion = Pick<Operation, 'outcome' | 'orderId' | 'region' | 'epoch' | 'total' | 'reason'>
+export type OperationResult = Pick<Operation, 'outcome' | 'orderId' | 'region' | 'epoch' | 'total' | 'reason'>
 
-/** Of one load in one area. */
+/** One instance serves one load plan in one area. */
 export interface Workload {
-  /** The request of an arrival, from its numbers alone and what was acknowledged before. */
-  generate(arrival: Arrival, intendedNs: bigint): Described
-  /** Whether it was done, certainly not done, or nobody knows. */
-  classify(described: Described, ending: Ending, doneNs: bigint): Conclusion
+  /** Builds the request. It depends only on `arrival` and on earlier acknowledgements. */
+  generate(arrival: Arrival, intendedNs: bigint): PlannedOperation
+  /** Determines whether the operation succeeded, definitely failed or has an unknown outcome. */
+  classify(described: PlannedOperation, ending: AttemptOutcome, doneNs: bigint): OperationResult
 }

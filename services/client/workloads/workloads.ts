@@ -2,11 +2,11 @@
 import type { LoadPlan } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
-import { createCounter } from './counter.ts'
-import { createSet } from './set.ts'
+import { createCounterWorkload } from './counter.ts'
+import { createSetWorkload } from './set.ts'
 import type { Workload } from './workload.ts'
 
 export const workloads: Readonly<Record<WorkloadName, (plan: LoadPlan, area: Area) => Workload>> = {
-  set: createSet,
-  counter: createCounter,
+  set: createSetWorkload,
+  counter: createCounterWorkload,
 }

@@ -1,9 +1,9 @@
-// May this write be acknowledged, and if not, what may be said of it? Pure.
+// Decides whether a write may be acknowledged, and otherwise whether to report it as failed or unknown.
 import type { OrderReply } from '#protocol/order.ts'
 import type { CommitMode } from '#protocol/topology.ts'
-import type { Served } from './gate-commands.ts'
+import type { AppWriteResult } from './gate-commands.ts'
 
-export type Verdict =
+export type WriteVerdict =
   | { readonly outcome: 'ok'; readonly status: 200 | 201; readonly reply: OrderReply }
   | {
       readonly outcome: 'failed' | 'unknown'
@@ -14,12 +14,16 @@ export type Verdict =
     }
 
 /**
- * `commit: quorum`: the commit itself confirms. `commit: async`: the permit does, and it must still be valid after COMMIT
- * returned, for the very epoch that the write was done in.
+ * With `commit: quorum`, a successful commit is sufficient. With `commit: async`, the gate must also still have a valid
+ * permit for the write's epoch after COMMIT returns.
  *
  * @param permittedEpoch epoch of the permit that is valid now; null without one
  */
-export function judge(served: Served, commit: CommitMode, permittedEpoch: number | null): Verdict {
+export function decideAcknowledgement(
+  served: AppWriteResult,
+  commit: CommitMode,
+  permittedEpoch: number | null,
+): WriteVerdict {
   if (served.kind === 'refused') {
     const { kind: _kind, ...refusal } = served
     return { outcome: 'failed', ...refusal }
@@ -28,10 +32,10 @@ export function judge(served: Served, commit: CommitMode, permittedEpoch: number
   if (served.kind !== 'committed') return { outcome: 'failed', status: 503, error: 'not-done', reason: served.reason }
   const { reply, status } = served
   if (commit === 'async' && permittedEpoch !== reply.epoch)
-    return unknown(`the permit for epoch ${reply.epoch} ran out before the commit returned`)
+    return unknown(`the permit for epoch ${reply.epoch} expired before the commit returned`)
   return { outcome: 'ok', status, reply }
 }
 
-function unknown(reason: string): Verdict {
+function unknown(reason: string): WriteVerdict {
   return { outcome: 'unknown', status: 504, error: 'unknown', reason }
 }

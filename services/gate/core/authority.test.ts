@@ -22,7 +22,7 @@ const permit = (epoch: number, more = {}) => ({
 })
 const published = (epoch: number, region: Region) => ({ dataSet: 'orders', epoch, region })
 
-test('a permit is valid for its time, counted from the request that it answers', () => {
+test('the validity of a permit is counted from its request', () => {
   const { authority } = acceptPermit(noAuthority(a), permit(3), 'a-run')
   assert.equal(permittedEpoch(authority, 3_999_999_999n), 3)
   assert.equal(permittedEpoch(authority, 4_000_000_000n), null)
@@ -41,14 +41,14 @@ test('lower epochs and permits for other regions or runs change nothing', () => 
   }
 })
 
-test('a higher epoch elsewhere takes the permit away', () => {
+test('a higher epoch in another region revokes the permit', () => {
   const { authority } = acceptPermit(noAuthority(a), permit(3), 'a-run')
   const next = acceptWriteRegion(authority, published(4, b), 1_000_000_000n, 3000).authority
   assert.equal(permittedEpoch(next, 1_000_000_001n), null)
   assert.equal(knownPrimary(next), 'b')
 })
 
-test('a higher epoch of the own region needs a new permit, the same epoch does not', () => {
+test('a higher epoch in the same region requires a new permit, but the same epoch does not', () => {
   const { authority } = acceptPermit(noAuthority(a), permit(3), 'a-run')
   const same = acceptWriteRegion(authority, published(3, a), 1_000_000_000n, 3000).authority
   assert.equal(permittedEpoch(same, 1_000_000_001n), 3)
@@ -56,18 +56,18 @@ test('a higher epoch of the own region needs a new permit, the same epoch does n
   assert.equal(permittedEpoch(higher, 1_000_000_001n), null)
 })
 
-test('Redis is used under a permit, or in a standby region while the word of the primary is fresh', () => {
+test('the cache is used with a valid permit, or on a standby with a fresh write region update', () => {
   const primary = acceptPermit(noAuthority(a), permit(3), 'a-run').authority
   assert.equal(cacheEpoch(primary, 2_000_000_000n), 3)
   assert.equal(cacheEpoch(primary, 5_000_000_000n), null, 'an expired permit')
   const standby = acceptWriteRegion(noAuthority(a), published(3, b), 1_000_000_000n, 3000).authority
   assert.equal(cacheEpoch(standby, 2_000_000_000n), 3)
-  assert.equal(cacheEpoch(standby, 4_000_000_000n), null, 'old word')
+  assert.equal(cacheEpoch(standby, 4_000_000_000n), null, 'a stale update')
   const unpermitted = acceptWriteRegion(noAuthority(a), published(3, a), 1_000_000_000n, 3000).authority
   assert.equal(cacheEpoch(unpermitted, 2_000_000_000n), null, 'the primary itself needs its permit')
 })
 
-test('a promotion in a later epoch is word of the write region and no permit; in any other it says nothing', () => {
+test('a promotion in a higher epoch sets the write region without granting a permit; other epochs are ignored', () => {
   const { authority } = acceptPermit(noAuthority(a), permit(3), 'a-run')
   for (const epoch of [0, 2, 3]) assert.deepEqual(acceptPromotion(authority, 'orders', epoch).authority, authority)
   const moved = acceptWriteRegion(authority, published(4, b), 1_000_000_000n, 3000).authority

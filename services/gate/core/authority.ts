@@ -1,29 +1,29 @@
-// What the app knows of its right to act: the permit, the write region, and the epochs that fence both. Pure; `nowNs` is passed in.
+// Pure state of the gate's right to write: its permit, the write region and the epoch that fences both.
 import type { Permit, WriteRegion } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 
 export type Authority = Readonly<{
   region: Region
-  /** The highest epoch that a permit or a write region told of; 0: none. */
+  /** Highest epoch received in a permit or write region update; 0 if none. */
   epoch: number
   permit: Readonly<{ epoch: number; untilNs: bigint }> | null
   writeRegion: WriteRegion | null
-  /** Until when the last published write region counts as fresh, monotonic ns. */
+  /** Monotonic time (ns) at which the last write region update becomes stale. */
   freshUntilNs: bigint
 }>
 
-export type Accepted = Readonly<{ accepted: boolean; authority: Authority }>
+export type AuthorityUpdate = Readonly<{ accepted: boolean; authority: Authority }>
 
 export function noAuthority(region: Region): Authority {
   return { region, epoch: 0, permit: null, writeRegion: null, freshUntilNs: 0n }
 }
 
 /**
- * A permit of a lower epoch than one that was seen is refused; so is one for another region, or for another run of the app.
- * It is valid from the request on that it answers.
+ * Refuses a permit with a stale epoch, or one issued to another region or another run of this process.
+ * Validity is counted from the time of the request, so network delay cannot extend it.
  */
-export function acceptPermit(authority: Authority, given: Permit, run: string): Accepted {
-  const { dataSet, epoch, region, request, validForMs } = given
+export function acceptPermit(authority: Authority, offeredPermit: Permit, run: string): AuthorityUpdate {
+  const { dataSet, epoch, region, request, validForMs } = offeredPermit
   if (epoch < authority.epoch || region !== authority.region || request.run !== run)
     return { accepted: false, authority }
   const permit = { epoch, untilNs: BigInt(request.atNs) + nanoseconds(validForMs) }
@@ -34,13 +34,13 @@ function nanoseconds(ms: number): bigint {
   return BigInt(Math.round(ms * 1e6))
 }
 
-/** @param validForMs for how long this counts as fresh word of who the primary is */
+/** @param validForMs how long the update is considered fresh */
 export function acceptWriteRegion(
   authority: Authority,
   writeRegion: WriteRegion,
   nowNs: bigint,
   validForMs: number,
-): Accepted {
+): AuthorityUpdate {
   if (writeRegion.epoch < authority.epoch) return { accepted: false, authority }
   const isOwnPermit = authority.permit?.epoch === writeRegion.epoch && writeRegion.region === authority.region
   return {
@@ -56,10 +56,10 @@ export function acceptWriteRegion(
 }
 
 /**
- * The region's own Postgres is primary in `epoch`, as the followers that confirm its commits are named: word of a later epoch that is as
- * good as a write region, and may come sooner. It gives no permit.
+ * Records that the local Postgres was promoted in `epoch`, as shown by the names of its synchronous standbys. This is
+ * equivalent to a write region update and may arrive sooner. It does not grant a permit.
  */
-export function acceptPromotion(authority: Authority, dataSet: string, epoch: number): Accepted {
+export function acceptPromotion(authority: Authority, dataSet: string, epoch: number): AuthorityUpdate {
   if (epoch <= authority.epoch) return { accepted: false, authority }
   const writeRegion = { dataSet, epoch, region: authority.region }
   return { accepted: true, authority: { ...authority, epoch, permit: null, writeRegion } }
@@ -71,8 +71,8 @@ export function permittedEpoch({ permit }: Authority, nowNs: bigint): number | n
 }
 
 /**
- * The epoch under which Redis may be read and filled: a valid permit's, or, in a region that has no permit because another one
- * is primary, that of a write region published no longer ago than a permit is valid. Null: keep off.
+ * Returns the epoch under which the cache may be used, or null if it must be bypassed. The primary region needs a valid
+ * permit; a standby region needs a fresh write region update.
  */
 export function cacheEpoch(authority: Authority, nowNs: bigint): number | null {
   const permitted = permittedEpoch(authority, nowNs)
@@ -81,7 +81,7 @@ export function cacheEpoch(authority: Authority, nowNs: bigint): number | null {
   return isElsewhere && nowNs < authority.freshUntilNs ? authority.epoch : null
 }
 
-/** The write region as far as known; null before the first word of it. */
+/** The last known write region; null before the first update. */
 export function knownPrimary(authority: Authority): Region | null {
   return authority.writeRegion?.region ?? null
 }

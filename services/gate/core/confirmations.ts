@@ -1,4 +1,4 @@
-// Which sent events are in every region's Kafka: the relay's books. Pure but for being a class with state of its own.
+// Tracks which of the events sent by the relay have reached every region's Kafka. Performs no I/O.
 import type { PositionsReply } from '#protocol/bus.ts'
 import type { Region } from '#protocol/sites.ts'
 
@@ -19,7 +19,7 @@ export class Confirmations {
   #count = 0
   #hasForgotten = false
 
-  /** @param longest at most so many events are remembered; the table keeps the others, and they are sent again later */
+  /** @param longest maximum number of events to track; the rest stay in the outbox and are resent later */
   constructor(options: { origin: Region; topicId: string; others: readonly Region[]; longest: number }) {
     this.#origin = options.origin
     this.#topicId = options.topicId
@@ -31,12 +31,12 @@ export class Confirmations {
     return this.#count
   }
 
-  /** What was sent and isn't everywhere yet, oldest first. */
+  /** Sequence numbers of events that were sent but have not reached every region, oldest first. */
   get seqs(): readonly string[] {
     return this.#batches.flatMap((batch) => batch.seqs)
   }
 
-  /** Some events were not remembered, and all that were are confirmed: time to read the table from its beginning. */
+  /** True once all tracked events are confirmed after an overflow. The outbox must then be read from the start. */
   get mustStartOver(): boolean {
     return this.#hasForgotten && this.#count === 0
   }
@@ -55,14 +55,14 @@ export class Confirmations {
     this.#count += seqs.length
   }
 
-  /** Positions in another topic than ours (a Kafka that was recreated, before or since) say nothing. */
+  /** Records a bridge's offsets. Ignores offsets for a different topic ID, which occur when Kafka is recreated. */
   received(reply: PositionsReply): void {
     const source = reply.sources.find((each) => each.source === this.#origin)
     if (source !== undefined && source.topicId === this.#topicId) this.#positions.set(reply.region, source.offsets)
     else this.#positions.delete(reply.region)
   }
 
-  /** Takes out what every other region has, oldest first. */
+  /** Removes and returns the sequence numbers that every other region has confirmed, oldest first. */
   takeDone(): string[] {
     const open = this.#batches.findIndex((batch) => !this.#isEverywhere(batch))
     if (open === 0) return []

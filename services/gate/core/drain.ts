@@ -1,4 +1,4 @@
-// The door for writes: open, holding, forwarding, or closed because another region is the write region. Pure; `nowMs` is passed in.
+// Pure rules that route writes during and after a drain: serve locally, delay, forward or reject.
 import type { z } from 'zod'
 import type { drainRequest } from '#protocol/permit.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -9,36 +9,35 @@ export type DrainRequest = z.infer<typeof drainRequest>
 /** `sinceEpoch`: the highest epoch known when the drain began. */
 export type Drain = Readonly<{ request: DrainRequest; sinceEpoch: number; untilMs: number }>
 
-/** What to do with a write now. */
-export type Door =
+export type WriteRoute =
   | { readonly kind: 'open' }
-  /** Keep it: this region is to get the next epoch itself. */
+  /** Delay the write, because this region is about to receive the next epoch. */
   | { readonly kind: 'hold'; readonly untilMs: number }
-  /** To that region's app, which keeps it until it may write. */
+  /** Forward to that region's gate, which delays the write until it is ready. */
   | { readonly kind: 'forward'; readonly to: Region; readonly untilMs: number }
   | { readonly kind: 'elsewhere'; readonly primary: Region }
 
-/** After the write region has moved away, writes that still come here are handed on for so long: whoever steers follows within it. */
-export const handOnMs = 3000
+/** How long a former write region keeps forwarding writes, which gives load balancers and DNS time to follow. */
+export const forwardingGraceMs = 3000
 
-/** Only a drain for an epoch above all that are known can still be meant. */
+/** Returns null for a stale request, that is, one whose epoch is not above the current epoch. */
 export function acceptDrain(authority: Authority, request: DrainRequest, nowMs: number): Drain | null {
   if (request.epoch <= authority.epoch) return null
   return { request, sinceEpoch: authority.epoch, untilMs: nowMs + request.holdMs }
 }
 
-/** A later epoch has its write region, whichever that is. */
+/** Whether a write region has been announced for a later epoch since the drain began. */
 export function isSuperseded(authority: Authority, drain: Drain): boolean {
   return authority.writeRegion !== null && authority.writeRegion.epoch > drain.sinceEpoch
 }
 
-/** A drain lasts until its time is up or a later epoch has its write region. */
+/** A drain lasts until it expires or is superseded. */
 export function isDraining(authority: Authority, drain: Drain | null, nowMs: number): drain is Drain {
   return drain !== null && nowMs < drain.untilMs && !isSuperseded(authority, drain)
 }
 
-/** @param movedUntilMs until when writes are handed on after the write region has moved away from here */
-export function doorFor(authority: Authority, drain: Drain | null, movedUntilMs: number, nowMs: number): Door {
+/** @param movedUntilMs end of the forwarding grace period after this region stopped being the write region */
+export function routeWrite(authority: Authority, drain: Drain | null, movedUntilMs: number, nowMs: number): WriteRoute {
   if (isDraining(authority, drain, nowMs)) {
     const { forwardTo } = drain.request
     if (forwardTo === authority.region) return { kind: 'hold', untilMs: drain.untilMs }

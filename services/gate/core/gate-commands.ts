@@ -1,29 +1,29 @@
-// What the gate's steps ask of the process that carries them out. A write is what a client has sent; the region's app does it.
+// The I/O commands and callbacks that the gate's procedures need from the process that runs them.
 import type { ErrorReply, OrderReply } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
 import type { Procedure } from '#runtime/procedure.ts'
 
 /** An HTTP status and its body. */
-export interface Answer {
+export interface WriteResponse {
   readonly status: number
   readonly body: OrderReply | ErrorReply
 }
 
-/** What came of a write that was given to the gate of another region. */
-export type HandedOver =
-  | { readonly kind: 'answered'; readonly answer: Answer }
-  /** It has certainly not been done. */
+/** Result of forwarding a write to another region's gate. */
+export type ForwardResult =
+  | { readonly kind: 'answered'; readonly answer: WriteResponse }
+  /** The write was definitely not applied. */
   | { readonly kind: 'refused' }
   | { readonly kind: 'lost' }
 
-/** What the region's app says of a write that it was given. What its answers mean: docs/how-to/bring-your-own-app.md. */
-export type Served =
-  /** It has too many writes already, and was not given this one: another try would only make the queue longer. */
+/** Result of sending a write to the local app. docs/how-to/bring-your-own-app.md defines the app's responses. */
+export type AppWriteResult =
+  /** The app is at its concurrency limit and the write was not sent. A retry would only lengthen the queue. */
   | { readonly kind: 'full'; readonly reason: string }
-  /** It can't be reached, or says that it did nothing: another try may succeed. */
+  /** The app is unreachable or reports that it changed nothing. A retry may succeed. */
   | { readonly kind: 'not-done'; readonly reason: string }
-  /** It refuses the request itself, and did nothing: another try would end the same. */
+  /** The app rejected the request as invalid and changed nothing. A retry would fail too. */
   | {
       readonly kind: 'refused'
       readonly status: number
@@ -31,41 +31,41 @@ export type Served =
       readonly reason: string
       readonly home?: string
     }
-  /** No answer, or none that says what was done. */
+  /** No response, or one that does not reveal whether the write was applied. */
   | { readonly kind: 'unanswered'; readonly reason: string }
-  /** Its COMMIT was answered with success. `reply` says under which epoch. */
+  /** COMMIT succeeded. `reply` contains the epoch. */
   | { readonly kind: 'committed'; readonly status: 200 | 201; readonly reply: OrderReply }
 
-export interface Seen {
-  /** The last epoch that can be seen in Postgres; 0 and null before the first one. */
+export interface PostgresSnapshot {
+  /** Latest epoch visible in Postgres, and its region; 0 and null before the first epoch. */
   readonly epoch: number
   readonly region: Region | null
   readonly isPrimary: boolean
-  /** Changes as a standby replays. */
+  /** Last replayed LSN. It advances while a standby is replicating. */
   readonly replayed: string
-  /** The epoch of the followers that confirm commits; 0 if nobody has to. */
+  /** Epoch in the names of the synchronous standbys; 0 if commits need no confirmation. */
   readonly confirmingEpoch: number
 }
 
 export interface GateCommands<Write> {
-  /** @returns null if no answer came in time. @throws if there is nobody to answer */
-  lookAtPostgres(): Seen | null
-  /** A transaction that writes something small. */
+  /** @returns null on timeout. @throws if Postgres is unreachable */
+  pollPostgres(): PostgresSnapshot | null
+  /** Begins a small write transaction that tests whether commits succeed. */
   beginProbe(): void
-  /** @param commits else it is taken back. @returns whether it was committed, and confirmed as the commit mode asks for */
+  /** @param commits false to roll back. @returns whether the commit succeeded with the required replication */
   endProbe(commits: boolean): boolean
   /**
-   * From its beginning on until `reopen`, Postgres refuses each write that the app begins.
-   * @returns a position in the WAL that covers all that was written. @throws if something is still at work at `deadlineMs`
+   * Makes Postgres reject the app's new writes until `reopen`, and waits for the running ones.
+   * @returns an LSN that covers all writes. @throws if a transaction is still active at `deadlineMs`
    */
   settle(deadlineMs: number): string
   reopen(): void
 
-  /** Passes a write to the region's app, which goes on with it whatever becomes of its answer. */
-  serve(write: Write, deadlineMs: number): Served
-  /** The other gate keeps the write for `holdMs` until its region is ready. */
-  handOver(to: Region, write: Write, holdMs: number, deadlineMs: number): HandedOver
-  /** Ends as soon as the condition holds, or after so long. */
+  /** Sends a write to the local app, which may still complete it after `deadlineMs`. */
+  serve(write: Write, deadlineMs: number): AppWriteResult
+  /** Forwards a write to another gate, which waits up to `holdMs` for its region to become ready. */
+  handOver(to: Region, write: Write, holdMs: number, deadlineMs: number): ForwardResult
+  /** Waits until the condition is true, for at most `withinMs`. */
   until(condition: () => boolean, withinMs: number): void
   pause(ms: number): void
   /** Waits for at most `checkIntervalMs`. */
@@ -74,31 +74,31 @@ export interface GateCommands<Write> {
 
 export type Steps<Write, Result> = Procedure<GateCommands<Write>, Result>
 
-/** What takes no time, and what the gate tells. */
+/** Configuration and synchronous callbacks of the gate's procedures. */
 export interface GatePorts<Write> {
   readonly region: Region
   readonly dataSet: string
   readonly commit: CommitMode
-  /** Which run of the process this is: its clock may be another one's. */
+  /** ID of this process run. Monotonic timestamps from different runs are not comparable. */
   readonly run: string
-  /** Of the process's monotonic clock, which permits are measured by. */
+  /** Monotonic clock on which permits expire. */
   readonly nowNs: () => bigint
   readonly nowMs: () => number
   readonly isStopped: () => boolean
-  /** Whether the region's app answers. */
+  /** Whether the local app is responding. */
   readonly isServing: () => boolean
-  /** Steps that nobody waits for; they don't fail. */
+  /** Runs a procedure in the background. It must not throw. */
   readonly start: (steps: Steps<Write, void>) => void
-  /** Whoever waits for a condition looks at it again. */
+  /** Re-evaluates the conditions of all pending `until` commands. */
   readonly wake: () => void
-  /** There may be events to send, or a permit to send them under. */
+  /** Wakes the outbox relay after a write or a permit change. */
   readonly relay: () => void
-  /** Whoever waits for the app to take a write goes another way. */
+  /** Rejects the writes queued for the app, so that they are rerouted. */
   readonly turnAway: (reason: string) => void
   readonly note: (kind: GateEvent, epoch: number, reason: string) => void
   readonly warn: (reason: string) => void
-  /** Which decisions are met; for whoever counts them. */
-  readonly decided: (what: string, kind: string) => void
+  /** Reports a decision, for the simulator's coverage statistics. */
+  readonly decided: (decision: string, kind: string) => void
 }
 
 export type GateEvent = 'write-region' | 'ready' | 'not-ready' | 'drain' | 'drained' | 'drain-ended'

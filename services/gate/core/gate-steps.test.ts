@@ -1,32 +1,32 @@
-// Drains: whatever ends one, Postgres takes the app's writes again.
+// Postgres must accept writes again after a drain, however the drain ends.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { carryOut, type Performer } from '#runtime/procedure.ts'
-import { Waiting } from '#runtime/waiting.ts'
+import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
+import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import type { GateCommands, Steps } from './gate-commands.ts'
 import { GateSteps } from './gate-steps.ts'
 
 function setUp(settle: () => string) {
-  const waiting = new Waiting()
-  const asked: string[] = []
+  const waiting = new ConditionVariable()
+  const calls: string[] = []
   const nothing = (): void => undefined
-  const commands: Partial<Performer<GateCommands<string>>> = {
-    lookAtPostgres: () => null,
+  const commands: Partial<CommandHandlers<GateCommands<string>>> = {
+    pollPostgres: () => null,
     settle: () => {
-      asked.push('settle')
+      calls.push('settle')
       return settle()
     },
-    reopen: () => void asked.push('reopen'),
+    reopen: () => void calls.push('reopen'),
     serve: () => {
-      asked.push('serve')
+      calls.push('serve')
       return { kind: 'committed', status: 201, reply: { id: 'an-order', region: a, epoch: 1 } }
     },
     until: (condition, withinMs) => waiting.until(condition, withinMs),
     pause: () => new Promise(nothing),
   }
   const run = async <Result>(steps: Steps<string, Result>): Promise<Result> =>
-    await carryOut(steps, commands as Performer<GateCommands<string>>)
+    await runProcedure(steps, commands as CommandHandlers<GateCommands<string>>)
   const gate = new GateSteps<string>({
     region: a,
     dataSet: 'orders',
@@ -46,32 +46,32 @@ function setUp(settle: () => string) {
   })
   const drain = async (): Promise<string | null> =>
     await run(gate.drain({ dataSet: 'orders', epoch: 1, forwardTo: b, holdMs: 60_000 }))
-  return { asked, drain, gate, run }
+  return { calls, drain, gate, run }
 }
 
-test('while a region is drained its app is given no write, and Postgres is opened again when the drain is taken back', async () => {
-  const { asked, drain, gate, run } = setUp(() => '0/1')
+test('a drain blocks writes, and cancelling it unblocks Postgres', async () => {
+  const { calls, drain, gate, run } = setUp(() => '0/1')
   assert.equal(await drain(), '0/1')
-  assert.deepEqual([asked, gate.mayWrite], [['settle'], false])
+  assert.deepEqual([calls, gate.mayWrite], [['settle'], false])
   gate.undrain()
   await new Promise(setImmediate)
-  assert.deepEqual([asked, gate.mayWrite], [['settle', 'reopen'], true])
+  assert.deepEqual([calls, gate.mayWrite], [['settle', 'reopen'], true])
   assert.equal((await run(gate.write('a-write', 0))).status, 201)
 })
 
-test('Postgres is opened again when a later epoch ends the drain', async () => {
-  const { asked, drain, gate } = setUp(() => '0/1')
+test('Postgres is unblocked when a later epoch ends the drain', async () => {
+  const { calls, drain, gate } = setUp(() => '0/1')
   await drain()
   assert.ok(gate.takeWriteRegion({ dataSet: 'orders', epoch: 1, region: a }))
   await new Promise(setImmediate)
-  assert.deepEqual([asked, gate.mayWrite], [['settle', 'reopen'], true])
+  assert.deepEqual([calls, gate.mayWrite], [['settle', 'reopen'], true])
 })
 
-test('Postgres is opened again when its writes did not settle in time', async () => {
-  const { asked, drain } = setUp(() => {
-    throw new Error('still at work')
+test('Postgres is unblocked when the drain times out', async () => {
+  const { calls, drain } = setUp(() => {
+    throw new Error('the drain timed out')
   })
-  await assert.rejects(drain, /still at work/)
+  await assert.rejects(drain, /the drain timed out/)
   await new Promise(setImmediate)
-  assert.deepEqual(asked, ['settle', 'reopen'])
+  assert.deepEqual(calls, ['settle', 'reopen'])
 })

@@ -1,11 +1,11 @@
-// The gate's part in a failover: what it knows of the region's right to write, how it watches Postgres, what a drain waits for, and the
-// way of each write. The steps that the gate carries out, and the simulator too.
+// The gate's failover logic: tracks the right to write, polls Postgres, drains and routes writes.
+// The gate and the simulator both run these procedures.
 import { type Permit, type PermitRequest, permitValidMs, type WriteRegion } from '#protocol/permit.ts'
-import { asks } from '#runtime/procedure.ts'
-import { judge } from './acknowledge.ts'
-import type { Answer, GateCommands, GatePorts, Steps } from './gate-commands.ts'
+import { createCommandCaller } from '#runtime/procedure.ts'
+import { decideAcknowledgement } from './acknowledge.ts'
+import type { WriteResponse, GateCommands, GatePorts, Steps } from './gate-commands.ts'
 import {
-  type Accepted,
+  type AuthorityUpdate,
   acceptPermit,
   acceptPromotion,
   acceptWriteRegion,
@@ -15,26 +15,26 @@ import {
   permittedEpoch,
 } from './authority.ts'
 import type { Drain, DrainRequest } from './drain.ts'
-import { isStale, noProbe, type Probe, probeFrom, type Readiness, readyForWrites } from './readiness.ts'
-import { type Tried, WritePath } from './write-path.ts'
+import { isStale, noProbe, type Probe, updateProbe, type Readiness, readyForWrites } from './readiness.ts'
+import { type WriteAttempt, WritePath } from './write-path.ts'
 
 /** Interval between checks of Postgres and of the app. */
 export const checkIntervalMs = 500
-/** Below the time that a controller gives a drain, so that it learns the reason. */
+/** Shorter than the controller's drain timeout, so that the controller receives the reason for a failure. */
 const settleTimeoutMs = 1500
-/** Postgres answered so lately: it is taken to be there. */
+/** How long Postgres is considered up after its last response. */
 const answerValidMs = 2000
 
 export class GateSteps<Write> {
   readonly #ports: GatePorts<Write>
-  readonly #ask = asks<GateCommands<Write>>()
+  readonly #io = createCommandCaller<GateCommands<Write>>()
   readonly #path: WritePath<Write>
   #authority: Authority
   #probe: Probe = noProbe
   #replayed = ''
   #answeredMs = Number.NEGATIVE_INFINITY
-  #looksBegun = 0
-  #looksEnded = 0
+  #pollsStarted = 0
+  #pollsFinished = 0
   #isProbing = false
   #wasReady = false
 
@@ -46,7 +46,7 @@ export class GateSteps<Write> {
       authority: () => this.#authority,
       isReady: () => this.readiness().ready,
       isPromoted: () => this.#probe.promotedEpoch > 0,
-      look: () => this.look(),
+      poll: () => this.poll(),
       writeHere: (write, deadlineMs) => this.#writeHere(write, deadlineMs),
       refuse: (reason) => this.#refuse(reason),
       reopen: () => ports.start(this.#reopen()),
@@ -54,18 +54,18 @@ export class GateSteps<Write> {
     })
   }
 
-  // ---- what it knows
+  // ---- state
 
   get authority(): Authority {
     return this.#authority
   }
 
-  /** False while the WAL must come to rest, and while another region is the write region. */
+  /** False during a drain and while another region is the write region. */
   get mayWrite(): boolean {
-    return this.#path.door().kind === 'open'
+    return this.#path.route().kind === 'open'
   }
 
-  /** Whom the region's role goes to; null if nobody drains it. */
+  /** Target region of the current drain; null if there is no drain. */
   get drainingTo(): ReturnType<WritePath<Write>['drainingTo']> {
     return this.#path.drainingTo()
   }
@@ -79,19 +79,19 @@ export class GateSteps<Write> {
     return this.#ports.nowMs() - this.#answeredMs < answerValidMs
   }
 
-  /** Might reads be old? */
+  /** Whether reads may return outdated data. */
   get isStale(): boolean {
     return isStale(this.#authority, this.#probe, this.#ports.commit, this.#ports.nowNs())
   }
 
   readiness(): Readiness {
-    if (!this.#ports.isServing()) return { ready: false, reason: 'the app of this region does not answer' }
+    if (!this.#ports.isServing()) return { ready: false, reason: 'the app in this region is not responding' }
     return readyForWrites(this.#authority, this.#probe, this.#ports.commit, this.#ports.nowNs())
   }
 
-  // ---- what it is told
+  // ---- updates from controllers
 
-  /** From here on a permit counts that answers it. */
+  /** Creates the request from whose timestamp the next permit's validity is counted. */
   requestPermit(): PermitRequest {
     const { nowNs, run } = this.#ports
     return { run, atNs: String(nowNs()) }
@@ -104,12 +104,12 @@ export class GateSteps<Write> {
   }
 
   /** False if a higher epoch is known. */
-  takeWriteRegion(told: WriteRegion): boolean {
-    if (told.dataSet !== this.#ports.dataSet) return false
-    return this.#take(acceptWriteRegion(this.#authority, told, this.#ports.nowNs(), permitValidMs))
+  takeWriteRegion(update: WriteRegion): boolean {
+    if (update.dataSet !== this.#ports.dataSet) return false
+    return this.#take(acceptWriteRegion(this.#authority, update, this.#ports.nowNs(), permitValidMs))
   }
 
-  #take({ accepted, authority }: Accepted): boolean {
+  #take({ accepted, authority }: AuthorityUpdate): boolean {
     if (!accepted) return false
     const { region, note, relay, start } = this.#ports
     const before = this.#authority
@@ -120,7 +120,7 @@ export class GateSteps<Write> {
     if (from === region && to !== region) this.#path.movedAway()
     if (isNew) {
       note('write-region', authority.epoch, `the write region is ${to ?? 'unknown'}`)
-      start(this.look())
+      start(this.poll())
     }
     const isPermitted = wasPermitted !== this.permittedEpoch
     if (isPermitted) relay()
@@ -128,7 +128,7 @@ export class GateSteps<Write> {
     return true
   }
 
-  /** Something has changed that writes may be waiting for. */
+  /** Re-evaluates readiness and wakes waiting writes. Call it after any state change. */
   changed(): void {
     const { ready, reason } = this.readiness()
     if (ready !== this.#wasReady)
@@ -143,65 +143,65 @@ export class GateSteps<Write> {
   /** Watches the region's Postgres for as long as the gate runs. */
   *watch(): Steps<Write, void> {
     while (!this.#ports.isStopped()) {
-      yield* this.look()
-      yield* this.#ask('untilNextCheck')
+      yield* this.poll()
+      yield* this.#io('untilNextCheck')
     }
   }
 
-  /** Ends after a look that began now: one that is under way may have begun before what is to be seen. */
-  *look(): Steps<Write, void> {
-    const wanted = this.#looksBegun + 1
-    const isFree = (): boolean => this.#looksBegun === this.#looksEnded
-    while (this.#looksEnded < wanted) {
-      if (isFree()) yield* this.#lookOnce()
-      else yield* this.#ask('until', () => isFree() || this.#looksEnded >= wanted, Number.POSITIVE_INFINITY)
+  /** Waits for a poll that starts after this call. A poll that is already running could miss a recent change. */
+  *poll(): Steps<Write, void> {
+    const wanted = this.#pollsStarted + 1
+    const isFree = (): boolean => this.#pollsStarted === this.#pollsFinished
+    while (this.#pollsFinished < wanted) {
+      if (isFree()) yield* this.#pollOnce()
+      else yield* this.#io('until', () => isFree() || this.#pollsFinished >= wanted, Number.POSITIVE_INFINITY)
     }
   }
 
-  *#lookOnce(): Steps<Write, void> {
+  *#pollOnce(): Steps<Write, void> {
     const { dataSet, nowMs, nowNs, start, warn } = this.#ports
-    this.#looksBegun += 1
-    const askedNs = nowNs()
-    let reason = 'expected an answer of Postgres in time, saw none'
-    let seen
+    this.#pollsStarted += 1
+    const requestedNs = nowNs()
+    let reason = 'Postgres did not respond in time'
+    let snapshot
     try {
-      seen = yield* this.#ask('lookAtPostgres')
+      snapshot = yield* this.#io('pollPostgres')
     } catch (error) {
-      // Whereas one that is only slow is waited for a little longer.
+      // An error marks Postgres as down immediately. A timeout does so only after `answerValidMs`.
       this.#answeredMs = Number.NEGATIVE_INFINITY
       reason = (error as Error).message
-      seen = null
+      snapshot = null
     }
-    if (seen === null) {
+    if (snapshot === null) {
       if (this.#probe.isPrimary) warn(reason)
       this.#probe = noProbe
     } else {
       this.#answeredMs = nowMs()
-      const hasReplayed = seen.replayed !== this.#replayed
-      this.#replayed = seen.replayed
-      this.#probe = probeFrom(this.#probe, seen, this.#authority, hasReplayed, askedNs)
-      if (seen.isPrimary) start(this.#probeCommits())
+      const hasReplayed = snapshot.replayed !== this.#replayed
+      this.#replayed = snapshot.replayed
+      this.#probe = updateProbe(this.#probe, snapshot, this.#authority, hasReplayed, requestedNs)
+      if (snapshot.isPrimary) start(this.#probeCommits())
       this.#take(acceptPromotion(this.#authority, dataSet, this.#probe.promotedEpoch))
     }
-    this.#looksEnded += 1
+    this.#pollsFinished += 1
     this.changed()
   }
 
-  /** One at a time: a commit that hangs is neither cancelled nor joined by a second one. */
+  /** Runs one probe at a time. A hung commit is not cancelled, and no second probe starts. */
   *#probeCommits(): Steps<Write, void> {
     if (this.#isProbing || !this.mayWrite) return
     this.#isProbing = true
     const sentNs = this.#ports.nowNs()
     try {
-      // From its beginning on a drain sees the transaction and waits for it; before it, this one sees the drain.
-      yield* this.#ask('beginProbe')
-      const isConfirmed = yield* this.#ask('endProbe', this.mayWrite)
+      // A drain that starts after BEGIN waits for this transaction. An earlier one is detected by `mayWrite`.
+      yield* this.#io('beginProbe')
+      const isConfirmed = yield* this.#io('endProbe', this.mayWrite)
       if (isConfirmed && this.#probe.isPrimary) {
         this.#probe = { ...this.#probe, committedNs: sentNs, freshNs: sentNs }
         this.changed()
       }
     } catch {
-      // The next look says what is wrong.
+      // The next poll reports the problem.
     } finally {
       this.#isProbing = false
     }
@@ -210,20 +210,20 @@ export class GateSteps<Write> {
   // ---- drains
 
   /**
-   * Ends when every write in flight has its commit record in the WAL; from then on nothing is written.
-   * @returns a position that covers them all; null: refused, since the epoch is known already. @throws if they did not settle in time
+   * Blocks new writes and waits until every in-flight write has its commit record in the WAL.
+   * @returns an LSN that covers those writes, or null if the request is stale. @throws if they do not finish in time
    */
   *drain(request: DrainRequest): Steps<Write, string | null> {
     const { dataSet, nowMs, note, start, turnAway } = this.#ports
     const drain = request.dataSet === dataSet ? this.#path.beginDrain(request) : null
     if (drain === null) return null
-    note('drain', request.epoch, `asked to hand writes over to ${request.forwardTo}`)
+    note('drain', request.epoch, `draining; forwarding writes to ${request.forwardTo}`)
     start(this.#endInTime(drain))
     turnAway('writes are being handed over')
     this.changed()
     try {
-      const lsn = yield* this.#ask('settle', nowMs() + Math.min(settleTimeoutMs, request.holdMs))
-      note('drained', request.epoch, `every write in flight lies below ${lsn}`)
+      const lsn = yield* this.#io('settle', nowMs() + Math.min(settleTimeoutMs, request.holdMs))
+      note('drained', request.epoch, `all in-flight writes are below LSN ${lsn}`)
       return lsn
     } catch (error) {
       this.undrain()
@@ -232,11 +232,11 @@ export class GateSteps<Write> {
   }
 
   *#reopen(): Steps<Write, void> {
-    yield* this.#ask('reopen')
+    yield* this.#io('reopen')
   }
 
   *#endInTime(drain: Drain): Steps<Write, void> {
-    yield* this.#ask('pause', drain.request.holdMs)
+    yield* this.#io('pause', drain.request.holdMs)
     if (this.#path.has(drain)) this.undrain()
   }
 
@@ -244,35 +244,35 @@ export class GateSteps<Write> {
     if (!this.#path.endDrain()) return
     const { note, relay, start } = this.#ports
     note('drain-ended', this.#authority.epoch, 'writes are no longer held')
-    start(this.look())
+    start(this.poll())
     relay()
     this.changed()
   }
 
   // ---- writes
 
-  /** @param holdMs above 0: another gate has handed the write over, and it is kept so long until this region is ready for it */
-  write(write: Write, holdMs: number): Steps<Write, Answer> {
+  /** @param holdMs for a write forwarded by another gate, how long to wait for this region to be ready; otherwise 0 */
+  write(write: Write, holdMs: number): Steps<Write, WriteResponse> {
     return this.#path.pass(write, holdMs)
   }
 
-  *#writeHere(write: Write, deadlineMs: number): Steps<Write, Tried> {
+  *#writeHere(write: Write, deadlineMs: number): Steps<Write, WriteAttempt> {
     const { commit, decided, relay } = this.#ports
     if (commit === 'async' && this.permittedEpoch === null)
       return { answer: this.#refuse('no valid permit'), isUntouched: false }
-    const served = yield* this.#ask('serve', write, deadlineMs)
-    const verdict = judge(served, commit, this.permittedEpoch)
+    const served = yield* this.#io('serve', write, deadlineMs)
+    const verdict = decideAcknowledgement(served, commit, this.permittedEpoch)
     decided('verdict', `${served.kind} ${verdict.outcome}`)
     if (verdict.outcome !== 'ok') {
-      const { status, ...told } = verdict
-      const body = { ...told, primary: knownPrimary(this.#authority) }
+      const { status, ...failure } = verdict
+      const body = { ...failure, primary: knownPrimary(this.#authority) }
       return { answer: { status, body }, isUntouched: served.kind === 'not-done' }
     }
     relay()
     return { answer: { status: verdict.status, body: verdict.reply }, isUntouched: false }
   }
 
-  #refuse(reason: string): Answer {
+  #refuse(reason: string): WriteResponse {
     const primary = knownPrimary(this.#authority)
     return { status: 503, body: { error: 'not-here', outcome: 'failed', reason, primary } }
   }

@@ -3,34 +3,34 @@ import { test } from 'node:test'
 import { array, assert as check, boolean, integer, property, record } from 'fast-check'
 import { OutboxCursor } from './outbox-cursor.ts'
 
-test('a row that becomes visible after a higher one is not passed over', () => {
+test('a row that becomes visible after a higher one is not skipped', () => {
   const cursor = new OutboxCursor()
-  cursor.looked({ seqs: [2n], isCut: false, xmin: 10n, xmax: 12n })
-  cursor.looked({ seqs: [], isCut: false, xmin: 11n, xmax: 12n })
-  assert.equal(cursor.settled, 0n, 'row 1 may still be under way')
-  cursor.looked({ seqs: [1n], isCut: false, xmin: 12n, xmax: 12n })
+  cursor.advance({ seqs: [2n], isCut: false, xmin: 10n, xmax: 12n })
+  cursor.advance({ seqs: [], isCut: false, xmin: 11n, xmax: 12n })
+  assert.equal(cursor.settled, 0n, 'row 1 may still be uncommitted')
+  cursor.advance({ seqs: [1n], isCut: false, xmin: 12n, xmax: 12n })
   assert.equal(cursor.settled, 2n)
   assert.deepEqual(cursor.sent, [])
 })
 
-test('a look that was cut short below the mark settles nothing', () => {
+test('a scan that hits its limit below the mark does not advance the cursor', () => {
   const cursor = new OutboxCursor()
-  cursor.looked({ seqs: [9n], isCut: false, xmin: 1n, xmax: 2n })
-  cursor.looked({ seqs: [3n, 4n], isCut: true, xmin: 2n, xmax: 2n })
+  cursor.advance({ seqs: [9n], isCut: false, xmin: 1n, xmax: 2n })
+  cursor.advance({ seqs: [3n, 4n], isCut: true, xmin: 2n, xmax: 2n })
   assert.equal(cursor.settled, 0n)
 })
 
-test('what an earlier reader has sent is left out, and what had a lower number then is not passed over', () => {
+test('rows sent by an earlier cursor are excluded, but lower rows are not skipped', () => {
   const cursor = new OutboxCursor([2n, 3n])
   assert.deepEqual(cursor.sent, [2n, 3n])
-  cursor.looked({ seqs: [], isCut: false, xmin: 11n, xmax: 12n })
-  assert.equal(cursor.settled, 0n, 'row 1 may still be under way')
-  cursor.looked({ seqs: [1n], isCut: false, xmin: 12n, xmax: 12n })
+  cursor.advance({ seqs: [], isCut: false, xmin: 11n, xmax: 12n })
+  assert.equal(cursor.settled, 0n, 'row 1 may still be uncommitted')
+  cursor.advance({ seqs: [1n], isCut: false, xmin: 12n, xmax: 12n })
   assert.equal(cursor.settled, 3n)
 })
 
-// A model of the table: transactions take their ids as they begin, a serial number some steps later (so the younger of two may hold
-// the lower number), and their rows are visible from their ends on, unless they roll back.
+// Model of the outbox: a transaction gets its ID when it begins and its sequence number later, so the two orders can
+// differ. Its row becomes visible when it commits.
 const transaction = record({
   numberAfterSteps: integer({ min: 0, max: 6 }),
   lastsSteps: integer({ min: 1, max: 12 }),
@@ -47,7 +47,7 @@ test('every committed row is sent exactly once, whatever the order of numbers an
         .map((each, step) => ({ ...each, id: BigInt(step + 1), step, numberedAt: step + each.numberAfterSteps }))
         .sort((left, right) => left.numberedAt - right.numberedAt || left.step - right.step)
         .map((each, index) => ({ ...each, seq: BigInt(index + 1), endsAt: each.numberedAt + each.lastsSteps }))
-      const look = (nowStep: number) => {
+      const scan = (nowStep: number) => {
         const running = table.filter((each) => each.step < nowStep && each.endsAt > nowStep).map(({ id }) => id)
         const xmax = BigInt(Math.min(nowStep, table.length) + 1)
         const left = new Set(cursor.sent)
@@ -56,14 +56,14 @@ test('every committed row is sent exactly once, whatever the order of numbers an
           .map(({ seq }) => seq)
           .slice(0, limit)
         sent.push(...seqs)
-        const xmin = running.reduce((least, id) => (id < least ? id : least), xmax)
-        cursor.looked({ seqs, isCut: seqs.length === limit, xmin, xmax })
+        const xmin = running.reduce((min, id) => (id < min ? id : min), xmax)
+        cursor.advance({ seqs, isCut: seqs.length === limit, xmin, xmax })
         return seqs.length
       }
       transactions.forEach((each, step) => {
-        if (each.looks) look(step + 1)
+        if (each.looks) scan(step + 1)
       })
-      while (look(transactions.length + 20) > 0);
+      while (scan(transactions.length + 20) > 0);
       const committed = table.filter((each) => each.commits).map(({ seq }) => seq)
       const ascending = [...sent].sort((left, right) => Number(left - right))
       assert.deepEqual(ascending, committed)

@@ -1,15 +1,15 @@
-// Reads a table by a serial number whose transactions commit out of order, and misses none. Pure.
-// Below `settled` nothing can appear any more. A look at the table tells the highest number seen and an id above those of all
-// transactions that had one; once a later look's xmin has reached it, they all have ended, and that look saw their rows.
+// Reads a table by sequence number without missing rows whose transactions commit out of order.
+// No new row can appear at or below `settled`. Each scan records its highest sequence number and its xmax. When a later
+// scan's xmin reaches that xmax, all those transactions have ended and their rows were visible, so `settled` advances.
 
-export interface Look {
+export interface OutboxScan {
   /** Rows above `settled` that were not sent yet, ascending. */
   readonly seqs: readonly bigint[]
-  /** The look was cut short by its limit. */
+  /** The scan hit its row limit. */
   readonly isCut: boolean
   /** Every transaction with a lower id had ended. */
   readonly xmin: bigint
-  /** Above the id of every transaction that had one. */
+  /** Higher than every transaction ID assigned so far. */
   readonly xmax: bigint
 }
 
@@ -18,7 +18,7 @@ export class OutboxCursor {
   #sent: Set<bigint>
   #mark: { highest: bigint; xmax: bigint } | null = null
 
-  /** @param sent what an earlier reader of the same table has sent: looks leave it out */
+  /** @param sent sequence numbers that an earlier cursor already sent, and that scans should skip */
   constructor(sent: readonly bigint[] = []) {
     this.#sent = new Set(sent)
   }
@@ -27,25 +27,25 @@ export class OutboxCursor {
     return this.#settled
   }
 
-  /** What the next look should leave out. */
+  /** Sequence numbers that the next scan should skip. */
   get sent(): readonly bigint[] {
     return [...this.#sent]
   }
 
-  /** To be called when all rows of the look have been sent. */
-  looked(look: Look): void {
-    for (const seq of look.seqs) this.#sent.add(seq)
-    const last = look.seqs.at(-1) ?? null
+  /** Call this after all rows of the scan have been sent. */
+  advance(scan: OutboxScan): void {
+    for (const seq of scan.seqs) this.#sent.add(seq)
+    const last = scan.seqs.at(-1) ?? null
     const mark = this.#mark
-    const reaches = mark !== null && (!look.isCut || (last !== null && last >= mark.highest))
-    if (mark !== null && reaches && look.xmin >= mark.xmax) {
+    const reaches = mark !== null && (!scan.isCut || (last !== null && last >= mark.highest))
+    if (mark !== null && reaches && scan.xmin >= mark.xmax) {
       this.#settled = mark.highest
       this.#sent = new Set([...this.#sent].filter((seq) => seq > this.#settled))
       this.#mark = null
     }
     if (this.#mark === null && this.#sent.size > 0) {
-      const highest = [...this.#sent].reduce((most, seq) => (seq > most ? seq : most))
-      this.#mark = { highest, xmax: look.xmax }
+      const highest = [...this.#sent].reduce((max, seq) => (seq > max ? seq : max))
+      this.#mark = { highest, xmax: scan.xmax }
     }
   }
 }

@@ -1,35 +1,34 @@
-// Moves events from the outbox to the region's Kafka while the region's permit is valid, and deletes a row once every region's
-// Kafka has its event. It begins at the oldest row that is left, so a new primary sends again whatever isn't known everywhere.
-// A relay that was interrupted goes on where it was: on a busy machine it is interrupted often, and all of it sent again each time
-// would have every region's Kafka and bridge busier still.
-// With `commit: quorum` nothing leaves that the quorum does not have: a row can be seen without it, after its commit was told to
-// stop waiting, while its postmaster dies, and after Postgres has recovered from a crash.
-// The steps that the app carries out, and the simulator too.
+// Publishes outbox events to the local Kafka while the permit is valid, and deletes each row once every region has its
+// event. A new primary starts at the oldest remaining row, so it resends all unconfirmed events. An interrupted relay
+// resumes where it stopped, because resending everything would add load to a machine that is already busy.
+// With `commit: quorum`, an event is published only after a quorum has its row. Visibility does not prove that: a row
+// also becomes visible when a commit's wait is cancelled, when the postmaster dies, and after crash recovery.
+// The gate and the simulator both run this procedure.
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/topology.ts'
-import { asks, type Procedure } from '#runtime/procedure.ts'
+import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
 import { Confirmations } from './confirmations.ts'
 import { OutboxCursor } from './outbox-cursor.ts'
 
-/** One look at the outbox sees so many rows at most. */
+/** Maximum number of rows per outbox scan. */
 export const batchSize = 500
 /** Only rows whose write the gate did not acknowledge wait this long: an acknowledgement wakes the relay. */
-const idleLookMs = 2000
+const idlePollMs = 2000
 /** The batch interval of the whole bus: bridges and projections process each batch as it arrives. */
 const gatherMs = 500
 const positionsEveryMs = 1000
-const longestUnconfirmed = 50_000
+const maxUnconfirmed = 50_000
 const retryMs = 500
 const confirmedEveryMs = 100
-/** Rows that nobody confirms are left for a later look meanwhile: what is done is still deleted. */
+/** Maximum wait for the quorum. The rows are then left for a later scan, so that deletions are not blocked. */
 const confirmedWithinMs = 1000
 
 export interface OutboxRow {
   readonly seq: string
 }
 
-/** What one look saw. `flushed`: a position above all of it. */
-export interface OutboxLook<Row extends OutboxRow> {
+/** Result of one outbox scan. `flushed` is an LSN above all of its rows. */
+export interface OutboxBatch<Row extends OutboxRow> {
   readonly epoch: number
   readonly rows: readonly Row[]
   readonly xmin: bigint
@@ -38,73 +37,73 @@ export interface OutboxLook<Row extends OutboxRow> {
 }
 
 /** The last record in a partition. */
-export interface Place {
+export interface RecordPosition {
   readonly offset: number
   readonly eventId: string
 }
 
-/** Each fails if its end of the way does not answer: then both are opened again. */
+/** A command fails if Postgres or Kafka does not respond. Both connections are then reopened. */
 export interface RelayCommands<Row extends OutboxRow> {
   /** @returns the id of the topic */
   openKafka(): string
-  /** Whether these records are still where they were. */
-  areKept(places: ReadonlyMap<number, Place>): boolean
+  /** Whether Kafka still has these records at these offsets. */
+  areKept(places: ReadonlyMap<number, RecordPosition>): boolean
   openOutbox(): void
-  /** Rows above `settled` but for those. */
-  look(settled: bigint, without: readonly bigint[]): OutboxLook<Row>
-  /** Whether the quorum has all WAL up to there. */
+  /** Reads the rows above `settled`, excluding those in `without`. */
+  scan(settled: bigint, without: readonly bigint[]): OutboxBatch<Row>
+  /** Whether a quorum has flushed the WAL up to this LSN. */
   isConfirmed(flushed: string): boolean
   /** @returns by partition, the last record */
-  produce(rows: readonly Row[], epoch: number): ReadonlyMap<number, Place>
+  produce(rows: readonly Row[], epoch: number): ReadonlyMap<number, RecordPosition>
   topicId(): string | null
-  /** A drain sees it from then on, and waits for its end. */
+  /** Begins the transaction. A drain that starts later waits for it. */
   beginDeletion(): void
   endDeletion(seqs: readonly string[], epoch: number): void
-  /** Ends early if there may be something to send, or a permit to send it under. */
+  /** Sleeps, but wakes early after a write or a permit change. */
   idle(ms: number): void
   pause(ms: number): void
 }
 
-export interface RelayFacts {
+export interface RelayContext {
   readonly region: Region
   readonly others: readonly Region[]
   readonly commit: CommitMode
   readonly nowMs: () => number
   readonly isStopped: () => boolean
-  /** The epoch of the valid permit; null: keep still. */
+  /** Epoch of the valid permit; null if the relay must not send. */
   readonly permittedEpoch: () => number | null
-  /** Asks every other region's bridge, none of which is waited for: a dead one must not hold up the events. */
+  /** Queries the other regions' bridges in the background, so that a dead bridge cannot delay events. */
   readonly askPositions: (confirmations: Confirmations) => void
-  /** Both ends are let go of. */
+  /** Closes the Postgres and Kafka connections. */
   readonly close: () => void
   readonly interrupted: (error: Error) => void
 }
 
-/** What one epoch's relaying has put into one Kafka topic; outlives the sessions to both ends. */
-interface Books {
+/** The events sent to one topic in one epoch. This state survives reconnections. */
+interface RelayProgress {
   readonly epoch: number
   readonly topicId: string
   readonly confirmations: Confirmations
-  readonly last: Map<number, Place>
+  readonly last: Map<number, RecordPosition>
 }
 
 type Steps<Row extends OutboxRow, Result> = Procedure<RelayCommands<Row>, Result>
 
 export class RelaySteps<Row extends OutboxRow> {
-  readonly #facts: RelayFacts
-  readonly #ask = asks<RelayCommands<Row>>()
-  #books: Books | null = null
+  readonly #facts: RelayContext
+  readonly #io = createCommandCaller<RelayCommands<Row>>()
+  #progress: RelayProgress | null = null
   #isAtWork = false
   sent = 0
   done = 0
 
-  constructor(facts: RelayFacts) {
+  constructor(facts: RelayContext) {
     this.#facts = facts
   }
 
-  /** Null: no epoch is relayed now. */
+  /** Null while the relay is inactive. */
   get confirmations(): Confirmations | null {
-    return this.#isAtWork ? (this.#books?.confirmations ?? null) : null
+    return this.#isAtWork ? (this.#progress?.confirmations ?? null) : null
   }
 
   *run(): Steps<Row, void> {
@@ -112,7 +111,7 @@ export class RelaySteps<Row extends OutboxRow> {
     while (!isStopped()) {
       const epoch = permittedEpoch()
       if (epoch === null) {
-        yield* this.#ask('idle', idleLookMs)
+        yield* this.#io('idle', idlePollMs)
         continue
       }
       try {
@@ -120,7 +119,7 @@ export class RelaySteps<Row extends OutboxRow> {
       } catch (error) {
         if (isStopped()) break
         interrupted(error as Error)
-        yield* this.#ask('pause', retryMs)
+        yield* this.#io('pause', retryMs)
       } finally {
         this.#isAtWork = false
         close()
@@ -129,8 +128,8 @@ export class RelaySteps<Row extends OutboxRow> {
   }
 
   *#gather({ unconfirmed }: Confirmations): Steps<Row, void> {
-    if (unconfirmed === 0) yield* this.#ask('idle', idleLookMs)
-    if (!this.#facts.isStopped()) yield* this.#ask('pause', gatherMs)
+    if (unconfirmed === 0) yield* this.#io('idle', idlePollMs)
+    if (!this.#facts.isStopped()) yield* this.#io('pause', gatherMs)
   }
 
   #isPermitted(epoch: number): boolean {
@@ -138,54 +137,54 @@ export class RelaySteps<Row extends OutboxRow> {
   }
 
   *#relayUnder(epoch: number): Steps<Row, void> {
-    const books = yield* this.#open(epoch)
-    const { confirmations } = books
+    const progress = yield* this.#open(epoch)
+    const { confirmations } = progress
     const cursor = new OutboxCursor(confirmations.seqs.map(BigInt))
-    let askedAtMs = Number.NEGATIVE_INFINITY
+    let lastQueryMs = Number.NEGATIVE_INFINITY
     while (this.#isPermitted(epoch) && !confirmations.mustStartOver) {
-      const count = yield* this.#send(books, cursor)
+      const count = yield* this.#send(progress, cursor)
       if (count === null) return
       this.sent += count
-      if (confirmations.unconfirmed > 0 && this.#facts.nowMs() - askedAtMs >= positionsEveryMs) {
-        askedAtMs = this.#facts.nowMs()
-        yield* this.#expectSameTopic(books)
+      if (confirmations.unconfirmed > 0 && this.#facts.nowMs() - lastQueryMs >= positionsEveryMs) {
+        lastQueryMs = this.#facts.nowMs()
+        yield* this.#expectSameTopic(progress)
         this.#facts.askPositions(confirmations)
       }
-      this.done += yield* this.#deleteDone(books)
+      this.done += yield* this.#deleteDone(progress)
       if (count < batchSize) yield* this.#gather(confirmations)
     }
   }
 
-  /** The books of the last run are gone on with if they are of the same epoch and topic, and all that they have is still there. */
-  *#open(epoch: number): Steps<Row, Books> {
+  /** Connects, and resumes the previous progress if epoch and topic are unchanged and Kafka still has its records. */
+  *#open(epoch: number): Steps<Row, RelayProgress> {
     const { region, others } = this.#facts
-    const topicId = yield* this.#ask('openKafka')
-    const last = this.#books
+    const topicId = yield* this.#io('openKafka')
+    const last = this.#progress
     const isSame = last?.epoch === epoch && last.topicId === topicId && !last.confirmations.mustStartOver
-    if (!isSame || !(yield* this.#ask('areKept', last.last))) {
-      const confirmations = new Confirmations({ origin: region, topicId, others, longest: longestUnconfirmed })
-      this.#books = { epoch, topicId, confirmations, last: new Map() }
+    if (!isSame || !(yield* this.#io('areKept', last.last))) {
+      const confirmations = new Confirmations({ origin: region, topicId, others, longest: maxUnconfirmed })
+      this.#progress = { epoch, topicId, confirmations, last: new Map() }
     }
-    yield* this.#ask('openOutbox')
+    yield* this.#io('openOutbox')
     this.#isAtWork = true
-    return this.#books as Books
+    return this.#progress as RelayProgress
   }
 
   /**
-   * One look at the outbox, and everything it found into Kafka once the quorum has it.
-   * @returns how many events; null if Postgres is in another epoch
+   * Scans the outbox once and publishes the rows after a quorum has them.
+   * @returns the number of events sent, or null if the epoch has changed
    */
-  *#send({ epoch, confirmations, last }: Books, cursor: OutboxCursor): Steps<Row, number | null> {
-    const look = yield* this.#ask('look', cursor.settled, cursor.sent)
-    if (look.epoch !== epoch) {
-      yield* this.#ask('pause', retryMs)
+  *#send({ epoch, confirmations, last }: RelayProgress, cursor: OutboxCursor): Steps<Row, number | null> {
+    const batch = yield* this.#io('scan', cursor.settled, cursor.sent)
+    if (batch.epoch !== epoch) {
+      yield* this.#io('pause', retryMs)
       return null
     }
-    const { rows, xmin, xmax, flushed } = look
+    const { rows, xmin, xmax, flushed } = batch
     if (rows.length > 0) {
       if (!(yield* this.#isConfirmed(flushed, epoch))) return 0
       if (!this.#isPermitted(epoch)) return null
-      const places = yield* this.#ask('produce', rows, epoch)
+      const places = yield* this.#io('produce', rows, epoch)
       for (const [partition, place] of places) last.set(partition, place)
       const offsets = new Map([...places].map(([partition, { offset }]) => [partition, offset]))
       confirmations.sent(
@@ -194,34 +193,35 @@ export class RelaySteps<Row extends OutboxRow> {
         this.#facts.nowMs(),
       )
     }
-    cursor.looked({ seqs: rows.map(({ seq }) => BigInt(seq)), isCut: rows.length === batchSize, xmin, xmax })
+    cursor.advance({ seqs: rows.map(({ seq }) => BigInt(seq)), isCut: rows.length === batchSize, xmin, xmax })
     return rows.length
   }
 
   *#isConfirmed(flushed: string, epoch: number): Steps<Row, boolean> {
     if (this.#facts.commit === 'async') return true
     const deadlineMs = this.#facts.nowMs() + confirmedWithinMs
-    while (!(yield* this.#ask('isConfirmed', flushed))) {
+    while (!(yield* this.#io('isConfirmed', flushed))) {
       if (!this.#isPermitted(epoch) || this.#facts.nowMs() > deadlineMs) return false
-      yield* this.#ask('pause', confirmedEveryMs)
+      yield* this.#io('pause', confirmedEveryMs)
     }
     return true
   }
 
-  /** Fails if the Kafka that events were sent to is gone, and with it what no other region has yet. */
-  *#expectSameTopic({ topicId }: Books): Steps<Row, void> {
-    const seen = yield* this.#ask('topicId')
-    if (seen !== topicId) throw new Error(`expected topic ${topicId}, saw ${seen ?? 'none'}`)
+  /** Throws if Kafka was recreated, because events that were not yet replicated must then be resent. */
+  *#expectSameTopic({ topicId }: RelayProgress): Steps<Row, void> {
+    const currentId = yield* this.#io('topicId')
+    if (currentId !== topicId)
+      throw new Error(`Kafka topic ${topicId} no longer exists (current ID: ${currentId ?? 'none'})`)
   }
 
-  /** What is not permitted any more is left in the table: another run sends it again. */
-  *#deleteDone({ epoch, confirmations }: Books): Steps<Row, number> {
+  /** Deletes confirmed rows. If the permit has expired, they stay in the outbox and are resent later. */
+  *#deleteDone({ epoch, confirmations }: RelayProgress): Steps<Row, number> {
     const seqs = this.#isPermitted(epoch) ? confirmations.takeDone() : []
     if (seqs.length === 0) return 0
-    // From its beginning on a drain sees the transaction and waits for it; before, this one sees the drain.
-    yield* this.#ask('beginDeletion')
+    // A drain that starts after BEGIN waits for this transaction. An earlier one is detected by the permit check.
+    yield* this.#io('beginDeletion')
     const isPermitted = this.#isPermitted(epoch)
-    yield* this.#ask('endDeletion', isPermitted ? seqs : [], epoch)
+    yield* this.#io('endDeletion', isPermitted ? seqs : [], epoch)
     return isPermitted ? seqs.length : 0
   }
 }

@@ -1,36 +1,36 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asks, carryOut, type Performer } from '#runtime/procedure.ts'
-import { Waiting } from '#runtime/waiting.ts'
+import { createCommandCaller, runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
+import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import type { Answer, GateCommands } from './gate-commands.ts'
+import type { WriteResponse, GateCommands } from './gate-commands.ts'
 import { acceptWriteRegion, noAuthority } from './authority.ts'
-import { type Tried, WritePath } from './write-path.ts'
+import { type WriteAttempt, WritePath } from './write-path.ts'
 
-const answer = (status: number): Answer => ({
+const answer = (status: number): WriteResponse => ({
   status,
   body: { error: 'x', outcome: status === 504 ? 'unknown' : 'failed', reason: 'a test' },
 })
-const done: Tried = { answer: answer(201), isUntouched: false }
-const untouched: Tried = { answer: answer(503), isUntouched: true }
-const unknown: Tried = { answer: answer(504), isUntouched: false }
+const done: WriteAttempt = { answer: answer(201), isUntouched: false }
+const untouched: WriteAttempt = { answer: answer(503), isUntouched: true }
+const unknown: WriteAttempt = { answer: answer(504), isUntouched: false }
 
-function setUp(answers: Tried[], isReady = true) {
+function setUp(answers: WriteAttempt[], isReady = true) {
   const world = { epoch: 1, isReady, looks: 0, tries: 0 }
-  const waiting = new Waiting()
-  const ask = asks<GateCommands<string>>()
+  const waiting = new ConditionVariable()
+  const io = createCommandCaller<GateCommands<string>>()
   const path = new WritePath<string>({
     nowMs: () => performance.now(),
     authority: () =>
       acceptWriteRegion(noAuthority(a), { dataSet: 'orders', epoch: world.epoch, region: a }, 0n, 3000).authority,
     isReady: () => world.isReady,
     isPromoted: () => false,
-    *look() {
-      yield* ask('pause', 1)
+    *poll() {
+      yield* io('pause', 1)
       world.looks += 1
     },
     *writeHere() {
-      yield* ask('pause', 1)
+      yield* io('pause', 1)
       world.tries += 1
       return answers.shift() ?? done
     },
@@ -38,7 +38,7 @@ function setUp(answers: Tried[], isReady = true) {
     reopen: () => undefined,
     decided: () => undefined,
   })
-  const commands: Partial<Performer<GateCommands<string>>> = {
+  const commands: Partial<CommandHandlers<GateCommands<string>>> = {
     until: (condition, withinMs) => waiting.until(condition, withinMs),
     pause: () => undefined,
   }
@@ -51,11 +51,12 @@ function setUp(answers: Tried[], isReady = true) {
     path,
     world,
     wake,
-    pass: async () => (await carryOut(path.pass('a-write', 0), commands as Performer<GateCommands<string>>)).status,
+    pass: async () =>
+      (await runProcedure(path.pass('a-write', 0), commands as CommandHandlers<GateCommands<string>>)).status,
   }
 }
 
-test('a write that Postgres never saw is tried again once Postgres is back', async () => {
+test('a write that never reached Postgres is retried when Postgres recovers', async () => {
   const { pass, wake, world } = setUp([untouched])
   world.isReady = false
   const status = pass()
@@ -66,25 +67,25 @@ test('a write that Postgres never saw is tried again once Postgres is back', asy
   assert.equal(await status, 201)
 })
 
-test('a write that may be done is never tried again', async () => {
+test('a write that may have been applied is never retried', async () => {
   const { pass, world } = setUp([unknown])
   assert.equal(await pass(), 504)
   assert.equal(world.tries, 1)
 })
 
-test('a Postgres that keeps refusing is not asked for ever', async () => {
+test('the number of retries is limited', async () => {
   const { pass, world } = setUp(Array.from({ length: 100 }, () => untouched))
   assert.equal(await pass(), 503)
   assert.ok(world.tries < 10, `saw ${world.tries} tries`)
 })
 
-test('a region that has not been ready lately keeps no write', async () => {
+test('a region that was not ready recently rejects writes without waiting', async () => {
   const { pass, world } = setUp([untouched], false)
   assert.equal(await pass(), 503)
   assert.equal(world.tries, 1)
 })
 
-test('a drain that a later epoch has ended is forgotten', () => {
+test('a drain is cleared when a later epoch supersedes it', () => {
   const { path, wake, world } = setUp([])
   const drain = path.beginDrain({ dataSet: 'orders', epoch: 2, forwardTo: a, holdMs: 60_000 })
   assert.ok(drain !== null && path.has(drain))
@@ -93,7 +94,7 @@ test('a drain that a later epoch has ended is forgotten', () => {
   assert.ok(!path.has(drain))
 })
 
-test('a drain for its own region keeps a write until the next epoch is there and Postgres is ready in it', async () => {
+test('a drain to the same region delays a write until Postgres is ready in the next epoch', async () => {
   const { pass, path, wake, world } = setUp([])
   assert.ok(path.beginDrain({ dataSet: 'orders', epoch: 2, forwardTo: a, holdMs: 60_000 }))
   const status = pass()
@@ -103,7 +104,7 @@ test('a drain for its own region keeps a write until the next epoch is there and
   world.epoch = 2
   wake()
   await new Promise(setImmediate)
-  assert.equal(world.tries, 0, 'told of the epoch, not ready yet')
+  assert.equal(world.tries, 0, 'the epoch is known, but the region is not ready yet')
   world.isReady = true
   wake()
   assert.equal(await status, 201)

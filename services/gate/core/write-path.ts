@@ -1,74 +1,74 @@
-// Which way each write goes: to the region's own app, to the gate of another region, or back to the client; and how long it is kept
-// while that isn't decided. Only a write that is certainly not done is ever tried a second time.
+// Routes each write to the local app or to another region's gate, or rejects it, and delays it while the route is
+// undecided. A local write is retried only if it was definitely not applied.
 import type { Region } from '#protocol/sites.ts'
-import { asks } from '#runtime/procedure.ts'
-import type { Answer, GateCommands, Steps } from './gate-commands.ts'
+import { createCommandCaller } from '#runtime/procedure.ts'
+import type { WriteResponse, GateCommands, Steps } from './gate-commands.ts'
 import type { Authority } from './authority.ts'
 import {
   acceptDrain,
-  doorFor,
-  handOnMs,
+  routeWrite,
+  forwardingGraceMs,
   isDraining,
   isSuperseded,
-  type Door,
+  type WriteRoute,
   type Drain,
   type DrainRequest,
 } from './drain.ts'
 
-/** A write is answered within this, be it with `unknown`. */
-export const answerWithinMs = 2500
-/** A write is kept so long at most; what is left of `answerWithinMs` is for its commit. */
-const longestKeepMs = 2000
-/** The longest that a gate keeps a write that another one has handed over. */
-export const longestHoldMs = 1000
-/** Between two tries to hand a write over. */
+/** Every write gets a response within this time, even if its outcome is `unknown`. */
+export const writeTimeoutMs = 2500
+/** Maximum time that a write is delayed. The rest of the write timeout is reserved for the commit. */
+const maxDelayMs = 2000
+/** Maximum time that a gate delays a write forwarded by another gate. */
+export const maxForwardedDelayMs = 1000
+/** Pause between forwarding attempts. */
 const pauseMs = 20
-/** A write that finds no primary is kept only if there was one so lately: a failover may be on its way. */
-const hopeMs = 3000
-const longestTries = 4
-/** How often Postgres is looked at for a promotion while writes that were handed over wait for it. */
-const lookEveryMs = 25
+/** A write waits for a primary only if the region was ready this recently, which suggests a failover in progress. */
+const recentlyReadyMs = 3000
+const maxAttempts = 4
+/** Interval at which Postgres is polled for a promotion while forwarded writes are waiting. */
+const pollIntervalMs = 25
 
-export interface Tried {
-  readonly answer: Answer
+export interface WriteAttempt {
+  readonly answer: WriteResponse
   /** Nothing was done: the write may be tried again. */
   readonly isUntouched: boolean
 }
 
 /** Times are ms of the process's monotonic clock. */
-export interface PathFacts<Write> {
+export interface WritePathContext<Write> {
   readonly nowMs: () => number
   readonly authority: () => Authority
   readonly isReady: () => boolean
-  /** Postgres takes writes of an epoch whose quorum may still be on its way. */
+  /** Whether Postgres accepts writes, even though its standbys may not have connected yet. */
   readonly isPromoted: () => boolean
-  readonly look: () => Steps<Write, void>
-  readonly writeHere: (write: Write, deadlineMs: number) => Steps<Write, Tried>
-  readonly refuse: (reason: string) => Answer
-  /** There is no drain any more: Postgres may take writes again. */
+  readonly poll: () => Steps<Write, void>
+  readonly writeHere: (write: Write, deadlineMs: number) => Steps<Write, WriteAttempt>
+  readonly refuse: (reason: string) => WriteResponse
+  /** Lets Postgres accept writes again after a drain. */
   readonly reopen: () => void
-  readonly decided: (what: string, kind: string) => void
+  readonly decided: (decision: string, kind: string) => void
 }
 
 export class WritePath<Write> {
-  readonly #facts: PathFacts<Write>
-  readonly #ask = asks<GateCommands<Write>>()
+  readonly #facts: WritePathContext<Write>
+  readonly #io = createCommandCaller<GateCommands<Write>>()
   #drain: Drain | null = null
   #movedUntilMs = 0
   #lastReadyMs = Number.NEGATIVE_INFINITY
 
-  constructor(facts: PathFacts<Write>) {
+  constructor(facts: WritePathContext<Write>) {
     this.#facts = facts
   }
 
-  /** Null: refused. */
+  /** Returns null if the request is stale. */
   beginDrain(request: DrainRequest): Drain | null {
     const drain = acceptDrain(this.#facts.authority(), request, this.#facts.nowMs())
     if (drain !== null) this.#drain = drain
     return drain
   }
 
-  /** False if there was none. */
+  /** Returns false if no drain was active. */
   endDrain(): boolean {
     if (this.#drain === null) return false
     this.#drain = null
@@ -80,103 +80,110 @@ export class WritePath<Write> {
     return this.#drain === drain
   }
 
-  /** The write region has moved away from here. */
+  /** Starts the forwarding grace period after another region became the write region. */
   movedAway(): void {
-    this.#movedUntilMs = this.#facts.nowMs() + handOnMs
+    this.#movedUntilMs = this.#facts.nowMs() + forwardingGraceMs
   }
 
-  /** To be called whenever a fact has changed. */
+  /** Call this whenever authority or readiness changes. */
   noteFacts(): void {
     if (this.#drain !== null && isSuperseded(this.#facts.authority(), this.#drain)) this.endDrain()
     if (this.#facts.isReady()) this.#lastReadyMs = this.#facts.nowMs()
   }
 
-  door(): Door {
-    return doorFor(this.#facts.authority(), this.#drain, this.#movedUntilMs, this.#facts.nowMs())
+  route(): WriteRoute {
+    return routeWrite(this.#facts.authority(), this.#drain, this.#movedUntilMs, this.#facts.nowMs())
   }
 
-  /** Whom the region's role goes to; null if nobody drains it. */
+  /** Target region of the current drain; null if there is no drain. */
   drainingTo(): Region | null {
-    const isUnderWay = isDraining(this.#facts.authority(), this.#drain, this.#facts.nowMs())
-    return isUnderWay ? (this.#drain?.request.forwardTo ?? null) : null
+    const isInProgress = isDraining(this.#facts.authority(), this.#drain, this.#facts.nowMs())
+    return isInProgress ? (this.#drain?.request.forwardTo ?? null) : null
   }
 
-  /** @param holdMs above 0: another gate has handed the write over, and it is kept so long until this region is ready for it */
-  *pass(write: Write, holdMs: number): Steps<Write, Answer> {
+  /** @param holdMs for a write forwarded by another gate, how long to wait for this region to be ready; otherwise 0 */
+  *pass(write: Write, holdMs: number): Steps<Write, WriteResponse> {
     const arrivedMs = this.#facts.nowMs()
-    const deadlineMs = arrivedMs + answerWithinMs
+    const deadlineMs = arrivedMs + writeTimeoutMs
     if (holdMs > 0) return yield* this.#passHandedOver(write, arrivedMs + holdMs, deadlineMs)
-    const keepUntilMs = arrivedMs + longestKeepMs
+    const keepUntilMs = arrivedMs + maxDelayMs
     const { decided, refuse, writeHere } = this.#facts
     for (let tries = 1; ; tries += 1) {
-      const door = this.door()
-      decided('door', door.kind)
-      if (door.kind === 'elsewhere') return refuse(`writes go to region ${door.primary}`)
-      if (door.kind === 'hold') {
-        yield* this.#keep(door, keepUntilMs)
-        if (this.door().kind === 'hold') return refuse('the region did not get its next epoch in time')
-      } else if (door.kind === 'forward') {
-        const answer = yield* this.#handOver(write, door.to, Math.min(door.untilMs, keepUntilMs), deadlineMs)
+      const route = this.route()
+      decided('door', route.kind)
+      if (route.kind === 'elsewhere') return refuse(`writes go to region ${route.primary}`)
+      if (route.kind === 'hold') {
+        yield* this.#keep(route, keepUntilMs)
+        if (this.route().kind === 'hold') return refuse('the region did not get its next epoch in time')
+      } else if (route.kind === 'forward') {
+        const answer = yield* this.#handOver(write, route.to, Math.min(route.untilMs, keepUntilMs), deadlineMs)
         if (answer !== null) return answer
       } else {
         const { answer, isUntouched } = yield* writeHere(write, deadlineMs)
-        if (!isUntouched || tries >= longestTries || !(yield* this.#mayTryAgain(keepUntilMs))) return answer
+        if (!isUntouched || tries >= maxAttempts || !(yield* this.#mayTryAgain(keepUntilMs))) return answer
       }
     }
   }
 
-  *#passHandedOver(write: Write, endMs: number, deadlineMs: number): Steps<Write, Answer> {
-    const { nowMs, isReady, isPromoted, look, refuse, writeHere } = this.#facts
-    const mayGo = (): boolean => this.door().kind === 'open' && (isReady() || isPromoted())
-    // Writes may wait for the epoch's quorum in Postgres as well as here: there, they have it as soon as it stands.
+  *#passHandedOver(write: Write, endMs: number, deadlineMs: number): Steps<Write, WriteResponse> {
+    const { nowMs, isReady, isPromoted, poll, refuse, writeHere } = this.#facts
+    const mayGo = (): boolean => this.route().kind === 'open' && (isReady() || isPromoted())
+    // Send writes right after the promotion. Waiting inside Postgres, they commit as soon as the quorum forms.
     while (!mayGo() && nowMs() < endMs) {
-      yield* look()
-      yield* this.#ask('until', mayGo, Math.min(lookEveryMs, endMs - nowMs()))
+      yield* poll()
+      yield* this.#io('until', mayGo, Math.min(pollIntervalMs, endMs - nowMs()))
     }
-    const door = this.door()
-    if (door.kind !== 'open') return refuse(`a write that was handed over does not go on: the door is ${door.kind}`)
+    const route = this.route()
+    if (route.kind !== 'open')
+      return refuse(`this region cannot accept the forwarded write (routing state: ${route.kind})`)
     return (yield* writeHere(write, deadlineMs)).answer
   }
 
-  /** Null: it is certain that nothing was done, and the write is to go another way by now. */
-  *#handOver(write: Write, to: Region, untilMs: number, deadlineMs: number): Steps<Write, Answer | null> {
+  /** Returns null if the route has changed and the write was definitely not applied. */
+  *#handOver(write: Write, to: Region, untilMs: number, deadlineMs: number): Steps<Write, WriteResponse | null> {
     const { nowMs, refuse } = this.#facts
     const isStillTo = (): boolean => {
-      const door = this.door()
-      return door.kind === 'forward' && door.to === to
+      const route = this.route()
+      return route.kind === 'forward' && route.to === to
     }
     let maybeDone = false
     for (let leftMs = untilMs - nowMs(); leftMs > 0 && isStillTo(); leftMs = untilMs - nowMs()) {
-      // Repeating is safe: the idempotency key makes one order of any number of tries.
-      const handed = yield* this.#ask('handOver', to, write, Math.max(1, Math.min(longestHoldMs, leftMs)), deadlineMs)
+      // The idempotency key makes retries safe.
+      const handed = yield* this.#io(
+        'handOver',
+        to,
+        write,
+        Math.max(1, Math.min(maxForwardedDelayMs, leftMs)),
+        deadlineMs,
+      )
       if (handed.kind === 'answered') return handed.answer
       if (handed.kind === 'lost') maybeDone = true
-      yield* this.#ask('pause', pauseMs)
+      yield* this.#io('pause', pauseMs)
     }
-    if (maybeDone) return unknown(`the write was handed to region ${to}, and its answer was lost`)
+    if (maybeDone) return unknown(`the write was forwarded to region ${to}, but the response was lost`)
     return isStillTo() ? refuse(`region ${to} did not become the write region in time`) : null
   }
 
-  *#keep(door: Extract<Door, { kind: 'hold' }>, keepUntilMs: number): Steps<Write, void> {
+  *#keep(route: Extract<WriteRoute, { kind: 'hold' }>, keepUntilMs: number): Steps<Write, void> {
     const { nowMs, isReady } = this.#facts
-    const isDecided = (): boolean => this.door().kind !== 'hold'
-    yield* this.#ask('until', isDecided, Math.min(door.untilMs, keepUntilMs) - nowMs())
-    // With the new epoch's word comes a look at Postgres.
-    if (this.door().kind === 'open') yield* this.#ask('until', isReady, keepUntilMs - nowMs())
+    const isDecided = (): boolean => this.route().kind !== 'hold'
+    yield* this.#io('until', isDecided, Math.min(route.untilMs, keepUntilMs) - nowMs())
+    // The new epoch triggers a poll of Postgres; wait for it to establish readiness.
+    if (this.route().kind === 'open') yield* this.#io('until', isReady, keepUntilMs - nowMs())
   }
 
-  /** Waits for a door that leads on; false if there is no hope of one. */
+  /** Waits until a retry could succeed. Returns false on timeout or if the region was not ready recently. */
   *#mayTryAgain(keepUntilMs: number): Steps<Write, boolean> {
-    const { nowMs, isReady, look } = this.#facts
-    const leadsOn = (): boolean => this.door().kind !== 'open' || isReady()
-    if (this.door().kind !== 'open') return true
-    yield* look()
-    if (nowMs() - this.#lastReadyMs > hopeMs) return false
-    yield* this.#ask('until', leadsOn, keepUntilMs - nowMs())
-    return leadsOn()
+    const { nowMs, isReady, poll } = this.#facts
+    const canProceed = (): boolean => this.route().kind !== 'open' || isReady()
+    if (this.route().kind !== 'open') return true
+    yield* poll()
+    if (nowMs() - this.#lastReadyMs > recentlyReadyMs) return false
+    yield* this.#io('until', canProceed, keepUntilMs - nowMs())
+    return canProceed()
   }
 }
 
-function unknown(reason: string): Answer {
+function unknown(reason: string): WriteResponse {
   return { status: 504, body: { error: 'unknown', outcome: 'unknown', reason } }
 }

@@ -1,4 +1,4 @@
-// A region is lost for real and comes back: with `commit: quorum` nothing is lost.
+// Loses and recovers a region. With `commit: quorum`, no write is lost.
 // For `commit: async`, see test/long/e2e/standalone/region-loss-lagging.test.ts.
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
@@ -9,21 +9,21 @@ import { checkout } from '#world/host/checkout.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { assertRto, shortDrill } from '#test/rigs/short-drill.ts'
-import { leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
+import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
 const settings = [
   ...shortDrill,
-  // However long a slow machine takes to be back.
+  // Wait for the steady state instead of a fixed time, because a slow machine recovers late.
   'method[7]={ wait-for: { event: steady, within: 60s } }',
 ].flatMap((each) => ['--set', each])
 
 before(async () => {
-  await takeWorld()
+  await acquireSharedWorld()
 })
-after(leaveWorld)
+after(releaseSharedWorld)
 
 void test('region-loss fails over and back, loses nothing and has one primary at a time', async () => {
-  const argv = ['run', 'region-loss', '--world', name, '--seed', '1', '--json', ...settings]
+  const argv = ['run', 'region-loss', '--world', sharedWorldName, '--seed', '1', '--json', ...settings]
   const { exitCode, stdout, stderr } = await firedrill(...argv)
   assert.notEqual(stdout, '', stderr)
   const journal = journalShape.parse(JSON.parse(stdout))
@@ -32,7 +32,7 @@ void test('region-loss fails over and back, loses nothing and has one primary at
   assertRto(journal, 15_000)
   assert.deepEqual(journal.rpo.postgres, { lostCount: 0, windowMs: 0 })
   assert.equal(journal.splitBrain.count, 0)
-  // Without it no miss would ever be the machine's.
+  // Without this metric, a missed objective could never be attributed to machine overload.
   assert.equal(typeof journal.machineLoad?.busyShare, 'number')
   assert.ok((journal.machineLoad?.cpuWait?.ms ?? 0) > 0, 'processes report their run-queue delay')
   assert.deepEqual(

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { journal } from '#protocol/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { presentOf } from '#test/rigs/present-of.ts'
+import { findStoredOrders } from '#test/rigs/find-stored-orders.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
-import { leaveWorld, name as world } from '#test/rigs/take-world.ts'
+import { releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 
 const method = [
   { hold: '5s' },
@@ -23,7 +23,7 @@ const settings = [
   `method=${JSON.stringify(method)}`,
 ].flatMap((each) => ['--set', each])
 
-after(leaveWorld)
+after(releaseSharedWorld)
 
 void test('a standby is restored from its backups, and the writes reported as lost are missing there', async () => {
   const argv = ['run', 'region-loss', '--pattern', 'cold-standby', '--world', world, '--seed', '1', '--json']
@@ -35,5 +35,5 @@ void test('a standby is restored from its backups, and the writes reported as lo
   assertRto({ rto, drill }, 100_000)
   assert.equal(splitBrain.count, 0, drill)
   assert.equal(rpo.postgres.lostCount, lost.postgres.length, drill)
-  assert.deepEqual(await presentOf(world, lost.postgres, epochs.at(-1)?.region ?? assert.fail(drill)), [], drill)
+  assert.deepEqual(await findStoredOrders(world, lost.postgres, epochs.at(-1)?.region ?? assert.fail(drill)), [], drill)
 })

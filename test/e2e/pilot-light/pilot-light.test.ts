@@ -1,9 +1,9 @@
-// Pilot light for real: the home region is lost while the provisioner is down. This world also covers the `app` setting.
+// Pilot light: the home region is lost while the provisioner is down. This world also covers the `app` setting.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { docker, name as world } from '#test/rigs/take-world.ts'
+import { docker, sharedWorldName as world } from '#test/rigs/take-world.ts'
 import { assertRto, partitionAt } from '#test/rigs/short-drill.ts'
 import { removeWorld } from '#world/down.ts'
 
@@ -30,7 +30,7 @@ after(async () => {
   await docker.getImage(app).remove()
 })
 
-void test('nobody serves until the provisioner is back; then nothing is lost, and the standbys are dormant again', async () => {
+void test('writes resume only after the provisioner recovers, no data is lost, and the standbys become dormant again', async () => {
   const argv = ['run', 'provisioner-down', '--pattern', 'pilot-light', '--world', world, '--seed', '1', '--json']
   const { stdout, stderr } = await firedrill(...argv, ...settings)
   assert.notEqual(stdout, '', stderr)
@@ -47,11 +47,11 @@ void test('nobody serves until the provisioner is back; then nothing is lost, an
   assert.equal(checks.find(({ name }) => name.includes('fresh'))?.status, 'pass', drill)
 })
 
-void test('heal and up leave dormant what is dormant', async () => {
+void test('heal and up do not start dormant containers', async () => {
   const healed = await firedrill('heal', '--world', world)
-  assert.match(healed.stdout, /has no fault and no load/, healed.stderr)
+  assert.match(healed.stdout, /has no active faults or load/, healed.stderr)
   const up = await firedrill('up', '--pattern', 'pilot-light', '--set', `app=${app}`, '--world', world)
-  assert.match(up.stderr, /is up already/)
+  assert.match(up.stderr, /is already running/)
   const { stdout } = await firedrill('status', '--world', world)
   assert.equal(stdout.match(/\(dormant\)/g)?.length, 10, stdout)
 })

@@ -5,7 +5,7 @@ import { clusterOf, paths } from '#orchestrator/agent/paths.ts'
 import { exportedTail } from '#protocol/agent.ts'
 import { type History } from '#protocol/epoch.ts'
 import { ordersDataSet, a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
-import { AgentNodes, failOverTo, located, writeAlone, type AgentNode } from '#test/rigs/agent-nodes.ts'
+import { AgentNodes, failOverTo, promiseWithPosition, writeAlone, type AgentNode } from '#test/rigs/agent-nodes.ts'
 import { eventually } from '#test/rigs/rig.ts'
 
 let nodes: AgentNodes | undefined
@@ -35,12 +35,12 @@ async function failOver(primary: AgentNode): Promise<void> {
   )
 }
 
-void test('a copy whose Postgres ends before it streams is made again, and is not waited for', async () => {
+void test('a base backup is repeated if its Postgres exits before streaming', async () => {
   await failOver(a)
   await c.loseDisk()
   await c.start()
-  await located(c, epoch)
-  // Its walreceiver does not reach the link: the copy is there, and does not stream.
+  await promiseWithPosition(c, epoch)
+  // Block the walreceiver's socket, so that the copy starts but cannot stream.
   await c.run('chmod', 'a-x', paths.link)
   assert.equal((await c.follow(epoch, regionA, history)).way, 'basebackup')
   await eventually('the copy to be up', async () => (await c.sql('SELECT count(*) > 0 FROM orders')) === 't')
@@ -52,7 +52,7 @@ void test('a copy whose Postgres ends before it streams is made again, and is no
   await c.streams(regionA)
 })
 
-/** More than twice what a node keeps (wal_keep_size, max_wal_size): what the others don't have by then they can't get any more. */
+/** Writes more than twice the retained WAL (wal_keep_size, max_wal_size), so that lagging nodes cannot catch up. */
 async function writeMuchWal(node: AgentNode): Promise<void> {
   await node.sql(
     `SELECT count(pg_logical_emit_message(false, 'test', (SELECT string_agg(md5(random()::text), '') FROM generate_series(1, 32768))))
@@ -61,29 +61,29 @@ async function writeMuchWal(node: AgentNode): Promise<void> {
   await node.sql('CHECKPOINT')
 }
 
-/** Ordered again and again, as a controller does. */
+/** Repeats the follow command, as a controller does, until the node takes a base backup. */
 async function becomesCopy(node: AgentNode, primary: AgentNode): Promise<void> {
   const ways = new Set<string>()
-  await eventually(`${node.region} to be copied whole`, async () => {
+  await eventually(`${node.region} to take a base backup`, async () => {
     ways.add((await node.follow(epoch, primary.region, history)).way)
     return ways.has('basebackup')
   })
   await node.streams(primary.region)
 }
 
-/** `old` goes on as primary alone and writes; b is promoted, and c follows it. */
+/** Lets `old` write as an isolated primary, then promotes b and makes c follow it. */
 async function leaveAlone(old: AgentNode, writes: () => Promise<unknown>): Promise<void> {
   epoch += 1
   await Promise.all([b.promise(epoch), c.promise(epoch)])
   await writes()
-  const [, fromB] = await Promise.all([located(old, epoch), located(b, epoch)])
+  const [, fromB] = await Promise.all([promiseWithPosition(old, epoch), promiseWithPosition(b, epoch)])
   history = [...fromB.history, { epoch, startLsn: fromB.position.lsn }]
   const promoted = b.promote(epoch)
   await c.follow(epoch, regionB, history)
   await promoted
 }
 
-void test('a node that was rewound, and one that had followed, are copied whole where their source has removed the WAL that they need', async () => {
+void test('a rewound node and a former follower take a base backup if the source has removed the WAL that they need', async () => {
   await failOver(a)
   await leaveAlone(a, () => writeAlone(a, 'CREATE TABLE left_over ()'))
   await c.kill()
@@ -91,12 +91,12 @@ void test('a node that was rewound, and one that had followed, are copied whole 
   assert.equal((await a.follow(epoch, regionB, history)).way, 'rewind')
   await becomesCopy(a, b)
   await c.start()
-  await located(c, epoch)
+  await promiseWithPosition(c, epoch)
   assert.equal((await c.follow(epoch, regionB, history)).way, 'attach')
   await becomesCopy(c, b)
 })
 
-void test('a node that wrote so much alone that it has removed the beginning of that is copied all the same, and the rest is exported', async () => {
+void test('a node that has recycled part of its diverged WAL still rejoins, and the remaining part is exported', async () => {
   await failOver(a)
   await leaveAlone(a, async () => {
     await writeAlone(a, 'CREATE TABLE gone ()')
@@ -111,7 +111,7 @@ void test('a node that wrote so much alone that it has removed the beginning of 
   assert.ok(tail.transactions > 0)
 })
 
-void test('a node that was killed before its new cluster had its name finds it', async () => {
+void test('a node killed before renaming its new data directory recovers it', async () => {
   await c.run('mv', cluster.data, cluster.dataNext)
   await c.kill()
   await c.start()
@@ -119,7 +119,7 @@ void test('a node that was killed before its new cluster had its name finds it',
   await failOver(a)
 })
 
-void test('the app keeps its way in where the secrets of a world were lost and recreated', async () => {
+void test('the database password is updated after the secrets of a world are recreated', async () => {
   const verifier = "SELECT rolpassword FROM pg_authid WHERE rolname = 'firedrill'"
   const before = await b.sql(verifier)
   await failOver(b)

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { request } from 'undici'
-import { lastOctet, standardLayout, valueOf } from '#protocol/layout.ts'
+import { lastOctet, standardLayout, valueForSite } from '#protocol/layout.ts'
 import { loadStatus, operation, type LoadPlan, type LoadStatus, type Operation } from '#protocol/operation.ts'
 import { areaHosts, regionHosts, type Region } from '#protocol/sites.ts'
 import { monotonicNs } from '#runtime/clock.ts'
-import { arrivals, plannedBefore } from '#runtime/arrivals.ts'
+import { arrivals, countArrivalsBefore } from '#runtime/arrivals.ts'
 import { a, b, na } from '#test/fixtures/layouts.ts'
 import { eventually, type StartedRigContainer } from '#test/rigs/rig.ts'
 import { controlToken, type FakeApp, SteeringRig } from '#test/rigs/steering-rig.ts'
@@ -18,7 +18,7 @@ void describe('the load client', () => {
   let control: string
   let resolver: StartedRigContainer
   const fakes: Record<Region, FakeApp> = {}
-  const fake = (region: Region): FakeApp => valueOf(fakes, region)
+  const fake = (region: Region): FakeApp => valueForSite(fakes, region)
   let plans = 0
 
   const call = async (method: 'GET' | 'POST' | 'DELETE', path: string, body?: unknown, token = controlToken) => {
@@ -82,53 +82,53 @@ void describe('the load client', () => {
   })
   after(async () => rig?.[Symbol.asyncDispose]())
 
-  void it('sends what the seed says, when it says, once each, and keeps how each ended', async () => {
+  void it('sends each planned operation once and on schedule, and records its outcome', async () => {
     await fake(a).reset()
     const plan = planned({ durationMs: 3000, reads: 0.5 })
-    const seen = await run(plan)
+    const results = await run(plan)
     const expected = [...arrivals(standardLayout, plan, na)]
     assert.deepEqual(
-      seen.map(({ seq, intendedNs }) => `${seq} ${intendedNs}`).sort(),
+      results.map(({ seq, intendedNs }) => `${seq} ${intendedNs}`).sort(),
       expected.map(({ seq, offsetNs }) => `${seq} ${BigInt(plan.startNs) + offsetNs}`).sort(),
     )
     assert.deepEqual(
-      seen.filter(({ outcome }) => outcome !== 'ok'),
+      results.filter(({ outcome }) => outcome !== 'ok'),
       [],
     )
-    for (const { intendedNs, sentNs, doneNs } of seen) {
+    for (const { intendedNs, sentNs, doneNs } of results) {
       assert.ok(sentNs !== null && BigInt(intendedNs) <= BigInt(sentNs) && BigInt(sentNs) < BigInt(doneNs))
     }
-    const writes = seen.filter(({ kind }) => kind === 'write')
+    const writes = results.filter(({ kind }) => kind === 'write')
     const { posts, gets } = await fake(a).counts()
     assert.deepEqual([...posts].sort(), writes.map(({ key }) => key).sort())
     assert.ok(writes.every(({ region, epoch, orderId }) => region === 'a' && epoch === 1 && orderId !== null))
     const own = new Map(writes.map((write) => [write.orderId, BigInt(write.doneNs)]))
-    const reads = seen.filter(({ kind }) => kind === 'read')
+    const reads = results.filter(({ kind }) => kind === 'read')
     assert.ok(reads.length > 10 && reads.length === gets.length)
     for (const read of reads) assert.ok(BigInt(read.intendedNs) - own.get(read.key)! >= 1_000_000_000n)
   })
 
-  void it('goes on sending while nothing is answered, and calls that unknown', async () => {
+  void it('keeps sending while the service hangs, and records the outcomes as unknown', async () => {
     await fake(a).set({ behaviour: 'hang' })
-    const seen = await run(planned({ timeoutMs: 500 }))
+    const results = await run(planned({ timeoutMs: 500 }))
     await fake(a).set({ behaviour: 'accept' })
-    assert.ok(seen.length > 20)
-    assert.deepEqual([...new Set(seen.map(({ outcome, reason }) => `${outcome} ${reason}`))], ['unknown timeout'])
+    assert.ok(results.length > 20)
+    assert.deepEqual([...new Set(results.map(({ outcome, reason }) => `${outcome} ${reason}`))], ['unknown timeout'])
     // Open loop: others were sent before the first one had ended.
-    const [firstDone] = seen.map(({ doneNs }) => BigInt(doneNs)).sort((one, other) => (one < other ? -1 : 1))
-    assert.ok(seen.filter(({ sentNs }) => BigInt(sentNs!) < firstDone!).length > 1)
+    const [firstDone] = results.map(({ doneNs }) => BigInt(doneNs)).sort((one, other) => (one < other ? -1 : 1))
+    assert.ok(results.filter(({ sentNs }) => BigInt(sentNs!) < firstDone!).length > 1)
   })
 
-  void it('sheds what is above the limit, as failed and never sent', async () => {
+  void it('sheds operations above the in-flight limit and records them as failed', async () => {
     await fake(a).set({ behaviour: 'hang' })
-    const seen = await run(planned({ maxInFlight: 5, timeoutMs: 2000 }))
+    const results = await run(planned({ maxInFlight: 5, timeoutMs: 2000 }))
     await fake(a).set({ behaviour: 'accept' })
-    const shed = seen.filter(({ reason }) => reason?.startsWith('shed'))
-    assert.equal(seen.length - shed.length, 5)
+    const shed = results.filter(({ reason }) => reason?.startsWith('shed'))
+    assert.equal(results.length - shed.length, 5)
     assert.ok(shed.every(({ outcome, sentNs }) => outcome === 'failed' && sentNs === null))
   })
 
-  void it('calls a refused write failed, and one whose connection broke unknown', async () => {
+  void it('records a refused write as failed and a broken connection as unknown', async () => {
     await fake(a).set({ behaviour: 'refuse' })
     const refused = await run(planned())
     assert.deepEqual([...new Set(refused.map(({ outcome, status }) => `${outcome} ${status}`))], ['failed 503'])
@@ -138,7 +138,7 @@ void describe('the load client', () => {
     await fake(a).set({ behaviour: 'accept' })
   })
 
-  void it('ends at once when it is told to, and then takes another plan', async () => {
+  void it('stops immediately on request and then accepts another plan', async () => {
     assert.equal((await call('POST', '/load', planned({ durationMs: 600_000 }))).status, 200)
     const second = await call('POST', '/load', planned())
     assert.equal(second.status, 409)
@@ -148,25 +148,25 @@ void describe('the load client', () => {
     assert.ok((await run(planned())).length > 0)
   })
 
-  void it('ends at the instant that it is told: each arrival before it, none after', async () => {
+  void it('sends exactly the operations scheduled before the requested end time', async () => {
     const plan = planned({ durationMs: 600_000 })
     assert.equal((await call('POST', '/load', plan)).status, 200)
     const untilNs = monotonicNs() + 700_000_000n
     assert.equal((await call('POST', '/load/end', { drill: 'another', untilNs: `${untilNs}` })).status, 409)
     assert.equal((await call('POST', '/load/end', { drill: plan.drill, untilNs: `${untilNs}` })).status, 200)
     await eventually('the load has ended', async () => !(await status()).running)
-    const seen = await operations()
-    const count = plannedBefore(standardLayout, plan, na, untilNs)
+    const results = await operations()
+    const count = countArrivalsBefore(standardLayout, plan, na, untilNs)
     assert.ok(count > 10)
     assert.deepEqual(
-      seen.map(({ seq }) => seq).sort((one, other) => one - other),
+      results.map(({ seq }) => seq).sort((one, other) => one - other),
       [...Array(count).keys()],
     )
-    for (const { intendedNs, startedNs } of seen) assert.ok(BigInt(intendedNs) <= BigInt(startedNs ?? 0))
+    for (const { intendedNs, startedNs } of results) assert.ok(BigInt(intendedNs) <= BigInt(startedNs ?? 0))
     assert.equal((await status()).planned, count)
   })
 
-  void it('names another log after a restart, whoever asks for the old one', async () => {
+  void it('reports a new run ID after a restart, even to a reader of the old log', async () => {
     assert.equal((await call('POST', '/load', planned({ durationMs: 600_000 }))).status, 200)
     await eventually('operations are done', async () => (await status()).done > 20)
     const before = await status()
@@ -184,17 +184,17 @@ void describe('the load client', () => {
     assert.ok((await run(planned())).length > 0)
   })
 
-  void it('refuses what it cannot do, with a reason', async () => {
+  void it('rejects invalid requests with a reason', async () => {
     assert.equal((await call('POST', '/load', { ...planned(), rate: -1 })).status, 400)
     const late = await call('POST', '/load', planned({ startNs: '1' }))
     assert.equal(late.status, 400)
-    assert.match(late.text, /startNs: expected at most 2 s ago/)
+    assert.match(late.text, /startNs: the start time is \d+ ms in the past, but the limit is 2 s/)
     assert.equal((await call('GET', '/operations?from=x')).status, 400)
     assert.equal((await call('GET', '/operations?from=1000000')).status, 400)
     assert.equal((await call('GET', '/load', undefined, 'another token')).status, 401)
   })
 
-  void it('steered by DNS: follows the write region once the TTL has ended', async () => {
+  void it('steered by DNS: follows the write region once the TTL has expired', async () => {
     await fake(b).reset()
     const plan = planned({ steering: 'dns', durationMs: 600_000 })
     assert.equal((await call('POST', '/load', plan)).status, 200)
@@ -203,15 +203,15 @@ void describe('the load client', () => {
     await eventually('writes at b', async () => (await fake(b).counts()).posts.length > 5)
     await call('DELETE', '/load')
     await eventually('the load has ended', async () => !(await status()).running)
-    const seen = await operations()
-    assert.deepEqual([...new Set(seen.map(({ outcome }) => outcome))], ['ok'])
-    assert.equal(seen.at(-1)?.region, 'b')
+    const results = await operations()
+    assert.deepEqual([...new Set(results.map(({ outcome }) => outcome))], ['ok'])
+    assert.equal(results.at(-1)?.region, 'b')
   })
 
-  void it('steered by DNS: calls a write failed whose name could not be resolved', async () => {
+  void it('steered by DNS: records a write as failed if name resolution fails', async () => {
     await resolver.kill()
-    const seen = await run(planned({ steering: 'dns', timeoutMs: 1000 }))
-    assert.deepEqual([...new Set(seen.map(({ outcome, sentNs }) => `${outcome} ${sentNs}`))], ['failed null'])
-    assert.ok(seen.every(({ reason }) => reason?.startsWith('not sent: no address:')))
+    const results = await run(planned({ steering: 'dns', timeoutMs: 1000 }))
+    assert.deepEqual([...new Set(results.map(({ outcome, sentNs }) => `${outcome} ${sentNs}`))], ['failed null'])
+    assert.ok(results.every(({ reason }) => reason?.startsWith('not sent: no address:')))
   })
 })

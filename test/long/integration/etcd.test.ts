@@ -1,4 +1,4 @@
-// The port to etcd and the epoch store against three real members of the world's image: compare-and-swap, leases, leadership, loss.
+// Tests the etcd client and the epoch store against three real members: compare-and-swap, leases, leadership, failures.
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
 import { RandomPortGenerator } from 'testcontainers'
@@ -14,7 +14,7 @@ import { eventually, Rig, type RigNetwork, type StartedRigContainer } from '#tes
 const { regions } = standardLayout
 const pickPort = new RandomPortGenerator()
 
-/** Members with names on a network and ports on 127.0.0.1 that outlast a kill. */
+/** An etcd cluster whose members keep their host names and published ports across a kill. */
 class Members implements AsyncDisposable {
   readonly #rig: Rig
   readonly #members = new Map<Region, { container: StartedRigContainer; endpoint: string }>()
@@ -51,8 +51,8 @@ class Members implements AsyncDisposable {
     return this.#of(region).endpoint
   }
 
-  async kill(...those: readonly Region[]): Promise<void> {
-    await Promise.all(those.map(async (region) => this.#of(region).container.kill()))
+  async kill(...targets: readonly Region[]): Promise<void> {
+    await Promise.all(targets.map(async (region) => this.#of(region).container.kill()))
   }
 
   async loseDisk(region: Region): Promise<void> {
@@ -65,9 +65,8 @@ class Members implements AsyncDisposable {
     return this.#of(region).container.log()
   }
 
-  /** After a kill. */
-  async startAgain(...those: readonly Region[]): Promise<void> {
-    await Promise.all(those.map(async (region) => this.#of(region).container.start()))
+  async startAgain(...targets: readonly Region[]): Promise<void> {
+    await Promise.all(targets.map(async (region) => this.#of(region).container.start()))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -75,9 +74,9 @@ class Members implements AsyncDisposable {
   }
 }
 
-/** Asks until the condition holds, taking an error for a no. */
-async function until(what: string, condition: () => Promise<boolean>): Promise<void> {
-  await eventually(what, async () => condition().catch(() => false))
+/** Polls until the condition is true, treating errors as false. */
+async function until(description: string, condition: () => Promise<boolean>): Promise<void> {
+  await eventually(description, async () => condition().catch(() => false))
 }
 
 function claimOf(epoch: number, owner: Region): EpochRecord {
@@ -115,7 +114,7 @@ suite('etcd', { timeout: 120_000 }, () => {
     await members?.[Symbol.asyncDispose]()
   })
 
-  test('of two claims upon the same revision one wins, and the other is told so', async () => {
+  test('of two claims on the same revision, one wins and the other loses', async () => {
     const stores = [storeOf('race', a, b, c), storeOf('race', b, c, a)]
     await Promise.all(stores.map(async (each) => each.renewLease()))
     const outcomes = await Promise.all(
@@ -128,7 +127,7 @@ suite('etcd', { timeout: 120_000 }, () => {
     assert.equal(reading.holders[0]?.epoch, 1)
   })
 
-  test('a claim by a process that has no lease yet gets one first, which bounds its permits, and keeps it', async () => {
+  test('a claim without a lease first acquires one, which is then renewed', async () => {
     const store = storeOf('leaseless', a)
     const won = await store.claim(claimOf(1, a), '0')
     assert.ok(won.result === 'won')
@@ -136,7 +135,7 @@ suite('etcd', { timeout: 120_000 }, () => {
     assert.equal((await store.renewLease())?.leaseId, won.leaseId)
   })
 
-  test('a holder key goes with its lease, and can be hung on a new one while the record is unchanged', async () => {
+  test('a leader key expires with its lease, and can be attached to a new lease while the record is unchanged', async () => {
     const store = storeOf('lease', a, b, c)
     const lease = await store.renewLease()
     assert.ok(lease)
@@ -144,15 +143,15 @@ suite('etcd', { timeout: 120_000 }, () => {
     assert.ok(won.result === 'won')
     await open(b).revokeLease(lease.leaseId, 1000)
     await until('no holder', async () => (await store.read()).holders.length === 0)
-    assert.equal(await store.renewLease(), null, 'the lease has run out')
+    assert.equal(await store.renewLease(), null, 'the lease has expired')
     const next = await store.renewLease()
     assert.ok(next)
-    assert.equal((await store.attachHolder(1, a, '0')).result, 'lost')
-    assert.equal((await store.attachHolder(1, a, won.revision)).result, 'won')
+    assert.equal((await store.attachLeaderKey(1, a, '0')).result, 'lost')
+    assert.equal((await store.attachLeaderKey(1, a, won.revision)).result, 'won')
     assert.deepEqual((await store.read()).holders, [{ epoch: 1, leaseId: next.leaseId }])
   })
 
-  test('the leader moves to where it is wanted', async () => {
+  test('leadership can be transferred to a chosen member', async () => {
     const store = storeOf('leader', a, b, c)
     for (const to of [c, b]) {
       const from = await store.leader()
@@ -162,7 +161,7 @@ suite('etcd', { timeout: 120_000 }, () => {
     }
   })
 
-  test('the leader stays where a member is wanted that is not in touch with the others, and no claim is lost meanwhile', async () => {
+  test('leadership is not transferred to an unreachable member, and claims succeed meanwhile', async () => {
     const store = storeOf('stays', a, b, c)
     await store.renewLease()
     const from = await store.leader()
@@ -184,7 +183,7 @@ suite('etcd', { timeout: 120_000 }, () => {
     await until(`${to} alone answers`, async () => (await storeOf('stays', to).read()).record !== null)
   })
 
-  test('with one member killed reads and claims go on; it rejoins with its data', async () => {
+  test('reads and claims continue with one member killed, which then rejoins with its data', async () => {
     const store = storeOf('loss', a, b, c)
     await store.renewLease()
     await members.kill(a)
@@ -194,7 +193,7 @@ suite('etcd', { timeout: 120_000 }, () => {
     await until('a alone answers with the record', async () => (await storeOf('loss', a).read()).record?.epoch === 1)
   })
 
-  test('a member that lost its disk is removed and added again, and votes for nothing before', async () => {
+  test('a member that lost its disk does not vote until it is removed and added again', async () => {
     const store = storeOf('disk', b, c)
     await store.renewLease()
     const won = await store.claim(claimOf(1, b), (await store.read()).revision)
@@ -202,16 +201,16 @@ suite('etcd', { timeout: 120_000 }, () => {
     const before = storeOf('disk', b, c)
     assert.notEqual(await before.leader(), null)
     await members.loseDisk(a)
-    // Alone with it, c is no majority: it has nobody's word that a may come back empty.
+    // Without b, there is no majority to approve the replacement of a.
     await members.kill(b)
     await members.startAgain(a)
-    await until('a to wait for the others', async () => /waits for a majority/.test(await members.log(a)))
+    await until('a to wait for the others', async () => /is waiting for a majority/.test(await members.log(a)))
     await assert.rejects(storeOf('disk', a).read())
     await assert.rejects(storeOf('disk', c).read())
     await members.startAgain(b)
     await until('a alone answers with the record', async () => (await storeOf('disk', a).read()).record?.epoch === 1)
-    assert.match(await members.log(a), /it is removed from the cluster and added again/)
-    // It is one of three again: the others may fail, one at a time.
+    assert.match(await members.log(a), /removing it from the cluster and adding it again/)
+    // a is a full member again, so the cluster tolerates another failure.
     await members.kill(b)
     const later = storeOf('disk', a, c)
     // b may have been the leader.
@@ -220,8 +219,8 @@ suite('etcd', { timeout: 120_000 }, () => {
     assert.equal((await later.claim(claimOf(2, a), revision)).result, 'won')
     await members.startAgain(b)
     await until('b alone answers with the record', async () => (await storeOf('disk', b).read()).record?.epoch === 2)
-    // It has another id now, which one that knew the old one learns.
-    // Asked again, as a controller does: b has only just come back, and a member that lags behind refuses.
+    // a has a new member ID, which an existing client must discover.
+    // Retry as a controller does, because b has just restarted and a lagging member refuses the transfer.
     await until('leader a', async () => {
       const from = await before.leader()
       if (from !== null && from !== a) await before.moveLeader(from, a)

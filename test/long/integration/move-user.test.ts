@@ -1,17 +1,17 @@
-// A user moves between two real Postgres, each with its order service: under load, interrupted at each step, and overtaken.
+// Moves a user between two real Postgres databases: under load, interrupted at each step, and with competing moves.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, test } from 'node:test'
 import type { FastifyInstance, InjectOptions, LightMyRequestResponse } from 'fastify'
-import { misdirected } from '#protocol/order.ts'
+import { misdirectedStatus } from '#protocol/order.ts'
 import { openPools } from '#services/shop/pools.ts'
-import { createShop, warmUp } from '#services/shop/shop.ts'
-import { type Home, moveUser, orderIdsIn } from '#world/view/move-user.ts'
-import { PostgresBox } from '#test/rigs/bus-rig.ts'
+import { createShop, warmUpSql } from '#services/shop/shop.ts'
+import { type HomeSession, moveUser, orderIdsIn } from '#world/view/move-user.ts'
+import { PostgresContainer } from '#test/rigs/bus-rig.ts'
 import { eventually } from '#test/rigs/rig.ts'
 
-interface Place extends Home {
-  readonly postgres: PostgresBox
+interface Place extends HomeSession {
+  readonly postgres: PostgresContainer
   readonly shop: FastifyInstance
 }
 
@@ -19,10 +19,10 @@ const open = new AsyncDisposableStack()
 let [east, west] = [] as unknown as [Place, Place]
 
 async function place(name: string): Promise<Place> {
-  const postgres = open.use(await PostgresBox.run())
+  const postgres = open.use(await PostgresContainer.run())
   await postgres.startVoter()
   const session = open.adopt(await postgres.open('move'), (each) => each.close())
-  const pools = openPools(postgres.database, warmUp)
+  const pools = openPools(postgres.database, warmUpSql)
   open.defer(async () => void (await Promise.all([pools.reads.end(), pools.writes.end()])))
   return { name, postgres, session, shop: open.adopt(createShop(pools), (each) => each.close()) }
 }
@@ -48,7 +48,7 @@ const idOf = (reply: LightMyRequestResponse): string => {
 }
 const placed = async ({ shop }: Place, customer: string, key?: string): Promise<string> =>
   idOf(await shop.inject(order(customer, key)))
-const sortedIn = async (home: Home, customer: string): Promise<readonly string[]> =>
+const sortedIn = async (home: HomeSession, customer: string): Promise<readonly string[]> =>
   (await orderIdsIn(home, customer)).toSorted()
 
 async function assertOnlyIn(home: Place, customer: string, ids: readonly string[]): Promise<void> {
@@ -56,8 +56,8 @@ async function assertOnlyIn(home: Place, customer: string, ids: readonly string[
   assert.deepEqual([await sortedIn(home, customer), await sortedIn(other, customer)], [ids.toSorted(), []])
 }
 
-/** Both data sets, with something done before each statement of a move. No other statement of it runs meanwhile. */
-function watched(beforeEach: (text: string, values: readonly unknown[]) => Promise<unknown>): readonly Home[] {
+/** Wraps both data sets so that the statements of a move run sequentially, each preceded by the hook. */
+function watched(beforeEach: (text: string, values: readonly unknown[]) => Promise<unknown>): readonly HomeSession[] {
   let last: Promise<unknown> = Promise.resolve()
   return [east, west].map(({ name, session }) => ({
     name,
@@ -71,7 +71,7 @@ function watched(beforeEach: (text: string, values: readonly unknown[]) => Promi
   }))
 }
 
-void test('the new home has the same orders, knows their keys and has their events; the old one names it', async () => {
+void test('the new home has the orders, idempotency keys and events, and the old home redirects to it', async () => {
   const [user, key] = [randomUUID(), randomUUID()]
   const id = await placed(east, user, key)
   const stays = await placed(east, 'Bob')
@@ -83,26 +83,26 @@ void test('the new home has the same orders, knows their keys and has their even
   assert.equal(await placed(west, user, key), id)
   for (const request of [order(user), { url: `/orders/${id}` }, { url: `/customers/${user}/total` }]) {
     const reply = await east.shop.inject(request)
-    assert.deepEqual([reply.statusCode, reply.json<{ home: string }>().home], [misdirected, 'west'])
+    assert.deepEqual([reply.statusCode, reply.json<{ home: string }>().home], [misdirectedStatus, 'west'])
   }
   assert.equal(idOf(await east.shop.inject(`/orders/${stays}`)), stays)
 
   await moveUser([east, west], user, 'east')
   await assertOnlyIn(east, user, [id])
-  const [there, here] = await Promise.all(
+  const [westRows, here] = await Promise.all(
     [west, east].map(({ postgres }) => postgres.sql(`SELECT payload FROM outbox WHERE order_id = '${id}'`)),
   )
-  assert.deepEqual([there, here?.length], [here, 1])
+  assert.deepEqual([westRows, here?.length], [here, 1])
 })
 
-void test('a write that is under way when the user leaves is waited for, and moves with him', async () => {
+void test('a move waits for an in-flight write and includes it', async () => {
   const user = randomUUID()
   const blocker = open.adopt(await east.postgres.open('blocker', 'agent'), (each) => each.close())
   const waiting = (type: string): Promise<boolean> =>
     eventually(`a wait for a lock: ${type}`, async () => {
       return (await east.postgres.sql(`SELECT FROM pg_locks WHERE locktype = '${type}' AND NOT granted`)).length > 0
     })
-  // Another transaction holds the key: the write has passed its check of the home, and waits.
+  // Lock the key in another transaction, so that the write blocks after its home check.
   await blocker.query(`BEGIN; SELECT firedrill.begin_write();
     INSERT INTO orders (idempotency_key, customer, item, quantity) VALUES ('${user}', 'nobody', 'lamp', 1)`)
   const writing = placed(east, user, user)
@@ -132,7 +132,7 @@ void test('a client that is sent to the new home finds all its orders there, at 
   assert.ok(redirects > 0)
 })
 
-void test('a move that has stopped holds up its own user alone, and can be taken back', async () => {
+void test('a stalled move blocks only its own user and can be reverted', async () => {
   const user = randomUUID()
   const id = await placed(east, user)
   const stopping = watched(async (_text, values) => assert.ok(!values.includes('here'), 'stopped'))
@@ -146,7 +146,7 @@ void test('a move that has stopped holds up its own user alone, and can be taken
 })
 
 for (const to of ['west', 'east'])
-  void test(`a move to west stops before any of its statements, a move to ${to} is done, and the first goes on`, async () => {
+  void test(`a move to west can be interrupted at any statement by a complete move to ${to}`, async () => {
     for (let stop = 1, isReached = true; isReached; stop += 1) {
       const user = randomUUID()
       const acked = [await placed(east, user)]
@@ -162,23 +162,23 @@ for (const to of ['west', 'east'])
       })
       await moveUser(homes, user, 'west').catch((error: unknown) => assert.match(String(error), /another move/))
       // One of them has won, and all orders are at its home.
-      const isInWest = (await west.shop.inject(`/customers/${user}/total`)).statusCode !== misdirected
+      const isInWest = (await west.shop.inject(`/customers/${user}/total`)).statusCode !== misdirectedStatus
       await assertOnlyIn(isInWest ? west : east, user, acked)
     }
   })
 
-void test('a user stays where he is if another order has one of his keys in the new home', async () => {
+void test('a move is refused if an idempotency key of the user is taken in the new home', async () => {
   const [user, key] = [randomUUID(), randomUUID()]
   const id = await placed(east, user, key)
   await placed(west, 'Eve', key)
-  await assert.rejects(moveUser([east, west], user, 'west'), /another order here has the idempotency key/)
+  await assert.rejects(moveUser([east, west], user, 'west'), /another order already uses the idempotency key/)
   assert.equal(await placed(east, user, key), id)
 })
 
 void test('nothing is deleted after a commit that no other region has confirmed', async () => {
   const user = randomUUID()
   const id = await placed(east, user)
-  const unconfirmed: Home = {
+  const unconfirmed: HomeSession = {
     name: 'west',
     session: {
       query: async (text, values) => ({

@@ -1,4 +1,4 @@
-// The way of an event from the outbox to each region's Kafka and into a region's Redis: nothing lost, nothing applied twice.
+// Events must travel from the outbox to every Kafka and into Redis without being lost or applied twice.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import type { AddressInfo } from 'node:net'
@@ -7,7 +7,7 @@ import type { FastifyInstance } from 'fastify'
 import { Redis } from 'ioredis'
 import { Bridge } from '#services/bridge/bridge.ts'
 import { partitionOf, type PositionsReply } from '#protocol/bus.ts'
-import { otherRegions, standardLayout, tableOf, valueOf } from '#protocol/layout.ts'
+import { otherRegions, standardLayout, mapSites, valueForSite } from '#protocol/layout.ts'
 import { ordersTopic, redisKeys } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
@@ -17,7 +17,7 @@ import { connectRedis, type RedisPort } from '#runtime/redis.ts'
 import { Projection } from '#services/gate/projection.ts'
 import { Relay } from '#services/gate/relay.ts'
 import { a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
-import { eventOf, KafkaBox, PostgresBox, RedisBox } from '#test/rigs/bus-rig.ts'
+import { eventOf, KafkaContainer, PostgresContainer, RedisContainer } from '#test/rigs/bus-rig.ts'
 import { eventually } from '#test/rigs/rig.ts'
 
 const token = 'c'.repeat(32)
@@ -25,14 +25,14 @@ const log = createLog('relay', 'fatal')
 const sorted = (list: readonly string[]) => [...list].sort()
 const distinct = (list: readonly string[]) => sorted([...new Set(list)])
 
-/** The control listener of a bridge that says whatever the test has it say. */
-class BridgeFront {
+/** A fake bridge control API whose response the test sets. */
+class FakeBridgeApi {
   readonly #listener: FastifyInstance = createControlListener(token)
-  says: () => PositionsReply | null = () => null
+  respond: () => PositionsReply | null = () => null
   async listen(): Promise<void> {
     this.#listener.get(
       '/positions',
-      async (_incoming, reply) => this.says() ?? reply.code(503).send({ error: 'silent' }),
+      async (_incoming, reply) => this.respond() ?? reply.code(503).send({ error: 'silent' }),
     )
     await this.#listener.listen({ host: '127.0.0.1', port: 0 })
   }
@@ -45,17 +45,22 @@ class BridgeFront {
 }
 
 describe('the bus', () => {
-  let postgres: PostgresBox
-  let redis: RedisBox
+  let postgres: PostgresContainer
+  let redis: RedisContainer
   let raw: Redis
   let port: RedisPort
-  let a: KafkaBox
-  let b: KafkaBox
-  const fronts = tableOf(standardLayout.regions, () => new BridgeFront())
+  let a: KafkaContainer
+  let b: KafkaContainer
+  const fronts = mapSites(standardLayout.regions, () => new FakeBridgeApi())
   let epoch = 1
 
   before(async () => {
-    ;[postgres, redis, a, b] = await Promise.all([PostgresBox.run(), RedisBox.run(), KafkaBox.run(), KafkaBox.run()])
+    ;[postgres, redis, a, b] = await Promise.all([
+      PostgresContainer.run(),
+      RedisContainer.run(),
+      KafkaContainer.run(),
+      KafkaContainer.run(),
+    ])
     await postgres.startVoter()
     await Promise.all(Object.values(fronts).map(async (front) => await front.listen()))
     raw = new Redis({ host: '127.0.0.1', port: redis.port })
@@ -69,7 +74,7 @@ describe('the bus', () => {
       raw.flushall(),
       postgres.sql('SET synchronous_commit = local; TRUNCATE outbox'),
     ])
-    for (const front of Object.values(fronts)) front.says = () => null
+    for (const front of Object.values(fronts)) front.respond = () => null
     await beginEpoch(regionA)
   })
   after(async () => {
@@ -102,7 +107,7 @@ describe('the bus', () => {
       openPostgres: async (duty) => await postgres.open(duty),
       openKafka,
       kafka: (region === regionA ? a : b).authority,
-      bridge: (each) => valueOf(fronts, each).authority,
+      bridge: (each) => valueForSite(fronts, each).authority,
       token,
       permittedEpoch,
       log,
@@ -120,19 +125,19 @@ describe('the bus', () => {
       kafka,
     })
     bridge.start()
-    valueOf(fronts, region).says = () => bridge.positions()
+    valueForSite(fronts, region).respond = () => bridge.positions()
     return Object.assign(bridge, { [Symbol.asyncDispose]: async () => await bridge.stop() })
   }
   /** Region c copies whatever b copies. */
   const echoAsC = (bridge: Bridge) =>
-    (valueOf(fronts, regionC).says = () => ({ ...bridge.positions(), region: regionC }))
+    (valueForSite(fronts, regionC).respond = () => ({ ...bridge.positions(), region: regionC }))
   function project() {
     const projection = new Projection({ region: regionA, redis: port, openKafka, kafka: a.authority, log })
     projection.start()
     return Object.assign(projection, { [Symbol.asyncDispose]: async () => await projection.stop() })
   }
 
-  test('an event is not passed over whose transaction is younger than that of a higher number, and ends later', async () => {
+  test('an event is not skipped if a newer transaction commits it after an event with a higher number', async () => {
     await using _relay = relayOf(regionA)
     const [older, younger] = await Promise.all([postgres.open('older', 'agent'), postgres.open('younger', 'agent')])
     using sessions = new DisposableStack()
@@ -154,15 +159,15 @@ describe('the bus', () => {
     await older.query('COMMIT')
     await eventually('the higher number in kafka', async () => (await a.eventIds()).includes(olderId))
     const [next] = await place(1)
-    await eventually('another look', async () => (await a.eventIds()).includes(next ?? ''))
+    await eventually('another outbox scan', async () => (await a.eventIds()).includes(next ?? ''))
     await younger.query('COMMIT')
     await eventually('the lower number in kafka', async () => (await a.eventIds()).includes(youngerId))
   })
 
-  test('an event that can be seen without its quorum leaves once the quorum has it, and not before', async () => {
+  test('a visible but unreplicated event is published only once a quorum has it', async () => {
     const settled = await place(1)
     await using relay = relayOf(regionA)
-    await a.untilItHas(settled)
+    await a.waitForEvents(settled)
     await postgres.stopVoter()
     const session = await postgres.open('write', 'agent')
     using sessions = new DisposableStack()
@@ -176,35 +181,36 @@ describe('the bus', () => {
     await eventually('the commit to wait', async () => (await postgres.waiting()).length === 1)
     await postgres.sql(`SELECT pg_cancel_backend(${(await postgres.waiting())[0]})`)
     assert.equal((await commit).unconfirmed, true)
-    assert.equal(await left(), 2, 'anybody can see it')
+    assert.equal(await left(), 2, 'the row is visible')
     relay.wake()
-    const asks = "application_name = 'firedrill-gate-relay' AND query LIKE '%FROM pg_stat_replication%'"
+    const replicationQueryFilter =
+      "application_name = 'firedrill-gate-relay' AND query LIKE '%FROM pg_stat_replication%'"
     await eventually(
       'the relay to ask for the quorum',
-      async () => (await postgres.sql(`SELECT FROM pg_stat_activity WHERE ${asks}`)).length === 1,
+      async () => (await postgres.sql(`SELECT FROM pg_stat_activity WHERE ${replicationQueryFilter}`)).length === 1,
     )
     assert.equal(relay.status().sent, 1)
     assert.deepEqual(await a.eventIds(), settled)
     await postgres.startVoter()
-    await a.untilItHas([id])
+    await a.waitForEvents([id])
   })
 
   test('a row is done when every other region has its event, and not before', async () => {
     const ids = await place(50)
     await using bridge = bridgeOf(regionB)
     await using relay = relayOf(regionA)
-    await b.untilItHas(ids)
+    await b.waitForEvents(ids)
     await eventually('all to be sent', async () => relay.status().unconfirmed === 50)
-    assert.equal(await left(), 50, 'region c has said nothing yet')
+    assert.equal(await left(), 50, 'region c has not confirmed yet')
     echoAsC(bridge)
     await eventually('an empty outbox', async () => (await left()) === 0)
     assert.deepEqual(sorted(await a.eventIds()), sorted(ids), 'each was sent once')
     const more = await place(1)
     relay.wake()
-    await b.untilItHas(more)
+    await b.waitForEvents(more)
   })
 
-  test('a bridge that was out before its source died loses nothing: the next primary sends again', async () => {
+  test('no event is lost if the bridge is down when its source dies, because the next primary resends it', async () => {
     const early = await place(10)
     let late: string[] = []
     {
@@ -215,7 +221,7 @@ describe('the bus', () => {
       await bridge.stop()
       late = await place(20)
       relay.wake()
-      await a.untilItHas(late)
+      await a.waitForEvents(late)
     }
     await a.kill()
     await beginEpoch(regionB)
@@ -223,14 +229,14 @@ describe('the bus', () => {
     bridge.learnEpoch(epoch)
     await using relay = relayOf(regionB)
     relay.wake()
-    await b.untilItHas([...early, ...late])
+    await b.waitForEvents([...early, ...late])
     await a.start()
     await a.ready()
-    await eventually('the bridge to look at a again', async () => bridge.positions().refused > 0)
-    assert.deepEqual(sorted(await b.eventIds()), sorted([...early, ...late]), 'what a had sent too late was refused')
+    await eventually('the bridge to reconnect to a', async () => bridge.positions().refused > 0)
+    assert.deepEqual(sorted(await b.eventIds()), sorted([...early, ...late]), 'the stale events of a were refused')
   })
 
-  test('keeps still without a permit, and under a permit of another epoch than that of Postgres', async () => {
+  test('sends nothing without a permit, or with a permit for a different epoch than Postgres', async () => {
     const ids = await place(5)
     let permitted: number | null = null
     await using relay = relayOf(regionA, () => permitted)
@@ -238,25 +244,25 @@ describe('the bus', () => {
     permitted = epoch - 1
     relay.wake()
     const isActive = async (wanted: boolean) => relay.status().active === wanted
-    await eventually('a look', async () => await isActive(true))
-    await eventually('its end', async () => await isActive(false))
+    await eventually('the relay to start', async () => await isActive(true))
+    await eventually('the relay to stop', async () => await isActive(false))
     assert.deepEqual(await a.eventIds(), [])
     permitted = epoch
     relay.wake()
-    await a.untilItHas(ids)
+    await a.waitForEvents(ids)
   })
 
   test('sends again when its Kafka was recreated', async () => {
     const ids = await place(20)
     await using relay = relayOf(regionA)
-    await a.untilItHas(ids)
+    await a.waitForEvents(ids)
     await a.replace()
     await a.ready()
     relay.wake()
-    await a.untilItHas(ids)
+    await a.waitForEvents(ids)
   })
 
-  test('a relay that was interrupted goes on where it was, and sends nothing again that is in Kafka still', async () => {
+  test('an interrupted relay resumes without resending events that Kafka still has', async () => {
     const ids = await place(30)
     await using bridge = bridgeOf(regionB)
     await using relay = relayOf(regionA)
@@ -266,19 +272,19 @@ describe('the bus', () => {
     )
     ids.push(...(await place(5)))
     relay.wake()
-    await a.untilItHas(ids)
+    await a.waitForEvents(ids)
     await a.kill()
     await a.start()
     await a.ready()
     ids.push(...(await place(5)))
     relay.wake()
-    await a.untilItHas(ids)
+    await a.waitForEvents(ids)
     assert.deepEqual(sorted(await a.eventIds()), sorted(ids), 'each was sent once')
     echoAsC(bridge)
     await eventually('an empty outbox', async () => (await left()) === 0)
   })
 
-  test('sends again what its Kafka has lost, though the topic is the same', async () => {
+  test('resends events that Kafka has lost, even if the topic ID is unchanged', async () => {
     const ids = await place(20)
     await using relay = relayOf(regionA)
     await eventually('all to be sent', async () => relay.status().unconfirmed === 20)
@@ -290,7 +296,7 @@ describe('the bus', () => {
     await a.ready()
     assert.equal(await topicId(), before)
     relay.wake()
-    await a.untilItHas(ids)
+    await a.waitForEvents(ids)
   })
 
   test('each event is applied once, however often it is delivered', async () => {
@@ -313,7 +319,7 @@ describe('the bus', () => {
     for (const id of ids) assert.equal(await raw.hget(redisKeys.projection(id), 'applied'), '1')
   })
 
-  test('what the own relay wrote under a deposed epoch is refused, history of other regions is not', async () => {
+  test('events from the local relay with a stale epoch are refused, but copies from other regions are not', async () => {
     const [first = '', second = '', third = ''] = Array.from({ length: 200 }, () => randomUUID()).filter(
       (id) => partitionOf(id) === 0,
     )
@@ -332,7 +338,7 @@ describe('the bus', () => {
     assert.equal(await raw.exists(redisKeys.projection(second)), 0)
   })
 
-  test('what the bridge has brought back of the own region is applied, whatever has been seen before', async () => {
+  test('backfilled events of the local region are applied regardless of their epoch', async () => {
     const [first = '', second = ''] = Array.from({ length: 200 }, () => randomUUID()).filter(
       (id) => partitionOf(id) === 0,
     )
@@ -349,7 +355,7 @@ describe('the bus', () => {
     })
   })
 
-  test('a Redis that lost its data is rebuilt though nothing new comes', async () => {
+  test('a Redis that lost its data is rebuilt even without new events', async () => {
     const ids = Array.from({ length: 30 }, () => randomUUID())
     await a.publish(regionA, 1, ids)
     await using projection = project()
@@ -359,7 +365,7 @@ describe('the bus', () => {
     await eventually('the projection to be rebuilt', applied)
   })
 
-  test('a Redis that lost its data is rebuilt from the beginning of Kafka, and one that was killed goes on', async () => {
+  test('a Redis that lost its data is rebuilt from the beginning of Kafka, and one that was killed resumes', async () => {
     const ids = Array.from({ length: 30 }, () => randomUUID())
     await a.publish(regionA, 1, ids)
     await using projection = project()
@@ -379,18 +385,18 @@ describe('the bus', () => {
     assert.deepEqual(distinct(await raw.smembers(redisKeys.seen)), sorted([...ids, ...more, ...last]))
   })
 
-  test('a Redis that is full applies nothing in part, and goes on where it was once there is room', async () => {
+  test('a full Redis applies no partial batch, and resumes once memory is available', async () => {
     const ids = Array.from({ length: 60 }, () => randomUUID())
     await a.publish(regionA, 1, ids.slice(0, 30))
     await using projection = project()
     await eventually('the first 30', async () => (await projection.counts())?.applied === 30)
-    const [, room = ''] = await raw.config('GET', 'maxmemory')
+    const [, maxMemory = ''] = await raw.config('GET', 'maxmemory')
     await raw.config('RESETSTAT')
     await raw.config('SET', 'maxmemory', '1')
     await a.publish(regionA, 1, ids.slice(30))
     await eventually('a refusal', async () => (await raw.info('errorstats')).includes('errorstat_OOM'))
     assert.equal((await projection.counts())?.delivered, 30)
-    await raw.config('SET', 'maxmemory', room)
+    await raw.config('SET', 'maxmemory', maxMemory)
     await eventually('all 60', async () => (await projection.counts())?.applied === 60)
     assert.partialDeepStrictEqual(await projection.counts(), {
       delivered: 60,

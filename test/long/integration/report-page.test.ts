@@ -1,4 +1,4 @@
-// report.html in a real Chromium: nothing serious for axe-core, no sideways scrolling, in light and dark, wide and narrow.
+// Checks report.html in Chromium for serious axe-core violations and horizontal overflow, in both themes and widths.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import axe from 'axe-core'
@@ -8,7 +8,7 @@ import { goodRecord } from '#test/fixtures/histories.ts'
 import { measure } from '#measure/measure.ts'
 import type { DrillRecord } from '#measure/record/record.ts'
 import { renderHtml } from '#report/html.ts'
-import { stillOut, threeIncidents, withMissing } from '#test/fixtures/planted-journals.ts'
+import { unrecoveredJournal, threeIncidents, journalWithMissingOperations } from '#test/fixtures/planted-journals.ts'
 import { reportInput } from '#report/report-input.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 
@@ -36,11 +36,11 @@ interface Drill {
 const drills: Readonly<Record<string, Drill>> = {
   ...Object.fromEntries(Object.entries(records).map(([name, record]) => [name, { record, journal: measure(record) }])),
   'with three incidents': { record: good, journal: threeIncidents() },
-  'with missing operations': { record: good, journal: withMissing() },
-  'that was still out at its end': { record: good, journal: stillOut() },
+  'with missing operations': { record: good, journal: journalWithMissingOperations() },
+  'that ended during an outage': { record: good, journal: unrecoveredJournal() },
 }
 
-interface Seen {
+interface PageAudit {
   readonly violations: readonly string[]
   readonly width: number
 }
@@ -57,7 +57,7 @@ describe('report.html', { skip }, () => {
   })
   after(() => browser.close())
 
-  async function look(html: string, width: number, colorScheme: 'light' | 'dark'): Promise<Seen> {
+  async function auditPage(html: string, width: number, colorScheme: 'light' | 'dark'): Promise<PageAudit> {
     const page = await browser.newPage({ viewport: { width, height: 900 }, colorScheme })
     try {
       await page.setContent(html)
@@ -85,16 +85,16 @@ describe('report.html', { skip }, () => {
       [390, 'dark'],
     ] as const)
       test(`of a drill ${name} at ${width} px, ${scheme}`, async () => {
-        const seen = await look(await pageOf(drill), width, scheme)
-        assert.deepEqual(seen.violations, [])
-        assert.ok(seen.width <= width, `expected no sideways scrolling at ${width} px, saw ${seen.width}`)
+        const audit = await auditPage(await pageOf(drill), width, scheme)
+        assert.deepEqual(audit.violations, [])
+        assert.ok(audit.width <= width, `the page is ${audit.width} px wide in a ${width} px viewport`)
       })
 
-  test('a page with a text that is hard to read is noticed', async () => {
+  test('low-contrast text is detected', async () => {
     const spoiled = (await pageOf({ record: good, journal: measure(good) })).replace(
       '</style>',
       'p { color: #ccc !important }</style>',
     )
-    assert.match((await look(spoiled, 1280, 'light')).violations.join('\n'), /color-contrast/)
+    assert.match((await auditPage(spoiled, 1280, 'light')).violations.join('\n'), /color-contrast/)
   })
 })

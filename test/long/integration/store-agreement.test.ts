@@ -1,4 +1,4 @@
-// The stores of regions compared with each other: real Postgres, Redis and Kafka of two regions, in which differences are planted.
+// Tests the comparison of stores across regions, by planting differences in real Postgres, Redis and Kafka servers.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
@@ -7,22 +7,22 @@ import { z } from 'zod'
 import { orderEntity, readOrders } from '#measure/workloads/orders.ts'
 import { FinalStores, type FinalReadOptions } from '#measure/final-reads/final-reads.ts'
 import type { EntityStores } from '#measure/final-reads/entity.ts'
-import { unstoredWrites } from '#measure/final-reads/unstored.ts'
+import { findOrphanedProjections } from '#measure/final-reads/unstored.ts'
 import type { StoreAgreement } from '#measure/record/record.ts'
 import { partitionOf } from '#protocol/bus.ts'
-import { standardLayout, valueOf } from '#protocol/layout.ts'
+import { standardLayout, valueForSite } from '#protocol/layout.ts'
 import { eventHeaders, ordersTopic, redisKeys } from '#protocol/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { prepareReaders, type Readers } from '#measure/final-reads/readers.ts'
 import { RedisFinalReads } from '#measure/final-reads/redis-reads.ts'
 import { a, b, ordersDataSet } from '#test/fixtures/layouts.ts'
-import { eventOf, KafkaBox, PostgresBox, RedisBox } from '#test/rigs/bus-rig.ts'
+import { eventOf, KafkaContainer, PostgresContainer, RedisContainer } from '#test/rigs/bus-rig.ts'
 
 type TwoOf<Box> = Readonly<Record<Region, Box>>
 
 const createdAt = '2026-01-01T00:00:00.000Z'
-const onlyC = 'region c is not live: none of its containers runs'
+const onlyC = 'region c is down: none of its containers is running'
 const present = new Set(['a', 'b'])
 
 function projected(id: string, quantity = 1): string {
@@ -31,9 +31,9 @@ function projected(id: string, quantity = 1): string {
 }
 
 describe('the stores of two regions', () => {
-  let postgres: TwoOf<PostgresBox>
-  let redis: TwoOf<RedisBox>
-  let kafka: TwoOf<KafkaBox>
+  let postgres: TwoOf<PostgresContainer>
+  let redis: TwoOf<RedisContainer>
+  let kafka: TwoOf<KafkaContainer>
   let raw: TwoOf<Redis>
   let world: EntityStores
   let readers: Readers
@@ -42,12 +42,12 @@ describe('the stores of two regions', () => {
 
   before(async () => {
     const [pa, pb, ra, rb, ka, kb] = await Promise.all([
-      PostgresBox.run(),
-      PostgresBox.run(),
-      RedisBox.run(),
-      RedisBox.run(),
-      KafkaBox.run(),
-      KafkaBox.run(),
+      PostgresContainer.run(),
+      PostgresContainer.run(),
+      RedisContainer.run(),
+      RedisContainer.run(),
+      KafkaContainer.run(),
+      KafkaContainer.run(),
     ])
     postgres = { [a]: pa, [b]: pb }
     redis = { [a]: ra, [b]: rb }
@@ -56,7 +56,7 @@ describe('the stores of two regions', () => {
     const portOf = (host: string): number => {
       const [service, region] = host.split('.') as ['postgres' | 'redis' | 'kafka', Region]
       assert.ok(present.has(region), `${host} is not there`)
-      return valueOf({ postgres, redis, kafka }[service], region).port
+      return valueForSite({ postgres, redis, kafka }[service], region).port
     }
     world = {
       gateway: {
@@ -77,7 +77,7 @@ describe('the stores of two regions', () => {
   })
 
   async function sql(region: Region, text: string): Promise<void> {
-    await valueOf(postgres, region).sql(`SET synchronous_commit = local; ${text}`)
+    await valueForSite(postgres, region).sql(`SET synchronous_commit = local; ${text}`)
   }
 
   async function store(region: Region, each: readonly string[]): Promise<void> {
@@ -86,7 +86,7 @@ describe('the stores of two regions', () => {
   }
 
   async function project(region: Region, each: readonly string[]): Promise<void> {
-    const pipeline = valueOf(raw, region).pipeline()
+    const pipeline = valueForSite(raw, region).pipeline()
     for (const id of each) pipeline.hset(redisKeys.projection(id), 'order', projected(id), 'event', id, 'applied', '1')
     await pipeline.exec()
   }
@@ -96,12 +96,12 @@ describe('the stores of two regions', () => {
     for (const region of both) {
       await sql(region, `TRUNCATE orders, outbox; UPDATE firedrill.epoch SET taken_at = '${createdAt}'`)
       await store(region, ids)
-      await valueOf(raw, region).flushall()
+      await valueForSite(raw, region).flushall()
       await project(region, ids)
     }
-    await Promise.all(both.map((region) => valueOf(kafka, region).publish(a, 1, ['before'], { atATime: 1 })))
+    await Promise.all(both.map((region) => valueForSite(kafka, region).publish(a, 1, ['before'], { atATime: 1 })))
     readers = await prepareReaders({ ...world, topology: { ...world.topology, regions: [...both] } }, a)
-    for (const region of both) await valueOf(kafka, region).publish(a, 1, ids, { atATime: 300 })
+    for (const region of both) await valueForSite(kafka, region).publish(a, 1, ids, { atATime: 300 })
   })
 
   function finalStores(changes: Partial<FinalReadOptions> = {}): FinalStores {
@@ -112,7 +112,7 @@ describe('the stores of two regions', () => {
       primary: a,
       live: both,
       readers,
-      givenUpBelow: 0,
+      acceptedLossEpoch: 0,
       ackedIds: ids,
       withinMs: 300,
       signal: new AbortController().signal,
@@ -124,14 +124,14 @@ describe('the stores of two regions', () => {
 
   async function compared(
     unstoredBefore: ReadonlySet<string> = new Set(),
-    givenUpBelow = 0,
+    acceptedLossEpoch = 0,
   ): Promise<Record<StoreAgreement['store'], StoreAgreement>> {
     await using stores = finalStores({
       readers: { ...readers, redis: () => new RedisFinalReads(unstoredBefore) },
-      givenUpBelow,
+      acceptedLossEpoch,
     })
     const reads = await stores.read(() => {})
-    assert.equal(reads.postgres?.keys.size, (await valueOf(postgres, a).sql('SELECT 1 FROM orders')).length)
+    assert.equal(reads.postgres?.keys.size, (await valueForSite(postgres, a).sql('SELECT 1 FROM orders')).length)
     const agreement = await stores.compare(() => {})
     return Object.fromEntries(agreement.map((each) => [each.store, each])) as Awaited<ReturnType<typeof compared>>
   }
@@ -145,14 +145,14 @@ describe('the stores of two regions', () => {
 
   const at = (index: number): string => ids[index] ?? ''
 
-  test('that are equal agree, an event that was sent again included', async () => {
-    await valueOf(kafka, b).publish(a, 2, ['before'])
+  test('agree if they are equal, even with a resent event', async () => {
+    await valueForSite(kafka, b).publish(a, 2, ['before'])
     const { postgres, kafka: events, redis } = await compared()
     assert.deepEqual([found(postgres), found(events), found(redis)], [[], [], []])
     assert.deepEqual([postgres.rows, events.rows, redis.rows], [301, 301, 300])
   })
 
-  test('rows of a copy that were changed, are missing or too many are named', async () => {
+  test('changed, missing and extra rows are reported', async () => {
     await sql(b, `UPDATE orders SET touched_at = '2026-01-02Z' WHERE id = '${at(3)}'`)
     await sql(b, `DELETE FROM orders WHERE id = '${at(5)}'`)
     const extra = 'ffffffff-ffff-4fff-bfff-ffffffffffff'
@@ -166,33 +166,33 @@ describe('the stores of two regions', () => {
       changed ?? '',
       new RegExp(`^orders ${at(3)}: touched_at is "2026-01-01.* in a and "2026-01-02.* in b$`),
     )
-    assert.equal(missing, `orders ${at(5)}: missing in b, there in a`)
-    assert.equal(tooMany, `orders ${extra}: missing in a, there in b`)
-    assert.equal(event, 'outbox 9: missing in b, there in a')
+    assert.equal(missing, `orders ${at(5)}: missing in b, present in a`)
+    assert.equal(tooMany, `orders ${extra}: missing in a, present in b`)
+    assert.equal(event, 'outbox 9: missing in b, present in a')
     assert.deepEqual(more, [])
   })
 
-  test('a projection of another order, one that is missing, one of no order are named', async () => {
-    await valueOf(raw, b).hset(redisKeys.projection(at(7)), 'order', projected(at(8)))
-    await valueOf(raw, b).hset(redisKeys.projection(at(9)), 'order', projected(at(9), 5))
-    await valueOf(raw, a).del(redisKeys.projection(at(11)))
+  test('wrong, missing and orphaned projections are reported', async () => {
+    await valueForSite(raw, b).hset(redisKeys.projection(at(7)), 'order', projected(at(8)))
+    await valueForSite(raw, b).hset(redisKeys.projection(at(9)), 'order', projected(at(9), 5))
+    await valueForSite(raw, a).del(redisKeys.projection(at(11)))
     const stranger = randomUUID()
-    await valueOf(raw, b).hset(redisKeys.projection(stranger), 'order', projected(stranger))
-    await valueOf(raw, a).hset(redisKeys.projection('no id'), 'order', projected(at(1)))
+    await valueForSite(raw, b).hset(redisKeys.projection(stranger), 'order', projected(stranger))
+    await valueForSite(raw, a).hset(redisKeys.projection('no id'), 'order', projected(at(1)))
     const sentences = found((await compared()).redis).toSorted()
     assert.deepEqual(
       sentences,
       [
         `order ${at(7)}: id is "${at(8)}" in Redis of b, "${at(7)}" in Postgres of a`,
         `order ${at(9)}: quantity is 5 in Redis of b, 1 in Postgres of a`,
-        `order ${at(11)}: missing in Redis of a, there in Postgres of a`,
-        `order ${stranger}: missing in Postgres of a, there in Redis of b`,
-        'order no id: missing in Postgres of a, there in Redis of a',
+        `order ${at(11)}: missing in Redis of a, present in Postgres of a`,
+        `order ${stranger}: missing in Postgres of a, present in Redis of b`,
+        'order no id: missing in Postgres of a, present in Redis of a',
       ].toSorted(),
     )
   })
 
-  test('a workload with a table and projections of its own is compared by those', async () => {
+  test('a workload with its own table and projections is compared on those', async () => {
     const entity = {
       ...orderEntity,
       noun: 'ticket',
@@ -206,7 +206,7 @@ describe('the stores of two regions', () => {
         region,
         `CREATE TABLE tickets AS SELECT '${at(0)}'::uuid AS id, ${seat} AS seat, 1 AS epoch; GRANT SELECT ON tickets TO PUBLIC`,
       )
-      await valueOf(raw, region).hset(`ticket:${at(0)}`, 'json', JSON.stringify({ id: at(0), seat, epoch: 1 }))
+      await valueForSite(raw, region).hset(`ticket:${at(0)}`, 'json', JSON.stringify({ id: at(0), seat, epoch: 1 }))
     }
     await using stores = finalStores({ world: { ...world, entity } })
     assert.deepEqual(
@@ -215,44 +215,44 @@ describe('the stores of two regions', () => {
     )
   })
 
-  test('what drills before this one have lost is no disagreement, what this one lost is', async () => {
+  test('writes lost by earlier drills are ignored, but writes lost by this drill are reported', async () => {
     const stranger = randomUUID()
-    await valueOf(raw, b).hset(redisKeys.projection(stranger), 'order', projected(stranger))
-    const before = await unstoredWrites(world, a, both)
+    await valueForSite(raw, b).hset(redisKeys.projection(stranger), 'order', projected(stranger))
+    const before = await findOrphanedProjections(world, a, both)
     assert.deepEqual([...before], [stranger])
-    await valueOf(raw, b).del(redisKeys.projection(at(4)))
-    const missing = `order ${at(4)}: missing in Redis of b, there in Postgres of a`
+    await valueForSite(raw, b).del(redisKeys.projection(at(4)))
+    const missing = `order ${at(4)}: missing in Redis of b, present in Postgres of a`
     assert.deepEqual(found((await compared(before)).redis), [missing])
-    const lost = `order ${stranger}: missing in Postgres of a, there in Redis of b`
+    const lost = `order ${stranger}: missing in Postgres of a, present in Redis of b`
     assert.deepEqual(found((await compared(new Set([at(4)]))).redis).toSorted(), [missing, lost].toSorted())
   })
 
-  test('what an order gave up with lost disks is no disagreement, whoever wrote it; what was written since is', async () => {
+  test('writes from before an accepted data loss are ignored, but later ones are reported', async () => {
     const old = randomUUID()
-    await valueOf(raw, b).hset(redisKeys.projection(old), 'order', projected(old))
+    await valueForSite(raw, b).hset(redisKeys.projection(old), 'order', projected(old))
     assert.deepEqual(found((await compared(new Set(), 2)).redis), [])
     assert.deepEqual(found((await compared(new Set(), 1)).redis).length, 1)
   })
 
-  test('an event with another value, and one that a region lacks, are named', async () => {
+  test('changed and missing events are reported', async () => {
     const value = Buffer.from(JSON.stringify({ ...eventOf(at(2)), type: 'order-lost' }))
     const headers = { [eventHeaders.id]: 'changed', [eventHeaders.origin]: 'a', [eventHeaders.epoch]: '1' }
     const publish = (region: Region, value: Buffer): Promise<unknown> =>
-      valueOf(kafka, region).use((session) =>
+      valueForSite(kafka, region).use((session) =>
         session.produce(ordersTopic, new Map([[partitionOf(at(2)), [{ key: at(2), value, headers }]]])),
       )
     await publish(a, Buffer.from(JSON.stringify(eventOf(at(2)))))
     await publish(b, value)
-    await valueOf(kafka, b).publish(a, 1, ['only in b'])
+    await valueForSite(kafka, b).publish(a, 1, ['only in b'])
     assert.deepEqual(found((await compared()).kafka).toSorted(), [
       `event changed of order ${at(2)}: its records in a, b have different values`,
-      'event only in b of order only in b: missing in a, there in b',
+      'event only in b of order only in b: missing in a, present in b',
     ])
   })
 
-  test('what a store lacks counts as lost only once its event can not come any more', async () => {
+  test('a missing write counts as lost only once its event can no longer arrive', async () => {
     const late = at(5)
-    await valueOf(raw, b).del(redisKeys.projection(late))
+    await valueForSite(raw, b).del(redisKeys.projection(late))
     const problemsOf = async (changes: Partial<FinalReadOptions> = {}): Promise<readonly string[]> => {
       await using stores = finalStores(changes)
       const { redis } = await stores.read(() => {})
@@ -266,14 +266,14 @@ describe('the stores of two regions', () => {
       `INSERT INTO outbox (event_id, order_id, payload, epoch) VALUES ('${randomUUID()}', '${late}', '{}', 1)`,
     )
     assert.deepEqual(await problemsOf(), [
-      'Redis was not read: it lacks writes that may still come (events not sent yet: 1)',
+      'Redis was not read: some writes are missing but may still arrive (events not sent yet: 1)',
     ])
     assert.deepEqual(await problemsOf({ primary: null }), [
-      'Redis was not read: it lacks writes that may still come (no region is primary in an active epoch)',
+      'Redis was not read: some writes are missing but may still arrive (no region is primary in an active epoch)',
     ])
   })
 
-  test('a region whose store is gone is told, and what the others hold is compared', async () => {
+  test('an unreachable store is reported, and the others are still compared', async () => {
     present.delete('b')
     try {
       const { postgres, redis, kafka } = await compared()

@@ -1,5 +1,5 @@
-// Two drivers of one world, each kind once on each side: another temporary folder, another checkout, another user. The second one is refused by the
-// name of the first, and nothing is healed by a stranger.
+// Two processes compete for one world from different temporary folders, checkouts or users. The second must be refused
+// with the identity of the first, and must not heal its faults.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, chownSync, chmodSync } from 'node:fs'
@@ -12,8 +12,8 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
-import { readHolds } from '#world/holds/holds.ts'
-import { command, Driver, here, type Origin } from '#test/rigs/drivers.ts'
+import { readLocks } from '#world/locks/lock-state.ts'
+import { runCli, Driver, localOrigin, type Origin } from '#test/rigs/drivers.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { WanWorld } from '#test/rigs/wan-world.ts'
 
@@ -22,10 +22,10 @@ const nobody = 65_534
 const socket = '/var/run/docker.sock'
 const isRoot = process.getuid?.() === 0
 const refused = [['run', 'region-loss'], ['down']] as const
-/** In one order of the two alone: they ask for the world as the others do. */
+/** Tested for only one pair, because these commands take the lock in the same way. */
 const refusedToo = [['up'], ['heal'], ['failover'], ['failback'], ['fuzz'], ['bench', 'steady']] as const
 
-/** A second checkout of the same code, which the user owns. */
+/** Copies the checkout and makes `uid` its owner. */
 function copyCheckout(to: string, uid: number | null): void {
   const files = execFileSync('git', ['ls-files', '-z'], { cwd: checkout, encoding: 'utf8' }).split('\0')
   for (const file of files.filter((each) => each !== '' && statSync(join(checkout, each), { throwIfNoEntry: false }))) {
@@ -53,10 +53,10 @@ describe('two drivers', () => {
       return path
     }
     copyCheckout(join(folder, 'second'), null)
-    origins.set('here', here)
-    origins.set('another temporary folder', { ...here, temporaryFolder: temporary('t1', null) })
+    origins.set('here', localOrigin)
+    origins.set('another temporary folder', { ...localOrigin, temporaryFolder: temporary('t1', null) })
     origins.set('another checkout', {
-      ...here,
+      ...localOrigin,
       checkout: join(folder, 'second'),
       temporaryFolder: temporary('t2', null),
     })
@@ -75,8 +75,8 @@ describe('two drivers', () => {
   })
 
   const fault = { id: 'struck', kind: 'container-kill', target: 'app.b', for: '10m' }
-  /** Long enough for any guard to have looked at the world twice. */
-  const lookedTwiceMs = 3000
+  /** Long enough for two watchdog polls. */
+  const twoPollsMs = 3000
   const ledger = async (): Promise<readonly string[]> => {
     await using world = await openWorldOn(docker, small.name)
     return (await readLedger(world)).map((each) => each.id)
@@ -88,30 +88,30 @@ describe('two drivers', () => {
     ['another checkout', 'another user'],
     ['another user', 'here'],
   ] as const)
-    test(`${second} is refused while ${first} drives`, async (context) => {
+    test(`${second} is refused while ${first} owns the lock`, async (context) => {
       const [holding, coming] = [origins.get(first), origins.get(second)]
       if (holding === undefined || coming === undefined) return context.skip('another user needs root')
       const at = ['--world', small.name]
       const driver = await Driver.start(small.name, { origin: holding, fault })
       drivers.push(driver)
-      assert.equal(driver.said.at(-1), 'driving', driver.words)
+      assert.equal(driver.lines.at(-1), 'driving', driver.words)
       const name = new RegExp(
-        `held by "run a-drill" of user ${holding.uid === null ? '\\S+' : 'nobody'}, process ${driver.child.pid} on host \\S+ in ${holding.checkout} \\(since [\\d:]{8}\\): wait for it, end it, or use --world NAME`,
+        `locked by "run a-drill" of user ${holding.uid === null ? '\\S+' : 'nobody'}, process ${driver.child.pid} on host \\S+ in ${holding.checkout} \\(since [\\d:]{8}\\)\\. Wait for it, stop it, or use --world NAME`,
       )
       for (const argv of second === 'another temporary folder' ? [...refused, ...refusedToo] : refused) {
-        const { exitCode, words } = await command(coming, ...argv, ...at)
+        const { exitCode, words } = await runCli(coming, ...argv, ...at)
         context.diagnostic(`${argv.join(' ')}: ${exitCode}: ${words}`)
         assert.equal(exitCode, 3, words)
         assert.match(words, name)
       }
-      // It may look, and then is the one who starts the guard; that guard leaves the drill's fault alone.
-      const { exitCode, words } = await command(coming, 'chaos', 'status', ...at)
+      // A read-only command is allowed. The watchdog that it starts must not heal the drill's fault.
+      const { exitCode, words } = await runCli(coming, 'chaos', 'status', ...at)
       assert.equal(exitCode, 0, words)
-      for (const until = performance.now() + lookedTwiceMs; performance.now() < until; await sleep(200))
+      for (const until = performance.now() + twoPollsMs; performance.now() < until; await sleep(200))
         assert.deepEqual(await ledger(), ['a-drill.struck'])
       await driver.kill()
-      await eventually('what the killed drill left to be healed', async () => (await ledger()).length === 0)
+      await eventually('the fault of the killed drill to be healed', async () => (await ledger()).length === 0)
       await using world = await openWorldOn(docker, small.name)
-      await eventually('a free world', async () => (await readHolds(world)).driver.state === 'free')
+      await eventually('a free world', async () => (await readLocks(world)).driver.state === 'free')
     })
 })

@@ -4,13 +4,13 @@ import { after, before, test } from 'node:test'
 import { openChromium } from '#test/rigs/chromium.ts'
 import { dashboardUrl } from '#test/rigs/dashboard-url.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { leaveWorld, name as world } from '#test/rigs/take-world.ts'
+import { releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 
 before(async () => {
   const { exitCode, stderr } = await firedrill('up', '--pattern', 'active-active', '--world', world)
   assert.equal(exitCode, 0, stderr)
 })
-after(leaveWorld)
+after(releaseSharedWorld)
 
 void test('the dashboard shows three primaries, each area with its own, and the events of all data sets', async (context) => {
   const browser = await openChromium()

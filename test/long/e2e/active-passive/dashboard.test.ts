@@ -1,12 +1,11 @@
-// The dashboard in a real Chromium, on a real world: faults by key, a failover seen on the map, moves, a whole drill with its
-// questions, and who is let in.
+// Tests the dashboard in Chromium against a real world: access control, keyboard use, faults, failback and a full drill.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { join } from 'node:path'
 import { after, before, test, type TestContext } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
-import { everyDataSet } from '#report/data-set-rows.ts'
+import { allDataSetRows } from '#report/data-set-rows.ts'
 import { dashboardAddress, type DashboardAddress, urlOf } from '#observe/dashboard/address.ts'
 import { readLiveDrill } from '#drill/live-drill.ts'
 import { readJournal } from '#report/past-drill.ts'
@@ -16,7 +15,7 @@ import { openChromium } from '#test/rigs/chromium.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
-import { leaveWorld, name as world, takeWorld } from '#test/rigs/take-world.ts'
+import { releaseSharedWorld, sharedWorldName as world, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
 const slowMs = 120_000
 
@@ -34,11 +33,11 @@ before(async () => {
     return
   }
   browser = opened
-  await takeWorld()
-  // That it returns at all shows that the dashboard keeps none of its pipes open.
+  await acquireSharedWorld()
+  // This call would hang if the dashboard kept any of the command's pipes open.
   const { exitCode, stderr } = await firedrill('up', '--world', world)
   assert.equal(exitCode, 0, stderr)
-  assert.match(stderr, /dashboard: its address is printed by \.\/firedrill dashboard --world test-/)
+  assert.match(stderr, /dashboard: to get its URL, run \.\/firedrill dashboard --world test-/)
   assert.doesNotMatch(stderr, /token=/)
   address = dashboardAddress.parse(JSON.parse(readFileSync(dashboardFile(world), 'utf8')))
   page = await (await opened.newContext({ viewport: { width: 1280, height: 900 } })).newPage()
@@ -47,9 +46,9 @@ before(async () => {
 after(async () => {
   await browser?.close()
   const drill = await readLiveDrill(world)
-  // A test that failed leaves its drill running, which would have the world busy and other tests slow.
+  // A failed test leaves its drill running, which would lock the world and slow down other tests.
   if (drill !== null && drill.state !== 'ended' && isAlive(drill.pid)) process.kill(drill.pid, 'SIGKILL')
-  await leaveWorld()
+  await releaseSharedWorld()
 })
 
 function skipped(context: TestContext): boolean {
@@ -78,7 +77,7 @@ void test('a missing token, a foreign origin and a foreign host get 403', async 
   assert.equal(await heal({ authorization, origin: origin() }), 409)
 })
 
-void test('the page opens by its printed address, which it cleans of the token, and shows who is primary', async (context) => {
+void test('the printed URL opens the page, which removes the token from the URL and shows the primary', async (context) => {
   if (skipped(context)) return
   await page.goto(urlOf(address))
   assert.equal(page.url(), `${origin()}/`)
@@ -86,7 +85,7 @@ void test('the page opens by its printed address, which it cleans of the token, 
   assert.equal(await page.evaluate<string>('document.cookie'), '')
 })
 
-void test('axe finds no serious fault, in light and dark, and nothing runs over the side at 1280 and 390 px', async (context) => {
+void test('axe finds no serious violations in light or dark mode, and nothing overflows at 1280 or 390 px', async (context) => {
   if (skipped(context)) return
   const axe = readFileSync(fileURLToPath(import.meta.resolve('axe-core/axe.min.js')), 'utf8')
   for (const [width, colorScheme] of [
@@ -111,29 +110,29 @@ void test('axe finds no serious fault, in light and dark, and nothing runs over 
   await page.setViewportSize({ width: 1280, height: 900 })
 })
 
-void test('busy links are shown to move, and nothing is drawn at the rate of the screen, which drills would pay for', async (context) => {
+void test('busy links are animated without CSS animations, which would take CPU from drills', async (context) => {
   if (skipped(context)) return
   await page.locator('.flow').first().waitFor({ state: 'attached', timeout: slowMs })
   const offset = (): Promise<string> =>
     page.evaluate<string>(`getComputedStyle(document.querySelector('.flow')).strokeDashoffset`)
   const before = await offset()
-  await eventually('dots that go on', async () => (await offset()) !== before)
+  await eventually('the dots to move', async () => (await offset()) !== before)
   assert.equal(await page.evaluate<number>('document.getAnimations().length'), 0)
 })
 
-void test('by key alone: a fault is refused at its field, injected, seen as a failover on the map, and healed', async (context) => {
+void test('keyboard only: a fault is validated, injected, shown as a failover on the map, and healed', async (context) => {
   if (skipped(context)) return
   await page.keyboard.press('i')
   const dialog = page.locator('dialog[open]')
   await dialog.waitFor()
-  // The first field is the kind, power-loss; the next its target.
+  // The first field is the kind (power-loss) and the second is the target.
   await page.keyboard.press('Tab')
   await page.keyboard.press('ControlOrMeta+a')
   await page.keyboard.type('region d')
   await page.keyboard.press('Enter')
   await dialog.locator('.problem').waitFor()
   assert.match((await dialog.locator('.problem').textContent()) ?? '', /expected "region X".*found "region d"/)
-  // The focus is on what has to change.
+  // The invalid field has the focus.
   await page.keyboard.press('ControlOrMeta+a')
   await page.keyboard.type('region a')
   await page.keyboard.press('Tab')
@@ -141,7 +140,7 @@ void test('by key alone: a fault is refused at its field, injected, seen as a fa
   await page.keyboard.type('10m')
   await page.keyboard.press('Enter')
   await page.locator('[data-fault].active').waitFor({ timeout: slowMs })
-  await page.locator('[data-region="a"][data-role="dark"]').waitFor({ timeout: slowMs })
+  await page.locator('[data-region="a"][data-role="down"]').waitFor({ timeout: slowMs })
   await page.locator('[data-link="a>b"][data-condition="down"]').waitFor({ state: 'attached', timeout: slowMs })
   await page.locator('[data-region][data-role="primary"]:not([data-region="a"])').waitFor({ timeout: slowMs })
   // The modal dialog stays open until the region's containers are killed, which is after the failover.
@@ -153,7 +152,7 @@ void test('by key alone: a fault is refused at its field, injected, seen as a fa
   await page.locator('[data-region="a"][data-role="standby"]').waitFor({ timeout: slowMs })
 })
 
-void test('a failback needs a typed confirmation, and what the controllers refuse says why', async (context) => {
+void test('a failback requires a typed confirmation, and a refusal includes its reason', async (context) => {
   if (skipped(context)) return
   await page.keyboard.press('b')
   const dialog = page.locator('dialog[open]')
@@ -167,7 +166,7 @@ void test('a failback needs a typed confirmation, and what the controllers refus
   const body = JSON.stringify({ kind: 'failback', confirm: world })
   // Refused until region a is caught up.
   await eventually(
-    'a failback that is done',
+    'a successful failback',
     async () => {
       const reply = await fetch(`${origin()}/api/moves`, { method: 'POST', headers, body })
       const text = await reply.text()
@@ -179,18 +178,18 @@ void test('a failback needs a typed confirmation, and what the controllers refus
   await page.locator('[data-region="a"][data-role="primary"]').waitFor({ timeout: slowMs })
 })
 
-void test('by key alone: a drill is started, asks and is answered, its failover is on the map, and its verdict and report are shown', async (context) => {
+void test('keyboard only: a drill is started and approved, and its failover, verdict and report are shown', async (context) => {
   if (skipped(context)) return
   await page.keyboard.press('d')
   const dialog = page.locator('dialog[open]')
   await dialog.waitFor()
-  // A choice by its first letters; its parameters, target and refuge, are as they should be; the last field takes any other value.
+  // Select the runbook by prefix, keep the defaults of `target` and `refuge`, and type overrides into the last field.
   await page.keyboard.type('quarterly')
   for (const _ of ['target', 'refuge', 'set']) await page.keyboard.press('Tab')
-  // Orders fail once a failback takes longer than clients wait.
+  // Relax the objectives, because orders fail if a failback outlasts the client timeout.
   await page.keyboard.type('objectives={ rpo: 0s }\nload.rate=20/s\nsteady-state-hypothesis.p99=<= 2s')
   for (const hold of [0, 15]) await page.keyboard.type(`\nmethod[${hold}].hold=5s`)
-  // Its smaller faults are other tests' matter, and a region that lost power takes a minute to start on a slow machine.
+  // Skip the minor faults, which other tests cover. Use a partition, because restarting a region can take a minute.
   for (const step of [3, 6, 8, 9, 10]) await page.keyboard.type(`\nmethod[${step}]={ hold: 1s }`)
   await page.keyboard.type('\nmethod[13]={ fault: { id: outage, kind: partition, target: region a } }')
   await page.keyboard.type('\nmethod[21]={ wait-for: { event: steady, within: 60s } }')
@@ -201,9 +200,9 @@ void test('by key alone: a drill is started, asks and is answered, its failover 
   // Until it begins, the page shows the last drill of this world with its verdict.
   const verdict = page.locator('.drill', { hasText: 'quarterly-game-day' }).locator('[data-verdict]')
   const approve = async (question: RegExp): Promise<void> => {
-    const asked = page.locator('#question').filter({ hasText: question })
-    await asked.or(verdict).waitFor({ timeout: slowMs })
-    if (!(await asked.isVisible())) {
+    const questionLocator = page.locator('#question').filter({ hasText: question })
+    await questionLocator.or(verdict).waitFor({ timeout: slowMs })
+    if (!(await questionLocator.isVisible())) {
       const ended = await readLiveDrill(world)
       assertPassed(await readJournal(ended?.folder ?? assert.fail('a verdict without a drill')))
       assert.fail(`the drill ended before it asked ${question}`)
@@ -223,20 +222,20 @@ void test('by key alone: a drill is started, asks and is answered, its failover 
 
   const drill = await readLiveDrill(world)
   assert.ok(drill !== null && drill.runbook === 'quarterly-game-day')
-  // Whether it passed is the world's matter, and the machine's, which has a browser to carry besides.
+  // Do not require a pass: the browser adds load, and this test is only about the dashboard.
   const journal = await readJournal(drill.folder)
   assert.equal(journal.interruption, null)
   assert.equal(await verdict.getAttribute('data-verdict'), journal.verdict)
   assert.deepEqual(
     await page.locator('[data-result="orders"] dd').allTextContents(),
-    everyDataSet(journal).flatMap(({ firstWrite, restored, lost }) => [firstWrite.text, restored.text, lost.text]),
+    allDataSetRows(journal).flatMap(({ firstWrite, restored, lost }) => [firstWrite.text, restored.text, lost.text]),
   )
   const opened = page.context().waitForEvent('page')
   await page.getByRole('button', { name: 'Open the report' }).click()
   const report = await opened
   await report.waitForLoadState()
   assert.match(report.url(), /\/report\.html\?ticket=/)
-  // Its address is good once.
+  // The URL is valid only once.
   assert.equal((await fetch(report.url())).status, 403)
   await report.close()
   const reply = await page.request.get(`${origin()}/report.html`, {

@@ -1,5 +1,4 @@
-// A drill that ends early leaves nothing behind: Ctrl-C heals by itself; after kill -9 in any phase, `heal` from a fresh process
-// does. One world, several drills.
+// An interrupted drill must leave no faults behind. It heals them itself on Ctrl-C; after kill -9, `heal` does.
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -11,17 +10,17 @@ import { checkout } from '#world/host/checkout.ts'
 import { liveFolder } from '#world/host/world-files.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { leftInWorld } from '#test/rigs/left-in-world.ts'
-import { struck } from '#test/rigs/struck.ts'
-import { docker, leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
+import { findWorldLeftovers } from '#test/rigs/left-in-world.ts'
+import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
+import { docker, releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
-const head = `title: Hurt what is not the primary
+const head = `title: Break a standby region
 load: { rate: 30/s }
 steady-state-hypothesis: { success-rate: '>= 90%', p99: '<= 3s' }
 method:
   - hold: 1s
 `
-/** Links and containers, and quickly mended. */
+/** A link fault and a container fault, both quick to heal. */
 const scratch = `${head}
   - fault: { id: slow, kind: link-degrade, target: 'a <-> c', class: kafka, delay: 200ms }
   - fault: { id: dead, kind: container-kill, target: 'app.c, bridge.c, redis.c' }
@@ -30,7 +29,7 @@ const scratch = `${head}
   - heal: slow
   - hold: 1s
 `
-/** The rollback mends what the branches broke; so does nobody else, since the fault lasts. */
+/** Parallel faults that stay active until the rollback. */
 const branches = `${head}
   - parallel:
       - - fault: { id: slow, kind: link-degrade, target: 'a <-> c', class: kafka, delay: 200ms }
@@ -42,7 +41,7 @@ rollback:
   - wait-for: { event: resynced, within: 90s }
   - action: failback
 `
-/** No client reaches anybody: the abort condition sees it. */
+/** Cuts off all clients, which triggers the abort condition. */
 const silenced = `title: Nobody is served
 load: { rate: 30/s, timeout: 1s }
 steady-state-hypothesis: { success-rate: '>= 90%', p99: '<= 3s' }
@@ -55,13 +54,13 @@ rollback:
   - heal: dark
   - wait-for: { event: steady, within: 60s }
 `
-const asked = `${head}  - approve: Really?
+const approvalRunbook = `${head}  - approve: Really?
   - hold: 1s
 `
 
 async function left(): Promise<readonly string[]> {
-  await using world = await openWorldOn(docker, name)
-  return await leftInWorld(world)
+  await using world = await openWorldOn(docker, sharedWorldName)
+  return await findWorldLeftovers(world)
 }
 
 async function latestJournal(): Promise<Journal> {
@@ -70,7 +69,7 @@ async function latestJournal(): Promise<Journal> {
 
 /** Answers the next question of the world's drill, as the dashboard does. */
 async function answerFromFile(approved: boolean): Promise<void> {
-  const folder = liveFolder(name)
+  const folder = liveFolder(sharedWorldName)
   for (const deadline = Date.now() + 120_000; Date.now() < deadline;) {
     const text = await readFile(join(folder, 'drill.json'), 'utf8').catch(() => '{}')
     const live = liveDrill.safeParse(JSON.parse(text))
@@ -81,24 +80,31 @@ async function answerFromFile(approved: boolean): Promise<void> {
     }
     await new Promise((resolve) => setTimeout(resolve, 100))
   }
-  throw new Error('expected the drill to ask within two minutes')
+  throw new Error('the drill did not request approval within two minutes')
 }
 
 describe('a drill that ends early', () => {
   let folder: string
-  const run = (book: string): readonly string[] => ['run', join(folder, book), '--world', name, '--seed', '1']
+  const run = (runbook: string): readonly string[] => [
+    'run',
+    join(folder, runbook),
+    '--world',
+    sharedWorldName,
+    '--seed',
+    '1',
+  ]
 
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'firedrill-interrupted-'))
     await writeFile(join(folder, 'scratch.yaml'), scratch)
     await writeFile(join(folder, 'branches.yaml'), branches)
     await writeFile(join(folder, 'silenced.yaml'), silenced)
-    await writeFile(join(folder, 'asked.yaml'), asked)
-    await takeWorld()
+    await writeFile(join(folder, 'asked.yaml'), approvalRunbook)
+    await acquireSharedWorld()
   })
 
   after(async () => {
-    await leaveWorld()
+    await releaseSharedWorld()
     await rm(folder, { recursive: true })
   })
 
@@ -108,34 +114,42 @@ describe('a drill that ends early', () => {
     ['healing', /❯ Heal dead/],
     ['the final reads', /❯ Final reads/],
   ] as const)
-    test(`by kill -9 in ${phase} is healed whole by heal, from a fresh process`, async () => {
-      await struck(run('scratch.yaml'), { at, by: 'SIGKILL' })
-      const { exitCode, stderr } = await firedrill('heal', '--world', name)
+    test(`by kill -9 during ${phase} is fully healed by the heal command`, async () => {
+      await runAndInterrupt(run('scratch.yaml'), { at, by: 'SIGKILL' })
+      const { exitCode, stderr } = await firedrill('heal', '--world', sharedWorldName)
       assert.equal(exitCode, 0, stderr)
-      // Or the guard was quicker; a drill in its final reads has left nothing that it could tell of.
-      const told = /took over world .* which has died|the guard of world .* has healed/
-      if (phase !== 'the final reads') assert.match(stderr, told)
+      // The watchdog may heal first. A drill killed during its final reads leaves nothing to report.
+      const notice = /took over world .* which has died|the watchdog of world .* has healed/
+      if (phase !== 'the final reads') assert.match(stderr, notice)
       assert.deepEqual(await left(), [])
-      assert.match((await firedrill('heal', '--world', name)).stdout, /no fault and no load/)
+      assert.match((await firedrill('heal', '--world', sharedWorldName)).stdout, /no active faults or load/)
     })
 
-  test('by Ctrl-C heals by itself, says what it leaves, and is neither passed nor failed', async () => {
-    const { exitCode, stdout, stderr } = await struck(run('scratch.yaml'), {
+  test('by Ctrl-C heals its faults, reports that the world is still up, and has an unknown verdict', async () => {
+    const { exitCode, stdout, stderr } = await runAndInterrupt(run('scratch.yaml'), {
       at: /✔ Fault: container-kill/,
       by: 'SIGINT',
     })
     assert.equal(exitCode, 2, stderr)
-    assert.match(stderr, /SIGINT: rolling back and healing what the drill has broken/)
+    assert.match(stderr, /SIGINT: rolling back and healing the injected faults/)
     assert.match(stdout, /UNKNOWN .*\n.*Ended early +interrupted by SIGINT/)
-    assert.match(stderr, new RegExp(`world ${name} is left up; remove it: \\./firedrill down --world ${name}`))
+    assert.match(
+      stderr,
+      new RegExp(
+        `world ${sharedWorldName} is still running; to remove it, run \\./firedrill down --world ${sharedWorldName}`,
+      ),
+    )
     assert.deepEqual(await left(), [])
   })
 
-  test('by Ctrl-C in its branches ends all of them, rolls back in order, and says so', async () => {
-    const { exitCode, stderr } = await struck([...run('branches.yaml'), '--json', '--junit', join(folder, 'all.xml')], {
-      at: /✔ Fault: container-kill/,
-      by: 'SIGINT',
-    })
+  test('by Ctrl-C in parallel steps stops all branches and rolls back in order', async () => {
+    const { exitCode, stderr } = await runAndInterrupt(
+      [...run('branches.yaml'), '--json', '--junit', join(folder, 'all.xml')],
+      {
+        at: /✔ Fault: container-kill/,
+        by: 'SIGINT',
+      },
+    )
     assert.equal(exitCode, 2, stderr)
     const journal = await latestJournal()
     assert.match(String(journal.interruption), /interrupted by SIGINT/)
@@ -155,7 +169,7 @@ describe('a drill that ends early', () => {
     assert.deepEqual(await left(), [])
   })
 
-  test('by an abort condition has failed, rolls back, reads the stores, and names the condition', async () => {
+  test('by an abort condition fails, rolls back, reads the stores and names the condition', async () => {
     const { exitCode, stdout, stderr } = await firedrill(...run('silenced.yaml'))
     assert.equal(exitCode, 1, stderr)
     assert.match(stdout, /FAIL .*\n.*Ended early +abort condition: no-acks-for: no write was acked for/)
@@ -168,14 +182,14 @@ describe('a drill that ends early', () => {
     assert.deepEqual(await left(), [])
   })
 
-  test('is not ended by a yes from a file, which it waits for without a terminal', async () => {
+  test('continues after an approval from a file when there is no terminal', async () => {
     const answering = answerFromFile(true)
     const { exitCode, stderr } = await firedrill(...run('asked.yaml'), '--approve-in-dashboard')
     await answering
     assert.equal(exitCode, 0, stderr)
     const timeline = await readFile(join(checkout, 'drills', 'latest', 'timeline.ndjson'), 'utf8')
     assert.match(timeline, /"kind":"approval","reason":"Really\? Yes, from the dashboard"/)
-    const live = liveDrill.parse(JSON.parse(await readFile(join(liveFolder(name), 'drill.json'), 'utf8')))
+    const live = liveDrill.parse(JSON.parse(await readFile(join(liveFolder(sharedWorldName), 'drill.json'), 'utf8')))
     assert.deepEqual([live.state, live.verdict, live.approval], ['ended', 'pass', null])
   })
 })

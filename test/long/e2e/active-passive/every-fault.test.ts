@@ -1,14 +1,14 @@
-// Every kind of fault in one healthy world, but for those that the files beside this one try in all their forms.
+// Injects every fault kind into a healthy world, except those that neighboring test files cover in all variants.
 import { after, before, beforeEach, describe, test } from 'node:test'
-import { everyExample } from '#chaos/fault-examples.ts'
+import { allFaultExamples } from '#chaos/fault-examples.ts'
 import type { FaultKind } from '#protocol/faults.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
-import { nameOfForm, networkForms, storeForms } from '#test/rigs/fault-forms.ts'
-import { leaveWorld, takeWorld } from '#test/rigs/take-world.ts'
-import { tryFault, untilHealthy } from '#test/rigs/try-fault.ts'
+import { faultVariantName, networkFaultVariants, storeFaultVariants } from '#test/rigs/fault-forms.ts'
+import { releaseSharedWorld, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { tryFault, waitUntilHealthy } from '#test/rigs/try-fault.ts'
 
 const elsewhere: ReadonlySet<FaultKind> = new Set([
-  ...[...networkForms.map(([form]) => form), ...storeForms].map(({ kind }) => kind),
+  ...[...networkFaultVariants.map(([form]) => form), ...storeFaultVariants].map(({ kind }) => kind),
   // It needs a Postgres with a disk of its own: ../standalone/region-loss-lagging.test.ts has one.
   'disk-full',
   // They need backups: see test/long/e2e/backups.
@@ -22,13 +22,13 @@ describe('every fault in a healthy world', () => {
   let world: DockerWorld
 
   before(async () => {
-    world = await takeWorld()
+    world = await acquireSharedWorld()
   })
-  beforeEach(() => untilHealthy(world))
-  after(leaveWorld)
+  beforeEach(() => waitUntilHealthy(world))
+  after(releaseSharedWorld)
 
-  for (const example of everyExample().filter(({ kind }) => !elsewhere.has(kind)))
-    test(nameOfForm(example), async (context) => {
+  for (const example of allFaultExamples().filter(({ kind }) => !elsewhere.has(kind)))
+    test(faultVariantName(example), async (context) => {
       await tryFault(world, example, context)
     })
 })

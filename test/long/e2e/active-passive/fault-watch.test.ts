@@ -1,10 +1,9 @@
-// Faults of a drill in a real world: one that ends early is noticed with its time, one that somebody undoes is noticed though he does it
-// again at once, and of two on one container each is healed alone.
+// Monitoring of faults in a real world: early ends, outside interference and overlapping faults on one container.
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { healFault, injectFault, renewFault } from '#chaos/inject.ts'
 import { c } from '#test/fixtures/layouts.ts'
-import { clockNs, readLedger, renewLedger } from '#world/view/wan-calls.ts'
+import { clockNs, readLedger, renewLedgerEntry } from '#world/view/wan-calls.ts'
 import { LiveFaults } from '#drill/live-faults.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
@@ -14,14 +13,14 @@ import type { DockerWorld } from '#world/docker/docker-world.ts'
 import type { Target } from '#world/running-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
-import { docker, leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
+import { docker, releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
 const controller: Target = { site: c, service: 'controller' }
 
-describe('faults that are watched in a world', () => {
+describe('fault monitoring', () => {
   let world: DockerWorld
   const opened: LiveFaults[] = []
-  /** In the name of a person: the guard heals what a drill left that does not hold the world. */
+  /** Injects as manual faults by default, because the watchdog heals the faults of a drill that has no lock. */
   const newFaults = (drill = manualDrill): LiveFaults => {
     const collector = {
       note: (_kind: unknown, _reason: unknown, _detail: unknown, atNs?: bigint) => Promise.resolve(atNs ?? 0n),
@@ -39,7 +38,7 @@ describe('faults that are watched in a world', () => {
   }
 
   before(async () => {
-    world = await takeWorld()
+    world = await acquireSharedWorld()
   })
   afterEach(async () => {
     for (const faults of opened.splice(0)) {
@@ -47,9 +46,9 @@ describe('faults that are watched in a world', () => {
       await faults.stop()
     }
   })
-  after(leaveWorld)
+  after(releaseSharedWorld)
 
-  test('a cut whose time is over at the WAN has that very end, and its heal says so', async (t) => {
+  test('a partition that expires in the WAN records its exact end time, and healing reports the expiry', async (t) => {
     const faults = newFaults()
     const notes: string[] = []
     const spec = faultSpec.parse({ id: 'cut', kind: 'partition', target: 'a -> c', class: 'kafka', for: '6s' })
@@ -58,13 +57,13 @@ describe('faults that are watched in a world', () => {
     const record = firstOf(faults)
     const lastedMs = Number(BigInt(ended) - BigInt(record.firstNs)) / 1e6
     t.diagnostic(`lasted ${lastedMs.toFixed(1)} ms of 6000; blind ${record.blindMs} ms`)
-    assert.ok(Math.abs(lastedMs - 6000) < 150, `expected 6000 ms, saw ${lastedMs}`)
-    assert.equal(record.endedBy, 'its time was over (for: 6s)')
+    assert.ok(Math.abs(lastedMs - 6000) < 150, `the fault lasted ${lastedMs} ms instead of 6000 ms`)
+    assert.equal(record.endedBy, 'it expired (for: 6s)')
     await faults.heal('cut', (text) => notes.push(text))
-    assert.match(notes.at(-2) ?? '', /^it had ended (5\.9|6\.)\d+ s after it began: its time was over/)
+    assert.match(notes.at(-2) ?? '', /^the fault had already ended (5\.9|6\.)\d+ s after it began: it expired/)
   })
 
-  test('a pause that somebody took back between two looks is noticed, with its time', async (t) => {
+  test('an outside unpause between two polls is detected with its time', async (t) => {
     const faults = newFaults()
     await faults.inject(faultSpec.parse({ id: 'still', kind: 'container-pause', target: 'controller.c' }), () => {})
     const beforeNs = await clockNs(world)
@@ -75,13 +74,13 @@ describe('faults that are watched in a world', () => {
     t.diagnostic(
       `ended ${Number(endedNs - beforeNs) / 1e6} ms after the call, which took ${Number(afterNs - beforeNs) / 1e6} ms`,
     )
-    assert.equal(firstOf(faults).endedBy, 'container controller.c was unpaused by somebody else')
+    assert.equal(firstOf(faults).endedBy, 'container controller.c was unpaused externally')
     assert.ok(endedNs >= beforeNs - 20_000_000n && endedNs <= afterNs + 20_000_000n)
     assert.deepEqual(await faults.healRest(() => {}), [])
     assert.equal(await stateOf('controller'), 'running')
   })
 
-  test('of a pause and a freeze on one container, either can be healed first; nothing ends early', async () => {
+  test('a pause and a freeze of one container can be healed in either order, and neither ends early', async () => {
     for (const order of [
       ['small', 'big'],
       ['big', 'small'],
@@ -108,7 +107,7 @@ describe('faults that are watched in a world', () => {
     }
   })
 
-  test('a kill beside a container-pause of the same container is refused, and a renewal outlasts the first lease', async () => {
+  test('killing a paused container is refused, and a renewal extends the expiry', async () => {
     const faults = newFaults()
     await faults.inject(
       faultSpec.parse({ id: 'slow', kind: 'link-degrade', target: 'b -> c', delay: '60ms' }),
@@ -118,14 +117,14 @@ describe('faults that are watched in a world', () => {
     const killed = faultSpec.parse({ id: 'kill', kind: 'container-kill', target: 'controller.c' })
     await assert.rejects(injectFault(world, 'other', killed), /one pauses controller\.c, the other kills it/)
     const [before] = await readLedger(world)
-    await renewLedger(world, 'manual.slow', 60_000)
+    await renewLedgerEntry(world, 'manual.slow', 60_000)
     const [after] = await readLedger(world)
     assert.ok(BigInt(after?.expiresNs ?? 0) > BigInt(before?.expiresNs ?? 0))
     assert.deepEqual(await faults.healRest(() => {}), [])
     assert.deepEqual(await readLedger(world), [])
   })
 
-  test('a stale DNS server stays stale over a renewal of its expiry', async () => {
+  test('a stale DNS fault survives a renewal', async () => {
     const faults = newFaults()
     await faults.inject(faultSpec.parse({ id: 'stale', kind: 'dns-fail', target: 'dns.c', mode: 'stale' }), () => {})
     const [entry] = await readLedger(world)
@@ -136,7 +135,7 @@ describe('faults that are watched in a world', () => {
     assert.equal(await renewFault(world, entry), false)
   })
 
-  test('what others do to containers, and inject, is told as theirs; what the drill does is not', async (t) => {
+  test('container changes and faults from outside the drill are marked as such', async (t) => {
     const faults = newFaults('d')
     await faults.start()
     const dns: Target = { site: c, service: 'dns' }
@@ -147,8 +146,17 @@ describe('faults that are watched in a world', () => {
     await world.unpause([dns])
     await world.kill([redis])
     await world.start([redis], 'normal')
-    await world.limit(dns, { processors: 1 })
-    const injected = await firedrill('chaos', 'inject', 'container-pause', 'bridge.c', '--for', '1s', '--world', name)
+    await world.limit(dns, { cpus: 1 })
+    const injected = await firedrill(
+      'chaos',
+      'inject',
+      'container-pause',
+      'bridge.c',
+      '--for',
+      '1s',
+      '--world',
+      sharedWorldName,
+    )
     assert.equal(injected.exitCode, 0, injected.stderr)
     const containers = await world.containers()
     const bridge = containers.find((each) => each.site === c && each.service === 'bridge')
@@ -161,16 +169,16 @@ describe('faults that are watched in a world', () => {
       15_000,
     )
     const { status, reason } = await faults.stop()
-    const healed = await firedrill('heal', '--world', name)
-    assert.match(healed.stdout, /^healed: bridge\.c is on its network again$/m, healed.stderr)
+    const healed = await firedrill('heal', '--world', sharedWorldName)
+    assert.match(healed.stdout, /^healed: reconnected bridge\.c to its network$/m, healed.stderr)
     const stream = await world.gateway.connect('bridge.c', ports.control)
     stream.destroy()
-    const told = faults.records.map(({ id, kind, target, outside, healedNs, firstNs }) => {
+    const recorded = faults.records.map(({ id, kind, target, outside, healedNs, firstNs }) => {
       const lastedMs = healedNs === null ? null : Number(BigInt(healedNs) - BigInt(firstNs)) / 1e6
       t.diagnostic(`${id}: ${kind} of ${target}, ${lastedMs} ms`)
       return [kind, target, outside]
     })
-    assert.deepEqual(told, [
+    assert.deepEqual(recorded, [
       ['container-kill', 'dns.c', false],
       ['docker-pause', 'dns.c', true],
       ['docker-kill', 'redis.c', true],
@@ -178,6 +186,6 @@ describe('faults that are watched in a world', () => {
       ['container-pause', 'bridge.c', true],
       ['docker-disconnect', 'bridge.c', true],
     ])
-    assert.deepEqual([status, reason], ['pass', 'nobody else did anything to the world'])
+    assert.deepEqual([status, reason], ['pass', 'no external interference was detected'])
   })
 })

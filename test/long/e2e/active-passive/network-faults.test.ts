@@ -1,11 +1,11 @@
-// Every network fault in every form, in a healthy world: injected, proven, healed, proven healed, and ended by itself when nobody heals.
+// Injects, verifies and heals every variant of every network fault, and checks that each kind expires automatically.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
 import { FaultImpossible } from '#chaos/fault.ts'
 import type { FaultExample } from '#chaos/fault-examples.ts'
 import { healFault, injectFault } from '#chaos/inject.ts'
-import { askDns, handshakeTimes } from '#chaos/proof/inside.ts'
+import { queryDns, handshakeTimes } from '#chaos/proof/network-probes.ts'
 import { handlerOf } from '#chaos/library.ts'
 import type { Region } from '#protocol/sites.ts'
 import { b, c, na } from '#test/fixtures/layouts.ts'
@@ -15,22 +15,22 @@ import { manualDrill, type LedgerEntry } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
-import { nameOfForm, networkForms } from '#test/rigs/fault-forms.ts'
-import { leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
+import { faultVariantName, networkFaultVariants } from '#test/rigs/fault-forms.ts'
+import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 import { tryFault } from '#test/rigs/try-fault.ts'
 
-/** One of each kind, and what the WAN carries out in turns. */
-const left: readonly FaultExample[] = [
-  { kind: 'partition', words: { target: 'region c' } },
-  { kind: 'partition', words: { target: 'b -> c', flap: { down: '300ms', up: '300ms' } } },
-  { kind: 'link-degrade', words: { target: 'b <-> c', delay: '300ms', loss: 0.2 } },
-  { kind: 'replication-lag', words: { target: 'region b' } },
-  { kind: 'fence-break', words: { target: 'fence device' } },
-  { kind: 'dns-fail', words: { target: 'dns.*' } },
+/** One example of each kind, plus a flapping link. */
+const expiringFaults: readonly FaultExample[] = [
+  { kind: 'partition', options: { target: 'region c' } },
+  { kind: 'partition', options: { target: 'b -> c', flap: { down: '300ms', up: '300ms' } } },
+  { kind: 'link-degrade', options: { target: 'b <-> c', delay: '300ms', loss: 0.2 } },
+  { kind: 'replication-lag', options: { target: 'region b' } },
+  { kind: 'fence-break', options: { target: 'fence device' } },
+  { kind: 'dns-fail', options: { target: 'dns.*' } },
 ]
 
-async function order(...argv: readonly string[]): Promise<void> {
-  const { exitCode, stderr } = await firedrill(...argv, '--world', name)
+async function runCommand(...argv: readonly string[]): Promise<void> {
+  const { exitCode, stderr } = await firedrill(...argv, '--world', sharedWorldName)
   assert.equal(exitCode, 0, `${argv.join(' ')}: ${stderr}`)
 }
 
@@ -38,20 +38,20 @@ describe('network faults in a world', () => {
   let world: DockerWorld
 
   before(async () => {
-    world = await takeWorld()
+    world = await acquireSharedWorld()
   })
-  after(leaveWorld)
+  after(releaseSharedWorld)
 
-  for (const [form, expected] of networkForms)
-    test(`${nameOfForm(form)}: takes effect, and goes`, async (context) => {
+  for (const [form, expected] of networkFaultVariants)
+    test(`${faultVariantName(form)}: takes effect and heals`, async (context) => {
       assert.match(await tryFault(world, form, context), expected)
     })
 
-  test('each ends by itself when nobody heals it', async (context) => {
-    const endings = left.map(async ({ kind, words }, index) => {
-      const spec = faultSpec.parse({ ...words, kind, id: 'left', for: '6s' })
+  test('every kind expires automatically if it is not healed', async (context) => {
+    const expiries = expiringFaults.map(async ({ kind, options }, index) => {
+      const spec = faultSpec.parse({ ...options, kind, id: 'left', for: '6s' })
       const handler = handlerOf(kind)
-      // Not in the ledger, so the world's guard knows nothing of it.
+      // Bypass the ledger, so that the watchdog cannot heal the fault.
       const entry: LedgerEntry = {
         id: `test.${kind}-${index}`,
         drill: 'test',
@@ -63,20 +63,22 @@ describe('network faults in a world', () => {
       }
       await handler.inject(world, entry)
       assert.equal(await handler.isHealed(world, entry), null)
-      const end = await eventually(`the end of ${nameOfForm({ kind, words })}`, () => handler.isHealed(world, entry))
-      context.diagnostic(`${nameOfForm({ kind, words })}: ${end}`)
+      const end = await eventually(`the end of ${faultVariantName({ kind, options })}`, () =>
+        handler.isHealed(world, entry),
+      )
+      context.diagnostic(`${faultVariantName({ kind, options })}: ${end}`)
     })
-    await Promise.all(endings)
+    await Promise.all(expiries)
     assert.deepEqual(await linkChanges(world), [])
   })
 
-  test('a standby alone can lag: the primary is sent no WAL', async () => {
+  test('replication lag cannot target the primary', async () => {
     const spec = faultSpec.parse({ id: 'lag', kind: 'replication-lag', target: 'region a' })
     await assert.rejects(injectFault(world, manualDrill, spec), FaultImpossible)
     assert.deepEqual(await readLedger(world), [])
   })
 
-  test('a cut lets no handshake through, and a link of a class that was not cut does', async () => {
+  test('cutting one class blocks its TCP handshakes but not those of other classes', async () => {
     const spec = faultSpec.parse({ id: 'cut', kind: 'partition', target: 'b -> c', class: 'postgres' })
     const { entry } = await injectFault(world, manualDrill, spec)
     const source = { site: b, service: 'app' } as const
@@ -87,33 +89,33 @@ describe('network faults in a world', () => {
     assert.equal(await times('postgres.c', 9000), 2)
   })
 
-  test('a resolver leaves a server that fails for another one', async () => {
+  test('a resolver fails over to another DNS server', async () => {
     const spec = faultSpec.parse({ id: 'fails', kind: 'dns-fail', target: 'dns.a' })
     const { entry } = await injectFault(world, manualDrill, spec)
     const client = { site: na, service: 'client' } as const
-    await eventually('an answer to a name that no cache knows', async () => {
+    await eventually('a response for an uncached name', async () => {
       const unknown = `x${randomBytes(4).toString('hex')}.firedrill.test`
-      return (await askDns(world, client, 'resolver.na', unknown))?.code === 'NXDOMAIN'
+      return (await queryDns(world, client, 'resolver.na', unknown))?.code === 'NXDOMAIN'
     })
     await healFault(world, entry)
   })
 
-  test('a stale server goes on telling clients of the old write region', async () => {
+  test('a stale DNS server keeps returning the old write region', async () => {
     const spec = faultSpec.parse({ id: 'stale', kind: 'dns-fail', target: 'dns.c', mode: 'stale' })
     const { entry } = await injectFault(world, manualDrill, spec)
-    const told = async (region: Region): Promise<string | undefined> => {
+    const resolvedOctet = async (region: Region): Promise<string | undefined> => {
       const asker = { site: region, service: 'app' } as const
-      return (await askDns(world, asker, `dns.${region}`, 'orders.firedrill.test'))?.address?.split('.')[3]
+      return (await queryDns(world, asker, `dns.${region}`, 'orders.firedrill.test'))?.address?.split('.')[3]
     }
-    assert.deepEqual([await told(b), await told(c)], ['9', '9'])
-    // To whichever standby has the most.
-    await order('failover')
-    const now = await eventually('word of the new region from dns.b', async () => {
-      const octet = await told(b)
+    assert.deepEqual([await resolvedOctet(b), await resolvedOctet(c)], ['9', '9'])
+    // The target is the standby with the most WAL.
+    await runCommand('failover')
+    const now = await eventually('dns.b to return the new region', async () => {
+      const octet = await resolvedOctet(b)
       return octet !== undefined && octet !== '9' && octet
     })
-    assert.equal(await told(c), '9')
+    assert.equal(await resolvedOctet(c), '9')
     await healFault(world, entry)
-    await eventually('word of the new region from dns.c', async () => (await told(c)) === now)
+    await eventually('dns.c to return the new region', async () => (await resolvedOctet(c)) === now)
   })
 })

@@ -1,4 +1,4 @@
-// What a real world tells of itself, before and after a real failover: its labels to `lint`, its metrics, and the failover's trace.
+// Checks the labels (`lint`), metrics and traces of a real world before and after a failover.
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -10,10 +10,10 @@ import { timelineEvent } from '#protocol/timeline.ts'
 import { findContainer, worldLabel } from '#world/docker/world-containers.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { everyMetric } from '#test/rigs/every-metric.ts'
-import { docker, leaveWorld, name as world, takeWorld } from '#test/rigs/take-world.ts'
+import { describeAllMetrics } from '#test/rigs/every-metric.ts'
+import { docker, releaseSharedWorld, sharedWorldName as world, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
-/** A container that claims to be a part of the world, until the test ends. */
+/** Starts a container with the world's label, and removes it when the test ends. */
 async function plant(context: TestContext, name: string, labels: Readonly<Record<string, string>>): Promise<void> {
   const { image } = await findContainer(docker, world, { site: null, service: 'wan' })
   const container = await docker.createContainer({
@@ -35,13 +35,13 @@ function samplesOf(page: string, name: string): readonly string[] {
     .map((line) => line.slice(name.length))
 }
 
-suite('a world that is watched', () => {
+suite('a monitored world', () => {
   let receiver: OtlpReceiver
   let journal: Journal
   let folder: string
 
   before(async () => {
-    await takeWorld()
+    await acquireSharedWorld()
     receiver = await startReceiver()
     folder = await mkdtemp(join(tmpdir(), 'firedrill-observed-'))
   })
@@ -49,39 +49,42 @@ suite('a world that is watched', () => {
   after(async () => {
     await receiver[Symbol.asyncDispose]()
     await rm(folder, { recursive: true })
-    await leaveWorld()
+    await releaseSharedWorld()
   })
 
-  test('is clean', async () => {
+  test('passes lint', async () => {
     const { exitCode, stdout } = await firedrill('lint', '--world', world)
     assert.equal(exitCode, 0, stdout)
-    assert.match(stdout, new RegExp(`^world ${world}: 58 containers, networks and volumes, every failover_role`, 'm'))
+    assert.match(
+      stdout,
+      new RegExp(`^world ${world}: 58 containers, networks and volumes, all failover_role labels are correct`, 'm'),
+    )
   })
 
-  test('has a planted missing and a planted wrong role found', async (context) => {
+  test('fails lint with a missing and a wrong role label', async (context) => {
     await plant(context, 'missing', { 'firedrill.site': 'na', 'firedrill.service': 'cache' })
     await plant(context, 'wrong', { 'firedrill.site': 'b', 'firedrill.service': 'redis', failover_role: 'arbiter' })
     const { exitCode, stdout } = await firedrill('lint', '--world', world)
     assert.equal(exitCode, 1)
     const findings = stdout.split('\n').filter((line) => line.startsWith('container '))
     assert.equal(findings.length, 2, stdout)
-    assert.match(findings[0] ?? '', /-missing: .*: failover_role missing: expected one of .*, saw none; set label/)
+    assert.match(findings[0] ?? '', /-missing: .*: failover_role missing: expected one of .*, found none; set label/)
     assert.match(
       findings[1] ?? '',
-      /-wrong: .*: failover_role contradicting: expected standby \(redis of region b, home is a\), saw "arbiter"; set label/,
+      /-wrong: .*: failover_role contradicting: expected standby \(redis of region b, home is a\), found "arbiter"; set label/,
     )
   })
 
-  test('tells the metrics of all its services, and no other than the page lists', async () => {
+  test('exports metrics for all services, and only documented ones', async () => {
     const { exitCode, stdout: page } = await firedrill('metrics', '--world', world)
     assert.equal(exitCode, 0)
     assert.deepEqual(
       samplesOf(page, 'firedrill_scrape_up').filter((sample) => !sample.endsWith(' 1')),
       [],
     )
-    const known = await everyMetric()
-    const told = [...page.matchAll(/^# TYPE (\S+) (\S+)$/gm)]
-    for (const [, name = '', type] of told) assert.equal(known.get(name)?.type, type, name)
+    const known = await describeAllMetrics()
+    const exported = [...page.matchAll(/^# TYPE (\S+) (\S+)$/gm)]
+    for (const [, name = '', type] of exported) assert.equal(known.get(name)?.type, type, name)
     assert.deepEqual(
       samplesOf(page, 'firedrill_agent_state').filter((each) => each.endsWith('"primary"} 1')),
       ['{service="postgres",site="a",data_set="orders",state="primary"} 1'],
@@ -91,7 +94,7 @@ suite('a world that is watched', () => {
     assert.equal(samplesOf(page, 'firedrill_wan_link_delay_seconds').length, 30 * 6)
   })
 
-  test('is drilled, and its drill is sent as traces', async () => {
+  test('exports a drill as traces', async () => {
     const runbook = join(folder, 'short-crash.yaml')
     await writeFile(
       runbook,
@@ -126,7 +129,7 @@ method:
     assert.equal(receiver.spans.filter((span) => span.parentSpanId === undefined).length, 2)
   })
 
-  test('has the failover in one trace whose phases add up to what the journal says', () => {
+  test('exports the failover as one trace whose phases add up to the duration in the journal', () => {
     const root = receiver.spans.find((span) => span.name === 'failover')
     assert.ok(root)
     const children = receiver.spans.filter((span) => span.parentSpanId === root.spanId)
@@ -149,18 +152,19 @@ method:
     assert.ok(beganMs > startedMs && beganMs < startedMs + journal.durationMs)
     assert.deepEqual(root.attributes['firedrill.faults'], ['clock-skew of controller.*', 'postgres-crash of region a'])
     assert.equal(root.attributes['firedrill.epoch'], journal.epochs.at(-1)?.epoch)
-    const told = new Set(children.flatMap((span) => span.events.map((event) => event.name)))
-    for (const kind of ['suspect', 'epoch-taken', 'promised', 'fenced', 'promoted']) assert.ok(told.has(kind), kind)
+    const eventNames = new Set(children.flatMap((span) => span.events.map((event) => event.name)))
+    for (const kind of ['suspect', 'epoch-taken', 'promised', 'fenced', 'promoted'])
+      assert.ok(eventNames.has(kind), kind)
   })
 
-  test('has stamps that keep the events of a failover in order, though the controllers’ clocks are five minutes ahead', async () => {
+  test('orders failover events correctly by hybrid timestamp, although the controller clocks are five minutes ahead', async () => {
     const timeline = await readFile(join(checkout, 'drills', journal.drill, 'timeline.ndjson'), 'utf8')
     const events = timeline
       .trimEnd()
       .split('\n')
       .map((line) => timelineEvent.parse(JSON.parse(line)))
     const { epoch } = journal.epochs.at(-1) ?? assert.fail('no epoch')
-    // Of controllers and agents in turns: each follows from the one before.
+    // A causal chain that alternates between controllers and agents.
     const kinds = ['epoch-taken', 'agent-promised', 'fenced', 'promote', 'agent-promoted', 'promoted']
     const stamps = kinds.map(
       (kind) =>
@@ -169,7 +173,7 @@ method:
     assert.deepEqual(stamps, stamps.toSorted())
   })
 
-  test('has a role that the epoch has moved told as moved, which is no fault', async () => {
+  test('reports roles that a failover changed as moved, without failing lint', async () => {
     const { exitCode, stdout } = await firedrill('lint', '--world', world)
     assert.equal(exitCode, 0, stdout)
     const { epoch, region } = journal.epochs.at(-1) ?? { epoch: 0, region: null }
@@ -177,13 +181,13 @@ method:
     assert.match(
       stdout,
       new RegExp(
-        `postgres-${region}: failover_role moved: expected standby by design \\(home is a\\), saw primary since epoch ${epoch}; move it home`,
+        `postgres-${region}: failover_role moved: expected standby by design \\(home is a\\), found primary since epoch ${epoch}; move the primary back`,
       ),
     )
-    assert.match(stdout, new RegExp(`postgres-a: failover_role moved: .* saw standby since epoch ${epoch};`))
+    assert.match(stdout, new RegExp(`postgres-a: failover_role moved: .* found standby since epoch ${epoch};`))
   })
 
-  test('tells in its metrics what the failover was', async () => {
+  test('reflects the failover in its metrics', async () => {
     const { stdout: page } = await firedrill('metrics', '--world', world)
     const { epoch } = journal.epochs.at(-1) ?? { epoch: 0 }
     assert.ok(samplesOf(page, 'firedrill_controller_epoch_held').some((each) => each.endsWith(` ${epoch}`)))

@@ -1,15 +1,15 @@
-// The faults of Kafka and etcd, and of disks, in a healthy world: each is injected, shown, healed, and shown to be gone; and no event is
-// missing anywhere afterwards, though every outbox had let go of it.
+// Injects, verifies and heals the Kafka, etcd and disk faults. No event may be missing afterwards, even though the
+// outbox has already deleted it.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
-import { holding } from '#measure/final-reads/entity.ts'
+import { storesForEntity } from '#measure/final-reads/entity.ts'
 import { orderEntity } from '#measure/workloads/orders.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import { manualDrill } from '#protocol/wan.ts'
-import { ordersEnds } from '#chaos/proof/stores.ts'
-import { nameOf } from '#chaos/proof/targets.ts'
+import { readOrdersEndOffsets } from '#chaos/proof/stores.ts'
+import { formatTargetName } from '#chaos/proof/targets.ts'
 import { EventTable } from '#measure/final-reads/event-table.ts'
 import { KafkaReader } from '#measure/final-reads/kafka.ts'
 import { agentStatus } from '#protocol/agent.ts'
@@ -20,22 +20,22 @@ import { a, c } from '#test/fixtures/layouts.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
-import { nameOfForm, storeForms } from '#test/rigs/fault-forms.ts'
-import { docker, leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
+import { faultVariantName, storeFaultVariants } from '#test/rigs/fault-forms.ts'
+import { docker, releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 import { tryFault } from '#test/rigs/try-fault.ts'
 
 const { regions } = standardLayout
 
-describe('the faults of the stores', () => {
+describe('store faults', () => {
   let world: DockerWorld
   const placed: string[] = []
 
   before(async () => {
-    world = await takeWorld()
+    world = await acquireSharedWorld()
   })
-  after(leaveWorld)
+  after(releaseSharedWorld)
 
-  /** Orders in region a, until no outbox has an event left: from then on only the Kafkas have them. */
+  /** Places orders in region a and waits for an empty outbox, so that only Kafka has their events. */
   async function place(count: number): Promise<void> {
     const forward = await world.gateway.forward('gate.a', ports.app)
     for (let at = 0; at < count; at += 1) {
@@ -63,19 +63,24 @@ describe('the faults of the stores', () => {
     return Number((await world.exec({ site: region, service: 'postgres' }, count)).stdout)
   }
 
-  async function everywhere(): Promise<void> {
+  async function assertEventsInAllRegions(): Promise<void> {
     for (const region of regions) {
       const fromTheStart = { topicId: '', offsets: new Map<number, number>() }
-      await using kafka = new KafkaReader(holding(world, orderEntity), region, fromTheStart, new EventTable([region]))
+      await using kafka = new KafkaReader(
+        storesForEntity(world, orderEntity),
+        region,
+        fromTheStart,
+        new EventTable([region]),
+      )
       await eventually(`every order in kafka.${region}`, async () => {
-        await kafka.readOn()
+        await kafka.readToEnd()
         return placed.every((id) => kafka.writeIds.has(id))
       })
     }
   }
 
   async function removeWithVolumes(names: readonly string[]): Promise<void> {
-    const removed = (await world.containers()).filter((each) => names.includes(nameOf(each)))
+    const removed = (await world.containers()).filter((each) => names.includes(formatTargetName(each)))
     for (const each of removed) {
       const container = docker.getContainer(each.id)
       const { Mounts: mounts } = await container.inspect()
@@ -85,11 +90,11 @@ describe('the faults of the stores', () => {
     }
   }
 
-  for (const form of storeForms)
-    test(`${nameOfForm(form)}: shown, healed, and shown to be gone`, async (context) => {
+  for (const form of storeFaultVariants)
+    test(`${faultVariantName(form)}: takes effect and heals`, async (context) => {
       await place(20)
       await tryFault(world, form, context)
-      await everywhere()
+      await assertEventsInAllRegions()
     })
 
   test('events reach every Kafka while the clocks of the stores are a day behind', async () => {
@@ -104,23 +109,23 @@ describe('the faults of the stores', () => {
     try {
       await proveFault(world, entry)
       await place(5)
-      await everywhere()
+      await assertEventsInAllRegions()
     } finally {
       await healFault(world, entry)
     }
   })
 
-  test('containers that Docker has no more are made again by heal, and one without its volume is filled from the others', async () => {
+  test('heal recreates removed containers, and rebuilds lost volumes from the other regions', async () => {
     await place(20)
     await removeWithVolumes(['app.b', 'postgres.c', 'etcd.c'])
-    const refused = await firedrill('up', '--world', name)
-    assert.match(refused.stderr, /Docker has no app\.b, postgres\.c, etcd\.c of it; bring it back: \.\/firedrill heal/)
-    const { exitCode, stdout, stderr } = await firedrill('heal', '--world', name)
+    const refused = await firedrill('up', '--world', sharedWorldName)
+    assert.match(refused.stderr, /it is missing app\.b, postgres\.c, etcd\.c; repair it: \.\/firedrill heal/)
+    const { exitCode, stdout, stderr } = await firedrill('heal', '--world', sharedWorldName)
     assert.equal(exitCode, 0, stderr)
     for (const line of [
-      'app.b made again$',
-      'postgres.c made again; its disk was gone',
-      'etcd.c made again; its disk was gone',
+      'app.b recreated$',
+      'postgres.c recreated; its disk was lost',
+      'etcd.c recreated; its disk was lost',
     ])
       assert.match(stdout, new RegExp(`healed: ${line}`, 'm'))
     const call = { method: 'GET', path: '/status', reply: agentStatus, timeoutMs: 3000 } as const
@@ -129,30 +134,30 @@ describe('the faults of the stores', () => {
       return !empty && consistent && following === a
     })
     assert.ok((await ordersIn(c)) >= placed.length)
-    assert.equal((await firedrill('up', '--world', name)).exitCode, 0)
+    assert.equal((await firedrill('up', '--world', sharedWorldName)).exitCode, 0)
   })
 
-  test('a Kafka that lost its disk has each event about once, and so have those that gave them back', async () => {
+  test('the backfill after a Kafka disk loss does not multiply events in any region', async () => {
     const orders = await ordersIn(a)
     for (const region of regions) {
-      const { ends } = (await ordersEnds(world, region)) ?? { ends: [] }
+      const { ends } = (await readOrdersEndOffsets(world, region)) ?? { ends: [] }
       const records = ends.reduce((sum, end) => sum + end, 0)
       assert.ok(records < 2 * orders, `kafka.${region} has ${records} records of ${orders} orders`)
     }
   })
 
-  test('where every Postgres lost its disk, heal and up name the decision that is needed, and it makes the world usable', async () => {
+  test('after all Postgres disks are lost, heal and up suggest accepting data loss, which makes the world usable', async () => {
     await removeWithVolumes(regions.map((region) => `postgres.${region}`))
-    const command = `./firedrill failover --accept-data-loss --world ${name}`
-    const healed = await firedrill('heal', '--world', name)
+    const command = `./firedrill failover --accept-data-loss --world ${sharedWorldName}`
+    const healed = await firedrill('heal', '--world', sharedWorldName)
     assert.equal(healed.exitCode, 3, healed.stderr)
     assert.ok(healed.stdout.includes(command), healed.stdout)
-    const refused = await firedrill('up', '--world', name)
+    const refused = await firedrill('up', '--world', sharedWorldName)
     assert.equal(refused.exitCode, 3, refused.stderr)
     assert.ok(refused.stderr.trimEnd().endsWith(command), refused.stderr)
-    const accepted = await firedrill('failover', '--accept-data-loss', '--world', name)
+    const accepted = await firedrill('failover', '--accept-data-loss', '--world', sharedWorldName)
     assert.equal(accepted.exitCode, 0, accepted.stderr)
-    const { exitCode, stderr } = await firedrill('up', '--world', name)
+    const { exitCode, stderr } = await firedrill('up', '--world', sharedWorldName)
     assert.equal(exitCode, 0, stderr)
   })
 })

@@ -1,4 +1,4 @@
-// The end of the world that the files of this folder share, in the middle of a drill; of all files it has the last name.
+// Removes the world that this folder's tests share, in the middle of a drill. This file name must sort last.
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -11,10 +11,10 @@ import { isAlive } from '#world/host/process-lock.ts'
 import { dashboardFile } from '#world/host/world-files.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { keptByDocker, leftOnMachine } from '#test/rigs/left-on-machine.ts'
+import { countStuckNetworks, countLeftoverResources } from '#test/rigs/left-on-machine.ts'
 import { eventually } from '#test/rigs/rig.ts'
-import { struck } from '#test/rigs/struck.ts'
-import { docker, leaveWorld, name, takeWorld } from '#test/rigs/take-world.ts'
+import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
+import { docker, releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
 const slowMs = 120_000
 const powerLoss = `title: Lose a region that is not home
@@ -35,10 +35,10 @@ describe('a world that is removed', () => {
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'firedrill-removed-'))
     await writeFile(join(folder, 'power-loss.yaml'), powerLoss)
-    await takeWorld()
-    const { exitCode, stderr } = await firedrill('up', '--world', name)
+    await acquireSharedWorld()
+    const { exitCode, stderr } = await firedrill('up', '--world', sharedWorldName)
     assert.equal(exitCode, 0, stderr)
-    address = dashboardAddress.parse(JSON.parse(readFileSync(dashboardFile(name), 'utf8')))
+    address = dashboardAddress.parse(JSON.parse(readFileSync(dashboardFile(sharedWorldName), 'utf8')))
     opened = await openChromium()
     if ('missing' in opened) return
     page = await opened.newPage()
@@ -47,24 +47,24 @@ describe('a world that is removed', () => {
   })
   after(async () => {
     if (!('missing' in opened)) await opened.close()
-    await leaveWorld()
+    await releaseSharedWorld()
     await rm(folder, { recursive: true })
   })
 
-  test('after kill -9 of its drill in a fault goes whole, by down from a fresh process', async () => {
-    const argv = ['run', join(folder, 'power-loss.yaml'), '--world', name, '--seed', '1']
-    await struck(argv, { at: /✔ Fault: power-loss/, by: 'SIGKILL' })
-    const { exitCode, stderr } = await firedrill('down', '--world', name)
+  test('by down leaves nothing behind, even after its drill was killed during a fault', async () => {
+    const argv = ['run', join(folder, 'power-loss.yaml'), '--world', sharedWorldName, '--seed', '1']
+    await runAndInterrupt(argv, { at: /✔ Fault: power-loss/, by: 'SIGKILL' })
+    const { exitCode, stderr } = await firedrill('down', '--world', sharedWorldName)
     assert.equal(exitCode, 0, stderr)
-    assert.equal(await leftOnMachine(docker, name), keptByDocker(stderr), stderr)
+    assert.equal(await countLeftoverResources(docker, sharedWorldName), countStuckNetworks(stderr), stderr)
   })
 
-  test('has its dashboard end', async () => {
-    await eventually('the end of the server', () => Promise.resolve(!isAlive(address.pid)), slowMs)
-    assert.ok(!existsSync(dashboardFile(name)))
+  test('stops its dashboard', async () => {
+    await eventually('the dashboard server to exit', () => Promise.resolve(!isAlive(address.pid)), slowMs)
+    assert.ok(!existsSync(dashboardFile(sharedWorldName)))
   })
 
-  test('is told as gone on the page', async (context) => {
+  test('is shown as removed on the dashboard page', async (context) => {
     if (page === null) context.skip('missing' in opened ? opened.missing : '')
     else await page.locator('.connection.ended').waitFor({ timeout: slowMs })
   })

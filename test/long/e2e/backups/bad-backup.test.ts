@@ -1,4 +1,4 @@
-// Cold standby for real: the home region is lost while the provisioner is down and the newest backup is damaged.
+// Cold standby: the home region is lost while the provisioner is down and the newest backup is damaged.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,14 +6,14 @@ import { after, test } from 'node:test'
 import { a } from '#test/fixtures/layouts.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { presentOf } from '#test/rigs/present-of.ts'
-import { leaveWorld, name as world } from '#test/rigs/take-world.ts'
+import { findStoredOrders } from '#test/rigs/find-stored-orders.ts'
+import { releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
 import { downMs, runColdDrill } from '#test/rigs/cold-drill.ts'
 
-after(leaveWorld)
+after(releaseSharedWorld)
 
-void test('a region is restored from the backup before the damaged one, once the provisioner is back', async () => {
+void test('a region is restored from the last intact backup once the provisioner recovers', async () => {
   const { rto, rpo, lost, splitBrain, faults, checks, epochs, interruption, drill } = await runColdDrill(world)
   assert.equal(interruption, null)
   assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
@@ -21,20 +21,23 @@ void test('a region is restored from the backup before the damaged one, once the
   assertRto({ rto, drill }, downMs + 100_000)
   assert.ok((rpo.postgres.windowMs ?? Number.NaN) < 60_000, drill)
   assert.equal(rpo.postgres.lostCount, lost.postgres.length)
-  assert.deepEqual(await presentOf(world, lost.postgres, a), [], 'named as lost, and there')
+  assert.deepEqual(await findStoredOrders(world, lost.postgres, a), [], 'writes reported as lost are present')
   assert.deepEqual([splitBrain.count, faults.filter(({ outside }) => outside)], [0, []], drill)
   for (const name of ['the world equals a fresh one', 'stores of all regions agree'])
     assert.equal(checks.find((each) => each.name === name)?.status, 'pass', `${drill}: ${name}`)
   assert.match(faults.find(({ id }) => id === 'rot')?.proof ?? '', /objects\.b: backup \S+I is damaged/)
   const report = await readFile(join(checkout, 'drills', drill, 'report.html'), 'utf8')
-  assert.match(report, /backup \S+I in objects\.[bc] can(?:'|&#39;)t be used.*backup \S+F \(\d+ MB\) and \d+ segments/s)
+  assert.match(
+    report,
+    /backup \S+I in objects\.[bc] can(?:'|&#39;)t be used.*backup \S+F \(\d+ MB\) and \d+ WAL segments/s,
+  )
 })
 
-void test('heal and up leave dormant what is dormant', async () => {
+void test('heal and up do not start dormant containers', async () => {
   const healed = await firedrill('heal', '--world', world)
-  assert.match(healed.stdout, /has no fault and no load/, healed.stderr)
+  assert.match(healed.stdout, /has no active faults or load/, healed.stderr)
   const up = await firedrill('up', '--pattern', 'cold-standby', '--set', 'max-loss=60s', '--world', world)
-  assert.match(up.stderr, /is up already/)
+  assert.match(up.stderr, /is already running/)
   const { stdout } = await firedrill('status', '--world', world)
   assert.equal(stdout.match(/\(dormant\)/g)?.length, 12, stdout)
 })

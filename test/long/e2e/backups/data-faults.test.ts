@@ -9,41 +9,41 @@ import { a, b } from '#test/fixtures/layouts.ts'
 import { openWorld } from '#world/docker/docker-world.ts'
 import { runSql } from '#world/view/backups.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { tryFault, untilHealthy } from '#test/rigs/try-fault.ts'
-import { docker, leaveWorld, name as world } from '#test/rigs/take-world.ts'
-import { hasVolumes } from '#world/remake.ts'
+import { tryFault, waitUntilHealthy } from '#test/rigs/try-fault.ts'
+import { docker, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
+import { hasVolumes } from '#world/recreate-containers.ts'
 import { runColdDrill } from '#test/rigs/cold-drill.ts'
 
 before(async () => {
   // These tests need the drill's orders and backups. In a suite, bad-backup.test.ts has already run it.
   if (!(await hasVolumes(docker, world))) await runColdDrill(world)
 })
-after(leaveWorld)
+after(releaseSharedWorld)
 
-void test('deleted backups, deleted orders and a dropped column all come back as they were', async (context) => {
+void test('deleted backups, deleted orders and a dropped column are all restored exactly', async (context) => {
   await using opened = await openWorld(world)
   const allOrders = (): Promise<string> =>
     runSql(opened, a, `SELECT count(*), md5(string_agg(to_jsonb(orders)::text, '' ORDER BY id)) FROM orders`)
   const original = await allOrders()
   assert.match(original, /^\d{3,}\|/)
-  // As ransomware does it: the backups first, and the orders while there is none.
+  // Like ransomware, delete the backups first and then the orders.
   const spec = faultSpec.parse({ id: 'backups', kind: 'backups-deleted', target: 'objects.a', for: '10m' })
   const { entry } = await injectFault(opened, manualDrill, spec)
   const proof = await proveFault(opened, entry)
   assert.match(proof, /^(\d+) objects are deleted, and no backup is listed in region a, b, c; .* versions of \1$/)
   assert.equal(await handlerOf('backups-deleted').isHealed(opened, entry), null)
-  const words = { target: 'table orders' }
-  await tryFault(opened, { kind: 'bad-delete', words }, context, () => healFault(opened, entry, 120_000))
+  const options = { target: 'table orders' }
+  await tryFault(opened, { kind: 'bad-delete', options }, context, () => healFault(opened, entry, 120_000))
   assert.equal(await allOrders(), original)
-  await untilHealthy(opened)
-  await tryFault(opened, { kind: 'bad-deploy', words }, context)
+  await waitUntilHealthy(opened)
+  await tryFault(opened, { kind: 'bad-deploy', options }, context)
   assert.equal(await allOrders(), original)
 })
 
-void test('a restore to a time outside of the archive is refused in one line, and leaves nothing', async () => {
+void test('a restore to a time outside the archive is refused in one line and leaves no files', async () => {
   for (const [time, expected] of [
-    ['2001-01-01T00:00:00Z', /expected a backup from before 2001-01-01.* saw that the oldest ended at/],
-    ['2101-01-01T00:00:00Z', /expected an archive that reaches 2101-01-01/],
+    ['2001-01-01T00:00:00Z', /found no backup from before 2001-01-01.*: the oldest ended at/],
+    ['2101-01-01T00:00:00Z', /Postgres exited before replaying the archive up to 2101-01-01/],
   ] as const) {
     const { exitCode, stderr } = await firedrill('backup', 'restore', '--before', time, '--world', world)
     assert.deepEqual([exitCode, stderr.trim().split('\n').length], [3, 1], stderr)
@@ -54,16 +54,16 @@ void test('a restore to a time outside of the archive is refused in one line, an
   assert.doesNotMatch(left.stdout, /beside/)
 })
 
-void test('status tells an object store that does not answer', async () => {
+void test('status reports an unresponsive object store', async () => {
   await using opened = await openWorld(world)
   const stores = [{ site: b, service: 'objects' }] as const
   await opened.pause(stores)
   const { stdout } = await firedrill('status', '--world', world)
   await opened.unpause(stores)
-  assert.match(stdout, /AT RISK: objects\.b does not answer/)
+  assert.match(stdout, /AT RISK: objects\.b is not responding/)
 })
 
-void test('an object store that has lost its disk is filled again, and all its backups are whole', async () => {
+void test('an object store that lost its disk is replicated again, and all its backups verify', async () => {
   await using opened = await openWorld(world)
   const store = { site: b, service: 'objects' } as const
   await opened.exec(store, ['sh', '-c', 'kill -STOP -1; rm -rf /var/lib/firedrill/objects/*; kill -KILL -1'])

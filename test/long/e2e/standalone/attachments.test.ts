@@ -10,7 +10,7 @@ import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { removeWorld } from '#world/down.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
-import { askGate } from '#test/rigs/ask-gate.ts'
+import { requestGate } from '#test/rigs/request-gate.ts'
 
 const name = testWorldName('files')
 const docker = dockerOf(loadHostConfig())
@@ -27,7 +27,7 @@ after(async () => {
   await removeWorld(docker, name)
 })
 
-void test('what a lost store alone had is listed and truly gone, and the store is filled again', async () => {
+void test('attachments that only the lost store had are reported and really missing, and the store is replicated again', async () => {
   const set = ['objectives={}', 'load.rate=10/s', 'steady-state-hypothesis.p99=<= 3s'].flatMap((each) => [
     '--set',
     each,
@@ -49,6 +49,6 @@ void test('what a lost store alone had is listed and truly gone, and the store i
   assert.deepEqual(files, [files[1], files[1], files[1]])
   for (const { orderId } of lost.objects) assert.ok(!files[0]?.includes(orderId), orderId)
   const { orderId = '' } = lost.objects[0] ?? {}
-  assert.equal((await askGate(world, a, 'GET', `/orders/${orderId}`)).status, 200)
-  assert.equal((await askGate(world, a, 'GET', attachmentPath(orderId))).status, 503)
+  assert.equal((await requestGate(world, a, 'GET', `/orders/${orderId}`)).status, 200)
+  assert.equal((await requestGate(world, a, 'GET', attachmentPath(orderId))).status, 503)
 })

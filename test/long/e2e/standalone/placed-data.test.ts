@@ -1,17 +1,17 @@
-// A data set in some regions only, and a region without Redis: for real, nothing is where it must not be, and nothing is missed there.
+// A data set replicated to only some regions, and a region without Redis. Data must exist exactly where it is placed.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { loadHostConfig } from '#runtime/config.ts'
-import { until } from '#runtime/wait.ts'
+import { waitUntil } from '#runtime/wait.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { findContainer } from '#world/docker/world-containers.ts'
 import { removeWorld } from '#world/down.ts'
-import { byDataSet } from '#world/view/by-data-set.ts'
+import { dataSetViews } from '#world/view/by-data-set.ts'
 import { currentPrimary } from '#world/view/conditions.ts'
-import { viewWorld } from '#world/view/view-world.ts'
+import { readWorldView } from '#world/view/view-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
@@ -27,26 +27,26 @@ after(async () => {
   await removeWorld(dockerOf(loadHostConfig()), world)
 })
 
-void test('a new world gets ready though a home starts so late that another region takes its role', async ({
+void test('a new world becomes ready even if a home region starts so late that another region becomes primary', async ({
   signal,
 }) => {
   const docker = dockerOf(loadHostConfig())
-  const made = firedrill('up', '--topology', 'placed-data', '--world', world, '--no-dashboard')
+  const upCommand = firedrill('up', '--topology', 'placed-data', '--world', world, '--no-dashboard')
   const late = { site: b, service: 'postgres' } as const
-  const expect = async (what: string, isSo: () => Promise<boolean>): Promise<void> =>
-    assert.deepEqual(await until(async () => ((await isSo()) ? [] : [what]), 180_000, signal), [])
+  const expect = async (description: string, condition: () => Promise<boolean>): Promise<void> =>
+    assert.deepEqual(await waitUntil(async () => ((await condition()) ? [] : [description]), 180_000, signal), [])
   await expect(
     'the home of stock runs',
     async () => (await findContainer(docker, world, late).catch(() => null))?.state === 'running',
   )
   await using starting = await openWorldOn(docker, world)
-  const [, stock = assert.fail()] = byDataSet(starting)
+  const [, stock = assert.fail()] = dataSetViews(starting)
   await starting.pause([late])
-  await expect('another region is primary', async () => (currentPrimary(await viewWorld(stock)) ?? b) !== b)
+  await expect('another region is primary', async () => (currentPrimary(await readWorldView(stock)) ?? b) !== b)
   await starting.unpause([late])
-  const { exitCode, stderr } = await made
+  const { exitCode, stderr } = await upCommand
   assert.equal(exitCode, 0, stderr)
-  assert.equal(currentPrimary(await viewWorld(stock)), b)
+  assert.equal(currentPrimary(await readWorldView(stock)), b)
 })
 
 void test('both data sets move to the region without Redis and lose nothing; region a holds nothing of stock', async () => {

@@ -1,5 +1,5 @@
-// A region is lost for real, with `commit: async` and a slow link: acked writes are lost, and the drill must find them. Holds are
-// short, and no figure of speed is judged: machines differ. Each Postgres has a disk of its own, which is filled afterwards.
+// Loses a region with `commit: async` and a slow link. The drill must detect the lost acknowledged writes. Timing is not
+// asserted, because machines differ. Each Postgres has its own disk, which the last test fills.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
@@ -8,14 +8,14 @@ import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorld } from '#world/docker/docker-world.ts'
 import { removeWorld } from '#world/down.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { presentOf } from '#test/rigs/present-of.ts'
+import { findStoredOrders } from '#test/rigs/find-stored-orders.ts'
 import { tryFault } from '#test/rigs/try-fault.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
 const world = testWorldName('lagging')
 const settings = [
   'topology.disk=512MiB',
-  // What two slow processors carry.
+  // A load that two slow cores can sustain.
   'load.rate=30/s',
   'steady-state-hypothesis.p99=<= 2s',
   "objectives={ lost-writes: '>= 1' }",
@@ -29,7 +29,7 @@ after(async () => {
   await removeWorld(dockerOf(loadHostConfig()), world)
 })
 
-void test('each order that region-loss-lagging names as lost was acked and is truly gone', async () => {
+void test('every order that region-loss-lagging reports as lost was acknowledged and is really missing', async () => {
   const argv = ['run', 'region-loss-lagging', '--world', world, '--seed', '1', '--json', ...settings]
   const { exitCode, stdout, stderr } = await firedrill(...argv)
   assert.notEqual(stdout, '', stderr)
@@ -40,11 +40,11 @@ void test('each order that region-loss-lagging names as lost was acked and is tr
   assert.equal(journal.rpo.postgres.lostCount, lost.length)
   assert.equal(journal.splitBrain.count, 0)
   const primary = journal.epochs.at(-1)?.region ?? 'a'
-  assert.deepEqual(await presentOf(world, lost, primary), [])
+  assert.deepEqual(await findStoredOrders(world, lost, primary), [])
   assert.equal(journal.objectives.find((each) => each.name === 'lost-writes')?.status, 'met')
 })
 
-void test('a full disk in the world that it leaves is shown, healed, and shown to be gone', async (context) => {
+void test('a disk-full fault takes effect and heals in the same world', async (context) => {
   await using opened = await openWorld(world)
-  await tryFault(opened, { kind: 'disk-full', words: { target: 'postgres.b' } }, context)
+  await tryFault(opened, { kind: 'disk-full', options: { target: 'postgres.b' } }, context)
 })

@@ -1,5 +1,5 @@
-// Two regions and a witness, with an app in another language: the primary's region is cut off for real, and no acked write is lost. No
-// figure of speed is judged.
+// Two regions and a witness, with a Python app. Partitioning the primary loses no acknowledged write.
+// Timing is not asserted.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { rm } from 'node:fs/promises'
@@ -33,7 +33,7 @@ after(async () => {
   await docker.getImage(app).remove()
 })
 
-void test('a region that is cut off from the other one and the witness loses no acked write, and both hold everything again', async () => {
+void test('isolating the primary from the standby and the witness loses no acknowledged write, and the role fails back', async () => {
   const argv = ['run', 'region-partition', ...topology, '--world', world, '--seed', '1', '--json', ...settings]
   const { stdout, stderr } = await firedrill(...argv)
   assert.notEqual(stdout, '', stderr)
@@ -47,7 +47,7 @@ void test('a region that is cut off from the other one and the witness loses no 
   assert.equal(journal.interruption, null)
 })
 
-void test('a world with an app of your own is healed without the folder that made it, and used again', async () => {
+void test('a world with a custom app can be healed and reused without its state folder', async () => {
   const docker = dockerOf(loadHostConfig())
   const { id } = await findContainer(docker, world, { site: null, service: 'wan' })
   await docker.getContainer(id).remove({ force: true })
@@ -56,5 +56,5 @@ void test('a world with an app of your own is healed without the folder that mad
   assert.equal(healed.exitCode, 0, healed.stderr)
   const { exitCode, stderr } = await firedrill('up', ...topology, '--set', `app=${app}`, '--world', world)
   assert.equal(exitCode, 0, stderr)
-  assert.match(stderr, /is up already/)
+  assert.match(stderr, /is already running/)
 })

@@ -1,0 +1,49 @@
+// Claims of faults on resources. A heal skips resources that another fault claims, so that it does not undo that fault too.
+import type { Target } from '#world/running-world.ts'
+import { formatTargetName } from './proof/targets.ts'
+
+/** Claim types that several faults may have on one container at the same time. All other types are exclusive. */
+export type SharedClaimType = 'paused' | 'dead' | 'hung'
+export type ClaimType = SharedClaimType | 'cpu' | 'memory' | 'clock' | 'disk' | 'dns' | 'broken' | 'member'
+
+/** A claim type and a resource, such as `paused:controller.c`. */
+export type Claim = `${ClaimType}:${string}`
+
+/** Maps each claim to the ID of the fault that owns it. */
+export type ClaimOwners = ReadonlyMap<string, string>
+
+export const noClaims: ClaimOwners = new Map()
+
+export function claimOn(type: ClaimType) {
+  return (target: Target): Claim => `${type}:${formatTargetName(target)}`
+}
+
+/** Returns the targets that have no claim of this type. */
+export function unclaimedTargets(
+  targets: readonly Target[],
+  type: SharedClaimType,
+  claimOwners: ClaimOwners,
+): readonly Target[] {
+  return targets.filter((each) => !claimOwners.has(claimOn(type)(each)))
+}
+
+/** Returns a message suffix such as `; controller.c claimed by drill.big`, or an empty string if no target is claimed. */
+export function describeClaims(targets: readonly Target[], type: SharedClaimType, claimOwners: ClaimOwners): string {
+  const byFault = Map.groupBy(
+    targets.filter((each) => claimOwners.has(claimOn(type)(each))),
+    (each) => claimOwners.get(claimOn(type)(each)),
+  )
+  return [...byFault].map(([id, each]) => `; ${each.map(formatTargetName).join(', ')} claimed by ${id}`).join('')
+}
+
+/** Joins the recovery evidence of each container and lists remaining claims. Returns null if any evidence is still null. */
+export function describeRecovery(
+  evidence: readonly (string | null)[],
+  targets: readonly Target[],
+  type: SharedClaimType,
+  claimOwners: ClaimOwners,
+): string | null {
+  return evidence.includes(null)
+    ? null
+    : `${evidence.join('; ')}${describeClaims(targets, type, claimOwners)}`.replace(/^; /, '')
+}

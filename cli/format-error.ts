@@ -1,0 +1,38 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { toPrintable } from '#protocol/names.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { UserError } from '#runtime/user-error.ts'
+import { stateFolder } from '#world/host/checkout.ts'
+
+interface ErrorDetails {
+  /** HTTP status, set by the Docker client. */
+  readonly statusCode?: number
+  readonly reason?: string
+  /** Set by Node.js for a failed system call. */
+  readonly code?: unknown
+  readonly syscall?: unknown
+}
+
+/** Formats an error for the user. The stack trace of an internal error is saved in `folder`. */
+export function formatError(error: unknown, folder = stateFolder): string {
+  const message = toPrintable(messageOf(error))
+  if (error instanceof UserError) return message
+  const line = message.trim().replaceAll(/\s*\n\s*/g, ' ')
+  const { statusCode, reason, code, syscall } = error instanceof Error ? (error as ErrorDetails) : {}
+  if (statusCode !== undefined && reason !== undefined) return `Docker error: ${line}; check docker info`
+  if (typeof code === 'string' && typeof syscall === 'string') return `system error: ${line}`
+  return `internal error, please report it: ${line} (${saveStackTrace(error, folder)})`
+}
+
+function saveStackTrace(error: unknown, folder: string): string {
+  const stack = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  const file = join(folder, 'last-bug.txt')
+  try {
+    mkdirSync(folder, { recursive: true })
+    writeFileSync(file, `${process.argv.slice(2).join(' ')}\n${stack}\n`)
+    return `stack trace: ${file}`
+  } catch (unwritable) {
+    return `could not save the stack trace: ${messageOf(unwritable)}`
+  }
+}

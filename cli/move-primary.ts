@@ -1,0 +1,29 @@
+import { requireEngine } from '#world/docker/docker-engine.ts'
+import { openWorldOn } from '#world/docker/docker-world.ts'
+import { lockWorld } from '#world/locks/world-lock.ts'
+import { selectDataSetsToMove, type Move, movePrimaries } from '#world/view/moves.ts'
+import { selectDataSetViews } from './data-set-option.ts'
+import { ensureWatchdog } from './watchdog.ts'
+import { hostConfig, print, printNotice } from './shared.ts'
+import { resolveRegion } from './target.ts'
+
+export interface MovePrimaryOptions {
+  readonly world: string
+  readonly to?: string
+  readonly dataSet?: string
+  readonly acceptDataLoss?: true
+}
+
+/** Runs a failover, switchover or failback. @throws EnvironmentError if the world is locked or the controllers refuse */
+export async function movePrimary(kind: Move['kind'], options: MovePrimaryOptions): Promise<void> {
+  const engine = await requireEngine(hostConfig())
+  const to = options.to === undefined ? null : await resolveRegion(engine, options.world, options.to)
+  await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing: kind, say: printNotice })
+  await ensureWatchdog(engine, options.world)
+  await using world = await openWorldOn(engine.docker, options.world)
+  if (!lock.isHeld) await lock.claim()
+  const move: Move = { kind, to, acceptDataLoss: options.acceptDataLoss === true }
+  await movePrimaries(await selectDataSetsToMove(selectDataSetViews(world, options.dataSet), move), move, {
+    report: print,
+  })
+}

@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { test } from 'node:test'
+import type { Command } from 'commander'
+import { firedrillInProcess } from '#test/rigs/in-process.ts'
+import { helpExamples } from './examples.ts'
+import { createProgram } from './program.ts'
+
+/** Parses a command line without running it, and returns its options. */
+async function parseOptions(line: string): Promise<Record<string, unknown>> {
+  const program = await createProgram()
+  let selected: Command | undefined
+  for (const command of program.commands.flatMap((each) => [each, ...each.commands]))
+    command.action(() => void (selected = command))
+  await program.parseAsync(line.split(' '), { from: 'user' })
+  assert.ok(selected, line)
+  return selected.optsWithGlobals()
+}
+
+for (const [line, expected] of [
+  ['--help', /^Drills:\n {2}run [^]*^Maintainers:\n( {2}\w.*\n)+\nExamples:/m],
+  ['help run', /^Usage: firedrill run [^]*Examples:/],
+  ['help chaos inject', /^Usage: firedrill chaos inject /],
+  ['list', /^region-loss +Lose the primary region$/m],
+  ['list topologies', /^([a-z-]+ +[A-Z].+\n)+$/],
+  ['list topologies --json', /"name": "one-region",\s+"title": "One region/],
+  ['list faults', /^power-loss +\w/m],
+  ['list faults partition', /^partition: .*\n {2}target /],
+  ['run region-loss --topology standard --dry-run --rate 123', /\b123\b/],
+  ['completion zsh', /bashcompinit[^]*-F _firedrill/],
+  ['completion fish', /"firedrill run"' -l commit -r -a 'quorum async'/],
+] as const)
+  void test(`runs "${line}"`, async () => {
+    const { exitCode, stdout, stderr } = await firedrillInProcess(...line.split(' '))
+    assert.equal(exitCode, 0, stderr)
+    assert.match(stdout, expected)
+  })
+
+for (const [line, expected] of [
+  ['help reprot', /unknown command 'reprot' \(did you mean "report"\?\)/],
+  ['list faults partiton', /did you mean "partition"/],
+  ['list runbooks extra', /takes no argument/],
+  ['chaos inject powerloss region a', /did you mean "power-loss"/],
+  ['switchover', /required option '--to <region>'/],
+  ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],
+  ['history --out /no/such/folder', /\/no\/such\/folder/],
+  ['history --out=', /Specify a folder/],
+] as const)
+  void test(`rejects "${line}"`, async () => {
+    const { exitCode, stderr } = await firedrillInProcess(...line.split(' '))
+    assert.equal(exitCode, 3)
+    assert.match(stderr, expected)
+  })
+
+void test('each command takes one line of the help at 80 columns', async () => {
+  assert.doesNotMatch((await firedrillInProcess('--help')).stdout, /^ {3}|.{81}/m)
+})
+
+void test('every example in the help parses', async () => {
+  for (const line of Object.values(helpExamples).flat()) await parseOptions(line)
+})
+
+void test('commands that use drill results accept --out, which defaults to ./drills', async () => {
+  for (const line of [
+    'run',
+    'report',
+    'history',
+    'compare a b',
+    'compare patterns',
+    'advise',
+    'metrics',
+    'soak',
+    'soak --recompute x',
+    'fuzz',
+    'bench wan',
+  ]) {
+    assert.equal((await parseOptions(line))['out'], resolve('drills'), line)
+    assert.equal((await parseOptions(`${line} --out results`))['out'], resolve('results'), line)
+  }
+})
+
+void test('validate checks every runbook in a folder, and can report as JSON', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-validate-'))
+  assert.match((await firedrillInProcess('validate', folder.path)).stderr, /contains no \.yaml or \.yml files/)
+  await firedrillInProcess('init', folder.path)
+  const starter = join(folder.path, 'lose-a-region.yaml')
+  assert.deepEqual(await firedrillInProcess('validate', folder.path), {
+    exitCode: 0,
+    stdout: `${starter} is valid\n`,
+    stderr: '',
+  })
+  await writeFile(join(folder.path, 'bad.yml'), 'title: 5\n')
+  const { exitCode, stdout } = await firedrillInProcess('validate', folder.path, '--json')
+  const { problems, ...result } = JSON.parse(stdout) as { problems: string[] }
+  assert.equal(exitCode, 3)
+  assert.deepEqual(result, { valid: false, validFiles: [starter] })
+  assert.match(problems.join('\n'), /bad\.yml:1:8: /)
+  assert.match((await firedrillInProcess('validate', '--topology', 'missing', '--json')).stdout, /"valid": false/)
+})
+
+void test('bash completes commands, options and values', async () => {
+  const { stdout: script } = await firedrillInProcess('completion', 'bash')
+  for (const [line, expected] of Object.entries({
+    swi: 'switchover',
+    'run --dry': '--dry-run',
+    'run --commit a': 'async',
+    'run --yes kafka': 'kafka-loss',
+    'up --topology f': 'five-regions',
+    'chaos inject pow': 'power-loss',
+  })) {
+    const input = `${script}COMP_WORDS=(firedrill ${line}); COMP_CWORD=${line.split(' ').length}; _firedrill; echo "\${COMPREPLY[*]}"`
+    assert.equal(execFileSync('bash', { input, encoding: 'utf8' }).trim(), expected)
+  }
+})

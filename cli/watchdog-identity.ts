@@ -1,0 +1,29 @@
+// A command that injects faults needs a watchdog that runs the same code and uses the same Docker endpoint.
+import { createHash } from 'node:crypto'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { checkout } from '#world/host/checkout.ts'
+import type { Engine } from '#world/docker/docker-engine.ts'
+
+/** Paths that cover every module that the watchdog imports. */
+export const watchdogSourcePaths = ['chaos', 'drill', 'protocol', 'runtime', 'world', 'cli', 'package-lock.json']
+
+/** Identifies a watchdog by Docker endpoint and source hash, independently of the install location. */
+export function watchdogIdentity(engine: Engine): string {
+  const hash = createHash('sha256')
+  for (const place of watchdogSourcePaths)
+    for (const file of listSourceFiles(place))
+      hash
+        .update(`${file}\n`)
+        .update(readFileSync(join(checkout, file)))
+        .update('\n')
+  return `watchdog at ${engine.endpoint.host}, code ${hash.digest('hex').slice(0, 12)}`
+}
+
+function listSourceFiles(place: string): readonly string[] {
+  if (!statSync(join(checkout, place)).isDirectory()) return [place]
+  return readdirSync(join(checkout, place), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts'))
+    .map((name) => join(place, name))
+    .toSorted()
+}

@@ -1,0 +1,130 @@
+// Starts or replaces a world's watchdog, and reports the faults that it has healed.
+import { rmSync, statSync } from 'node:fs'
+import type { LocksReply } from '#protocol/locks.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import type { WorldLock } from '#world/locks/world-lock.ts'
+import { startDetached } from '#world/host/detached.ts'
+import type { Engine } from '#world/docker/docker-engine.ts'
+import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { stopWatchdogIn } from '#world/stop-watchdog.ts'
+import { createLockOwner, describeLockOwner } from '#world/locks/lock-owner.ts'
+import { watchdogActivity, readLocks, takeHealNotices } from '#world/locks/lock-state.ts'
+import { watchdogLogFile } from '#world/host/world-files.ts'
+import { listContainers } from '#world/docker/world-containers.ts'
+import { watchdogIdentity } from './watchdog-identity.ts'
+import { hostConfig, printNotice } from './shared.ts'
+
+const startsWithinMs = 30_000
+const largestLogBytes = 1_000_000
+/** Passed by commands that inject faults. They need a watchdog with the same code and Docker endpoint. */
+export interface InjectionIntent {
+  /** The command's world lock; null for a manual fault, which needs no lock. */
+  readonly injects: WorldLock | null
+}
+
+/**
+ * Ensures that a running world has a watchdog. Any live watchdog is sufficient unless the caller injects faults.
+ * @throws EnvironmentError if the caller injects faults and the watchdog cannot be started or replaced
+ */
+export async function ensureWatchdog(
+  engine: Engine,
+  world: string,
+  intent: InjectionIntent | null = null,
+): Promise<void> {
+  if (!(await isUp(engine, world))) return
+  try {
+    await using opened = await openWorldOn(engine.docker, world)
+    for (const sentence of await takeHealNotices(opened)) logHealed(world, sentence)
+    await startOrReplaceWatchdog(engine, opened, intent)
+  } catch (error) {
+    if (intent !== null) throw error
+    printNotice(`could not check the watchdog of world ${world}: ${messageOf(error)}`)
+  }
+}
+
+/** Prints the faults that the watchdog has healed and that no command has reported yet. */
+export async function reportHealedFaults(docker: Engine['docker'], world: string): Promise<void> {
+  try {
+    await using opened = await openWorldOn(docker, world)
+    for (const sentence of await takeHealNotices(opened)) logHealed(world, sentence)
+  } catch {
+    // A missing or partly removed world has nothing to report.
+  }
+}
+
+function logHealed(world: string, sentence: string): void {
+  printNotice(`the watchdog of world ${world} has healed: ${sentence}`)
+}
+
+async function startOrReplaceWatchdog(
+  engine: Engine,
+  opened: DockerWorld,
+  intent: InjectionIntent | null,
+): Promise<void> {
+  const world = opened.name
+  const locks = await (intent === null ? readLocks(opened) : waitForReconnect(opened))
+  const { state, holder } = locks.watchdog
+  const lives = state === 'held' || state === 'away'
+  if (lives && intent === null) return
+  const identity = watchdogIdentity(engine)
+  if (lives && holder.doing === identity) return
+  if (lives) {
+    if (intent?.injects === null) checkNoDrillRunning(world, locks)
+    await stopWatchdogIn(opened, intent?.injects?.self ?? createLockOwner('chaos inject'))
+  }
+  if (!(await startWatchdog(opened, identity))) {
+    const message = `the watchdog of world ${world} failed to start; see ${watchdogLogFile(world)}`
+    if (intent !== null) throw new EnvironmentError(message)
+    printNotice(message)
+  } else if (state === 'dead')
+    printNotice(`the watchdog of world ${world} (process ${holder.pid}) was not running; started a new one`)
+  else if (state === 'free' && intent === null) printNotice(`world ${world} had no watchdog; started one`)
+}
+
+/** After a WAN restart, waits until the watchdog has reconnected or is considered dead. */
+async function waitForReconnect(opened: DockerWorld): Promise<LocksReply> {
+  const deadline = performance.now() + startsWithinMs
+  for (;;) {
+    const locks = await readLocks(opened)
+    if (locks.watchdog.state !== 'away' || performance.now() > deadline) return locks
+    await new Promise((resolve) => setTimeout(resolve, 200))
+  }
+}
+
+/** A running drill must keep its watchdog: one with different code might be unable to heal the drill's faults. */
+function checkNoDrillRunning(world: string, { driver, watchdog }: LocksReply): void {
+  const drives = driver.state === 'held' || driver.state === 'away'
+  if (!drives || driver.holder.doing === watchdogActivity || watchdog.holder === null) return
+  throw new EnvironmentError(
+    `world ${world} is locked by ${describeLockOwner(driver.holder)}, and its watchdog uses different code or another Docker endpoint (${describeLockOwner(watchdog.holder)}); wait for the drill, or inject from the same installation`,
+  )
+}
+
+async function isUp(engine: Engine, world: string): Promise<boolean> {
+  const containers = await listContainers(engine.docker, world)
+  return containers.some(({ service, state }) => service === 'wan' && state === 'running')
+}
+
+/** Starts the watchdog as a detached process. @returns whether a watchdog is running afterwards */
+async function startWatchdog(world: DockerWorld, identity: string): Promise<boolean> {
+  const logFile = watchdogLogFile(world.name)
+  if ((statSync(logFile, { throwIfNoEntry: false })?.size ?? 0) > largestLogBytes) rmSync(logFile)
+  const { ended } = startDetached({
+    program: ['cli/watchdog-process.ts', world.name, identity],
+    // Keep the heap small, because the process runs as long as the world exists.
+    flags: ['--max-old-space-size=64', '--max-semi-space-size=1'],
+    logFile,
+    appends: true,
+    environment: hostConfig().environment,
+  })
+  let exited = false
+  void ended.then(() => (exited = true))
+  const deadline = performance.now() + startsWithinMs
+  for (;;) {
+    // A watchdog that another command started concurrently also counts.
+    if ((await readLocks(world)).watchdog.state === 'held') return true
+    if (exited || performance.now() > deadline) return false
+    await new Promise((resolve) => setTimeout(resolve, 20))
+  }
+}

@@ -1,0 +1,120 @@
+// Starts a command's world on demand. The world is recreated only if this command created it or the user agreed.
+import type { Command } from 'commander'
+import { prepareWorld } from '#drill/ready-world.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { HostConfig } from '#runtime/config.ts'
+import type { WorldLock } from '#world/locks/world-lock.ts'
+import type { Engine } from '#world/docker/docker-engine.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { topologyDifferences } from '#world/topology-difference.ts'
+import { recreateCommand } from '#world/topology-environment.ts'
+import { bringUp } from '#world/up.ts'
+import { promptYesNo, canPrompt } from './prompt.ts'
+import { drillProgress } from './drill-progress.ts'
+import { ensureWatchdog } from './watchdog.ts'
+import { announceDashboard } from './announce-dashboard.ts'
+import { printNotice } from './shared.ts'
+
+export interface RecreateOptions {
+  readonly recreate?: true
+  readonly yes?: true
+}
+
+export function addRecreateOption(command: Command): Command {
+  if (command.options.every((each) => each.long !== '--yes'))
+    command.option('--yes', 'confirm --recreate without prompting')
+  return command.option(
+    '--recreate',
+    'delete an existing world and its data, then create it again; needs confirmation or --yes',
+  )
+}
+
+export interface WorldManagerOptions extends RecreateOptions {
+  readonly engine: Engine
+  readonly config: HostConfig
+  readonly name: string
+  readonly signal: AbortSignal
+  readonly lock: WorldLock
+  /** Start the world's dashboard too. */
+  readonly dashboard?: boolean
+}
+
+export class WorldManager implements AsyncDisposable {
+  readonly #options: WorldManagerOptions
+  #world: DockerWorld | null = null
+  #created = false
+
+  constructor(options: WorldManagerOptions) {
+    this.#options = options
+  }
+
+  /** Starts or reuses the world. @throws EnvironmentError, in which case an existing world is left unchanged */
+  async start(topology: Topology): Promise<DockerWorld> {
+    if (this.#world !== null && topologyDifferences(topology, this.#world.topology).length === 0) return this.#world
+    const { engine, config, name, signal, lock } = this.#options
+    await this.#close()
+    const startWatchdog = (): Promise<void> => ensureWatchdog(engine, name, { injects: lock })
+    const up = await bringUp({
+      engine,
+      config,
+      world: name,
+      topology,
+      say: printNotice,
+      signal,
+      lock,
+      confirmDelete: this.#removalConfirmation(),
+      startWatchdog,
+    })
+    this.#created ||= up.created
+    this.#world = up.world
+    await Promise.all([startWatchdog(), announceDashboard(name, this.#options.dashboard === true)])
+    return up.world
+  }
+
+  /** Prepares the world for a drill: healthy, no faults, primary in the home region, enough free space for the load. */
+  async ready(topology: Topology, signal: AbortSignal, runbook?: Runbook): Promise<DockerWorld> {
+    const world = await this.start(topology)
+    const recreate = (why: string): Promise<DockerWorld> => this.recreate(why, topology)
+    return prepareWorld(world, { recreate, progress: drillProgress, signal, ...(runbook && { runbook }) })
+  }
+
+  /** @throws EnvironmentError if this command did not create the world */
+  async recreate(why: string, topology: Topology): Promise<DockerWorld> {
+    const { name } = this.#options
+    if (!this.#created)
+      throw new EnvironmentError(
+        `the existing world ${name} cannot be used (${why}); try ./firedrill heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
+      )
+    printNotice(`recreating world ${name}: ${why}`)
+    await this.#close()
+    return this.start(topology)
+  }
+
+  /** Returns a callback that confirms removing the world, or null if removal is not allowed. */
+  #removalConfirmation(): ((consequence: string) => Promise<boolean>) | null {
+    const { recreate, yes, name, signal } = this.#options
+    if (this.#created) return () => Promise.resolve(true)
+    if (recreate !== true) return null
+    if (yes === true) return () => Promise.resolve(true)
+    if (!canPrompt())
+      return (consequence) =>
+        Promise.reject(
+          new EnvironmentError(
+            `world ${name} was not recreated, because this ${consequence}; confirm on a terminal or pass --yes`,
+          ),
+        )
+    return (consequence) => promptYesNo(`Recreate world ${name}? This ${consequence}.`, signal)
+  }
+
+  async #close(): Promise<void> {
+    const world = this.#world
+    this.#world = null
+    await world?.[Symbol.asyncDispose]()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#close()
+  }
+}

@@ -1,0 +1,73 @@
+// Limits data loss in a failover with commit: async. With commit: quorum, the fence already rules out loss.
+import { isCold } from '#protocol/patterns/patterns.ts'
+import type { Region } from '#protocol/sites.ts'
+import { comparePositions } from '../../agent/core/history.ts'
+import { lastPrimary } from './attempt.ts'
+import type { State } from './state.ts'
+import type { Fence, CountedPromise } from './evidence.ts'
+
+export type LossVerdict =
+  | { readonly open: true; readonly reason: string }
+  | { readonly open: false; readonly reason: string }
+
+/**
+ * Estimates the time span of the writes lost by promoting `chosen`. It starts at the last heartbeat whose position
+ * `chosen` has reached. It ends at `suspectedMs` or when the old primary's final position was first received, whichever
+ * is later. Infinity if there is no such heartbeat from the old primary in the last active epoch or later.
+ */
+export function lossWindowMs(state: State, chosen: CountedPromise, suspectedMs: number): number {
+  const record = state.record?.record ?? null
+  const old = lastPrimary(record)
+  if (old === null) return 0
+  const lastEpoch = record?.history.at(-1)?.epoch ?? 0
+  const known = state.primaryWal.filter(({ region, epoch }) => region === old && epoch >= lastEpoch)
+  const covered = known.findLast((each) => comparePositions(each, chosen.position) <= 0)
+  const end = known.at(-1)
+  if (covered === undefined || end === undefined) return Number.POSITIVE_INFINITY
+  if (covered === end) return 0
+  const ended = known.find((each) => comparePositions(each, end) === 0) ?? end
+  return Math.max(suspectedMs, ended.receivedMs) - covered.earliestMs
+}
+
+/**
+ * Whether the old primary still has the data that it wrote. In cold standby it may have been restored from an older
+ * backup.
+ */
+function hasOwnWal({ settings, move, record }: State, old: Region): boolean {
+  if (!isCold(settings.pattern)) return true
+  return move?.phase === 'fencing' && (move.begun[old] ?? 0) >= (record?.record?.history.at(-1)?.epoch ?? 0)
+}
+
+/**
+ * Decides whether the data loss from promoting `chosen` is acceptable. Nothing is lost if the old primary has promised
+ * with intact data. If the previous epoch never became active, the loss is unknown until all other nodes have promised.
+ */
+export function checkDataLoss(
+  state: State,
+  { claim, promises, way }: Fence,
+  chosen: CountedPromise,
+  suspectedMs: number,
+  acceptDataLoss: boolean,
+): LossVerdict {
+  if (way === 'loss-accepted')
+    return { open: true, reason: 'disks are lost, and the loss of their data was explicitly accepted' }
+  if (state.settings.commit === 'quorum')
+    return { open: true, reason: 'the nodes that promised have every acked write' }
+  const old = lastPrimary(state.record?.record ?? null)
+  const isMissing = (region: Region): boolean => !promises.some((each) => each.region === region)
+  const isUnknown =
+    claim.replaced === 'claimed' && state.settings.regions.some((each) => each !== old && isMissing(each))
+  const own = promises.find((each) => each.region === old && hasOwnWal(state, old))
+  if (!isUnknown && own !== undefined && comparePositions(own.position, chosen.position) <= 0)
+    return { open: true, reason: `no write from ${old} is missing` }
+  const windowMs = isUnknown ? Number.POSITIVE_INFINITY : lossWindowMs(state, chosen, suspectedMs)
+  const window = Number.isFinite(windowMs) ? `${Math.round(windowMs)} ms` : 'of unknown length'
+  if (windowMs <= state.settings.maxLossMs)
+    return { open: true, reason: `the loss window is ${window}, at most ${state.settings.maxLossMs} ms are allowed` }
+  if (state.settings.acceptDataLoss || acceptDataLoss)
+    return { open: true, reason: `the loss window is ${window}; data loss was explicitly accepted` }
+  return {
+    open: false,
+    reason: `the loss window is ${window}, at most ${state.settings.maxLossMs} ms are allowed; use accept-data-loss to continue`,
+  }
+}

@@ -1,0 +1,27 @@
+// Derives a controller's heartbeat and local health from its state.
+import type { ReceivedControllerHeartbeat } from './inputs.ts'
+import { walReportOf } from './primary-wal.ts'
+import { timings } from './settings.ts'
+import { knownEpoch, ownEpoch, type State } from './state.ts'
+
+export function heartbeatOf(state: State, now: number): ReceivedControllerHeartbeat {
+  const { settings, suspicion } = state
+  return {
+    region: settings.region,
+    incarnation: settings.incarnation,
+    lateMs: Math.round(state.lateMs),
+    sentMs: Math.round(now),
+    epoch: knownEpoch(state),
+    holdsEpoch: ownEpoch(state) !== null,
+    etcdReachable: state.etcdReachable,
+    suspects: suspicion === null ? [] : [{ region: suspicion.region, why: suspicion.why }],
+    lastPrimary: walReportOf(state, now),
+    local: state.local,
+  }
+}
+
+/** Whether the local agent reports that its Postgres is responsive. */
+export function isPostgresHealthy(state: State, now: number): boolean {
+  const agent = state.agents[state.settings.region]
+  return agent !== undefined && now - agent.receivedMs <= timings.reachableMs && agent.status.responsive
+}

@@ -1,0 +1,204 @@
+// Extracts the metrics from a drill's journal and compares them with the checker's.
+import { z } from 'zod'
+import { incidentName, type CheckerMetrics } from './metrics.ts'
+import { stores } from './loss.ts'
+
+const count = z.number().nullable()
+const text = z.string()
+const loss = z.object({ lostCount: count, windowMs: count })
+const losses = z.object({
+  postgres: loss,
+  kafka: loss,
+  redis: loss,
+  objects: loss.default({ lostCount: null, windowMs: null }),
+} satisfies Record<(typeof stores)[number], unknown>)
+type Losses = z.infer<typeof losses>
+const restored = z.object({ restoredMs: count, resolutionMs: count, stillOutMs: count })
+type Restored = z.infer<typeof restored>
+const collected = z.object({
+  planned: z.number(),
+  collected: z.number(),
+  missing: z.number(),
+  repeated: z.number(),
+  outside: z.number(),
+  late: z.number(),
+  shed: z.number(),
+})
+
+/** The fields of journal.json that the checker can verify. */
+export const journalFile = z.object({
+  originNs: text.optional(),
+  requests: z.object({ ok: count, failed: count, unknown: count }),
+  rpo: losses,
+  splitBrain: z.object({ count }),
+  duplicates: z.object({ delivered: count, appliedTwice: count }),
+  refusedButPresent: z.array(text),
+  outage: z.object({ longestMs: count, resolutionMs: count, open: z.boolean() }),
+  collection: z.record(text, collected),
+  incidents: z.array(
+    restored.extend({
+      id: text,
+      cause: text,
+      t0: z.object({ ns: text }),
+      untilNs: text,
+      firstWriteMs: count,
+      firstWriteResolutionMs: count,
+      longestGapMs: count,
+      longestGapResolutionMs: count,
+      longestGapOpen: z.boolean(),
+      failed: count,
+      areas: z.record(text, restored),
+      rpo: losses,
+    }),
+  ),
+  unknown: z.record(text, text),
+  atLeast: z.record(text, z.number()),
+  lost: z.object({ postgres: z.array(text), objects: z.array(z.object({ region: text, orderId: text })).default([]) }),
+  checks: z.array(z.object({ name: text, status: text, reason: text })),
+})
+export type JournalFile = z.infer<typeof journalFile>
+
+/** Allowed rounding difference, in ms. */
+const tolerance = 0.01
+/** For incidents with these causes, only their existence is compared. */
+const breakdowns: readonly string[] = ['heal', 'during', 'unexplained']
+/** Breakdowns related to external faults have the cause `outside`, so they are recognized by ID. */
+const breakdownId = /^(heal-of|during)-/
+
+type Values = Record<string, number | null>
+
+function lossValues(rpo: Losses, before: string): Values {
+  return Object.fromEntries(
+    stores.flatMap((store) => [
+      [`${before}rpo.${store}.lostCount`, rpo[store].lostCount],
+      [`${before}rpo.${store}.windowMs`, rpo[store].windowMs],
+    ]),
+  )
+}
+
+function restoredValues(name: string, { restoredMs, resolutionMs, stillOutMs }: Restored): Values {
+  return { [`${name}restoredMs`]: restoredMs, [`${name}resolutionMs`]: resolutionMs, [`${name}stillOutMs`]: stillOutMs }
+}
+
+function incidentValues(each: JournalFile['incidents'][number], origin: bigint): Values {
+  const name = `${incidentName(each.cause, each.t0.ns)} `
+  return {
+    [`${name}untilMs`]: Number(BigInt(each.untilNs) - origin) / 1e6,
+    [`${name}firstWriteMs`]: each.firstWriteMs,
+    [`${name}firstWriteResolutionMs`]: each.firstWriteResolutionMs,
+    [`${name}longestGapMs`]: each.longestGapMs,
+    [`${name}longestGapResolutionMs`]: each.longestGapResolutionMs,
+    [`${name}longestGapOpen`]: Number(each.longestGapOpen),
+    [`${name}failed`]: each.failed,
+    ...restoredValues(name, each),
+    ...Object.assign(
+      {},
+      ...Object.entries(each.areas).map(([area, it]) => restoredValues(`${name}areas.${area}.`, it)),
+    ),
+    ...lossValues(each.rpo, name),
+  }
+}
+
+export function journalValues(journal: JournalFile): Values {
+  const origin = BigInt(journal.originNs ?? 0)
+  const known = journal.incidents.filter(({ id, cause }) => !breakdowns.includes(cause) && !breakdownId.test(id))
+  return {
+    ...Object.assign(
+      {},
+      ...Object.entries(journal.collection).map(([area, it]) =>
+        Object.fromEntries(
+          (['planned', 'collected', 'missing', 'repeated', 'outside', 'late', 'shed'] as const).map((name) => [
+            `collection.${area}.${name}`,
+            it[name],
+          ]),
+        ),
+      ),
+    ),
+    'requests.ok': journal.requests.ok,
+    'requests.failed': journal.requests.failed,
+    'requests.unknown': journal.requests.unknown,
+    ...lossValues(journal.rpo, ''),
+    'splitBrain.count': journal.splitBrain.count,
+    'duplicates.delivered': journal.duplicates.delivered,
+    'duplicates.appliedTwice': journal.duplicates.appliedTwice,
+    'refused but present': journal.refusedButPresent.length,
+    'outage.longestMs': journal.outage.longestMs,
+    'outage.resolutionMs': journal.outage.resolutionMs,
+    'outage.open': journal.outage.longestMs === null ? null : Number(journal.outage.open),
+    ...Object.assign({}, ...known.map((each) => incidentValues(each, origin))),
+    'has breakdown': Number(known.length < journal.incidents.length),
+  }
+}
+
+/** Counts that the journal exposes only as a check, which passes if the count is zero. */
+const checkNameByMetric: Readonly<Record<string, RegExp>> = {
+  'shared order ids': /^one order id per write$/,
+  'faults ended before their heal': /^faults active until healed$/,
+}
+
+/** Returns undefined if the journal has no such check. */
+export function checkStatusFor({ checks }: JournalFile, metric: string): string | undefined {
+  return checks.find(({ name }) => checkNameByMetric[metric]?.test(name))?.status
+}
+
+function checksDiffer(journal: JournalFile, { values, atLeast }: CheckerMetrics): readonly string[] {
+  return Object.keys(checkNameByMetric).flatMap((metric) => {
+    const status = checkStatusFor(journal, metric)
+    const count = values[metric] ?? null
+    const expected = (count ?? atLeast[metric] ?? 0) > 0 ? 'fail' : count === null ? 'unknown' : 'pass'
+    return status === expected ? [] : [`${metric}: journal ${status ?? 'says nothing'}, checker ${expected}`]
+  })
+}
+
+/** Verifies that the journal gives a reason for each unknown metric, and none for stores outside the topology. */
+function reasonsDiffer(journal: JournalFile, { nowhere }: CheckerMetrics): readonly string[] {
+  const metrics: readonly (readonly [string, number | null])[] = [
+    ['splitBrain.count', journal.splitBrain.count],
+    ['requests.ok', journal.requests.ok],
+    ...stores
+      .filter((store) => !nowhere.includes(store))
+      .map((store) => [`rpo.${store}.lostCount`, journal.rpo[store].lostCount] as const),
+    ...journal.incidents.map(
+      ({ restoredMs, stillOutMs }, index) => [`incidents[${index}].restoredMs`, restoredMs ?? stillOutMs] as const,
+    ),
+  ]
+  const needless = Object.keys(journal.unknown).filter((path) => nowhere.some((store) => path.includes(`rpo.${store}`)))
+  return metrics
+    .filter(([path, value]) => value === null && (journal.unknown[path] ?? '') === '')
+    .map(([path]) => `${path}: unknown in the journal without a reason`)
+    .concat(needless.map((path) => `${path}: unknown in the journal, though the store is in no region`))
+}
+
+function listsDiffer(name: string, theirs: readonly string[], mine: readonly string[]): readonly string[] {
+  const odd = new Set(theirs).symmetricDifference(new Set(mine))
+  return odd.size === 0 ? [] : [`${name}: ${odd.size} ids are in one list only, such as ${[...odd][0]}`]
+}
+
+function same(left: number | null, right: number | null): boolean {
+  return left === null || right === null ? left === right : Math.abs(left - right) <= tolerance
+}
+
+/** Returns one line per difference. @param isClean false skips breakdowns, for histories with random failures */
+export function differences(metrics: CheckerMetrics, journal: JournalFile, isClean = true): readonly string[] {
+  const theirs = journalValues(journal)
+  const names = [...new Set([...Object.keys(metrics.values), ...Object.keys(theirs)])].filter(
+    (name) => !(name in checkNameByMetric) && (isClean || name !== 'has breakdown'),
+  )
+  const format = (value: number | null | undefined): string => (value === undefined ? 'nothing' : String(value))
+  const values = names.flatMap((name) => {
+    const mine = metrics.values[name]
+    const their = theirs[name]
+    const isSame = mine !== undefined && their !== undefined && same(mine, their)
+    return isSame ? [] : [`${name}: journal ${format(their)}, checker ${format(mine)}`]
+  })
+  const lowerBounds = Object.entries(metrics.atLeast)
+    .filter(([name]) => !(name in checkNameByMetric))
+    .filter(([name, count]) => journal.atLeast[name] !== count)
+    .map(([name, count]) => `at least ${name}: journal ${format(journal.atLeast[name])}, checker ${count}`)
+  const objects = journal.lost.objects.map(({ region, orderId }) => `${region} ${orderId}`)
+  const ids = [
+    ...listsDiffer('lost orders', journal.lost.postgres, metrics.lostIds),
+    ...(metrics.lostObjects === null ? [] : listsDiffer('lost attachments', objects, metrics.lostObjects)),
+  ]
+  return [...values, ...lowerBounds, ...ids, ...checksDiffer(journal, metrics), ...reasonsDiffer(journal, metrics)]
+}

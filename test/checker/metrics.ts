@@ -1,0 +1,245 @@
+// Computes a drill's metrics from its files, using only the definitions in docs/reference/measuring.md.
+import { causesOf } from './causes.ts'
+import { collectArea, collectUnplanned } from './collected.ts'
+import { isAck, nanoseconds, type Ack, type DrillFiles, type MethodStep } from './files.ts'
+import {
+  hasBreakdown,
+  computeIncidentMetrics,
+  gapWithUncertainty,
+  type Drill,
+  type IncidentMetrics,
+} from './incidents.ts'
+import { longestGap } from './gaps.ts'
+import {
+  duplicates,
+  incidentOf,
+  isAbsentFromTopology,
+  wasFullyRead,
+  lostWrites,
+  countDuplicateIds,
+  splitBrain,
+  stores,
+  lossWindowOf,
+  type Store,
+} from './loss.ts'
+
+/** Counts and times in ms, by metric name. Null means unknown or not measured. */
+export interface CheckerMetrics {
+  readonly values: Readonly<Record<string, number | null>>
+  /** Lower bounds of metrics that are unknown because operations are missing. */
+  readonly atLeast: Readonly<Record<string, number>>
+  /** IDs of the orders lost in Postgres. */
+  readonly lostIds: readonly string[]
+  /** `region id` of each lost attachment; null if unknown. */
+  readonly lostObjects: readonly string[] | null
+  /** Stores that the topology does not include. Their loss is not applicable rather than unknown. */
+  readonly nowhere: readonly Store[]
+}
+
+const maxUnmonitoredMs = 10_000
+
+type Values = Record<string, number | null>
+
+const ms = (ns: number): number => ns / 1e6
+
+/** @throws Error if the record has no load */
+export function indexDrill(files: DrillFiles): Drill {
+  const { record } = files
+  if (record.load === null) throw new Error('the record has no load, so there is nothing to measure')
+  const origin = BigInt(record.originNs)
+  const load = { from: nanoseconds(record.load.fromNs, origin), to: nanoseconds(record.load.toNs, origin) }
+  const planned = record.load.areas
+  const areas = new Map(
+    Object.entries(planned).map(([area, plan]) => [area, collectArea(area, plan.planned, files, load)]),
+  )
+  for (const [area, lines] of Map.groupBy(files.operations, (line) => line.area))
+    if (planned[area] === undefined) areas.set(area, collectUnplanned(lines.length, load))
+  const operations = [...areas.values()].flatMap((area) => area.operations)
+  const acks = operations.filter((op) => isAck(op))
+  const hypothesis = record.runbook['steady-state-hypothesis']
+  return {
+    files,
+    load,
+    thresholds: { successRate: hypothesis['success-rate'], p99: hypothesis.p99 * 1e6 },
+    areas,
+    operations,
+    acks,
+    causes: causesOf(files, load.to),
+    lostIds: new Set(
+      (lostWrites('postgres', acks, files.finalReads, record.runbook.topology) ?? []).map(({ orderId }) => orderId),
+    ),
+  }
+}
+
+/** Identifies an incident by cause and start time, such as `incident fault@12000000`. */
+export function incidentName(cause: string, t0Ns: string): string {
+  return `incident ${cause}@${t0Ns}`
+}
+
+function lossValues(
+  drill: Drill,
+  isComplete: boolean,
+): { readonly values: Values; readonly atLeast: Record<string, number> } {
+  const values: Values = {}
+  const atLeast: Record<string, number> = {}
+  const { finalReads, record } = drill.files
+  const { topology } = record.runbook
+  for (const store of stores) {
+    const lost = drill.acks.length === 0 ? null : lostWrites(store, drill.acks, finalReads, topology)
+    const isExact = isComplete && wasFullyRead(store, finalReads, topology)
+    if (isExact || lost === null) values[`rpo.${store}.lostCount`] = lost?.length ?? null
+    else {
+      values[`rpo.${store}.lostCount`] = null
+      if (lost.length > 0) atLeast[`rpo.${store}.lostCount`] = lost.length
+    }
+    const byCause = Map.groupBy(lost ?? [], (each) => incidentOf(each, drill.acks, drill.causes, lost ?? []))
+    const isKnown = isExact && lost !== null
+    const gone = new Set(lost)
+    const survivingAcks = drill.acks.filter((each) => !gone.has(each))
+    for (const cause of drill.causes) {
+      const name = incidentName(cause.cause, cause.t0Ns)
+      const mine = byCause.get(cause) ?? []
+      values[`${name} rpo.${store}.lostCount`] = isKnown ? mine.length : null
+      values[`${name} rpo.${store}.windowMs`] = isKnown
+        ? ms(lossWindowOf(mine, cause.t0, survivingAcks, drill.causes))
+        : null
+    }
+    const windows = [...byCause].map(([cause, mine]) =>
+      cause === undefined ? null : ms(lossWindowOf(mine, cause.t0, survivingAcks, drill.causes)),
+    )
+    values[`rpo.${store}.windowMs`] =
+      !isKnown || windows.includes(null) ? null : Math.max(0, ...windows.map((each) => each ?? 0))
+  }
+  return { values, atLeast }
+}
+
+function ackValues(
+  acks: readonly Ack[],
+  isComplete: boolean,
+): { readonly values: Values; readonly atLeast: Record<string, number> } {
+  const found = { 'splitBrain.count': splitBrain(acks), 'shared order ids': countDuplicateIds(acks) }
+  if (isComplete && acks.length > 0) return { values: found, atLeast: {} }
+  return {
+    values: Object.fromEntries(Object.keys(found).map((name) => [name, null])),
+    atLeast: Object.fromEntries(Object.entries(found).filter(([, count]) => count > 0)),
+  }
+}
+
+function collectionValues({ areas }: Drill): Values {
+  return Object.fromEntries(
+    [...areas].flatMap(([name, area]) => [
+      [`collection.${name}.planned`, area.planned],
+      [`collection.${name}.collected`, area.operations.length],
+      [`collection.${name}.missing`, area.missing],
+      [`collection.${name}.repeated`, area.repeated],
+      [`collection.${name}.outside`, area.outside],
+      [`collection.${name}.late`, area.late],
+      [`collection.${name}.shed`, area.shed],
+    ]),
+  )
+}
+
+function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until }: IncidentMetrics): Values {
+  const name = incidentName(cause.cause, cause.t0Ns)
+  const values: Values = {
+    [`${name} untilMs`]: ms(until),
+    [`${name} firstWriteMs`]: firstWrite === null ? null : ms(firstWrite.at),
+    [`${name} firstWriteResolutionMs`]: firstWrite === null ? null : ms(firstWrite.resolution),
+    [`${name} longestGapMs`]: gap === null ? null : ms(gap.at),
+    [`${name} longestGapResolutionMs`]: gap === null ? null : ms(gap.resolution),
+    [`${name} longestGapOpen`]: Number(gap?.isOpen === true),
+    [`${name} failed`]: failed,
+  }
+  for (const [where, each] of [
+    ['', restored] as const,
+    ...[...areas].map(([area, it]) => [`areas.${area}.`, it] as const),
+  ]) {
+    values[`${name} ${where}restoredMs`] = each?.kind === 'time' ? ms(each.at) : null
+    values[`${name} ${where}resolutionMs`] =
+      each?.kind === 'time' ? ms(Math.max(each.at - each.from, each.to - each.at)) : null
+    values[`${name} ${where}stillOutMs`] = each?.kind === 'out' ? ms(each.atLeast) : null
+  }
+  return values
+}
+
+function outageValues(drill: Drill): Values {
+  const gap = longestGap(drill.operations, drill.load, drill.load.to)
+  const known = gap === null ? null : gapWithUncertainty(drill, gap)
+  return {
+    'outage.longestMs': known === null ? null : ms(known.to - known.from),
+    'outage.resolutionMs': known === null ? null : ms(known.resolution),
+    'outage.open': known === null ? null : Number(known.isOpen),
+  }
+}
+
+function requestValues({ operations }: Drill, isComplete: boolean): Values {
+  const count = (outcome: string): number | null =>
+    isComplete ? operations.filter((op) => op.outcome === outcome).length : null
+  return { 'requests.ok': count('ok'), 'requests.failed': count('failed'), 'requests.unknown': count('unknown') }
+}
+
+/** Counts rejected writes whose keys are in the final primary. */
+function refusedButPresent({ operations, files }: Drill): number {
+  const keys = new Set(files.finalReads.postgres?.keys)
+  return operations.filter((op) => op.isWrite && op.outcome === 'failed' && keys.has(op.key)).length
+}
+
+/** IDs of the faults healed by these steps, including nested steps. */
+function healsOf(steps: readonly MethodStep[]): readonly string[] {
+  return steps.flatMap(({ heal, parallel }) => [
+    ...(heal === undefined ? [] : [heal]),
+    ...(parallel ?? []).flatMap((each) => healsOf('length' in each ? each : [each])),
+  ])
+}
+
+/** Counts faults that ended early. Null if none is known to have, but one was unverified or unmonitored for too long. */
+function endedEarly({ record: { faults, runbook } }: DrillFiles): number | null {
+  const healed = new Set(healsOf([...runbook.method, ...(runbook.rollback ?? [])]))
+  const lasting = faults.filter(({ momentary }) => momentary !== true)
+  const unproven = faults.filter(({ firstNs, endedNs }) => endedNs === firstNs)
+  const early = lasting.filter((fault) => {
+    const { id, endedNs, endedBy, healBeganNs } = fault
+    if (endedNs === null || unproven.includes(fault)) return false
+    if (healBeganNs !== null && BigInt(healBeganNs) <= BigInt(endedNs)) return false
+    return healed.has(id) || !/^(it expired|its time was over) \(/.test(endedBy ?? '')
+  })
+  const isUnsure = unproven.length > 0 || lasting.some(({ blindMs }) => (blindMs ?? 0) > maxUnmonitoredMs)
+  return early.length === 0 && isUnsure ? null : early.length
+}
+
+function lostObjects({ acks, files: { finalReads, record } }: Drill): readonly string[] | null {
+  const lost = lostWrites('objects', acks, finalReads, record.runbook.topology)
+  if (lost === null) return null
+  return Object.entries(finalReads.objects ?? {}).flatMap(([region, { orderIds }]) =>
+    [...new Set(lost.map(({ orderId }) => orderId)).difference(new Set(orderIds))].map((id) => `${region} ${id}`),
+  )
+}
+
+/** @throws Error if the record has no load */
+export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
+  const drill = indexDrill(files)
+  const isComplete = [...drill.areas.values()].every(({ missing }) => missing === 0)
+  const incidents = drill.causes.map((cause) => computeIncidentMetrics(drill, cause))
+  const loss = lossValues(drill, isComplete)
+  const acked = ackValues(drill.acks, isComplete)
+  const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology)
+  return {
+    values: {
+      ...collectionValues(drill),
+      ...requestValues(drill, isComplete),
+      ...loss.values,
+      ...acked.values,
+      'duplicates.delivered': delivered,
+      'duplicates.appliedTwice': appliedTwice,
+      'refused but present': refusedButPresent(drill),
+      'faults ended before their heal': endedEarly(files),
+      ...outageValues(drill),
+      ...Object.assign({}, ...incidents.map((each) => incidentValues(each))),
+      'has breakdown': Number(hasBreakdown(drill, incidents)),
+    },
+    atLeast: { ...loss.atLeast, ...acked.atLeast },
+    lostIds: [...drill.lostIds],
+    lostObjects: lostObjects(drill),
+    nowhere: stores.filter((store) => isAbsentFromTopology(store, files.record.runbook.topology)),
+  }
+}

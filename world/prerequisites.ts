@@ -1,0 +1,163 @@
+// Checks prerequisites for `doctor`: the Docker engine, compose, images, memory, disk space and address ranges.
+import { statfsSync, existsSync } from 'node:fs'
+import { availableParallelism, hostname, totalmem } from 'node:os'
+import { faultKinds } from '#protocol/faults.ts'
+import { type Layout, standardLayout } from '#protocol/layout.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { HostConfig } from '#runtime/config.ts'
+import { freeRangeHint, checkAddressRange } from './docker/address-range.ts'
+import { findCompose } from './docker/compose.ts'
+import { type Engine, probeEngine } from './docker/docker-engine.ts'
+import { canInstallPackages, findProgram } from './docker/docker-set-up.ts'
+import { requiredImages } from './images/build-images.ts'
+import { imageId } from './images/base.ts'
+import { listWorlds } from './docker/world-containers.ts'
+
+/** The keys are part of the output of `doctor --json`. */
+export interface Finding {
+  readonly verdict: 'ok' | 'warning' | 'problem'
+  readonly what: string
+  /** Suggested fix, or null. */
+  readonly fix: string | null
+}
+
+function finding(verdict: Finding['verdict'], description: string, fix: string | null = null): Finding {
+  return { verdict, what: description, fix }
+}
+
+const gibibyte = 2 ** 30
+type Planned = Layout & Partial<Pick<Topology, 'more-data-sets'>>
+
+/**
+ * Containers use 1.3 GiB with three regions, 1.9 GiB with a second data set and 2.6 GiB with five regions. The result
+ * allows for machines of nominally 3 or 4 GiB reporting slightly less.
+ */
+function neededMemoryBytes({ regions, 'more-data-sets': further = {} }: Planned): number {
+  return (1.35 + (0.45 + 0.2 * Object.keys(further).length) * regions.length) * gibibyte
+}
+/** `building` applies if the images still have to be built. */
+const neededDiskBytes = { building: 5 * gibibyte, running: 1.5 * gibibyte }
+
+export async function checkPrerequisites(config: HostConfig): Promise<readonly Finding[]> {
+  const findings: Finding[] = [finding('ok', `Node ${process.version} on ${process.platform} ${process.arch}`)]
+  const engineState = await probeEngine(config)
+  if (engineState.state === 'ready') {
+    const { engine } = engineState
+    findings.push(...engineFindings(engine))
+    const missing = await missingImages(engine)
+    findings.push(
+      ...checkHostResources(engine, standardLayout, missing.length === 0),
+      ...faultFindings(engine),
+      imageFinding(missing),
+    )
+    const noRange = await checkAddressRange(engine.docker, config.networkBase, standardLayout)
+    if (noRange !== null) findings.push(finding('problem', noRange, freeRangeHint))
+    const worlds = await listWorlds(engine.docker)
+    findings.push(finding('ok', worlds.length === 0 ? 'no world is up' : `worlds: ${worlds.join(', ')}`))
+  } else {
+    const self = engineState.state === 'missing' || engineState.state === 'stopped'
+    const canFixAutomatically = self && canInstallPackages()
+    findings.push(
+      finding(
+        canFixAutomatically ? 'warning' : 'problem',
+        engineState.reason,
+        canFixAutomatically ? './firedrill up fixes this automatically when run as root' : engineState.fix,
+      ),
+    )
+    if (canFixAutomatically) findings.push(...checkHostResources(futureEngine(), standardLayout, false))
+  }
+  findings.push(await composeFinding(config))
+  return findings
+}
+
+type Machine = Pick<Engine, 'memoryBytes' | 'cpus' | 'machine' | 'rootFolder'>
+
+/** The resources that Docker will have once it is installed on this machine. */
+function futureEngine(): Machine {
+  return { memoryBytes: totalmem(), cpus: availableParallelism(), machine: hostname(), rootFolder: '/var/lib' }
+}
+
+/**
+ * Checks that the Docker host has the resources for a new world. `up` refuses to start if any finding is a problem.
+ * Disk space and devices of a remote host cannot be checked.
+ * @param hasImages true if the images are already built
+ */
+export function checkHostResources(
+  engine: Machine,
+  layout: Planned,
+  hasImages: boolean,
+  host: HostFacts = thisHost(engine),
+): readonly Finding[] {
+  const memory = engine.memoryBytes > 0 ? engine.memoryBytes : totalmem()
+  const disk = host.freeDiskBytes
+  const neededDisk = hasImages ? neededDiskBytes.running : neededDiskBytes.building
+  return [
+    finding(
+      engine.cpus >= 2 ? 'ok' : 'warning',
+      `${engine.cpus} CPUs for containers`,
+      engine.cpus >= 2 ? null : 'give Docker at least 2 CPUs, or CPU contention will distort the results',
+    ),
+    checkCapacity('memory for containers', memory, neededMemoryBytes(layout), 'give Docker or the machine more memory'),
+    ...(disk === null ? [] : [checkCapacity('disk', disk, neededDisk, 'docker system df; docker image prune')]),
+    ...(host.lacksTun
+      ? [finding('problem', '/dev/net/tun is missing, and the WAN requires it', 'sudo modprobe tun')]
+      : []),
+  ]
+}
+
+/** The fields are null and false if the Docker host cannot be inspected. */
+export interface HostFacts {
+  readonly freeDiskBytes: number | null
+  readonly lacksTun: boolean
+}
+
+/** A container with Docker's socket mounted has a different host name and cannot see the host's disk or devices. */
+function thisHost({ machine, rootFolder }: Machine): HostFacts {
+  if (machine !== hostname() || !existsSync(rootFolder)) return { freeDiskBytes: null, lacksTun: false }
+  const { bavail, bsize } = statfsSync(rootFolder)
+  return { freeDiskBytes: bavail * bsize, lacksTun: !existsSync('/dev/net/tun') }
+}
+
+function engineFindings({ product, version, endpoint }: Engine): readonly Finding[] {
+  const description = `${product.name} ${version} at ${endpoint.host} (context ${endpoint.context}), ports published on ${endpoint.publishedAt}`
+  const found: Finding = finding('ok', description)
+  return product.caveat === null ? [found] : [found, finding('warning', `${product.name}: ${product.caveat}`)]
+}
+
+function checkCapacity(resource: string, availableBytes: number, neededBytes: number, fix: string): Finding {
+  const enough = availableBytes >= neededBytes
+  const size = `${(availableBytes / gibibyte).toFixed(1)} GiB ${resource}`
+  return finding(
+    enough ? 'ok' : 'problem',
+    enough ? size : `${size}, need ${Number((neededBytes / gibibyte).toFixed(1))} GiB`,
+    enough ? null : fix,
+  )
+}
+
+function faultFindings({ unsupportedFaults }: Engine): readonly Finding[] {
+  if (unsupportedFaults.length === 0) return [finding('ok', `all ${faultKinds.length} fault kinds are supported`)]
+  const fix = 'enable cgroup support in Docker (see docs.docker.com/engine/security/rootless), or avoid these faults'
+  return unsupportedFaults.map(({ kind, reason }) =>
+    finding('warning', `fault ${kind} is not supported: ${reason}`, fix),
+  )
+}
+
+export async function missingImages(engine: Engine): Promise<readonly string[]> {
+  const present = await Promise.all(
+    requiredImages.map(async (name) => imageId(engine.docker, `firedrill-${name}:latest`)),
+  )
+  return requiredImages.filter((_, index) => present[index] === null)
+}
+
+function imageFinding(missing: readonly string[]): Finding {
+  if (missing.length === 0) return finding('ok', `${requiredImages.length} images are built`)
+  return finding('warning', `images not built yet: ${missing.join(', ')}`, './firedrill build')
+}
+
+async function composeFinding(config: HostConfig): Promise<Finding> {
+  const compose = await findCompose(config)
+  if (compose !== null) return finding('ok', `${compose.command.join(' ')} ${compose.version}`)
+  const fix =
+    findProgram('apt-get') === null ? 'see docs.docker.com/compose/install' : 'sudo apt-get install docker-compose'
+  return finding(canInstallPackages() ? 'warning' : 'problem', 'docker compose is missing', fix)
+}

@@ -1,0 +1,41 @@
+// Stops a world's watchdog. The request goes through the WAN, because the process may belong to another user.
+import { rmSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type Dockerode from 'dockerode'
+import type { LockOwner } from '#protocol/locks.ts'
+import { openWorldOn } from './docker/docker-world.ts'
+import { describeLockOwner, ownerProcessState } from './locks/lock-owner.ts'
+import { requestWatchdogStop, readLocks } from './locks/lock-state.ts'
+import type { RunningWorld } from './running-world.ts'
+import { watchdogLogFile } from './host/world-files.ts'
+
+const endsWithinMs = 3000
+const pollIntervalMs = 20
+
+/**
+ * Stops a world's watchdog and, if it runs on this machine, waits for it to exit. If the WAN is unreachable, the
+ * watchdog exits once the world is removed.
+ * @returns whether a watchdog was running
+ */
+export async function stopWatchdog(docker: Dockerode, world: string, by: LockOwner): Promise<boolean> {
+  try {
+    await using opened = await openWorldOn(docker, world)
+    return await stopWatchdogIn(opened, by)
+  } catch {
+    return false
+  }
+}
+
+/** Like `stopWatchdog`, for an open world. @throws Error if the WAN does not respond */
+export async function stopWatchdogIn(world: RunningWorld, by: LockOwner): Promise<boolean> {
+  const { watchdog } = await readLocks(world)
+  if (watchdog.state !== 'held') return false
+  await requestWatchdogStop(world, watchdog.holder.id, `stop requested by ${describeLockOwner(by)}`)
+  const deadline = performance.now() + endsWithinMs
+  while (ownerProcessState(watchdog.holder) === 'lives' && performance.now() < deadline) await sleep(pollIntervalMs)
+  return true
+}
+
+export function removeWatchdogLog(world: string): void {
+  rmSync(watchdogLogFile(world), { force: true })
+}
