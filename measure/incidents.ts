@@ -304,7 +304,7 @@ function settledBy(query: RecoveryQuery, stretch: HealthyPeriod): Recovery | nul
   return recoveryBy({ ...query, horizonMs }, stretch)
 }
 
-/** Returns the recovery time from the shortest observation period in which service recovered and stayed good. */
+/** Returns the recovery time at the earliest observation cutoff by which service had recovered and stayed healthy. */
 function restoredIn(context: MeasurementContext, area: Area, service: ServiceHistory, scope: IncidentScope): Recovery {
   const { t0Ms } = scope
   let hasFullWindow = false

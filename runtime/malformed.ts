@@ -13,7 +13,7 @@ function valueAt(body: unknown, path: readonly PropertyKey[]): unknown {
   )
 }
 
-/** @throws Malformed unless the body matches the schema */
+/** @throws MalformedRequest unless the body matches the schema */
 export function expectShape<Shape extends z.ZodType>(shape: Shape, body: unknown): z.infer<Shape> {
   const parsed = shape.safeParse(body)
   if (parsed.success) return parsed.data
@@ -24,13 +24,13 @@ export function expectShape<Shape extends z.ZodType>(shape: Shape, body: unknown
   throw new MalformedRequest(`${field}: ${issue?.message ?? 'invalid'}, found ${found.slice(0, 200)}`)
 }
 
-/** @throws Malformed if a request is for a different data set than the one this listener serves */
+/** @throws MalformedRequest if a request is for a different data set than the one this listener serves */
 export function expectDataSet(own: string, requested: string): void {
   if (requested !== own)
     throw new MalformedRequest(`field dataSet: expected ${JSON.stringify(own)}, found ${JSON.stringify(requested)}`)
 }
 
-/** Schemas check only the syntax of site names. @throws Malformed if the site does not exist */
+/** Schemas check only the syntax of site names. @throws MalformedRequest if the site does not exist */
 export function expectSite<Name extends Site>(known: readonly Name[], field: string, name: Name): void {
   if (!known.includes(name))
     throw new MalformedRequest(`field ${field}: expected one of ${known.join(', ')}, found ${JSON.stringify(name)}`)

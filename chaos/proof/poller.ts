@@ -23,7 +23,7 @@ const maxRememberedEvents = 500
 const listingsPerChange = 2
 /** Listing is expensive for dockerd. Without events, one list serves this many further checks. */
 const maxListReuses = 9
-/** Events that only invalidate the container list. */
+/** Events that invalidate the cached container list but are not reported in snapshots. */
 const listOnlyActions: ReadonlySet<string> = new Set(['connect', 'disconnect', 'destroy'])
 
 export class WorldPoller {

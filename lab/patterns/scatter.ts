@@ -15,7 +15,7 @@ export interface Size {
 }
 
 /** The right margin excludes the width of the longest label. */
-const margin = { left: 38, right: 31, top: 28, bottom: 44 }
+const margin = { left: 38, right: 39, top: 28, bottom: 44 }
 const letterWidth = 7
 const labelHeight = 18
 /** Shorter times are clamped to this value, because a logarithmic axis has no zero. */

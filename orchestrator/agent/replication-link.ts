@@ -10,7 +10,7 @@ import { nextTimeline, type NextTimeline, type StreamStart } from './core/replic
 import type { StreamRejection } from './core/decisions.ts'
 import type { TimelineNotice } from '#protocol/agent.ts'
 import type { Region } from '#protocol/sites.ts'
-import { LinkedConnection } from './linked-connection.ts'
+import { WalreceiverProxyConnection } from './walreceiver-proxy.ts'
 import type { Account } from './postgres-server.ts'
 import { replicationStartup, type ReplicationSource } from './settings.ts'
 
@@ -28,7 +28,7 @@ const keepAliveDelayMs = 2000
 type IdleSocket = { socket: Socket; timer: NodeJS.Timeout }
 
 /** A connection whose handshake has started before the walreceiver connected. */
-type PreparedConnection = { connection: LinkedConnection; epoch: number; timer: NodeJS.Timeout }
+type PreparedConnection = { connection: WalreceiverProxyConnection; epoch: number; timer: NodeJS.Timeout }
 
 /** The subset of `EventLog` that the link uses. */
 export type LinkEvents = {
@@ -47,7 +47,7 @@ export class ReplicationLink {
   readonly #server: Server
   readonly #events: LinkEvents
   readonly #connect: (region: Region) => Socket
-  readonly #connections = new Set<LinkedConnection>()
+  readonly #connections = new Set<WalreceiverProxyConnection>()
   #source: ReplicationSource | null = null
   #start: StreamStart | null = null
   #next: { epoch: number; next: NextTimeline } | null = null
@@ -216,9 +216,9 @@ export class ReplicationLink {
     { primary, epoch }: ReplicationSource,
     start: StreamStart | null,
     mayAnticipate: boolean,
-  ): LinkedConnection {
+  ): WalreceiverProxyConnection {
     const next = this.#next?.epoch === epoch ? this.#next.next : null
-    const connection: LinkedConnection = new LinkedConnection(
+    const connection: WalreceiverProxyConnection = new WalreceiverProxyConnection(
       this.#socketTo(primary),
       { mayAnticipate, start, next },
       {

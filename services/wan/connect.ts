@@ -28,7 +28,7 @@ function refuse(client: Duplex, status: keyof typeof phrases, error: string, rea
 
 /**
  * Resolves a target such as `postgres.a:5432` to its address and to the WAN's source address in that site.
- * @throws Malformed if the host, site or port is invalid
+ * @throws MalformedRequest if the host, site or port is invalid
  */
 export function connectTarget(
   text: string,

@@ -43,7 +43,7 @@ function sameText(left: string, right: string): boolean {
   return one.length === other.length && timingSafeEqual(one, other)
 }
 
-/** Rejects unknown sites, because cutting a nonexistent link would appear to succeed. @throws Malformed */
+/** Rejects unknown sites, because cutting a nonexistent link would appear to succeed. @throws MalformedRequest */
 function expectSites(plan: AddressPlan, changes: readonly LinkChange[]): void {
   for (const [index, change] of changes.entries())
     for (const end of ['from', 'to'] as const)

@@ -155,7 +155,7 @@ export class Gate {
     this.#steps.undrain()
   }
 
-  /** @param holdMs positive if another gate forwarded the write */
+  /** @param holdMs how long a forwarded write waits for this region to be ready; 0 if not forwarded */
   write(key: string, holdMs: number, answer: (answer: WriteResponse) => void): void {
     this.#run(this.#steps.write(key, holdMs), answer)
   }

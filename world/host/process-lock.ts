@@ -137,7 +137,7 @@ function held(path: string, file: number, tookOverFrom: FileLockOwner | null): P
   return { tookOverFrom, release, [Symbol.asyncDispose]: release }
 }
 
-/** Waits for the lock until `signal` aborts. Calls `onWait` once if the lock is taken. */
+/** Waits for the lock until `signal` aborts. Calls `onWait` once if another process has the lock. */
 export async function waitForLock(
   path: string,
   doing: string,

@@ -107,7 +107,7 @@ function holdDownLeft(state: State, suspicion: ActiveSuspicion): number {
 }
 
 /** Regions that could lead a failover away from `primary` now, by priority. */
-export function eligibleCandidates(state: State, primary: Region, now: number): readonly Region[] {
+export function eligibleCoordinators(state: State, primary: Region, now: number): readonly Region[] {
   return regionsByPriority(state.settings).filter((each) => {
     if (each === primary || !state.settings.regions.includes(each)) return false
     if (agentSilenceMs(state, each, now) > timings.reachableMs) return false
@@ -123,7 +123,7 @@ export function eligibleCandidates(state: State, primary: Region, now: number): 
  */
 export function preferredEtcdLeaders(state: State, primary: Region, now: number): readonly Region[] {
   const { electorate, regions, hasPair, leaderAvoids } = state.settings
-  const able = eligibleCandidates(state, primary, now)
+  const able = eligibleCoordinators(state, primary, now)
   const avoidance = (each: Region): number => Number(leaderAvoids?.includes(each) === true)
   const places = able.some(avoidance) ? able.toSorted((left, right) => avoidance(left) - avoidance(right)) : able
   if (!hasPair) return places

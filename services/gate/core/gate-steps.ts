@@ -97,7 +97,7 @@ export class GateSteps<Write> {
     return { run, atNs: String(nowNs()) }
   }
 
-  /** False if a higher epoch is known, or if it isn't meant for this region and run. */
+  /** False if a higher epoch is known, or if the permit is for another region or gate process. */
   takePermit(permit: Permit): boolean {
     const { dataSet, run } = this.#ports
     return permit.dataSet === dataSet && this.#take(acceptPermit(this.#authority, permit, run))

@@ -42,7 +42,7 @@ export type ConnectionCallbacks = {
   onClosed: (rejection: 'removed' | 'otherwise' | null) => void
 }
 
-export class LinkedConnection {
+export class WalreceiverProxyConnection {
   #local: Socket | null = null
   readonly #source: Socket
   readonly #callbacks: ConnectionCallbacks
