@@ -55,7 +55,7 @@ export function table({ caption, heads, rows, stacks = true }: Table): string {
   const label = escapeMarkup(caption)
   // Scrollable regions must be focusable by keyboard.
   const scroller = stacks
-    ? '<div class="table">'
+    ? '<div class="table" tabindex="0">'
     : `<div class="table" tabindex="0" role="region" aria-label="${label}">`
   return `${scroller}<table${stacks ? ' class="stack"' : ''}><caption>${label}</caption><thead><tr>${head}</tr></thead><tbody>\n${body}\n</tbody></table></div>`
 }
