@@ -48,6 +48,9 @@ for (const [line, expected] of [
   ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],
   ['history --out /no/such/folder', /\/no\/such\/folder/],
   ['history --out=', /Specify a folder/],
+  ...['run region-loss', 'soak', 'fuzz', 'bench wan', 'compare patterns'].map(
+    (line) => [`${line} --out /dev/null/results`, /cannot write results to .*--out/] as const,
+  ),
 ] as const)
   void test(`rejects "${line}"`, async () => {
     const { exitCode, stderr } = await firedrillInProcess(...line.split(' '))

@@ -15,7 +15,7 @@ import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { checkFaultKind } from '../fault-kind.ts'
-import { outOption, type OutOptions } from '../out-option.ts'
+import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import {
   durationParser,
   hostConfig,
@@ -105,6 +105,7 @@ async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
   const runbooks =
     kind === 'failover' || options.runbook.length > 0 ? await loadBenchRunbooks(options.runbook, stated) : []
   const interrupted = createInterruptSignal('healing the injected faults')
+  requireWritableOut(options)
   const engine = await connectEngine(config, printNotice)
   await using lock = await lockWorld({
     docker: engine.docker,

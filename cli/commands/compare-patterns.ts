@@ -16,7 +16,7 @@ import { lockWorld } from '#world/locks/world-lock.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { pricesOption } from '../prices-option.ts'
-import { outOption, type OutOptions } from '../out-option.ts'
+import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import {
   hostConfig,
   createInterruptSignal,
@@ -86,6 +86,7 @@ async function comparePatterns({
   const beganMs = performance.now()
   const config = hostConfig()
   const interrupted = createInterruptSignal('healing the injected faults and removing the world')
+  requireWritableOut({ out: drillsFolder })
   const engine = await connectEngine(config, printNotice)
   await using lock = await lockWorld({
     docker: engine.docker,

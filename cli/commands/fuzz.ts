@@ -13,7 +13,7 @@ import { removeWorld, describeStuckNetworks } from '#world/down.ts'
 import { stopWatchdog, removeWatchdogLog } from '#world/stop-watchdog.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { outOption, type OutOptions } from '../out-option.ts'
+import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import {
   hostConfig,
   createInterruptSignal,
@@ -74,6 +74,7 @@ async function fuzz(options: FuzzCommandOptions): Promise<void> {
     return
   }
   const interrupted = createInterruptSignal('healing the injected faults')
+  requireWritableOut(options)
   const engine = await connectEngine(config, printNotice)
   const doing = `fuzz --seed ${seed}`
   await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing, say: printNotice })

@@ -24,7 +24,7 @@ import { siteSettings } from '#world/topology-environment.ts'
 import { promptYesNo, canPrompt } from '../prompt.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { readExistingTopology } from '../existing-topology.ts'
-import { outOption, type OutOptions } from '../out-option.ts'
+import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import {
   hostConfig,
   createInterruptSignal,
@@ -105,6 +105,7 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
   const config = hostConfig()
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
+  requireWritableOut(options)
   const engine = await connectEngine(config, printNotice)
   // If connectEngine had to start Docker, an existing world only becomes visible now.
   const started = present === null ? await findInheritedTopology(options) : null

@@ -16,7 +16,7 @@ import { lockWorld } from '#world/locks/world-lock.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { outOption, type OutOptions } from '../out-option.ts'
+import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import {
   hostConfig,
   createInterruptSignal,
@@ -121,6 +121,7 @@ async function soak(options: SoakOptions): Promise<void> {
   const command = `./firedrill soak --for ${forMs / 1000}s --mtbf ${mtbfMs / 1000}s --mttr ${mttrMs / 1000}s --rate ${rate} --seed ${seed}${topologyOptions(topology)}`
   const config = hostConfig()
   const interrupted = createInterruptSignal('healing the injected faults and reporting the results so far')
+  requireWritableOut(options)
   const engine = await connectEngine(config, printNotice)
   await using lock = await lockWorld({
     docker: engine.docker,
