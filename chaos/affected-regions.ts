@@ -1,19 +1,46 @@
-// Finds the regions that a fault or an external Docker action makes unfit to be primary.
-import { servicesInTarget } from '#protocol/fault-target.ts'
-import type { Layout } from '#protocol/layout.ts'
-import type { Region } from '#protocol/sites.ts'
+// Finds the regions and client areas that a fault or an external Docker action affects.
+import { regionInTarget } from '#protocol/fault-target.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
+import { areasOf, electorateOf, isRemoteArea, majorityOf } from '#protocol/layout.ts'
+import type { Area, Region, Site } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { listServices } from '#world/deployment.ts'
 import { handlerOf } from './library.ts'
-import { regionsOfServices } from './proof/targets.ts'
+import { namespaceOwner, regionsDependingOn } from './proof/targets.ts'
+import { targetName } from '#world/running-world.ts'
 
-/** @throws RangeError if the kind or target is invalid */
+/** The regions that become unfit to be primary. @throws RangeError if the kind or target is invalid */
 export function regionsAffectedBy(
-  // Ignore `stores`, because a target may name containers that this data set does not use.
-  { stores: _stores, ...layout }: Layout,
+  // Ignore the placement of stores, because a target may name containers that this data set does not use.
+  { stores: _stores, ...topology }: Topology & { readonly stores?: unknown },
   { kind, target }: { readonly kind: string; readonly target: string },
 ): readonly Region[] {
-  if (!kind.startsWith('docker-')) return handlerOf(kind).affectedRegions?.(layout, target) ?? []
+  if (!kind.startsWith('docker-')) return handlerOf(kind).affectedRegions?.(topology, target) ?? []
+  const names = target.split(', ')
   // Losing the WAN disconnects every region.
-  return servicesInTarget(target).some(({ service }) => service === 'wan')
-    ? layout.regions
-    : regionsOfServices(layout, target)
+  if (names.includes('wan')) return topology.regions
+  const affected = listServices(topology).filter((each) =>
+    [each, namespaceOwner(each)].some((container) => names.includes(targetName(container))),
+  )
+  return regionsDependingOn(topology, affected)
+}
+
+/**
+ * The local client areas whose region the fault takes down, or cuts off from a majority. No failover can serve them.
+ * @param spec has a concrete target
+ */
+export function isolatedAreas(topology: Topology, spec: FaultSpec): Area[] {
+  const local = areasOf(topology).filter((area): boolean => !isRemoteArea(topology, area))
+  if (local.length === 0) return []
+  const handler = handlerOf(spec.kind)
+  // Flapping links isolate the clients in every down phase.
+  const cut = handler.cuts?.(topology, spec.kind === 'partition' ? { ...spec, flap: undefined } : spec, 'app') ?? []
+  if (cut.length === 0 && handler.takesRegion === undefined) return []
+  const region = regionInTarget(spec.target)
+  if (region !== null) return local.filter((area) => area === region)
+  const isCut = (one: Site, other: Site): boolean => cut.some(({ from, to }) => from === one && to === other)
+  return local.filter(
+    (area) =>
+      electorateOf(topology).filter((site) => !isCut(area, site) && !isCut(site, area)).length < majorityOf(topology),
+  )
 }

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { z } from 'zod'
+import { defaultTopology } from '#protocol/runbook.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
-import { standardLayout } from '#protocol/layout.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultImpossible } from './fault.ts'
-import { allFaultExamples } from './fault-examples.ts'
+import { allFaultExamples } from '#protocol/fault-examples.ts'
 import { healAll } from './heal.ts'
 import { conflictBetween } from './conflicts.ts'
 import { healFault, injectFault } from './inject.ts'
-import { readLinksState } from '#world/view/wan-calls.ts'
+import { readLinksState } from '#world/wan-calls.ts'
 
 const spec = (id: string, options: object): FaultSpec => faultSpec.parse({ id, ...options })
 const small = spec('small', { kind: 'container-pause', target: 'controller.c' })
@@ -77,7 +77,7 @@ void describe('conflicting faults', () => {
       powerLoss,
       /container-pause of controller\.c \(drill\.small\) and power-loss of region c \(drill\.big\).* one pauses controller\.c, the other kills it/,
     ],
-    [killed, big, /one kills app\.c, the other pauses it/],
+    [killed, big, /one kills redis\.c, the other pauses it/],
     [
       spec('o', { kind: 'clock-skew', target: 'app.*', by: '+1m' }),
       spec('p', { kind: 'clock-skew', target: 'app.b', by: '-1m' }),
@@ -137,14 +137,14 @@ void describe('conflicting faults', () => {
     for (const { kind, options } of allFaultExamples()) {
       const one = spec('one', { kind, ...options })
       assert.equal(
-        conflictBetween(standardLayout, one, spec('two', { kind: 'partition', target: 'region a' })),
+        conflictBetween(defaultTopology, one, spec('two', { kind: 'partition', target: 'region a' })),
         null,
         kind,
       )
       if (one.target.includes('.b'))
         assert.equal(
           conflictBetween(
-            standardLayout,
+            defaultTopology,
             one,
             spec('two', { kind, ...options, target: one.target.replaceAll('.b', '.a').replaceAll('*', 'c') }),
           ),

@@ -1,8 +1,7 @@
 // The fault handler interface. A fault stores everything needed to heal it in its ledger entry, so any process can heal it.
-import type { FaultKind, FaultSpec } from '#protocol/faults.ts'
-import type { Layout } from '#protocol/layout.ts'
-import type { LinkClass, Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
+import type { FaultKind, FaultSpec } from '#protocol/faults.ts'
+import type { LinkClass, Region } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { UserError } from '#runtime/user-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -63,28 +62,28 @@ export interface FaultOptionError {
   readonly found: string
 }
 
-export interface FaultHandler<Kind extends FaultKind = FaultKind> {
+export interface FaultHandler<Kind extends FaultKind = FaultKind, T extends Topology = Topology> {
   /** One-line description for `list faults`. */
   readonly summary: string
   /** Component that ends the fault on expiry, such as `the WAN`. Default: the watchdog. */
   readonly endsBy?: string
   /** Describes the expected effect in one sentence, for dry runs. */
-  expected(layout: Layout, spec: SpecOf<Kind>): string
-  /** Affected containers (`postgres.a`) and links (`a -> b`). */
-  touches(layout: Layout, spec: SpecOf<Kind>): readonly string[]
+  expected(topology: T, spec: SpecOf<Kind>): string
+  /** Affected containers (`db1.a`) and links (`a -> b`). */
+  touches(topology: T, spec: SpecOf<Kind>): readonly string[]
   /**
-   * Resources that the fault claims, such as `paused:controller.a` or `cpu:app.b`. Two faults that claim the same resource
+   * Resources that the fault claims, such as `paused:db1.a` or `cpu:app.b`. Two faults that claim the same resource
    * conflict, unless both pause it or both kill it. Link changes stack, so they need no claim; nor do instantaneous faults.
    */
-  claims(layout: Layout, target: string): readonly Claim[]
+  claims(topology: T, target: string): readonly Claim[]
   /** Runs the option checks that the schema cannot express. */
-  validate?(layout: Layout, spec: SpecOf<Kind>): readonly FaultOptionError[]
+  validate?(topology: T, spec: SpecOf<Kind>): readonly FaultOptionError[]
   /**
    * Regions that become unreachable, or unable to be primary or to vote. A failover away from one of them is attributed
    * to this fault. Default: none.
    * @throws RangeError if the target is invalid
    */
-  affectedRegions?(layout: Layout, target: string): readonly Region[]
+  affectedRegions?(topology: T, target: string): readonly Region[]
   /** Set if the fault takes down a whole region, by killing (`dead`) or pausing (`frozen`) all its containers. */
   readonly takesRegion?: 'dead' | 'frozen'
   /** Set if the fault destroys disks. If a majority loses its data, recovery needs an operator command. */
@@ -92,53 +91,53 @@ export interface FaultHandler<Kind extends FaultKind = FaultKind> {
   /** Set if the fault has an effect only on a standby region. */
   readonly needsFollower?: true
   /** Returns the topology requirement that is not met, or null if the topology supports the fault. */
-  checkTopology?(topology: Topology): Omit<FaultOptionError, 'key'> | null
+  checkTopology?(topology: T): Omit<FaultOptionError, 'key'> | null
   /** When the fault causes a failover: never, or only if the primary loses its majority. Default: whenever it affects the primary. */
   readonly movesRole?: 'never' | 'without-majority'
   /** Links that must carry traffic for the fault to be verifiable. Default: none. */
-  verifiedOn?(layout: Layout, target: string): readonly Link[]
+  verifiedOn?(topology: T, target: string): readonly Link[]
   /** Links on which the fault blocks all traffic of the given class. Default: none. */
-  cuts?(layout: Layout, spec: SpecOf<Kind>, linkClass: LinkClass): readonly Link[]
+  cuts?(topology: T, spec: SpecOf<Kind>, linkClass: LinkClass): readonly Link[]
   /** The fault has an effect only if at least one of these containers is running. Default: no requirement. */
-  requiredContainers?(layout: Layout, spec: SpecOf<Kind>): readonly string[]
+  requiredContainers?(topology: T, spec: SpecOf<Kind>): readonly string[]
   /** An optional fault is skipped if its target is not running, and other heals do not wait for it. Default: false. */
   isOptional?(spec: SpecOf<Kind>): boolean
   /** Returns the reason why this world or machine does not support the fault, or null if it does. */
-  impossible?(world: RunningWorld, spec: SpecOf<Kind>): Promise<string | null>
+  impossible?(world: RunningWorld<T>, spec: SpecOf<Kind>): Promise<string | null>
   /** Returns the data that `heal` and `isHealed` need. It is written to the ledger before `inject` is called. */
-  detail(layout: Layout, spec: SpecOf<Kind>): Record<string, unknown>
+  detail(topology: T, spec: SpecOf<Kind>): Record<string, unknown>
   /**
    * Reads the pre-fault state needed to verify or heal the fault. The result is added to `detail` in the ledger.
    * @throws NothingToBreak, FaultImpossible
    */
-  survey?(world: RunningWorld, spec: SpecOf<Kind>): Promise<Record<string, unknown>>
+  survey?(world: RunningWorld<T>, spec: SpecOf<Kind>): Promise<Record<string, unknown>>
   /** Resolves when Docker or the WAN has applied the fault. */
-  inject(world: RunningWorld, entry: LedgerEntry): Promise<FaultEffect>
+  inject(world: RunningWorld<T>, entry: LedgerEntry): Promise<FaultEffect>
   /**
    * Verifies that the fault took effect.
    * @returns a description of the evidence
    * @throws FaultUnproven
    */
-  prove(world: RunningWorld, entry: LedgerEntry): Promise<string>
+  prove(world: RunningWorld<T>, entry: LedgerEntry): Promise<string>
   /**
    * Decides from a snapshot of the world whether any part of the fault has ended. Pure. A fault with neither this method
    * nor `probeEnded` is instantaneous.
    */
-  endedIn?(layout: Layout, entry: LedgerEntry, snapshot: FaultSnapshot): FaultStatus
+  endedIn?(topology: T, entry: LedgerEntry, snapshot: FaultSnapshot): FaultStatus
   /**
    * Queries the target for state that snapshots omit. Returns why the fault has ended, or null if it is fully active.
    * @throws Error if the state cannot be determined
    */
-  probeEnded?(world: RunningWorld, entry: LedgerEntry): Promise<string | null>
+  probeEnded?(world: RunningWorld<T>, entry: LedgerEntry): Promise<string | null>
   /** Extends an expiry that is tracked outside the ledger and the WAN. Does not revive an expired fault. */
-  renew?(world: RunningWorld, entry: LedgerEntry, expiresInMs: number): Promise<void>
+  renew?(world: RunningWorld<T>, entry: LedgerEntry, expiresInMs: number): Promise<void>
   /**
    * Removes the fault, even if it was only partly injected. Idempotent. Skips resources that other faults claim.
    * @returns the time of removal in monotonic ns, if the target reports it
    */
-  heal(world: RunningWorld, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<bigint | void>
+  heal(world: RunningWorld<T>, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<bigint | void>
   /** Returns evidence that the fault is gone, naming any resources that other faults still claim; null until then. */
-  isHealed(world: RunningWorld, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<string | null>
+  isHealed(world: RunningWorld<T>, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<string | null>
 }
 
 /** Whether the fault is instantaneous, and so has no duration to monitor. */

@@ -1,7 +1,7 @@
 // The fault life cycle in a fake world: ledger ordering, healing from the ledger entry, and detection of silent failures.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AgentStatus } from '#protocol/agent.ts'
+import type { AgentStatus } from '#protocol/reference/agent.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
@@ -16,7 +16,7 @@ const specs: readonly FaultSpec[] = [
   faultSpec.parse({ id: 'cut', kind: 'partition', target: 'region a' }),
   faultSpec.parse({ id: 'stay', kind: 'partition', target: 'region a', clients: 'stay', class: 'control' }),
   faultSpec.parse({ id: 'frozen', kind: 'region-freeze', target: 'region b' }),
-  faultSpec.parse({ id: 'slow', kind: 'link-degrade', target: 'a <-> b,c', delay: '1s', class: 'postgres' }),
+  faultSpec.parse({ id: 'slow', kind: 'link-degrade', target: 'a <-> b,c', delay: '1s', class: 'replication' }),
   faultSpec.parse({ id: 'dead', kind: 'container-kill', target: 'controller.*, etcd.a' }),
 ]
 

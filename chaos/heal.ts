@@ -1,12 +1,14 @@
 // Heals a world using only its ledger, links and containers, so any process can do it. Idempotent and safe to run concurrently.
+import { pause, retryUntilSuccess } from '#runtime/wait.ts'
+import { dormantTargets, includesTarget } from '#world/deployment.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import type { ContainerFacts, RunningWorld } from '#world/running-world.ts'
+import { type ContainerFacts, type RunningWorld, targetName } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { undoFault, type HealedFault } from './inject.ts'
 import { handlerOf } from './library.ts'
-import { formatTargetName } from './proof/targets.ts'
-import { readDormantTargets, includesTarget } from '#world/view/sizes.ts'
-import { linkChanges, repairFenceDevice, readLedger, removeLinkChange } from '#world/view/wan-calls.ts'
+import { hasPods, proveWanPath } from './proof/wan-path.ts'
+import { faultHooksOf } from './fault-hooks.ts'
+import { linkChanges, readLedger, removeLinkChange } from '#world/wan-calls.ts'
 
 export interface HealReport {
   /** One message per repair. */
@@ -16,9 +18,10 @@ export interface HealReport {
 }
 
 const healWithinMs = 60_000
-const retryMs = 500
 /** Delay before all stopped containers are started, because a heal may depend on one that no ledger entry covers. */
 const wakeAfterMs = 5000
+/** Longer, because the cut of a power loss must last until its pods have restarted. */
+const wakeWithPodsAfterMs = 20_000
 
 class Report implements HealReport {
   readonly healed: string[] = []
@@ -45,14 +48,15 @@ export async function healAll(world: RunningWorld): Promise<HealReport> {
   })
   const healing = healEach(world, entries, report)
   const timer = new AbortController()
-  await Promise.race([healing, after(wakeAfterMs, timer.signal)])
+  await Promise.race([healing, pause(hasPods(world) ? wakeWithPodsAfterMs : wakeAfterMs, timer.signal)])
   timer.abort()
   await report.attempt(() => removeLeftLinks(world))
-  await report.attempt(async () => ((await repairFenceDevice(world)) ? 'fence device repaired' : null))
+  await report.attempt(async () => (await faultHooksOf(world.topology).repair?.(world)) ?? null)
   await report.attempt(() => wakeAll(world))
   await healing
   // Check again, because the heals may have changed container states after the first pass.
   if (entries.length > 0) await report.attempt(() => wakeAll(world))
+  await report.attempt(() => proveWanPath(world).then(() => null))
   return { healed: report.healed, left: report.left }
 }
 
@@ -82,24 +86,8 @@ export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry
   // Fail immediately on an unknown fault kind, since retrying cannot help.
   handlerOf(entry.kind)
   const deadline = performance.now() + healWithinMs
-  for (;;) {
-    try {
-      return await undoFault(world, entry, Math.max(0, deadline - performance.now()))
-    } catch (error) {
-      if (performance.now() + retryMs >= deadline) throw error
-    }
-    await after(retryMs)
-  }
-}
-
-function after(waitMs: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, waitMs)
-    signal?.addEventListener('abort', () => {
-      clearTimeout(timer)
-      resolve()
-    })
-  })
+  const attempt = (): Promise<HealedFault> => undoFault(world, entry, Math.max(0, deadline - performance.now()))
+  return retryUntilSuccess(attempt, healWithinMs, new AbortController().signal)
 }
 
 /** Removes all remaining link changes, including those without a ledger entry. */
@@ -109,9 +97,9 @@ async function removeLeftLinks(world: RunningWorld): Promise<string | null> {
   return ids.size === 0 ? null : `link changes ${[...ids].join(', ')} removed`
 }
 
-/** Resumes or starts all containers except those that the provisioner keeps dormant. */
+/** Resumes or starts all containers, except jobs and those that the stack keeps dormant. */
 async function wakeAll(world: RunningWorld): Promise<string | null> {
-  const dormant = await readDormantTargets(world)
+  const dormant = await dormantTargets(world)
   return wake(world, (each) => each.state === 'paused' || !includesTarget(dormant, each))
 }
 
@@ -122,6 +110,6 @@ async function wake(world: RunningWorld, wanted: (each: ContainerFacts) => boole
   const dead = facts.filter((each) => ['exited', 'created', 'dead'].includes(each.state))
   if (paused.length > 0) await world.unpause(paused)
   if (dead.length > 0) await world.start(dead, 'normal')
-  const names = [...paused, ...dead].map(formatTargetName)
+  const names = [...paused, ...dead].map(targetName)
   return names.length === 0 ? null : `${names.join(', ')} brought back`
 }

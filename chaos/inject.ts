@@ -1,13 +1,16 @@
 // The life cycle of a fault: inject, verify, renew and heal. The ledger entry is written first and erased last.
+import { pollFor, retryUntilSuccess } from '#runtime/wait.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { readStandbyRegions } from '#world/view/sizes.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { InjectionFailed, FaultImpossible, NothingToBreak, type FaultEffect } from './fault.ts'
-import { handlerOf } from './library.ts'
-import { findConflict, claimsOfOtherFaults, provisionerClaims, standbyConflict, type Claimant } from './conflicts.ts'
+import { noClaims } from './claims.ts'
+import { faultHooksOf } from './fault-hooks.ts'
+import { handlerOf, supportsFault } from './library.ts'
+import { hasPods, proveWanPath } from './proof/wan-path.ts'
+import { findConflict, claimsOfOtherFaults, type Claimant } from './conflicts.ts'
 import { faultDurationMs, leaseMs } from './lease.ts'
 import {
   clockNs,
@@ -17,7 +20,7 @@ import {
   readLedgerHistory,
   renewLedgerEntry,
   writeLedgerEntry,
-} from '#world/view/wan-calls.ts'
+} from '#world/wan-calls.ts'
 
 export interface InjectedFault {
   readonly entry: LedgerEntry
@@ -26,6 +29,8 @@ export interface InjectedFault {
 
 /** Returns the reason why this world or machine does not support the fault, or null if it does. */
 export async function unsupportedReason(world: RunningWorld, spec: FaultSpec): Promise<string | null> {
+  if (!supportsFault(world.topology, spec.kind))
+    return `a ${world.topology.stack} stack does not support this fault kind`
   const unsupported = (await world.unsupportedFaults()).find(({ kind }) => kind === spec.kind)
   return unsupported?.reason ?? (await handlerOf(spec.kind).impossible?.(world, spec)) ?? null
 }
@@ -37,32 +42,28 @@ const pollIntervalMs = 250
 
 /** Returns a conflict with an active fault, or null. Waits for conflicting faults that have expired or are being healed. */
 async function conflictNow(world: RunningWorld, wanted: Claimant): Promise<string | null> {
-  const deadline = performance.now() + overWithinMs
-  for (;;) {
+  let conflict: string | null = null
+  const isDecided = async (): Promise<boolean> => {
     const entries = await readLedger(world)
-    const conflict = findConflict(world.topology, entries, wanted)
-    if (conflict === null) return null
+    conflict = findConflict(world.topology, entries, wanted)
+    if (conflict === null) return true
     const nowNs = await clockNs(world)
     const lasting = entries.filter((each) => each.healing !== true && BigInt(each.expiresNs) > nowNs)
-    if (findConflict(world.topology, lasting, wanted) !== null || performance.now() > deadline) return conflict
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
+    return findConflict(world.topology, lasting, wanted) !== null
   }
+  await pollFor(isDecided, overWithinMs, pollIntervalMs)
+  return conflict
 }
 
 /** Erases the entry of a fault that was never injected. @throws Error if that fails, since the entry would look like a fault */
 async function forget(world: RunningWorld, id: string): Promise<void> {
-  const deadline = performance.now() + eraseWithinMs
-  for (;;) {
-    try {
-      return await deleteLedgerEntry(world, id)
-    } catch (error) {
-      if (performance.now() > deadline)
-        throw new Error(
-          `${messageOf(error)}. Fault ${id} was not injected but may still be in the ledger. Remove it with ./firedrill heal ${id} --world ${world.name}`,
-          { cause: error },
-        )
-    }
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
+  try {
+    await retryUntilSuccess(() => deleteLedgerEntry(world, id), eraseWithinMs, new AbortController().signal)
+  } catch (error) {
+    throw new Error(
+      `${messageOf(error)}. Fault ${id} was not injected but may still be in the ledger. Remove it with ./firedrill heal ${id} --world ${world.name}`,
+      { cause: error },
+    )
   }
 }
 
@@ -79,7 +80,7 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
     if (reason !== null) throw new FaultImpossible(`cannot inject ${spec.kind} of ${spec.target}: ${reason}`)
   }
   refuse(await unsupportedReason(world, spec))
-  refuse(standbyConflict(world.topology, await readStandbyRegions(world), spec))
+  refuse((await faultHooksOf(world.topology).refusal?.(world, spec)) ?? null)
   refuse(await conflictNow(world, { ...spec, id }))
   const initialState = (await handler.survey?.(world, spec)) ?? {}
   const nowNs = await clockNs(world)
@@ -176,14 +177,14 @@ async function healedByOthers(world: RunningWorld, { id, injectedNs }: LedgerEnt
  * @throws Error if the heal is not verified within `withinMs`; the entry then stays in the ledger
  */
 export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinMs = 60_000): Promise<HealedFault> {
-  const deadline = performance.now() + withinMs
   const handler = handlerOf(entry.kind)
   const healError = (why: string, cause?: unknown): Error =>
     new Error(`could not heal fault ${entry.id} (${entry.kind} of ${entry.target}): ${why}`, { cause })
   let healedMs = Number.NEGATIVE_INFINITY
   let goneNs: bigint | null = null
-  for (;;) {
-    let lastError = ''
+  let lastError = ''
+  const attempt = async (): Promise<HealedFault | null> => {
+    lastError = ''
     // A service that has just restarted may not respond yet.
     const orNull = <Result>(request: Promise<Result>): Promise<Result | null> =>
       request.catch((error: unknown) => {
@@ -193,10 +194,10 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
     const entries = await orNull(markHealing(world, entry.id))
     const by = entries?.some(({ id }) => id === entry.id) === false ? await orNull(healedByOthers(world, entry)) : null
     if (by !== null) return by
-    const standbys = await orNull(readStandbyRegions(world))
-    const isKnown = entries !== null && standbys !== null
+    const stackClaims = await orNull(faultHooksOf(world.topology).claims?.(world) ?? Promise.resolve(noClaims))
+    const isKnown = entries !== null && stackClaims !== null
     const claimOwners = new Map([
-      ...provisionerClaims(world.topology, standbys ?? []),
+      ...(stackClaims ?? []),
       ...claimsOfOtherFaults(world.topology, entries ?? [], entry.id),
     ])
     // Repeat the heal periodically, because a container may have exited after the previous attempt.
@@ -208,14 +209,16 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
       healedMs = performance.now()
     }
     const proof = isKnown ? await orNull(handler.isHealed(world, entry, claimOwners)) : null
-    if (proof !== null) {
-      const atNs = goneNs ?? (await clockNs(world))
-      await deleteLedgerEntry(world, entry.id)
-      return { proof, atNs }
-    }
-    if (performance.now() > deadline) throw healError(`waited ${withinMs / 1000} s${lastError}`)
-    await new Promise((resolve) => setTimeout(resolve, 200))
+    if (proof === null) return null
+    const atNs = goneNs ?? (await clockNs(world))
+    const evidence = hasPods(world) ? [proof, await orNull(proveWanPath(world))] : [proof]
+    if (evidence.includes(null)) return null
+    await deleteLedgerEntry(world, entry.id)
+    return { proof: evidence.join('; '), atNs }
   }
+  const result = await pollFor(attempt, withinMs, 200)
+  if (result === null) throw healError(`waited ${withinMs / 1000} s${lastError}`)
+  return result
 }
 
 /** Like `undoFault`, but returns only the evidence. */

@@ -2,7 +2,7 @@ import { Option } from 'commander'
 import { toPrintable } from '#protocol/names.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { dataSetViews } from '#world/view/by-data-set.ts'
+import { asReference, type DataSetView, dataSetViews } from '#stacks/reference/control/data-set-view.ts'
 
 export function dataSetOption(): Option {
   return new Option('--data-set <name>', 'move only this data set (default: all that need to move)')
@@ -13,8 +13,8 @@ export function selectDataSetViews(
   world: RunningWorld,
   name: string | undefined,
   option = '--data-set',
-): readonly RunningWorld[] {
-  const views = dataSetViews(world)
+): readonly DataSetView[] {
+  const views = dataSetViews(asReference(world))
   if (name === undefined) return views
   const named = views.filter(({ dataSet }) => dataSet.name === name)
   if (named.length > 0) return named

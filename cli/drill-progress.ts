@@ -1,5 +1,5 @@
 // Shows the progress of a drill on standard error.
-import type { Progress } from '#drill/progress.ts'
+import type { Progress } from '#harness/drill/progress.ts'
 import { showSteps } from '#world/host/progress.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { showLiveLine } from './live-line.ts'

@@ -1,5 +1,5 @@
 // Formats faults for `status`, `chaos status` and `list faults`.
-import type { FaultDescription, FaultParameter } from '#runbook/fault-descriptions.ts'
+import type { FaultDescription, FaultParameter } from '#harness/runbook/fault-descriptions.ts'
 import { manualDrill, type FenceState, type LedgerEntry, type LinkChange } from '#protocol/wan.ts'
 
 /** Pads each column to its widest cell. Returns one line per row, without trailing spaces. */

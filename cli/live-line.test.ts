@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { trackStepStatus } from '#drill/step-status.ts'
+import { trackStepStatus } from '#harness/drill/step-status.ts'
 import { goodOperations, goodSamples, toNumberedOperations } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { showLiveLine } from './live-line.ts'

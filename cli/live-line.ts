@@ -1,4 +1,4 @@
-import type { StepStatus } from '#drill/step-status.ts'
+import type { StepStatus } from '#harness/drill/step-status.ts'
 
 const refreshMs = 500
 

@@ -1,7 +1,8 @@
+import type { OperatorCommand } from '#harness/drill/stack-support.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
-import { selectDataSetsToMove, type Move, movePrimaries } from '#world/view/moves.ts'
+import { selectDataSetsToMove, movePrimaries } from '#stacks/reference/control/moves.ts'
 import { selectDataSetViews } from './data-set-option.ts'
 import { ensureWatchdog } from './watchdog.ts'
 import { hostConfig, print, printNotice } from './shared.ts'
@@ -15,14 +16,14 @@ export interface MovePrimaryOptions {
 }
 
 /** Runs a failover, switchover or failback. @throws EnvironmentError if the world is locked or the controllers refuse */
-export async function movePrimary(kind: Move['kind'], options: MovePrimaryOptions): Promise<void> {
+export async function movePrimary(kind: OperatorCommand['kind'], options: MovePrimaryOptions): Promise<void> {
   const engine = await requireEngine(hostConfig())
   const to = options.to === undefined ? null : await resolveRegion(engine, options.world, options.to)
   await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing: kind, say: printNotice })
   await ensureWatchdog(engine, options.world)
   await using world = await openWorldOn(engine.docker, options.world)
   if (!lock.isHeld) await lock.claim()
-  const move: Move = { kind, to, acceptDataLoss: options.acceptDataLoss === true }
+  const move: OperatorCommand = { kind, to, acceptDataLoss: options.acceptDataLoss === true }
   await movePrimaries(await selectDataSetsToMove(selectDataSetViews(world, options.dataSet), move), move, {
     report: print,
   })

@@ -24,7 +24,7 @@ for (const [line, expected] of [
   ['--help', /^Drills:\n {2}run [^]*^Maintainers:\n( {2}\w.*\n)+\nExamples:/m],
   ['help run', /^Usage: firedrill run [^]*Examples:/],
   ['help chaos inject', /^Usage: firedrill chaos inject /],
-  ['list', /^region-loss +Lose the primary region$/m],
+  ['list', /^region-loss +Lose the primary region \[any-stack\]$/m],
   ['list topologies', /^([a-z-]+ +[A-Z].+\n)+$/],
   ['list topologies --json', /"name": "one-region",\s+"title": "One region/],
   ['list faults', /^power-loss +\w/m],
@@ -47,10 +47,17 @@ for (const [line, expected] of [
   ['switchover', /required option '--to <region>'/],
   ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],
   ['history --out /no/such/folder', /\/no\/such\/folder/],
+  ['compare stacks standard standard', /at least two topologies, each once/],
+  ['compare stacks no-one.yaml standard no-two.yaml', /no-one\.yaml[^]*no-two\.yaml/],
   ['history --out=', /Specify a folder/],
-  ...['run region-loss', 'soak', 'fuzz', 'bench wan', 'compare patterns'].map(
-    (line) => [`${line} --out /dev/null/results`, /cannot write results to .*--out/] as const,
-  ),
+  ...[
+    'run region-loss',
+    'soak',
+    'fuzz',
+    'bench footprint',
+    'compare patterns',
+    'compare stacks standard five-regions',
+  ].map((line) => [`${line} --out /dev/null/results`, /cannot write results to .*--out/] as const),
 ] as const)
   void test(`rejects "${line}"`, async () => {
     const { exitCode, stderr } = await firedrillInProcess(...line.split(' '))
@@ -78,7 +85,7 @@ void test('commands that use drill results accept --out, which defaults to ./dri
     'soak',
     'soak --recompute x',
     'fuzz',
-    'bench wan',
+    'bench footprint',
   ]) {
     assert.equal((await parseOptions(line))['out'], resolve('drills'), line)
     assert.equal((await parseOptions(`${line} --out results`))['out'], resolve('results'), line)

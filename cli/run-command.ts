@@ -1,3 +1,4 @@
+import './stacks.ts'
 import { CommanderError } from 'commander'
 import { environmentExitCode } from '#world/host/environment-error.ts'
 import { formatError } from './format-error.ts'

@@ -24,10 +24,6 @@ export async function writeHtmlReport(file: string, html: string): Promise<void>
   printNotice(`report: ${file}`)
 }
 
-export function shellQuote(word: string): string {
-  return /^[\w./:=@%+,-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
-}
-
 /** Returns ` --world NAME` for a suggested command line, or an empty string for the default world. */
 export function formatWorldFlag(world: string): string {
   return world === 'default' ? '' : ` --world ${world}`

@@ -1,22 +1,66 @@
-import { configuredRole } from '#world/failover-roles.ts'
-import type { EpochRecord } from '#protocol/epoch.ts'
-import { areasOf, regionsWith } from '#protocol/layout.ts'
-import { describeRecoveryLevel } from '#protocol/patterns/patterns.ts'
-import { formatMegabytes } from '#protocol/capacity.ts'
+import { configuredRole } from '#stacks/reference/deployment/services.ts'
+import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import { remoteAreasOf } from '#protocol/layout.ts'
+import { regionsWith } from '#protocol/reference/hosts.ts'
+import { describeRecoveryLevel } from '#protocol/reference/patterns/patterns.ts'
+import { formatMegabytes } from '#protocol/values.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { faultRow, textColumns } from './fault-screen.ts'
 import { formatWorldFlag } from './shared.ts'
-import type { ContainerFacts } from '#world/running-world.ts'
-import { acceptLossMessage, needsDataLossApproval } from '#world/lost-disks.ts'
-import { dormantTargets, includesTarget, withoutDormant } from '#world/view/sizes.ts'
+import { acceptLossMessage, needsDataLossApproval } from '#stacks/reference/deployment/lost-disks.ts'
 import type { WorldStatus } from '#world/status.ts'
 import { missingContainers, targetsOf } from '#world/docker/world-containers.ts'
+import { describeStack } from '#harness/stack.ts'
+import { dormantTargets, withoutDormant } from '#stacks/reference/control/sizes.ts'
+import type { ReferenceDetails } from '#stacks/reference/deployment/status.ts'
+import { findService, includesTarget, jobsOf } from '#world/deployment.ts'
+import type { ContainerFacts, Target } from '#world/running-world.ts'
+import type { StackDetails, Status } from './read-status.ts'
 
-export function formatStatus(status: WorldStatus): string {
+type ReferenceStatus = WorldStatus & ReferenceDetails
+
+export function formatStatus(status: Status): string {
+  return [...('controllers' in status ? referenceLines(status) : stackLines(status)), '', ...faultLines(status)].join(
+    '\n',
+  )
+}
+
+function headline({ world, topology, containers }: WorldStatus, summary: string): string {
+  const counts = (each: Target): boolean => !['pod', 'job'].includes(findService(topology, each)?.kind ?? 'wan')
+  const running = containers.filter((each) => counts(each) && each.state === 'running').length
+  return `world ${world}: ${summary}; ${running} of ${targetsOf(topology).filter(counts).length} containers running`
+}
+
+function stackLines(status: WorldStatus & StackDetails): string[] {
+  const { topology, dataSets } = status
+  const rolesIn = (site: Region): string =>
+    dataSets
+      .flatMap(({ members }) => members.filter((each) => each.site === site))
+      .map(({ service, role }) => `${service} ${role}`)
+      .join(', ')
+  return [
+    headline(status, describeStack(topology).summary),
+    ...missingLines(status),
+    ...dataSets.flatMap(({ problems }) => problems.map((each) => `PROBLEM: ${each}`)),
+    '',
+    ...topology.regions.flatMap((region) => [
+      `region ${region}`,
+      `  containers  ${containersLine(status, region)}`,
+      `  roles       ${rolesIn(region) || 'none reported'}`,
+      '',
+    ]),
+    ...remoteAreasOf(topology).map((area) => `area ${area}     ${containersLine(status, area)}`),
+    `outside     ${containersLine(status, null)}`,
+  ]
+}
+
+function referenceLines(status: ReferenceStatus): string[] {
   const { topology } = status
-  const running = status.containers.filter((each) => each.state === 'running').length
-  const lines = [
-    `world ${status.world}: ${topology.pattern}, commit ${topology.commit}, home ${topology.home}, steering ${topology.steering}; ${running} of ${targetsOf(topology).length} containers running`,
+  return [
+    headline(
+      status,
+      `${topology.pattern}, commit ${topology.commit}, home ${topology.home}, steering ${topology.steering}`,
+    ),
     describeRecoveryLevel(topology),
     ...missingLines(status),
     ...dataLossPromptLines(status),
@@ -24,12 +68,9 @@ export function formatStatus(status: WorldStatus): string {
     '',
     ...topology.regions.flatMap((region) => regionLines(status, region)),
     ...(topology.witness === null ? [] : witnessLines(status, topology.witness)),
-    ...areasOf(topology).map((area) => `area ${area}     ${containersLine(status, area)}`),
+    ...remoteAreasOf(topology).map((area) => `area ${area}     ${containersLine(status, area)}`),
     `WAN         ${containersLine(status, null)}`,
-    '',
-    ...faultLines(status),
   ]
-  return lines.join('\n')
 }
 
 function missingLines({ world, topology, containers }: WorldStatus): string[] {
@@ -39,11 +80,11 @@ function missingLines({ world, topology, containers }: WorldStatus): string[] {
     : [`missing containers: ${missing.join(', ')}; to recreate them, run ./firedrill heal --world ${world}`]
 }
 
-function dataLossPromptLines(status: WorldStatus): string[] {
+function dataLossPromptLines(status: ReferenceStatus): string[] {
   return needsDataLossApproval(status) ? [acceptLossMessage(status.world)] : []
 }
 
-function regionLines(status: WorldStatus, region: Region): string[] {
+function regionLines(status: ReferenceStatus, region: Region): string[] {
   const controller = status.controllers.find((each) => each.region === region)
   return [
     `region ${region} (designed ${configuredRole(region, status.topology.home)})${status.standbys.includes(region) ? ', at its standby size' : ''}`,
@@ -56,7 +97,7 @@ function regionLines(status: WorldStatus, region: Region): string[] {
   ]
 }
 
-function dataSetLines({ dataSet, controllers }: WorldStatus['others'][number], region: Region): string[] {
+function dataSetLines({ dataSet, controllers }: ReferenceStatus['others'][number], region: Region): string[] {
   const controller = controllers.find((each) => each.region === region)
   const designed = dataSet.home === region ? ', home region' : ''
   return [
@@ -66,7 +107,7 @@ function dataSetLines({ dataSet, controllers }: WorldStatus['others'][number], r
   ]
 }
 
-function witnessLines(status: WorldStatus, witness: Region): string[] {
+function witnessLines(status: ReferenceStatus, witness: Region): string[] {
   return [
     `witness ${witness} (votes, stores no data)`,
     `  containers  ${containersLine(status, witness)}`,
@@ -75,17 +116,21 @@ function witnessLines(status: WorldStatus, witness: Region): string[] {
   ]
 }
 
-function containersLine({ containers, topology, standbys }: WorldStatus, site: Site | null): string {
-  const own = containers.filter((each) => each.site === site)
-  if (own.length === 0) return 'none'
-  const stateOf = (each: ContainerFacts): string =>
-    includesTarget(dormantTargets(topology, standbys), each) && each.state === 'exited'
-      ? 'dormant'
-      : each.state.toUpperCase()
-  return own.map((each) => (each.state === 'running' ? each.service : `${each.service} (${stateOf(each)})`)).join(' ')
+/** A pod is shown only if it is not running. */
+function containersLine(status: Status, site: Site | null): string {
+  const { containers, topology } = status
+  const dormant = 'standbys' in status ? dormantTargets(status.topology, status.standbys) : jobsOf(topology)
+  const describe = (each: ContainerFacts): readonly string[] => {
+    const { service, state, health = 'healthy' } = each
+    if (state === 'exited' && includesTarget(dormant, each)) return [`${service} (dormant)`]
+    if (state !== 'running') return [`${service} (${state.toUpperCase()})`]
+    if (findService(topology, each)?.kind === 'pod') return []
+    return [health === 'healthy' ? service : `${service} (${health.toUpperCase()})`]
+  }
+  return containers.flatMap((each) => (each.site === site ? describe(each) : [])).join(' ') || 'none'
 }
 
-function controllerLine(controller: WorldStatus['controllers'][number] | undefined): string {
+function controllerLine(controller: ReferenceStatus['controllers'][number] | undefined): string {
   const status = controller?.status ?? null
   if (status === null) return `not responding: ${controller?.reason ?? 'unknown'}`
   const epoch =
@@ -102,12 +147,12 @@ function describeSoloCommit({ alone, primary }: EpochRecord): string {
   return alone === primary ? ', which commits alone: the other region is behind' : `; ${alone} must recover first`
 }
 
-function isPostgresDormant({ topology, standbys }: WorldStatus, site: Region): boolean {
+function isPostgresDormant({ topology, standbys }: ReferenceStatus, site: Region): boolean {
   return includesTarget(dormantTargets(topology, standbys), { site, service: 'postgres' })
 }
 
 /** Describes Postgres from the most recent agent heartbeat that any controller has received. */
-function postgresLine(status: Pick<WorldStatus, 'controllers'>, region: Site): string {
+function postgresLine(status: Pick<ReferenceStatus, 'controllers'>, region: Site): string {
   const received = status.controllers
     .flatMap((each) => each.status?.agents ?? [])
     .filter((agent) => agent.region === region && agent.status !== null && agent.receivedMsAgo !== null)
@@ -134,7 +179,7 @@ const nearlyFull = 0.8
 const minFreeBytes = 2 * 2 ** 30
 
 /** Describes Redis memory and disk usage, which grow with every drill. */
-function capacityLine({ room, topology, standbys }: WorldStatus, region: Region): string {
+function capacityLine({ room, topology, standbys }: ReferenceStatus, region: Region): string {
   const { redis = null, disk = null } = room?.[region] ?? {}
   const running = withoutDormant(topology, dormantTargets(topology, standbys))
   const unknown = regionsWith(running, 'redis').includes(region) ? 'Redis usage unknown' : 'no Redis runs here'

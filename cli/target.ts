@@ -1,24 +1,31 @@
 import { isRegion } from '#protocol/layout.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
 import type { Region } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
-import type { Target } from '#world/running-world.ts'
-import { layoutOf, parseTarget, targetName, targetsOf } from '#world/docker/world-containers.ts'
+import { type Target, targetName } from '#world/running-world.ts'
+import { readInventory, targetsOf } from '#world/docker/world-containers.ts'
 
-/** Resolves a container name such as `postgres.a`. @throws EnvironmentError that lists the valid names */
-export async function resolveContainerTarget({ docker }: Engine, world: string, name: string): Promise<Target> {
-  const layout = await layoutOf(docker, world)
-  const target = parseTarget(layout, name)
-  if (target === null)
-    throw new EnvironmentError(
-      `unknown target ${JSON.stringify(name)}; use one of ${targetsOf(layout).map(targetName).join(', ')}`,
-    )
-  return target
+/** Returns the default topology if the world does not exist, so that arguments are still validated. */
+export async function worldTopology({ docker }: Engine, world: string): Promise<Topology> {
+  return (await readInventory(docker, world)).topology ?? referenceTopology.parse({})
+}
+
+/** Resolves a name such as `postgres.a`. The site may be omitted if it is unique. @throws EnvironmentError that lists the valid names */
+export function resolveContainerTarget(topology: Topology, name: string): Target {
+  const targets = targetsOf(topology)
+  const matches = targets.filter((each) => targetName(each) === name || each.service === name)
+  if (matches[0] !== undefined && matches.length === 1) return matches[0]
+  const [problem, choices] = matches.length === 0 ? ['unknown', targets] : ['ambiguous', matches]
+  throw new EnvironmentError(
+    `${problem} target ${JSON.stringify(name)}; use one of ${choices.map(targetName).join(', ')}`,
+  )
 }
 
 /** Validates the value of `--to`. @throws EnvironmentError that lists the valid regions */
-export async function resolveRegion({ docker }: Engine, world: string, name: string): Promise<Region> {
-  const layout = await layoutOf(docker, world)
+export async function resolveRegion(engine: Engine, world: string, name: string): Promise<Region> {
+  const layout = await worldTopology(engine, world)
   if (isRegion(layout, name)) return name
   throw new EnvironmentError(`--to must be one of ${layout.regions.join(', ')}, not ${JSON.stringify(name)}`)
 }

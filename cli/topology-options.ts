@@ -1,11 +1,18 @@
 // Command-line options that correspond to the `topology` block of a runbook.
 import { type Command, Option } from 'commander'
-import { patternNames } from '#protocol/patterns/patterns.ts'
+import { patternNames } from '#protocol/reference/patterns/patterns.ts'
 import { steeringNames } from '#protocol/steering.ts'
-import { commitModes, type Topology } from '#protocol/topology.ts'
-import { formatProblem } from '#runbook/problems.ts'
-import { parseValueOrText } from '#runbook/read-yaml.ts'
-import { checkTopology, loadTopology, type TopologySettings } from '#runbook/topology-file.ts'
+import { commitModes } from '#protocol/reference/topology.ts'
+import { type Topology } from '#protocol/topology.ts'
+import { formatProblem } from '#harness/runbook/problems.ts'
+import { parseValueOrText } from '#harness/runbook/read-yaml.ts'
+import {
+  checkTopology,
+  fixedTopologyMessage,
+  isWholeTopology,
+  loadTopology,
+  type TopologySettings,
+} from '#harness/runbook/topology-file.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 
 export interface TopologyOptions {
@@ -46,8 +53,8 @@ export function collectRepeatedOption(value: string, previous: readonly string[]
  * @throws RunbookInvalid if the file cannot be read or parsed
  */
 export async function mergeTopologyOptions(options: TopologyOptions): Promise<TopologySettings> {
-  const values: Record<string, unknown> =
-    options.topology === undefined ? {} : { ...(await loadTopology(options.topology)) }
+  const file = options.topology === undefined ? {} : await loadTopology(options.topology)
+  const values: Record<string, unknown> = {}
   for (const each of options.set) {
     const match = topologySetting.exec(each)
     if (match?.[1] === undefined)
@@ -57,7 +64,13 @@ export async function mergeTopologyOptions(options: TopologyOptions): Promise<To
     values[match[1]] = parseValueOrText(match[2] ?? '')
   }
   const { pattern, commit, home, steering } = options
-  return { ...values, ...Object.fromEntries(expandShorthandOptions({ pattern, commit, home, steering }, options.set)) }
+  const changes = {
+    ...values,
+    ...Object.fromEntries(expandShorthandOptions({ pattern, commit, home, steering }, options.set)),
+  }
+  const changed = Object.keys(changes).join(', ')
+  if (changed !== '' && isWholeTopology(file)) throw new EnvironmentError(fixedTopologyMessage(file, changed))
+  return { ...file, ...changes }
 }
 
 /**

@@ -11,7 +11,7 @@ function importedBy(file: string, seen = new Set<string>()): ReadonlySet<string>
   if (seen.has(file)) return seen
   seen.add(file)
   for (const [, name] of readFileSync(join(checkout, file), 'utf8').matchAll(
-    /^(?:import|export|\}).* from '([#.][^']+\.ts)'/gm,
+    /^(?:import|export|\})(?:.* from)? '([#.][^']+\.ts)'/gm,
   )) {
     if (name === undefined) continue
     importedBy(name.startsWith('#') ? name.slice(1) : relative('', join(dirname(file), name)), seen)

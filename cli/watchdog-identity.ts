@@ -6,7 +6,16 @@ import { checkout } from '#world/host/checkout.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 
 /** Paths that cover every module that the watchdog imports. */
-export const watchdogSourcePaths = ['chaos', 'drill', 'protocol', 'runtime', 'world', 'cli', 'package-lock.json']
+export const watchdogSourcePaths = [
+  'chaos',
+  'harness',
+  'stacks',
+  'protocol',
+  'runtime',
+  'world',
+  'cli',
+  'package-lock.json',
+]
 
 /** Identifies a watchdog by Docker endpoint and source hash, independently of the install location. */
 export function watchdogIdentity(engine: Engine): string {

@@ -1,10 +1,11 @@
 // Entry point of the detached watchdog process. Arguments: WORLD IDENTITY. Its output goes to watchdog.log.
 // It runs as long as the world exists, so it imports few modules to save memory.
-import { Watchdog, type WatchdogPorts } from '#chaos/watchdog/watchdog.ts'
-import { serveProvisioner } from '#chaos/watchdog/provision.ts'
-import { endLoad, healWorld } from '#drill/heal-world.ts'
+import './stacks.ts'
+import { runStackTask, Watchdog, type WatchdogPorts } from '#chaos/watchdog/watchdog.ts'
+import { endLoad, healWorld } from '#harness/drill/heal-world.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { pause } from '#runtime/wait.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { type WanLock, acquireWanLock } from '#world/locks/wan-lock.ts'
@@ -46,6 +47,7 @@ function createWatchdog(watchdogLock: WanLock): Watchdog {
     takeLock: async () => {
       const attempt = await acquireWanLock({ world, name: 'driver', holder: createLockOwner(watchdogActivity), locate })
       if (!attempt.taken) return null
+      attempt.hold.lost.addEventListener('abort', () => end(messageOf(attempt.hold.lost.reason)))
       const lock = { tookOverFrom: attempt.from, [Symbol.asyncDispose]: () => attempt.hold.release() }
       // Back off while another command is recreating or removing the world.
       if ((await findCreationLockOwner(docker, world)) === null) return lock
@@ -64,10 +66,7 @@ async function acquireWatchdogLock(): Promise<WanLock> {
   try {
     const attempt = await acquireWanLock({ world, name: 'watchdog', holder: createLockOwner(identity), locate })
     if (attempt.taken) return attempt.hold
-    const { holder } = attempt.sight
-    return end(
-      `world ${world} already has a watchdog: ${holder === null ? 'unknown process' : describeLockOwner(holder)}`,
-    )
+    return end(`world ${world} already has a watchdog: ${describeLockOwner(attempt.holder)}`)
   } catch (error) {
     return end(`could not acquire the watchdog lock of world ${world}: ${messageOf(error)}`)
   }
@@ -83,10 +82,10 @@ process.on('SIGHUP', () => {})
 process.title = `firedrill watchdog ${world}`
 log(`process ${process.pid} is watching world ${world}`)
 const watchdog = createWatchdog(watchdogLock)
-void serveProvisioner(() => open(watchdogLock), log)
+void runStackTask(() => open(watchdogLock), log)
 let ended: string | null = null
 while (ended === null) {
   ended = await watchdog.round()
-  if (ended === null) await new Promise((resolve) => setTimeout(resolve, pollMs))
+  if (ended === null) await pause(pollMs)
 }
 end(ended)

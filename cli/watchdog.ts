@@ -2,13 +2,14 @@
 import { rmSync, statSync } from 'node:fs'
 import type { LocksReply } from '#protocol/locks.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { pause } from '#runtime/wait.ts'
 import type { WorldLock } from '#world/locks/world-lock.ts'
 import { startDetached } from '#world/host/detached.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { stopWatchdogIn } from '#world/stop-watchdog.ts'
-import { createLockOwner, describeLockOwner } from '#world/locks/lock-owner.ts'
+import { createLockOwner, describeLockOwner, ownerProcessState } from '#world/locks/lock-owner.ts'
 import { watchdogActivity, readLocks, takeHealNotices } from '#world/locks/lock-state.ts'
 import { watchdogLogFile } from '#world/host/world-files.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
@@ -63,12 +64,13 @@ async function startOrReplaceWatchdog(
   intent: InjectionIntent | null,
 ): Promise<void> {
   const world = opened.name
-  const locks = await (intent === null ? readLocks(opened) : waitForReconnect(opened))
+  const locks = await readLocks(opened)
   const { state, holder } = locks.watchdog
-  const lives = state === 'held' || state === 'away'
+  const lives = state === 'held'
   if (lives && intent === null) return
   const identity = watchdogIdentity(engine)
-  if (lives && holder.doing === identity) return
+  // A drill needs a watchdog on its own machine, which renews its lease while it is busy.
+  if (lives && holder.doing === identity && (intent?.injects === null || ownerProcessState(holder) === 'lives')) return
   if (lives) {
     if (intent?.injects === null) checkNoDrillRunning(world, locks)
     await stopWatchdogIn(opened, intent?.injects?.self ?? createLockOwner('chaos inject'))
@@ -82,19 +84,9 @@ async function startOrReplaceWatchdog(
   else if (state === 'free' && intent === null) printNotice(`world ${world} had no watchdog; started one`)
 }
 
-/** After a WAN restart, waits until the watchdog has reconnected or is considered dead. */
-async function waitForReconnect(opened: DockerWorld): Promise<LocksReply> {
-  const deadline = performance.now() + startsWithinMs
-  for (;;) {
-    const locks = await readLocks(opened)
-    if (locks.watchdog.state !== 'away' || performance.now() > deadline) return locks
-    await new Promise((resolve) => setTimeout(resolve, 200))
-  }
-}
-
 /** A running drill must keep its watchdog: one with different code might be unable to heal the drill's faults. */
 function checkNoDrillRunning(world: string, { driver, watchdog }: LocksReply): void {
-  const drives = driver.state === 'held' || driver.state === 'away'
+  const drives = driver.state === 'held'
   if (!drives || driver.holder.doing === watchdogActivity || watchdog.holder === null) return
   throw new EnvironmentError(
     `world ${world} is locked by ${describeLockOwner(driver.holder)}, and its watchdog uses different code or another Docker endpoint (${describeLockOwner(watchdog.holder)}); wait for the drill, or inject from the same installation`,
@@ -125,6 +117,6 @@ async function startWatchdog(world: DockerWorld, identity: string): Promise<bool
     // A watchdog that another command started concurrently also counts.
     if ((await readLocks(world)).watchdog.state === 'held') return true
     if (exited || performance.now() > deadline) return false
-    await new Promise((resolve) => setTimeout(resolve, 20))
+    await pause(20)
   }
 }

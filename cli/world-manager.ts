@@ -1,6 +1,6 @@
 // Starts a command's world on demand. The world is recreated only if this command created it or the user agreed.
 import type { Command } from 'commander'
-import { prepareWorld } from '#drill/ready-world.ts'
+import { prepareWorld } from '#harness/drill/ready-world.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'

@@ -36,16 +36,25 @@ export const targetPatterns = {
   'all-links': 'all',
 } as const
 
+export const serviceNamePattern = '[A-Za-z0-9][\\w-]*'
+
+/** Targets that harness/runbook/role-targets.ts replaces with names before a fault is injected. */
+export const rolePatterns = {
+  service: 'primary|a standby|random',
+  region: 'region of primary|region of a standby|random region',
+} as const
+
 const listOf = (one: string): string => `${one}(, ?${one})*`
 const inSite = (service: string): string => `(${service})\\.(${siteNamePattern}|\\*)`
 
-/** A pattern that matches a comma-separated list of these services, each with a site. */
-export const servicesPattern = (services: readonly string[]): string => listOf(inSite(services.join('|')))
+/** A pattern that matches a comma-separated list of these services, each with or without a site. */
+export const servicesPattern = (services: readonly string[]): string =>
+  listOf(`(${services.join('|')})(\\.(${siteNamePattern}|\\*))?`)
 
 /** Builds a regular expression that matches an entire string against any of the patterns. */
 export const anyOf = (...patterns: readonly string[]): RegExp => new RegExp(`^(${patterns.join('|')})$`)
 
-const forms = Object.entries({ ...targetPatterns, services: listOf(`(${inSite('[a-z][a-z0-9-]*')}|wan)`) }).map(
+const forms = Object.entries({ ...targetPatterns, services: listOf(`(${inSite(serviceNamePattern)}|wan)`) }).map(
   ([form, pattern]) => ({ form: form as FaultTarget['form'], grammar: anyOf(pattern) }),
 )
 

@@ -1,9 +1,17 @@
 // Fault specifications for runbooks and `chaos inject`. The implementations are in chaos/faults/, one file per kind.
 import { z } from 'zod'
 import { dnsFailureModes } from './dns.ts'
-import { anyOf, servicesInTarget, servicesPattern, targetPatterns as patterns } from './fault-target.ts'
+import {
+  anyOf,
+  rolePatterns,
+  serviceNamePattern,
+  servicesInTarget,
+  servicesPattern,
+  targetPatterns as patterns,
+} from './fault-target.ts'
 import { unsupportedFaults } from './unsupported-faults.ts'
-import { areaHosts, linkClasses, regionHosts, regionNameRule } from './sites.ts'
+import { linkClasses, regionNameRule } from './sites.ts'
+import { regionHosts } from './reference/hosts.ts'
 import { maxFaultIdLength, nonEmptyText } from './names.ts'
 import {
   bandwidthBps,
@@ -23,8 +31,11 @@ const maxTargetLength = 1500
 
 const regionTarget = z
   .string()
-  .regex(anyOf(patterns.region), `expected "region X" where X is ${regionNameRule}`)
-  .meta({ description: 'A region, such as `region a`.' })
+  .regex(
+    anyOf(patterns.region, rolePatterns.region),
+    `expected "region of primary", "region of a standby", "random region" or "region X" where X is ${regionNameRule}`,
+  )
+  .meta({ description: 'A region, such as `region a`, `region of primary`, `region of a standby` or `random region`.' })
 
 const provisionerTarget = z
   .literal('provisioner', { error: 'expected "provisioner"' })
@@ -34,33 +45,29 @@ const tableTarget = z
   .literal('table orders', { error: 'expected "table orders"' })
   .meta({ description: 'Always `table orders`.' })
 
-/** Load generators cannot be targeted, because their failures would be measured as failures of the service. */
-const harnessServices: readonly string[] = ['client'] satisfies readonly (keyof typeof areaHosts)[]
-const namesHarness = (target: string): boolean =>
-  servicesInTarget(target).some(({ service }) => harnessServices.includes(service))
-
-/** Schema for a list of services, such as `controller.a`, `controller.*` or `controller.*, etcd.*`. */
-function servicesTarget(services: readonly string[], example: string): z.ZodString {
-  const expected = `expected services such as ${example} (allowed: ${services.join(', ')})`
-  const why = `; ${harnessServices.join(', ')} takes the measurements, so target its links (partition, link-degrade), resolver or glb instead`
-  return z
-    .string()
-    .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
-    .regex(anyOf(servicesPattern(services)), {
-      error: ({ input }) => (namesHarness(String(input)) ? `${expected}${why}` : expected),
-    })
-    .meta({ description: `Comma-separated services, such as ${example.replaceAll('"', '`')}.` })
+/** Schema for a list of services, such as `controller.a`, `controller.*` or `controller.*, etcd.*`. Null allows any. */
+function servicesTarget(services: readonly string[] | null, example: string): z.ZodString {
+  const expected = `expected services such as ${example}${services === null ? '' : ` (allowed: ${services.join(', ')})`}`
+  return (
+    z
+      .string()
+      .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
+      // Failures of a load client would be measured as failures of the service.
+      .refine((text) => servicesInTarget(text).every(({ service }) => service !== 'client'), {
+        error: `${expected}; client takes the measurements, so target its links (partition, link-degrade) instead`,
+        abort: true,
+      })
+      .regex(anyOf(servicesPattern(services ?? ['a standby', serviceNamePattern])), expected)
+      .meta({ description: `Comma-separated services, such as ${example.replaceAll('"', '`')}.` })
+  )
 }
 
 function targetsSeveralEtcdMembers(target: string): boolean {
-  const named = new Set(servicesInTarget(target).flatMap(({ service, site }) => (service === 'etcd' ? [site] : [])))
-  return named.has('*') || named.size > 1
+  const named = new Set(target.split(/, ?/).filter((name) => name.startsWith('etcd')))
+  return ['etcd', 'etcd.*', 'etcd.others'].some((name) => named.has(name)) || named.size > 1
 }
 
-const anyServices = servicesTarget(
-  [...Object.keys(regionHosts), ...Object.keys(areaHosts)].filter((each) => !harnessServices.includes(each)),
-  '"controller.a", "controller.*" or "controller.*, etcd.*"',
-)
+const anyServices = servicesTarget(null, '"primary", "a standby", "random", "controller.a" or "controller.*, etcd.*"')
 
 const linkTarget = z
   .string()
@@ -69,18 +76,21 @@ const linkTarget = z
     anyOf(patterns['all-links'], patterns['one-way'], patterns['both-ways']),
     'expected "all", "a -> b,c" or "a <-> b"',
   )
-  .meta({ description: 'The links: `all`, `a -> b,c` (one direction) or `a <-> b` (both directions).' })
+  .meta({
+    description:
+      'The links: `all`, `a -> b,c` (one direction) or `a <-> b` (both directions). A site can be a role, as in `primary -> others`.',
+  })
 
 const cutTarget = z
   .string()
   .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
   .regex(
-    anyOf(patterns.region, patterns['one-way'], patterns.groups, patterns.bridge),
+    anyOf(patterns.region, rolePatterns.region, patterns['one-way'], patterns.groups, patterns.bridge),
     'expected "region a" (from all others), "a -> b,c" (one way), "a,na|b,c" (groups) or "bridge b" (the others reach only b)',
   )
   .meta({
     description:
-      'The links to cut, such as `region a` (isolates a), `a -> b,c` (one direction), `a,na|b,c` (between groups) or `bridge b` (the other regions reach only b).',
+      'The links to cut, such as `region a` (isolates a), `a -> b,c` (one direction), `a,na|b,c` (between groups) or `bridge b` (the other regions reach only b). Roles work too, as in `region of primary` or `primary|others`.',
   })
 
 const bitsPerSecond = z
@@ -346,3 +356,10 @@ export const faultSpec = z.discriminatedUnion(
   { error: (issue) => describeUnknownFaultKind((issue.input as { readonly kind?: unknown } | null | undefined)?.kind) },
 )
 export type FaultSpec = z.infer<typeof faultSpec>
+
+const serviceList = anyOf(servicesPattern(['a standby', serviceNamePattern]))
+
+/** Whether the target lists services, by name or by role. A service may have the same name as another kind's keyword. */
+export function targetsServices({ kind, target }: { readonly kind: string; readonly target: string }): boolean {
+  return !['link-degrade', 'provisioner-down', 'no-capacity'].includes(kind) && serviceList.test(target)
+}

@@ -1,9 +1,9 @@
 // The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
-import { linksInMs } from './links.ts'
+import { exportedTail } from './reference/agent.ts'
 import { areaName, regionName } from './sites.ts'
-import { derivedStores, mapStores, storeNames } from './stores.ts'
-import { topology } from './topology.ts'
+import { storeNames } from './reference/stores.ts'
+import { storedTopology, type Topology } from './topology.ts'
 
 export const verdicts = ['pass', 'fail', 'unknown'] as const
 export type Verdict = (typeof verdicts)[number]
@@ -39,6 +39,11 @@ export type ObservedEpoch = z.infer<typeof observedEpoch>
 export const storeLoss = z.object({ lostCount: count, windowMs: ms })
 export type StoreLoss = z.infer<typeof storeLoss>
 
+/** Bounds that contain the true duration; null if it is unknown. `highMs` is null if the outage had not ended. */
+const range = z.object({ lowMs: z.number(), highMs: ms }).nullable().default(null)
+export type Range = z.infer<typeof range>
+const rtoRanges = { firstWriteRange: range, restoredRange: range } as const
+
 /**
  * `resolutionMs` is the uncertainty (±) of `restoredMs`, caused by the gaps between requests. If service had not
  * recovered when the load ended, `restoredMs` is null and `stillOutMs` is the duration of the outage up to then.
@@ -48,14 +53,19 @@ const areaRto = z.object({
   restoredMs: ms,
   resolutionMs: ms.default(null),
   stillOutMs: ms.default(null),
+  ...rtoRanges,
+  /** Present if a fault isolated the area, which excludes it from the incident's RTO. Its recovery time from the heal. */
+  isolated: z.object({ afterHealMs: ms }).optional(),
 })
 export type AreaRto = z.infer<typeof areaRto>
 
+/** A stack reports either the first four phases or, in their place, `electMs`. */
 export const phases = z.object({
   detectMs: ms,
   decideMs: ms,
   fenceMs: ms,
   promoteMs: ms,
+  electMs: ms.default(null),
   steerMs: ms,
   recoverMs: ms,
 })
@@ -66,6 +76,10 @@ export const faultRecord = z.object({
   id: z.string(),
   kind: z.string(),
   target: z.string(),
+  /** The role that was resolved to `target`, such as `region of primary`. */
+  requestedTarget: z.string().optional(),
+  /** The local client areas that the fault took down or cut off together with their region. */
+  isolatedAreas: z.array(areaName).default([]),
   background: z.boolean(),
   /** True if the drill did not inject the fault: it came from another command or from Docker (`docker-kill`). */
   outside: z.boolean().default(false),
@@ -84,6 +98,8 @@ export const faultRecord = z.object({
   /** When the fault was first observed to have ended prematurely, fully or in part. `endedBy` is the evidence. */
   endedNs: z.string().nullable().default(null),
   endedBy: z.string().nullable().default(null),
+  /** True if the fault ended because its `for` duration ran out. */
+  expired: z.boolean().optional(),
   /** The longest interval in which the fault could not be verified as active. */
   blindMs: z.number().default(0),
 })
@@ -97,6 +113,10 @@ export const stepRecord = z.object({
   fromNs: z.string(),
   toNs: z.string(),
   failed: z.string().nullable(),
+  /** The reason why an optional step was not executed. */
+  skipped: z.string().optional(),
+  /** The operator command of an `action` step, and the region that it named. */
+  command: z.object({ kind: z.enum(['switchover', 'failover', 'failback']), to: z.string().nullable() }).optional(),
 })
 export type StepRecord = z.infer<typeof stepRecord>
 
@@ -151,11 +171,18 @@ export const noPhases: Phases = {
   decideMs: null,
   fenceMs: null,
   promoteMs: null,
+  electMs: null,
   steerMs: null,
   recoverMs: null,
 }
 
-export const check = z.object({ name: z.string(), status: z.enum(['pass', 'fail', 'unknown']), reason: z.string() })
+export const check = z.object({
+  name: z.string(),
+  /** `safety`: the data is correct. `liveness`: the service is available. `validity`: the drill can be trusted. */
+  kind: z.enum(['safety', 'liveness', 'validity']),
+  status: z.enum(['pass', 'fail', 'unknown']),
+  reason: z.string(),
+})
 export type Check = z.infer<typeof check>
 
 export const incidentCauses = [
@@ -163,6 +190,8 @@ export const incidentCauses = [
   'switchover',
   'failover',
   'failback',
+  'exec',
+  'http',
   'heal',
   'during',
   'outside',
@@ -184,6 +213,7 @@ export const incident = z.object({
   restoredMs: ms,
   resolutionMs: ms,
   stillOutMs: ms,
+  ...rtoRanges,
   areas: z.record(areaName, areaRto),
   phases,
   /** The longest gap between acknowledged writes. The actual outage may be shorter by up to the resolution. */
@@ -193,10 +223,7 @@ export const incident = z.object({
   longestGapOpen: z.boolean().default(false),
   /** Operations scheduled during the incident that failed or had an unknown outcome. */
   failed: count,
-  rpo: z.object({
-    ...mapStores(storeNames, () => storeLoss),
-    objects: storeLoss.default({ lostCount: null, windowMs: null }),
-  }),
+  rpo: z.record(z.string(), storeLoss),
   splitBrain: z.object({ count, ms }),
 })
 export type Incident = z.infer<typeof incident>
@@ -238,6 +265,30 @@ export const stall = z.object({
 })
 export type Stall = z.infer<typeof stall>
 
+/** The result of comparing one store across regions. */
+const storeAgreement = z.object({
+  store: z.enum(storeNames),
+  regions: z.array(regionName).readonly(),
+  /** Rows (events, projections) that were compared. */
+  rows: z.number().int().nonnegative(),
+  /** Number of rows that differ or are missing in some region. `differences` describes the first few. */
+  differing: z.number().int().nonnegative(),
+  differences: z.array(z.string()).readonly(),
+  /** IDs of all orders whose events or projections differ. */
+  orders: z.array(z.string()).readonly(),
+  /** The reason why the comparison was incomplete; null if it was complete. */
+  unread: z.string().nullable(),
+})
+export type StoreAgreement = z.infer<typeof storeAgreement>
+
+/** The keys of record.json that only a stack's own analysis interprets. They are empty for a stack without one. */
+export const stackEvidence = z.object({
+  /** Transactions that rewinds discarded during the drill. */
+  exports: z.array(exportedTail).readonly(),
+  agreement: z.array(storeAgreement).readonly(),
+})
+export type StackEvidence = Readonly<z.infer<typeof stackEvidence>>
+
 const metrics = {
   epochs: z.array(observedEpoch),
   rto: z.object({
@@ -252,6 +303,7 @@ const metrics = {
     firstWriteResolutionMs: ms.default(null),
     resolutionMs: ms.default(null),
     stillOutMs: ms.default(null),
+    ...rtoRanges,
   }),
   /** `open` is true if the longest outage lasted until the load ended. */
   outage: z.object({ longestMs: ms, resolutionMs: ms.default(null), open: z.boolean().default(false) }),
@@ -262,7 +314,9 @@ const metrics = {
     failed: count,
     phases: phases.default(noPhases),
   }),
-  rpo: z.object(mapStores(storeNames, () => storeLoss)),
+  /** By store name. */
+  rpo: z.record(z.string(), storeLoss),
+  /** Without epochs, null unless the history proves a split brain. */
   splitBrain: z.object({ count, ms }),
   /** Null where operations are missing. */
   requests: z.object({ ok: count, failed: count, unknown: count }),
@@ -286,6 +340,8 @@ export const dataSetMetrics = z.object({
 })
 export type DataSetMetrics = z.infer<typeof dataSetMetrics>
 
+const anyTopology: z.ZodType<Topology> = storedTopology
+
 export const journal = z.object({
   schemaVersion: z.literal(1),
   verdict: z.enum(verdicts),
@@ -295,28 +351,34 @@ export const journal = z.object({
   world: z.string(),
   objectives: z.array(objectiveResult),
   ...metrics,
-  /** Results by data set; absent if there is only one. The top-level metrics describe `orders`. */
+  /** Results by data set; absent if there is only one. The top-level metrics describe the first. */
   dataSets: z.record(z.string(), dataSetMetrics).optional(),
   collection: z.record(areaName, areaCollection).default({}),
   stalls: z.array(stall).default([]),
+  /** True after a `power-loss` fault: the host's page cache survives it, so a real power loss could lose more. */
+  rpoIsLowerBound: z.boolean().default(false),
+  /** For a stack without epochs, each time that a member began to claim the primary role. */
+  promotions: z.array(z.object({ atNs: z.string(), service: z.string(), region: z.string() })).default([]),
+  /** Observations that do not affect the verdict, such as two members that claimed to be primary. */
+  notes: z.array(z.string()).default([]),
   // The remaining keys are used by reports.
   drill: z.string(),
   title: z.string(),
+  description: z.string().nullable().default(null),
+  owner: z.string().nullable().default(null),
+  tags: z.array(z.string()).default([]),
+  /** The system under test. The first store is the source of truth. */
+  stack: z.object({
+    label: z.string(),
+    summary: z.string(),
+    stores: z.array(z.object({ name: z.string(), label: z.string() })),
+  }),
   startedAt: z.string(),
   /** The world's monotonic clock at `startedAt`, for converting timestamps to wall-clock time. */
   originNs: z.string().optional(),
   durationMs: z.number(),
   /** Durations in ms. */
-  topology: z.looseObject({
-    regions: topology.shape.regions,
-    areas: topology.shape.areas,
-    witness: topology.shape.witness,
-    links: linksInMs.optional(),
-    stores: topology.shape.stores,
-    backups: topology.shape.backups,
-    attachments: topology.shape.attachments,
-    home: regionName,
-  }),
+  topology: anyTopology,
   /** The values of the runbook's parameters. */
   parameters: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
   thresholds: z.object({ successRate: z.number(), p99Ms: z.number(), windowMs: z.number() }),
@@ -329,17 +391,15 @@ export const journal = z.object({
   faults: z.array(faultRecord),
   steps: z.array(stepRecord),
   checks: z.array(check),
-  lost: z.object({
-    postgres: z.array(z.string()),
-    ...mapStores(derivedStores, () => z.array(z.object({ region: regionName, orderId: z.string() })).default([])),
-  }),
+  /** Lost writes by store name. `id` is the key if the final read has no IDs. `region` is null for the first store. */
+  lost: z.record(z.string(), z.array(z.object({ id: z.string(), region: regionName.nullable() }))),
   /** Events that a region's Kafka holds more than once. */
   duplicated: z.array(z.object({ region: regionName, eventId: z.string(), times: z.number().int() })).default([]),
   /** Acked orders that some stores have and others lack: `postgres`, `kafka b`, `redis c`. */
   divergent: z
     .array(z.object({ orderId: z.string(), presentIn: z.array(z.string()), missingFrom: z.array(z.string()) }))
     .default([]),
-  /** Keys of writes that were reported as rejected but exist in Postgres. */
+  /** Keys of writes that were reported as rejected but exist in the final primary. */
   refusedButPresent: z.array(z.string()).default([]),
   /** Transactions that rewinds discarded, saved in `exports/<name>.json`. */
   exports: z

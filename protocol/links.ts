@@ -1,42 +1,53 @@
-// The `links` setting of a topology: delays between sites. runbook/link-problems.ts checks them against the sites.
+// The `links` setting of a topology: delays between sites. harness/runbook/link-problems.ts checks them against the sites.
 import { z } from 'zod'
 import { siteNamePattern } from './sites.ts'
-import { durationWithin } from './values.ts'
+import { anyDurationText } from './values.ts'
 
-/** One-way delays in ms, the same in both directions, by names such as `a <-> b`. */
+/** One-way delays in ms, by names such as `a <-> b` (both directions) or `a -> b`. */
 export type Links = Readonly<Record<string, number>>
 
-/** About halfway around the earth. The timeouts of health checks and the control plane assume this maximum. */
-const maxLinkDelayMs = 150
+/** The value of `links` that selects published delays between cloud regions. */
+export const cloudPreset = 'cloud'
 
 const name = z
   .string()
   .regex(
-    new RegExp(`^${siteNamePattern} <-> ${siteNamePattern}$`),
-    'expected the two sites of a link, such as "a <-> b", with spaces around the two-way arrow',
+    new RegExp(`^${siteNamePattern} <?-> ${siteNamePattern}$`),
+    'expected the two sites of a link, such as "a <-> b" or "a -> b", with spaces around the arrow',
   )
-const bounds = `expected a one-way delay of 1ms to ${maxLinkDelayMs}ms, which is half of a round trip`
-const delayMs = z.number().min(1, bounds).max(maxLinkDelayMs, bounds)
+const bounds = 'expected a one-way delay of 0.1ms to 500ms, which is half of a round trip'
+const delayMs = z.number().min(0.1, bounds).max(500, bounds)
 
 export const linksInMs = z.record(name, delayMs)
-/** The YAML form: `{ a <-> b: 35ms }`. */
-export const linksInText = z.record(
-  name,
-  z.union([z.string(), z.literal(0)], { error: bounds }).pipe(durationWithin(delayMs)),
-)
+/** The YAML form: `{ a <-> b: 35ms }` or `cloud`. The preset parses to no links, because `resolveLinks` expands it. */
+export const linksInText = z
+  .preprocess(
+    (stated) => (stated === cloudPreset ? {} : stated),
+    z.record(name, z.union([z.string(), z.literal(0)], { error: bounds }).pipe(anyDurationText.pipe(delayMs)), {
+      error: ({ code }) =>
+        code === 'invalid_type' ? `expected ${cloudPreset}, or delays such as { a <-> b: 35ms }` : undefined,
+    }),
+  )
+  .meta({ type: ['object', 'string'], pattern: `^${cloudPreset}$` })
 
 export function linkName(one: string, other: string): string {
   return `${one} <-> ${other}`
 }
 
 export function parseLinkName(link: string): readonly [string, string] {
-  const [one = '', other = ''] = link.split(' <-> ')
+  const [one = '', , other = ''] = link.split(' ')
   return [one, other]
 }
 
-/** The configured delay between two sites, in either direction; undefined if none is configured. */
-export function configuredDelayMs(links: Links | undefined, one: string, other: string): number | undefined {
-  return links?.[linkName(one, other)] ?? links?.[linkName(other, one)]
+/** The one or two directions that a link name covers, each in the form `a -> b`. */
+export function directionsOf(link: string): readonly string[] {
+  const [one, other] = parseLinkName(link)
+  return link === linkName(one, other) ? [`${one} -> ${other}`, `${other} -> ${one}`] : [link]
+}
+
+/** The configured delay in one direction; undefined if there is none. */
+export function configuredDelayMs(links: Links | undefined, from: string, to: string): number | undefined {
+  return links?.[`${from} -> ${to}`] ?? links?.[linkName(from, to)] ?? links?.[linkName(to, from)]
 }
 
 /** Converts links to their YAML form. The inverse of `linksInText`. */
@@ -44,17 +55,11 @@ export function linksText(links: Links = {}): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(links).map(([link, ms]) => [link, `${ms}ms`]))
 }
 
-/** Encodes links in a canonical form for environment variables, such as `a-b:35,a-c:75`. */
+/** A canonical form for comparing links, such as `a <-> b: 35ms, a -> c: 75ms`. */
 export function encodeLinks(links: Links = {}): string {
-  const entries = Object.entries(links).map(([link, ms]) => `${parseLinkName(link).toSorted().join('-')}:${ms}`)
-  return entries.toSorted().join(',')
-}
-
-/** Parses the output of `encodeLinks`. */
-export const encodedLinks = z
-  .string()
-  .transform((word): unknown => {
-    const pairs = word === '' ? [] : word.split(',').map((each) => each.split(':'))
-    return Object.fromEntries(pairs.map(([ends = '', ms]) => [ends.replace('-', ' <-> '), Number(ms)]))
+  const entries = Object.entries(links).map(([link, ms]) => {
+    const [from, to] = parseLinkName(link)
+    return `${configuredDelayMs(links, to, from) === ms ? [from, to].toSorted().join(' <-> ') : link}: ${ms}ms`
   })
-  .pipe(linksInMs)
+  return [...new Set(entries)].toSorted().join(', ')
+}

@@ -1,5 +1,4 @@
-// Locks on a world, managed by its WAN container. Each lock is tied to a TCP connection, so it is released when the
-// owner's process dies.
+// Locks on a world: leases that its WAN container stores (docs/decisions/019-lock-leases.md).
 import { z } from 'zod'
 
 /** `driver` is taken by commands that change the world; `watchdog` by the process that cleans up after their crash. */
@@ -7,7 +6,7 @@ export const lockNames = ['driver', 'watchdog'] as const
 export type LockName = (typeof lockNames)[number]
 
 export const lockOwner = z.strictObject({
-  /** A random ID with which the owner reclaims the lock after reconnecting. */
+  /** A random ID with which the owner renews and releases its lease. */
   id: z.string().min(8).max(64),
   /** The command being run, such as `run region-loss`. */
   doing: z.string().max(500),
@@ -24,58 +23,36 @@ export const lockOwner = z.strictObject({
 })
 export type LockOwner = z.infer<typeof lockOwner>
 
-/**
- * `away`: the WAN restarted or was unreachable, and the owner has a few seconds to reconnect.
- * `dead`: the connection closed without a release. The next caller gets the lock and the previous owner's details.
- */
+/** `dead`: the owner did not release the lock, and the next caller may take it over. */
 export type LockStatus =
   | { readonly state: 'free'; readonly holder: null }
-  | { readonly state: 'held' | 'away' | 'dead'; readonly holder: LockOwner }
+  | { readonly state: 'held' | 'dead'; readonly holder: LockOwner }
+export type LocksReply = Readonly<Record<LockName, LockStatus>>
 
-const lockStatus = z.union([
-  z.strictObject({ state: z.literal('free'), holder: z.null() }),
-  z.strictObject({ state: z.enum(['held', 'away', 'dead']), holder: lockOwner }),
-])
+export const leaseRenewalMs = 1000
+export const leaseDurationS = 15
+
+/** `ageS` is the time since the last renewal, counting only the time in which the WAN was running. */
+const lease = z.strictObject({ holder: lockOwner, renewals: z.number(), ageS: z.number() })
+export type Lease = z.infer<typeof lease>
+
 /** GET /locks. */
-export const locksReply = z.strictObject({ driver: lockStatus, watchdog: lockStatus })
-export type LocksReply = z.infer<typeof locksReply>
-
-/**
- * GET /locks/<name> with this `upgrade` header switches to newline-delimited JSON. The client first sends `take`. After
- * granting the lock, the WAN sends an empty line every second as a heartbeat. It expects none in return, so a frozen
- * owner keeps its lock.
- */
-export const lockUpgrade = 'firedrill-lock'
-export const lockHeartbeatMs = 1000
-
-export const lockRequest = z.union([
-  z.strictObject({ take: lockOwner }),
-  z.strictObject({ release: z.literal(true) }),
-  /** The owner receives no heartbeats and is about to reconnect. */
-  z.strictObject({ away: z.literal(true) }),
-])
-
-export const lockResponse = z.union([
-  /** `from` is the previous owner, if it died without releasing the lock. */
-  z.strictObject({ taken: z.literal(true), from: lockOwner.nullable() }),
-  /** Another process has the lock. The WAN closes the connection. */
-  z.strictObject({ taken: z.literal(false), sight: lockStatus }),
-  z.strictObject({ released: z.literal(true) }),
-  /** The lock was revoked so that another process can take it. */
-  z.strictObject({ ended: z.string() }),
-])
-export type LockResponse = z.infer<typeof lockResponse>
-
-/** POST /locks/watchdog/end: revokes the lock of a watchdog that is being replaced. Returns `locksReply`. */
-export const endWatchdogRequest = z.strictObject({ id: z.string(), by: z.string().max(1000) })
+export const leasesReply = z.record(z.enum(lockNames), lease.nullable())
+/** POST /locks/NAME/acquire succeeds if the lock is free, or if the lease `replaces` has not been renewed since it was read. */
+export const acquireRequest = z.strictObject({ holder: lockOwner, replaces: lease.nullable() })
+/** POST /locks/NAME/renew succeeds, even after expiry, until the lease is replaced or released. */
+export const renewLeaseRequest = z.strictObject({ id: z.string() })
+/** POST /locks/NAME/release. A process that revokes another's lease gives a `reason`, which the owner receives as `revoked`. */
+export const releaseRequest = z.strictObject({ id: z.string(), reason: z.string().optional() })
+/** The lease after any of these three requests. */
+export const leaseReply = z.strictObject({ lease: lease.nullable(), revoked: z.string().optional() })
+export type LeaseReply = z.infer<typeof leaseReply>
 
 /** Persists the locks in the WAN container. It can be read even while the container is stopped. */
 export const locksFile = '/var/lib/firedrill/wan/locks.json'
-/** Null if the lock is free. */
-const storedLock = z.strictObject({ state: z.enum(['held', 'dead']), holder: lockOwner }).nullable()
 export const storedLocks = z.strictObject({
-  driver: storedLock,
-  watchdog: storedLock,
+  driver: lockOwner.nullable(),
+  watchdog: lockOwner.nullable(),
   /** Messages about faults that the watchdog healed. The next CLI command prints them. */
   healed: z.array(z.string()),
 })

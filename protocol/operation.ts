@@ -3,7 +3,6 @@ import { z } from 'zod'
 import { drillName } from './names.ts'
 import { nanoseconds, signedNanoseconds } from './nanoseconds.ts'
 import { areaName } from './sites.ts'
-import { steeringNames } from './steering.ts'
 import { workloadNames } from './workload.ts'
 import { areaRate, clientTimeoutMs, maxDrillMs, seed, fraction } from './values.ts'
 
@@ -13,7 +12,7 @@ import { areaRate, clientTimeoutMs, maxDrillMs, seed, fraction } from './values.
  * and DELETE /load cancels all remaining ones. Like GET /load, they all return `loadStatus` immediately.
  */
 export const loadPlan = z.strictObject({
-  /** The prefix of every idempotency key, so it must be unique to the plan. */
+  /** The prefix of every key, so it must be unique to the plan. */
   drill: drillName,
   workload: z.enum(workloadNames).default('set'),
   seed,
@@ -21,7 +20,6 @@ export const loadPlan = z.strictObject({
   rate: areaRate,
   /** Fraction of operations that are reads, 0..1. */
   reads: fraction,
-  steering: z.enum(steeringNames),
   /** Monotonic time. A start more than 2 s in the past is rejected with 400. */
   startNs: nanoseconds,
   /** The load stops automatically after this time. */
@@ -67,9 +65,9 @@ export const operation = z.object({
   area: areaName,
   /** Number of the arrival in its plan, from 0. */
   seq: z.number().int(),
-  /** A planned read becomes a write if the area has no acknowledged order to read yet. */
+  /** A planned read becomes a write if the area has no acknowledged write to read yet. */
   kind: z.enum(['write', 'read']),
-  /** The idempotency key of a write, or the order ID or counter name of a read. */
+  /** The unique key of a write. For a read, the key that was looked up, or the server's ID if the driver reads by ID. */
   key: z.string(),
   /**
    * Monotonic times at which the operation was scheduled, started (null if not recorded), written to a connection (null
@@ -80,16 +78,19 @@ export const operation = z.object({
   sentNs: signedNanoseconds.nullable(),
   doneNs: signedNanoseconds,
   outcome: z.enum(['ok', 'failed', 'unknown']),
+  /** The HTTP status, if the driver uses HTTP. */
   status: z.number().nullable(),
-  /** The ID of the returned order. For a counter, the ID of the latest order that it includes. */
-  orderId: z.string().nullable(),
-  /** The region and epoch in which the returned order was accepted. */
-  region: z.string().nullable(),
+  /** The ID that the server assigned to the write, if any. For a counter, the ID of the latest write that it includes. */
+  id: z.string().nullable(),
+  /** The node and epoch in which the write was accepted, if the driver knows them. */
+  node: z.string().nullable(),
   epoch: z.number().nullable(),
-  /** The value returned by a counter read. */
-  total: z.number().optional(),
+  /** The value returned by a read, if the workload checks it. */
+  value: z.json().optional(),
+  /** Marks a read that found its key absent. */
+  stale: z.literal(true).optional(),
   reason: z.string().nullable(),
-  /** True if the client dropped the operation because it had reached its concurrency or socket limit. */
+  /** True if the client itself was at fault: it reached its concurrency or socket limit, or its driver command broke. */
   shed: z.boolean().default(false),
 })
 export type Operation = z.infer<typeof operation>

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { type Region, regionName } from './sites.ts'
 import { deviceFaultState } from './wan.ts'
 
-/** Each pattern in protocol/patterns/ defines its standby size. A region is `full` until it is first resized. */
+/** Each pattern in protocol/reference/patterns/ defines its standby size. A region is `full` until it is first resized. */
 const sizes = ['full', 'standby'] as const
 
 /**

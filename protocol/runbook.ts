@@ -4,8 +4,10 @@ import { z } from 'zod'
 import { faultSpec } from './faults.ts'
 import { areasOf, standardLayout } from './layout.ts'
 import { anyText, lineOfText, nonEmptyText } from './names.ts'
-import { areaName, regionName } from './sites.ts'
-import { topology } from './topology.ts'
+import { areaName, regionName, regionNameRule } from './sites.ts'
+import { referenceTopology } from './reference/topology.ts'
+import { execSpec, httpSpec, probeSpec } from './custom-steps.ts'
+import type { Topology } from './topology.ts'
 import { workloadNames } from './workload.ts'
 import {
   clientTimeoutMs,
@@ -62,9 +64,10 @@ export const actionSpec = z.union(
         description:
           '`switchover` moves the primary to `to` without data loss, `failback` does the same to the home region, and `failover` forces an immediate promotion.',
       }),
-      to: regionName
+      to: z
+        .union([regionName, z.literal('standby').brand<'region'>()], { error: `expected ${regionNameRule}` })
         .optional()
-        .meta({ description: 'The region that becomes the primary. Required for `switchover`.' }),
+        .meta({ description: 'The region that becomes the primary, or `standby`. Required for `switchover`.' }),
       'data-set': nonEmptyText.optional().meta({
         description: 'The data set to move. By default the command applies to every data set that it would move.',
       }),
@@ -101,15 +104,16 @@ export const expectation = z
 const awaited = z.strictObject({
   event: z.enum(awaitedEvents).meta({
     description:
-      'The event to wait for. `suspected`: a controller suspects the primary. `failover-complete`: a new epoch has become active since the latest faults or action. `write-acked`: a write sent after the latest fault or action is acknowledged. `steady`: every client area meets the steady-state hypothesis. `resynced`: every standby is streaming. `home-primary`: the home region is the primary.',
+      'The event to wait for. `suspected`: a controller suspects the primary. `failover-complete`: a new primary has taken over since the latest faults or action. `write-acked`: a write sent after the latest fault or action is acknowledged. `steady`: every client area meets the steady-state hypothesis. `resynced`: every standby is streaming. `home-primary`: the home region is the primary.',
   }),
-  within: someTime.meta({ description: 'Timeout, after which the step fails.' }),
+  within: someTime.meta({
+    description: "Timeout, after which the step fails. By default, the topology's limit for this event.",
+  }),
 })
 
 const holdKey = duration
   .optional()
   .meta({ description: 'Keep the load running for this duration, such as `30s` or `1m30s`.' })
-const waitKey = awaited.optional().meta({ description: 'Wait for an event, with a timeout.' })
 const healKey = nonEmptyText.optional().meta({ description: 'Heal the fault with this `id`.' })
 const actionKey = actionSpec.meta({ id: 'action' }).optional().meta({
   description:
@@ -120,27 +124,34 @@ const notesKey = nonEmptyText
   .meta({ description: 'Instructions for the participants. They are displayed and have no other effect.' })
 
 /** Enough for a 24-hour drill with a step every minute or two. */
-const maxSteps = 1000
+export const maxSteps = 1000
 
-const singleKinds = ['hold', 'fault', 'wait-for', 'approve', 'heal', 'action'] as const
+const singleKinds = ['hold', 'fault', 'wait-for', 'approve', 'heal', 'action', 'exec', 'http'] as const
 export const stepKinds = [...singleKinds, 'parallel'] as const
 
-const singleKeys = {
+/** A rollback cannot inject faults or ask for approval. */
+const rollbackKinds = ['hold', 'wait-for', 'heal', 'action', 'exec', 'http'] as const
+const rollbackKeys = {
   hold: holdKey,
+  heal: healKey,
+  action: actionKey,
+  exec: execSpec.optional().meta({ description: 'Run a command in a container or on the host.' }),
+  http: httpSpec.optional().meta({ description: 'Send an HTTP request to a service of the world.' }),
+  notes: notesKey,
+}
+
+const singleKeys = {
+  ...rollbackKeys,
   fault: faultSpec
     .meta({ id: 'fault' })
     .optional()
     .meta({ description: 'Inject a fault and verify that it has taken effect.' }),
-  'wait-for': waitKey,
   approve: nonEmptyText.optional().meta({
     description: 'Ask the operator this question. The drill continues if they approve and ends if they decline.',
   }),
-  heal: healKey,
-  action: actionKey,
   expect: expectation
     .optional()
     .meta({ description: 'Assertions about a `hold` step. Each is reported as an objective.' }),
-  notes: notesKey,
 }
 
 function exactlyOne(kinds: readonly string[]): [(value: object) => boolean, { readonly message: string }] {
@@ -148,42 +159,62 @@ function exactlyOne(kinds: readonly string[]): [(value: object) => boolean, { re
   return [(value) => has(value) === 1, { message: `expected exactly one of ${kinds.join(', ')} in a step` }]
 }
 
-const expectRequiresHold: [(value: { hold?: unknown; expect?: unknown }) => boolean, { readonly message: string }] = [
-  (value) => value.expect === undefined || value.hold !== undefined,
+const expectRequiresHold: [(value: object) => boolean, { readonly message: string }] = [
+  (value) => !('expect' in value) || 'hold' in value,
   { message: 'expected "expect" only in a hold step' },
 ]
 
-/** Any step other than `parallel`. */
-const singleStep = z
-  .strictObject(singleKeys)
-  .refine(...exactlyOne(singleKinds))
-  .refine(...expectRequiresHold)
-  .meta({ id: 'step' })
-export type SingleStep = z.infer<typeof singleStep>
+function stepList<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
+  return z.array(item).min(1).max(maxSteps, `expected at most ${maxSteps} steps`)
+}
 
-/** One step of the method. `parallel` steps cannot be nested. */
-export const step = z
-  .strictObject({
-    ...singleKeys,
-    parallel: z
-      .array(z.union([singleStep, z.array(singleStep).min(1).max(maxSteps, `expected at most ${maxSteps} steps`)]))
-      .min(2)
-      .max(maxSteps, `expected at most ${maxSteps} branches`)
-      .optional()
-      .meta({
-        description:
-          'Run branches concurrently. Each branch is a step or a list of steps. If one fails, the others finish and then the drill ends.',
-      }),
-  })
-  .refine(...exactlyOne(stepKinds))
-  .refine(...expectRequiresHold)
+function stepOf<Keys extends z.ZodRawShape>(keys: Keys, kinds: readonly string[]) {
+  return z
+    .strictObject(keys)
+    .refine(...exactlyOne(kinds))
+    .refine(...expectRequiresHold)
+}
+
+/** `parallel` steps cannot be nested. */
+function parallelKey<Single extends z.ZodType>(single: Single) {
+  return z
+    .array(z.union([single, stepList(single)]))
+    .min(2)
+    .max(maxSteps, `expected at most ${maxSteps} branches`)
+    .optional()
+    .meta({
+      description:
+        'Run branches concurrently. Each branch is a step or a list of steps. If one fails, the others finish and then the drill ends.',
+    })
+}
+
+/** `skipped` is the reason why an optional step does not run. */
+const loadedKeys = { 'wait-for': awaited.optional(), skipped: z.string().optional() }
+const singleStep = stepOf({ ...singleKeys, ...loadedKeys }, singleKinds)
+/** Any step other than `parallel`. */
+export type SingleStep = z.infer<typeof singleStep>
+const step = stepOf({ ...singleStep.shape, parallel: parallelKey(singleStep) }, stepKinds)
 export type Step = z.infer<typeof step>
 
-/** A rollback cannot inject faults or ask for approval. */
-const rollbackKinds = ['hold', 'wait-for', 'heal', 'action'] as const
-const rollbackStep = z
-  .strictObject({ hold: holdKey, 'wait-for': waitKey, heal: healKey, action: actionKey, notes: notesKey })
-  .refine(...exactlyOne(rollbackKinds))
+const fileKeys = {
+  'wait-for': awaited.partial({ within: true }).optional().meta({ description: 'Wait for an event, with a timeout.' }),
+  optional: z.boolean().optional().meta({ description: 'Skip and report the step if the stack does not support it.' }),
+  only: nonEmptyText.optional().meta({ description: 'Include the step only on this stack, such as `reference`.' }),
+  except: nonEmptyText.optional().meta({ description: 'Include the step on every stack except this one.' }),
+}
+const singleFileStep = stepOf({ ...singleKeys, ...fileKeys }, singleKinds).meta({ id: 'step' })
+const repeatedStep = stepOf({ ...singleFileStep.shape, parallel: parallelKey(singleFileStep) }, stepKinds).meta({
+  id: 'repeated-step',
+})
+const repeatKey = z
+  .strictObject({
+    times: z.number().int().min(1).max(maxSteps).meta({ description: 'The number of rounds.' }),
+    steps: stepList(repeatedStep).meta({ description: 'The steps of one round. They cannot include `repeat`.' }),
+  })
+  .optional()
+  .meta({ description: 'Run steps several times. The round number is appended to the id of each fault.' })
+const fileStep = stepOf({ ...repeatedStep.shape, repeat: repeatKey }, [...stepKinds, 'repeat'])
+export type FileStep = z.infer<typeof fileStep>
 
 const lowerBound = z
   .string({ error: 'expected a bound such as ">= 1"' })
@@ -292,9 +323,15 @@ export const abortConditions = z
       .meta({
         description: 'Abort if the number of new epochs (failovers and switchovers) exceeds a limit, such as `"> 3"`.',
       }),
+    probes: z
+      .array(probeSpec)
+      .min(1)
+      .max(10)
+      .optional()
+      .meta({ description: 'Abort if an HTTP or Prometheus probe fails.' }),
   })
   .refine((value) => Object.keys(value).length > 0, {
-    message: 'expected at least one of success-rate, p99, no-acks-for, epochs',
+    message: 'expected at least one of success-rate, p99, no-acks-for, epochs, probes',
   })
 export type AbortConditions = z.infer<typeof abortConditions>
 
@@ -319,7 +356,7 @@ export const load = z
       .meta({ description: 'Total operations per second across all client areas, such as `100/s`.' }),
     workload: z.enum(workloadNames).default('set').meta({
       description:
-        'The client workload. `set` places orders and reads acknowledged ones back; `counter` increments and reads counters.',
+        'The client workload. `set` writes unique keys and reads acknowledged ones back; `counter` increments and reads counters.',
     }),
     reads: fraction.default(0.5).meta({ description: 'Fraction of operations that are reads, from 0 to 1.' }),
     from: z
@@ -328,7 +365,9 @@ export const load = z
       .refine((from) => new Set(from).size === from.length, 'expected each area once')
       .default([...areasOf(standardLayout)])
       .meta({ description: 'The client areas that generate load. By default, all areas of the topology.' }),
-    timeout: durationWithin(clientTimeoutMs).prefault('3s').meta({ description: 'Client timeout for each operation.' }),
+    timeout: durationWithin(clientTimeoutMs)
+      .prefault('3s')
+      .meta({ description: 'Client timeout for each operation. A topology can change the default.' }),
   })
   .refine((load) => rateOfArea(load) <= maxAreaRate, {
     path: ['rate'],
@@ -346,35 +385,104 @@ export const load = z
 
 export const parameterName = /^[a-z][a-z0-9-]*$/
 
-export const runbook = z.strictObject({
+/** Values for the settings that a runbook omits. Durations are in ms. */
+export interface RunbookDefaults {
+  readonly objectives: Objectives
+  readonly 'steady-state-hypothesis': z.infer<typeof hypothesis>
+  readonly within: Readonly<Record<AwaitedEvent, number>>
+  readonly timeout: number
+}
+
+/** The keys with which a topology file overrides its stack's defaults. */
+export const runbookDefaultsShape = {
+  objectives: objectives.optional(),
+  'steady-state-hypothesis': hypothesis.partial().optional(),
+  within: z.partialRecord(z.enum(awaitedEvents), someTime).optional(),
+  timeout: durationWithin(clientTimeoutMs).optional(),
+}
+export type StatedDefaults = z.infer<z.ZodObject<typeof runbookDefaultsShape>>
+
+export function mergeRunbookDefaults(base: RunbookDefaults, stated: StatedDefaults): RunbookDefaults {
+  const steady = base['steady-state-hypothesis']
+  const { p99 = steady.p99, 'success-rate': rate = steady['success-rate'] } = stated['steady-state-hypothesis'] ?? {}
+  return {
+    objectives: { ...base.objectives, ...stated.objectives },
+    'steady-state-hypothesis': { 'success-rate': rate, p99 },
+    within: { ...base.within, ...stated.within },
+    timeout: stated.timeout ?? base.timeout,
+  }
+}
+
+const regionCount = z
+  .number()
+  .int()
+  .min(1)
+  .optional()
+  .meta({ description: 'The number of regions that the topology must have.' })
+
+const stackOverrides = z.strictObject({
+  topology: z.record(z.string(), z.unknown()).optional().meta({ description: 'Settings to add to `topology`.' }),
+  objectives: objectives
+    .meta({ id: 'objectives' })
+    .optional()
+    .meta({ description: "The objectives that replace the stack's defaults for `from-topology`." }),
+  within: runbookDefaultsShape.within.meta({ description: 'Default `wait-for` timeouts by event.' }),
+  'region-count': regionCount,
+})
+
+/** A runbook as it is written. */
+export const runbookFile = z.strictObject({
   title: lineOfText.meta({ description: 'A one-line description of the scenario.' }),
+  description: nonEmptyText.optional().meta({ description: 'The purpose of the drill.' }),
+  owner: lineOfText.optional().meta({ description: 'The person or team responsible for the runbook.' }),
+  tags: z.array(lineOfText).max(20).default([]).meta({ description: 'Labels, such as `network` or `quarterly`.' }),
   parameters: z
     .record(z.string().regex(parameterName, 'expected a name of lower-case letters, digits and dashes'), parameter)
     .default({})
     .meta({
       description: 'Named values that replace `${name}` in the runbook. Override them with `--set name=value`.',
     }),
-  topology: topology
+  topology: referenceTopology
     .prefault({})
-    .meta({ description: 'The regions, replication and traffic steering of the world in which the drill runs.' }),
-  objectives: objectives.default({}).meta({ description: 'The targets that the drill must meet to pass.' }),
+    .meta({ description: 'The regions, replication and traffic steering of the reference stack.' }),
+  stacks: z
+    .record(z.string(), stackOverrides)
+    .default({})
+    .meta({ description: 'Settings that apply to only one stack, such as `reference`.' }),
+  objectives: objectives
+    .extend({
+      'from-topology': z
+        .boolean()
+        .optional()
+        .meta({ description: "Use the topology's objectives. The other keys override them." }),
+    })
+    .default({})
+    .meta({ description: 'The targets that the drill must meet to pass.' }),
   load: load.meta({ description: 'The client traffic that runs throughout the drill.' }),
-  'steady-state-hypothesis': hypothesis.meta({
+  'steady-state-hypothesis': runbookDefaultsShape['steady-state-hypothesis'].meta({
     description:
-      'The definition of normal service. It must be met before the first step, and service counts as restored when it is met again.',
+      'The definition of normal service. It must be met before the first step, and service counts as restored when it is met again. The topology supplies the defaults.',
   }),
   'abort-when': abortConditions.optional().meta({
     description:
       'Limits that are checked continuously. If one is exceeded, the drill stops, rolls back, heals all faults and fails.',
   }),
-  method: z
-    .array(step)
-    .min(1)
-    .max(maxSteps, `expected at most ${maxSteps} steps`)
-    .meta({ description: 'The steps to run, in order.' }),
+  method: stepList(fileStep).meta({ description: 'The steps to run, in order.' }),
   rollback: z
-    .array(rollbackStep)
+    .array(stepOf({ ...rollbackKeys, ...fileKeys }, rollbackKinds))
     .default([])
     .meta({ description: 'Cleanup steps that always run at the end, even after an abort, a failed step or Ctrl-C.' }),
 })
-export type Runbook = z.infer<typeof runbook>
+export type RunbookFile = z.infer<typeof runbookFile>
+
+/** A runbook that leaves nothing for the loader to fill in or unroll. */
+export const runbook = runbookFile.omit({ stacks: true }).extend({
+  objectives: objectives.default({}),
+  'steady-state-hypothesis': hypothesis,
+  method: stepList(step),
+  rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),
+})
+export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }
+
+/** The topology of a runbook that has no `topology` block and is given none. */
+export const defaultTopology: Topology = referenceTopology.parse({})

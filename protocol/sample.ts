@@ -1,25 +1,28 @@
 // One line of samples.ndjson: the state of the world and the machine, sampled about once a second during a drill.
 import { z } from 'zod'
-import { nodeStates } from './agent.ts'
 import { cpuWaitIntervals } from './cpu-wait.ts'
-import { lsn } from './epoch.ts'
+import { memberRoles } from './driver.ts'
 import { signedNanoseconds } from './nanoseconds.ts'
 import { regionName, siteName } from './sites.ts'
 
 export const sample = z.object({
   /** Monotonic nanoseconds. */
   atNs: signedNanoseconds,
-  /** The Postgres status of each region whose agent responded. */
+  /** The database of each region that responded. A region with several members has the highest role among them. */
   nodes: z.record(
     regionName,
     z.object({
-      state: z.enum(nodeStates),
-      /** Epoch of the last flushed record, and the position: written (primary) or replayed (standby). */
-      epoch: z.number().nullable(),
-      lsn: lsn.nullable(),
-      following: regionName.nullable(),
-      streaming: z.boolean(),
-      epochCommitted: z.boolean(),
+      role: z.enum(memberRoles),
+      /** The stack's own name for the node's state, such as `rewinding`. */
+      state: z.string().optional(),
+      /** Epoch of the last flushed record. */
+      epoch: z.number().optional(),
+      /** Bytes of the replication log that were written (primary) or replayed (standby). */
+      position: z.number().optional(),
+      following: regionName.optional(),
+      streaming: z.boolean().optional(),
+      /** False for a primary that cannot commit yet. */
+      epochCommitted: z.boolean().optional(),
     }),
   ),
   /** Directed pairs of sites between which no packet passes, `a>b`; null: the WAN did not answer. */

@@ -1,19 +1,18 @@
 // Site names, host numbers, ports and traffic classes. See layout.ts for the sites of a particular world.
 import { z } from 'zod'
 
-/**
- * Regular expression source for a site name. It allows only characters that are valid in host, container and network
- * names (`app.a`), environment variables (`FIREDRILL_NET_A`) and Postgres names (`a-7`).
- */
-export const siteNamePattern = '[a-z][a-z0-9]{0,11}'
+/** Regular expression source for a site name: a DNS label such as `us-east-1`. It has no capturing group. */
+export const siteNamePattern = '[a-z](?:[a-z0-9-]{0,22}[a-z0-9])?'
 
-const rule = '(1 to 12 lower-case letters and digits, starting with a letter)'
+const rule = '(1 to 24 lower-case letters, digits and inner dashes, starting with a letter)'
 /** Used in schema errors. Callers that know the topology replace this text with the actual names. */
 export const regionNameRule = `the name of a region ${rule}`
 export const areaNameRule = `the name of a client area ${rule}`
 
 /** These names have a special meaning in fault targets, network names or JavaScript. */
-const reservedNames: readonly string[] = ['all', 'bridge', 'constructor', 'oob', 'region', 'wan']
+const reservedNames = 'all bridge constructor home oob others primary random region second-standby standby wan'.split(
+  ' ',
+)
 
 function nameSchema(description: string): z.ZodString {
   return z
@@ -33,32 +32,6 @@ export type Area = z.infer<typeof areaName>
 /** The name of a region or a client area. */
 export const siteName = nameSchema(`the name of a site ${rule}`) as unknown as typeof regionName | typeof areaName
 export type Site = z.infer<typeof siteName>
-
-/** Host numbers inside a region. */
-export const regionHosts = {
-  app: 1,
-  postgres: 2,
-  redis: 3,
-  kafka: 4,
-  etcd: 5,
-  controller: 6,
-  bridge: 7,
-  dns: 8,
-  gate: 9,
-  /** In a world with backups or attachments only. */
-  objects: 10,
-} as const
-/** Host numbers inside a witness. */
-export const witnessHosts = { etcd: regionHosts.etcd, controller: regionHosts.controller } as const
-/** Host numbers inside a client area. */
-export const areaHosts = { client: 1, resolver: 2, glb: 3 } as const
-/** Host numbers that exist in every site: Docker's own bridge (the network's gateway), and the WAN. */
-export const siteHosts = { bridge: 14, wan: 15 } as const
-/** Bits of a host's number: a site has 16 addresses in the /24 of each site, so that 15 sites fit into one. */
-export const hostBits = 4
-
-export type RegionHost = keyof typeof regionHosts
-export type AreaHost = keyof typeof areaHosts
 
 /** TCP and UDP ports, the same in every site. */
 export const ports = {
@@ -85,11 +58,12 @@ export const ports = {
 } as const
 
 /** Classes of hosts to which a link setting can be limited. */
-export const linkClasses = ['control', 'postgres', 'kafka', 'app', 'dns', 'objects'] as const
+export const linkClasses = ['control', 'replication', 'kafka', 'app', 'dns', 'objects'] as const
 export type LinkClass = (typeof linkClasses)[number]
 
-/** The class of a packet: whichever of its two endpoints' classes has higher precedence. */
+/** The class of a packet: that of the endpoint with higher precedence. `replication` requires both endpoints. */
 export function packetClass(from: LinkClass, to: LinkClass): LinkClass {
-  const precedence: readonly LinkClass[] = ['control', 'postgres', 'kafka', 'objects', 'dns', 'app']
+  if (from === to) return from
+  const precedence: readonly LinkClass[] = ['control', 'kafka', 'objects', 'dns']
   return precedence.find((each) => each === from || each === to) ?? 'app'
 }

@@ -1,4 +1,4 @@
-// Traffic steering modes. A new mode also needs an entry in services/client/locate.ts and observe/dashboard/steering.ts.
+// Traffic steering modes. A new mode also needs an entry in testbed/client/drivers/orders/locate.ts and stacks/reference/observe/steering.ts.
 export const steeringNames = ['glb', 'dns'] as const
 export type SteeringName = (typeof steeringNames)[number]
 

@@ -29,7 +29,7 @@ export function parseDuration(text: string): number {
 
 const durationMessage = 'expected a duration such as 250ms, 30s, 5m'
 /** YAML parses an unquoted `0` as a number. */
-const anyDurationText = z
+export const anyDurationText = z
   .union(
     [
       z.string({ error: durationMessage }).regex(durationSyntax, durationMessage),
@@ -144,3 +144,8 @@ export const clientTimeoutMs = z
 export const maxSeed = 2 ** 31 - 1
 /** The random seed for load generation. */
 export const seed = z.number().int().min(0).max(maxSeed)
+
+/** For example `77 MB`. */
+export function formatMegabytes(bytes: number): string {
+  return `${Math.round(bytes / 2 ** 20)} MB`
+}

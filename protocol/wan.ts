@@ -187,3 +187,16 @@ export type LedgerHistory = z.infer<typeof ledgerHistory>
 export const renewRequest = z.strictObject({ expiresInMs: z.number().positive() })
 /** `renewed` is false if there is no such entry. */
 export const renewReply = z.object({ renewed: z.boolean() })
+
+/**
+ * The sysctls that the WAN container must be started with, because /proc/sys is read-only in it. Packets return from
+ * the TUN device with the source address of another interface, which a reverse-path filter would drop. On a shared
+ * network, blanket proxy ARP would capture traffic within a site.
+ */
+export const wanSysctls = {
+  'net.ipv4.ip_forward': '1',
+  'net.ipv4.conf.all.proxy_arp': '0',
+  'net.ipv4.conf.default.proxy_arp': '0',
+  'net.ipv4.conf.all.rp_filter': '0',
+  'net.ipv4.conf.default.rp_filter': '0',
+} as const

@@ -1,15 +1,15 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The corruption goes unnoticed until the backup is needed. See bad-backup.md.
+# See bad-backup.md.
 title: Lose the primary region while the newest backup is damaged
+description: The corruption goes unnoticed until the backup is needed.
 topology: { steering: glb, pattern: cold-standby }
 objectives: { rto: 60s, rpo: 5s }
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 5s
   - fault: { id: rot, kind: bad-backup, target: 'objects.*', background: true }
   - hold: 5s
-  - fault: { id: outage, kind: power-loss, target: region a }
+  - fault: { id: outage, kind: power-loss, target: region of primary }
   - wait-for: { event: failover-complete, within: 60s }
   - hold: 10s
   - heal: outage

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# A migration drops a column that the app needs. See bad-deploy.md.
+# See bad-deploy.md.
 title: Drop a column and restore it
+description: A migration drops a column that the app needs.
 topology: { steering: glb, backups: true }
 objectives: { rto: 30s, rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 10s
   - fault: { id: migration, kind: bad-deploy, target: table orders }

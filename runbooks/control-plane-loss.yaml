@@ -1,16 +1,16 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# All controllers and etcd members are killed under load. See control-plane-loss.md.
+# See control-plane-loss.md.
 title: Lose the whole control plane, then the primary's Postgres
+description: All controllers and etcd members are killed under load.
 topology: { steering: glb, commit: quorum }
 objectives: { rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 10s
   - fault: { id: control-plane, kind: container-kill, target: 'controller.*, etcd.*', background: true }
   - hold: 15s
     expect: { failed: 0 }
-  - fault: { id: postgres, kind: container-kill, target: postgres.a }
+  - fault: { id: postgres, kind: container-kill, target: postgres.home }
   - hold: 10s
     expect: { acked: 0 }
   - heal: control-plane

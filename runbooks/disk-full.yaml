@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The primary's Postgres runs out of disk space. See disk-full.md.
+# See disk-full.md.
 title: Fill the primary's disk
+description: The primary's Postgres runs out of disk space.
 topology: { steering: glb, commit: quorum, disk: 512MiB }
 objectives: { rto: 20s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 10s
-  - fault: { id: full, kind: disk-full, target: postgres.a }
+  - fault: { id: full, kind: disk-full, target: postgres.primary }
   - wait-for: { event: failover-complete, within: 60s }
   - hold: 20s
   - heal: full

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# One authoritative DNS server fails, and then all of them. See dns-outage.md.
+# See dns-outage.md.
 title: Lose DNS
+description: One authoritative DNS server fails, and then all of them.
 topology: { steering: dns, commit: quorum, dns-ttl: 5s }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 10s
-  - fault: { id: near, kind: dns-fail, target: dns.a, mode: servfail }
+  - fault: { id: near, kind: dns-fail, target: dns.primary, mode: servfail }
   - hold: 15s
     expect: { failed: 0 }
   - heal: near

@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# With asynchronous commits, failover must wait for the lease to expire. See fence-broken.md.
+# See fence-broken.md.
 title: Partition the primary while the fence device is broken
+description: With asynchronous commits, failover must wait for the lease to expire.
 topology: { steering: glb, commit: async, max-loss: 5s }
 objectives: { rto: 20s, rpo: 5s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 10s
   - fault: { id: device, kind: fence-break, target: fence device, mode: silent, background: true }
-  - fault: { id: outage, kind: partition, target: region a }
+  - fault: { id: outage, kind: partition, target: region of primary }
   - wait-for: { event: failover-complete, within: 60s }
   - hold: 20s
   - heal: outage

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The next region in failover-region takes over. See first-choice-dead.md.
+# See first-choice-dead.md.
 title: Lose the primary region while the preferred standby is down
+description: The next region in failover-region takes over.
 topology:
   regions: [a, b, c, d, e]
   areas: { na: a, eu: b, ap: c }

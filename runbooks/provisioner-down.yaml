@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# No region can be started or scaled up during the failover. See provisioner-down.md.
+# See provisioner-down.md.
 title: Lose the primary region while the provisioner is down
+description: No region can be started or scaled up during the failover.
 topology: { steering: glb }
 objectives: { rto: 8s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 10s
   - fault: { id: cloud, kind: provisioner-down, target: provisioner, background: true }
-  - fault: { id: outage, kind: power-loss, target: region a }
+  - fault: { id: outage, kind: power-loss, target: region of primary }
   - wait-for: { event: suspected, within: 30s }
   - hold: 15s
   - heal: cloud

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# A switchover, two process crashes, a region loss and a failback. See quarterly-game-day.md.
+# See quarterly-game-day.md.
 title: Quarterly game day
+description: A switchover, two process crashes, a region loss and a failback.
 parameters:
   target:
     default: a
@@ -13,7 +14,6 @@ parameters:
 topology: { steering: glb, commit: quorum, home: '${target}' }
 objectives: { rto: 15s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 abort-when: { no-acks-for: 90s }
 method:
   - hold: 10s

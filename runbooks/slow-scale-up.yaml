@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# The standby reaches full capacity 10 s after it takes over. See slow-scale-up.md.
+# See slow-scale-up.md.
 title: Lose the primary region and wait for a warm standby to scale up
+description: The standby reaches full capacity 10 s after it takes over.
 parameters:
   delay:
     default: 10s
@@ -14,11 +15,10 @@ parameters:
 topology: { steering: glb, pattern: warm-standby }
 objectives: { rto: '${rto}', rpo: 0s }
 load: { rate: 60/s, reads: 0.2 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 10s
   - fault: { id: slow, kind: no-capacity, target: provisioner, delay: '${delay}', background: true }
-  - fault: { id: outage, kind: power-loss, target: region a }
+  - fault: { id: outage, kind: power-loss, target: region of primary }
   - wait-for: { event: failover-complete, within: 30s }
   - wait-for: { event: steady, within: '${patience}' }
   - hold: 15s

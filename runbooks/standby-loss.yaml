@@ -1,14 +1,22 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# A standby region loses network and power, and then recovers. See standby-loss.md.
+# See standby-loss.md.
 title: Lose a standby region
-topology: { steering: glb, commit: quorum }
-objectives: { rpo: 0s }
+description: A standby region loses network and power, and then recovers.
+tags: [any-stack]
+objectives: { from-topology: true }
+stacks:
+  reference:
+    topology: { commit: quorum }
+    objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
 method:
   - hold: 10s
-  - fault: { id: outage, kind: power-loss, target: region b }
+  - fault: { id: outage, kind: power-loss, target: region of a standby }
   - hold: 20s
+  - wait-for: { event: steady }
+    except: reference
   - heal: outage
-  - wait-for: { event: resynced, within: 120s }
+  - wait-for: { event: resynced }
   - hold: 10s
+  - wait-for: { event: steady }
+    except: reference

@@ -37,9 +37,9 @@ export interface AttemptRequest {
  * A browser-like connection pool without pipelining or a size limit. It closes idle connections well before the server
  * would (HAProxy: 60 s), so that no request races with a close.
  */
-export function createConnectionPool(): Agent {
+export function createConnectionPool(connectTimeoutMs = 1000): Agent {
   return new Agent({
-    connect: { timeout: 1000 },
+    connect: { timeout: connectTimeoutMs },
     pipelining: 1,
     keepAliveTimeout: 10_000,
     keepAliveMaxTimeout: 10_000,

@@ -1,6 +1,6 @@
 // One timer for the periodic work of a process. Waking an idle process costs more CPU than the work does, so all of it runs on the same
 // beat. Beats fall on multiples of the period on the monotonic clock, which lets the WAN and the receivers batch packets too.
-import { heartbeatIntervalMs as beatMs } from '#protocol/heartbeat.ts'
+import { heartbeatIntervalMs as beatMs } from '#protocol/reference/heartbeat.ts'
 import { monotonicMs } from './clock.ts'
 
 export interface Beat {

@@ -1,75 +1,32 @@
 // Reads and validates environment variables. No other module accesses the environment.
 import { readFileSync } from 'node:fs'
 import { z } from 'zod'
-import { type DataSet, dataSetsOf } from '#protocol/data-set.ts'
-import { type FailoverPolicy, failoverPolicy } from '#protocol/failover-policy.ts'
-import { type AddressPlan, areasOf, electorateOf, layoutSchema, regionAt, standardLayout } from '#protocol/layout.ts'
-import { encodedLinks } from '#protocol/links.ts'
+import { type ClientSettings, clientSettings } from '#protocol/driver.ts'
+import { areasOf, electorateOf } from '#protocol/layout.ts'
 import { worldName } from '#protocol/names.ts'
-import { type Placement, encodedPlacement, replicasSchema, storesSchema } from '#protocol/placement.ts'
+import { type DataSet, dataSetsOf } from '#protocol/reference/data-set.ts'
+import type { AddressPlan } from '#protocol/reference/hosts.ts'
+import { isReference, type ReferenceTopology, referenceTopology } from '#protocol/reference/topology.ts'
+import { type SharedNetwork, sharedNetwork } from '#protocol/shared-network.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
-import { patternNames, defaultPattern } from '#protocol/patterns/patterns.ts'
-import { type SteeringName, steeringNames } from '#protocol/steering.ts'
-import { commitModes, fencePaths, additionalDataSets } from '#protocol/topology.ts'
-import { diskBytes, dnsTtlS, maxLossMs } from '#protocol/values.ts'
+import { storedTopology, type Topology } from '#protocol/topology.ts'
 
-const digits = z.string().regex(/^\d+$/, 'expected a whole number').transform(Number)
-
-const listed = z.string().transform((text) => text.split(','))
-/** `na:a,eu:b` */
-const paired = listed.transform((pairs): unknown => Object.fromEntries(pairs.map((pair) => pair.split(':', 2))))
+const json = z.string().transform((text, context): unknown => {
+  try {
+    return JSON.parse(text)
+  } catch {
+    context.addIssue('expected JSON')
+    return z.NEVER
+  }
+})
 
 const environment = z.object({
   FIREDRILL_WORLD: worldName.default('default'),
-  /** `a,b,c` */
-  FIREDRILL_REGIONS: listed.pipe(layoutSchema.shape.regions).default([...standardLayout.regions]),
-  /** `na:a,eu:b`: each client area with the region nearest to it. */
-  FIREDRILL_AREAS: paired.pipe(layoutSchema.shape.areas).default(standardLayout.areas),
-  /** Empty if there is no witness. */
-  FIREDRILL_WITNESS: z
-    .string()
-    .default('')
-    .transform((name): unknown => name || null)
-    .pipe(layoutSchema.shape.witness),
-  /** `a-b:35,a-c:75`: one-way delays in ms. Empty for the default delays. */
-  FIREDRILL_LINKS: encodedLinks.default({}),
-  FIREDRILL_HOME: z.string().optional(),
-  /** `stock:b`: each additional data set with its home region. Empty: `orders` is the only one. */
-  FIREDRILL_DATA_SETS: z
-    .literal('')
-    .transform((): unknown => ({}))
-    .or(paired)
-    .pipe(additionalDataSets)
-    .default({}),
-  /** `stock:b+c+d`: the regions of each data set that is not in all of them. */
-  FIREDRILL_REPLICAS: encodedPlacement.pipe(replicasSchema).default({}),
-  /** `redis:a+b`: the regions of each store that is not in all of them. */
-  FIREDRILL_STORES: encodedPlacement.pipe(storesSchema).default({}),
-  /** The image of a custom app; empty for the built-in order service. */
-  FIREDRILL_APP: z
-    .string()
-    .default('')
-    .transform((image) => image || null),
-  FIREDRILL_COMMIT: z.enum(commitModes).default('quorum'),
-  FIREDRILL_PATTERN: z.enum(patternNames).default(defaultPattern),
-  FIREDRILL_BACKUPS: z.stringbool().default(false),
-  FIREDRILL_ATTACHMENTS: z.stringbool().default(false),
-  /** `nearest`; a list of regions is `[c,b]`. */
-  FIREDRILL_FAILOVER_REGION: z
-    .string()
-    .default('most-wal')
-    .transform((word): unknown => (word.startsWith('[') ? word.slice(1, -1).split(',') : word))
-    .pipe(failoverPolicy),
-  FIREDRILL_STEERING: z.enum(steeringNames).default('glb'),
-  FIREDRILL_MAX_LOSS_MS: digits.pipe(maxLossMs).default(5000),
-  FIREDRILL_ACCEPT_DATA_LOSS: z.stringbool().default(false),
-  FIREDRILL_FENCE_PATH: z.enum(fencePaths).default('in-band'),
-  FIREDRILL_STREAM_AHEAD: z.stringbool().default(true),
-  FIREDRILL_DNS_TTL_S: digits.pipe(dnsTtlS).default(30),
-  /** Size of each Postgres disk; 0 for no limit. */
-  FIREDRILL_DISK_BYTES: digits.pipe(z.literal(0).or(diskBytes)).default(0),
+  FIREDRILL_TOPOLOGY: json.pipe(storedTopology).default(() => referenceTopology.parse({})),
+  FIREDRILL_SHARED_NETWORK: json.pipe(sharedNetwork).optional(),
+  FIREDRILL_CLIENT: json.pipe(clientSettings).optional(),
   /** How long a failover waits for a standby to read a pushed timeline history file. Postgres otherwise fetches it itself. */
-  FIREDRILL_TIMELINE_LOOK_MS: digits.default(150),
+  FIREDRILL_TIMELINE_LOOK_MS: z.string().regex(/^\d+$/, 'expected a whole number').transform(Number).default(150),
   /** The world's address prefixes by site, `198.18.0,198.18.1,…`: the regions', then the areas'. */
   FIREDRILL_NETS: z.string().default('198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5'),
   FIREDRILL_SECRETS: z.string().default('/run/firedrill/secrets.json'),
@@ -88,33 +45,33 @@ const clockVariables = [
 
 type Source = Readonly<Record<string, string | undefined>>
 
-/** The configuration shared by all processes of a world. */
+/** The configuration of a container that every stack has. */
+export type TestbedConfig = Readonly<{
+  world: string
+  topology: Topology
+  /** The WAN's address table; null if each site has its own network. */
+  sharedNetwork: SharedNetwork | null
+  secretsFile: string
+  logLevel: string
+}>
+
+/** The configuration shared by all processes of the reference stack. */
 export type WorldConfig = AddressPlan &
+  Pick<TestbedConfig, 'world' | 'secretsFile' | 'logLevel'> &
+  Pick<ReferenceTopology, 'home' | 'replicas' | 'app' | 'commit' | 'pattern' | 'backups' | 'attachments' | 'steering'> &
   Readonly<{
-    world: string
-    home: Region
     /** The first one is at `home`. */
     dataSets: readonly DataSet[]
-    /** The topology's `replicas` setting. */
-    replicas: Placement
-    app: string | null
-    commit: z.infer<typeof environment>['FIREDRILL_COMMIT']
-    pattern: z.infer<typeof environment>['FIREDRILL_PATTERN']
-    backups: boolean
-    attachments: boolean
-    failoverRegion: FailoverPolicy
-    steering: SteeringName
+    failoverRegion: ReferenceTopology['failover-region']
     maxLossMs: number
     acceptDataLoss: boolean
-    fencePath: (typeof fencePaths)[number]
+    fencePath: ReferenceTopology['fence-path']
     streamAhead: boolean
     dnsTtlS: number
     diskBytes: number | null
     timelineWaitMs: number
-    secretsFile: string
     /** The libfaketime variables, to pass to child processes that do not inherit the environment. */
     clock: Readonly<Record<string, string>>
-    logLevel: string
   }>
 
 export type SiteConfig<Own extends Site> = WorldConfig & Readonly<{ site: Own }>
@@ -125,66 +82,68 @@ function parse<Shape extends z.ZodType>(shape: Shape, source: Source): z.infer<S
   if (parsed.success) return parsed.data
   const issue = parsed.error.issues[0]
   const name = String(issue?.path[0])
-  throw new Error(`environment variable ${name}: ${issue?.message}, found ${JSON.stringify(source[name])}`)
+  // The client's settings contain passwords.
+  const found = name === 'FIREDRILL_CLIENT' ? '' : `, found ${JSON.stringify(source[name])}`
+  throw new Error(`environment variable ${issue?.path.join('.')}: ${issue?.message}${found}`)
 }
 
-/** @throws Error if the variable's value is not in `known` */
-function siteIn<Known extends Site>(name: string, value: string, known: readonly Known[]): Known {
+function ownSite<Known extends Site>(source: Source, known: readonly Known[]): Known {
+  const value = source['FIREDRILL_SITE'] ?? ''
   const found = known.find((each) => each === value)
   if (found !== undefined) return found
-  throw new Error(`environment variable ${name}: expected one of ${known.join(', ')}, found ${JSON.stringify(value)}`)
+  throw new Error(`environment variable FIREDRILL_SITE: expected one of ${known.join(', ')}, found "${value}"`)
+}
+
+/** @throws Error if a variable is invalid */
+export function loadTestbedConfig(source: Source = process.env): TestbedConfig {
+  const value = parse(environment, source)
+  return Object.freeze({
+    world: value.FIREDRILL_WORLD,
+    topology: value.FIREDRILL_TOPOLOGY,
+    sharedNetwork: value.FIREDRILL_SHARED_NETWORK ?? null,
+    secretsFile: value.FIREDRILL_SECRETS,
+    logLevel: value.FIREDRILL_LOG_LEVEL,
+  })
+}
+
+/** Loads the configuration of a load client. `client` is null in the reference stack. @throws Error if a variable is invalid */
+export function loadClientConfig(
+  source: Source = process.env,
+): TestbedConfig & Readonly<{ site: Area; client: ClientSettings | null }> {
+  const config = loadTestbedConfig(source)
+  const client = parse(environment, source).FIREDRILL_CLIENT ?? null
+  return Object.freeze({ ...config, site: ownSite(source, areasOf(config.topology)), client })
 }
 
 /** Loads the configuration of a process in a region. @throws Error if a variable is invalid */
 export function loadRegionConfig(source: Source = process.env): SiteConfig<Region> {
   const config = loadWorldConfig(source)
-  return Object.freeze({ ...config, site: siteIn('FIREDRILL_SITE', source['FIREDRILL_SITE'] ?? '', config.regions) })
+  return Object.freeze({ ...config, site: ownSite(source, config.regions) })
 }
 
 /** Loads the configuration of a controller, whose site may be the witness. @throws Error if a variable is invalid */
 export function loadElectorConfig(source: Source = process.env): SiteConfig<Region> {
   const config = loadWorldConfig(source)
-  const site = siteIn('FIREDRILL_SITE', source['FIREDRILL_SITE'] ?? '', electorateOf(config))
-  return Object.freeze({ ...config, site })
+  return Object.freeze({ ...config, site: ownSite(source, electorateOf(config)) })
 }
 
-/** Loads the configuration of a process in a client area. @throws Error if a variable is invalid */
-export function loadAreaConfig(source: Source = process.env): SiteConfig<Area> {
-  const config = loadWorldConfig(source)
-  return Object.freeze({ ...config, site: siteIn('FIREDRILL_SITE', source['FIREDRILL_SITE'] ?? '', areasOf(config)) })
-}
-
-/** @throws Error if a variable is invalid */
+/** @throws Error if a variable is invalid, or if the world runs another stack */
 export function loadWorldConfig(source: Source = process.env): WorldConfig {
   const value = parse(environment, source)
-  const regions = value.FIREDRILL_REGIONS
-  const home = siteIn('FIREDRILL_HOME', value.FIREDRILL_HOME ?? regionAt(regions, 0), regions)
-  const further = value.FIREDRILL_DATA_SETS
-  const replicas = value.FIREDRILL_REPLICAS
-  for (const [name, each] of Object.entries(further)) siteIn('FIREDRILL_DATA_SETS', each, replicas[name] ?? regions)
+  const topology: Topology = value.FIREDRILL_TOPOLOGY
+  if (!isReference(topology))
+    throw new Error(`environment variable FIREDRILL_TOPOLOGY: expected the reference stack, found ${topology.stack}`)
   return Object.freeze({
-    regions,
-    areas: value.FIREDRILL_AREAS,
-    witness: value.FIREDRILL_WITNESS,
-    links: value.FIREDRILL_LINKS,
-    stores: value.FIREDRILL_STORES,
-    replicas,
+    ...topology,
     world: value.FIREDRILL_WORLD,
-    home,
-    dataSets: Object.freeze(dataSetsOf({ regions, home, 'more-data-sets': further, replicas })),
-    app: value.FIREDRILL_APP,
-    commit: value.FIREDRILL_COMMIT,
-    pattern: value.FIREDRILL_PATTERN,
-    backups: value.FIREDRILL_BACKUPS,
-    attachments: value.FIREDRILL_ATTACHMENTS,
-    failoverRegion: value.FIREDRILL_FAILOVER_REGION,
-    steering: value.FIREDRILL_STEERING,
-    maxLossMs: value.FIREDRILL_MAX_LOSS_MS,
-    acceptDataLoss: value.FIREDRILL_ACCEPT_DATA_LOSS,
-    fencePath: value.FIREDRILL_FENCE_PATH,
-    streamAhead: value.FIREDRILL_STREAM_AHEAD,
-    dnsTtlS: value.FIREDRILL_DNS_TTL_S,
-    diskBytes: value.FIREDRILL_DISK_BYTES === 0 ? null : value.FIREDRILL_DISK_BYTES,
+    dataSets: Object.freeze(dataSetsOf(topology)),
+    failoverRegion: topology['failover-region'],
+    maxLossMs: topology['max-loss'],
+    acceptDataLoss: topology['accept-data-loss'],
+    fencePath: topology['fence-path'],
+    streamAhead: topology['stream-ahead'],
+    dnsTtlS: topology['dns-ttl'] / 1000,
+    diskBytes: topology.disk,
     timelineWaitMs: value.FIREDRILL_TIMELINE_LOOK_MS,
     nets: Object.freeze(value.FIREDRILL_NETS.split(',')),
     secretsFile: value.FIREDRILL_SECRETS,
@@ -195,7 +154,7 @@ export function loadWorldConfig(source: Source = process.env): WorldConfig {
   })
 }
 
-const secretsShape = z.object({
+export const secretsShape = z.object({
   /** Bearer token of every control listener, and key of the heartbeats' MAC. */
   control: z.string().min(16),
   /** Bearer token of the fence device. */
@@ -208,7 +167,7 @@ const secretsShape = z.object({
 export type Secrets = z.infer<typeof secretsShape>
 
 /** Reads the secrets that the WAN generates at its first start. Waits for the file, since containers start in any order. */
-export async function loadSecrets(config: WorldConfig): Promise<Secrets> {
+export async function loadSecrets(config: Pick<TestbedConfig, 'secretsFile'>): Promise<Secrets> {
   for (;;) {
     try {
       return secretsShape.parse(JSON.parse(readFileSync(config.secretsFile, 'utf8')))

@@ -1,7 +1,7 @@
 // Logs a process's observations and decisions, and keeps the latest in memory for GET /events?from=N.
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import type { Region } from '#protocol/sites.ts'
+import type { Site } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { monotonicNs } from './clock.ts'
 import { hybridClock } from './hybrid-clock.ts'
@@ -19,14 +19,14 @@ const eventsQuery = z.object({
 
 export class EventLog {
   readonly #source: TimelineEvent['source']
-  readonly #site: Region
-  readonly #dataSet: string
+  readonly #site: Site
+  readonly #dataSet: string | undefined
   readonly #log: Log
   readonly #events: TimelineEvent[] = []
   readonly #waiting = new ConditionVariable()
   #dropped = 0
 
-  constructor(source: TimelineEvent['source'], site: Region, dataSet: string, log: Log) {
+  constructor(source: TimelineEvent['source'], site: Site, dataSet: string | undefined, log: Log) {
     this.#source = source
     this.#site = site
     this.#dataSet = dataSet

@@ -11,9 +11,13 @@ export interface Failure {
 export function checkFromFailures(
   name: string,
   failures: readonly Failure[],
-  { passed, isInterrupted = false }: { readonly passed: string; readonly isInterrupted?: boolean },
+  {
+    kind,
+    passed,
+    isInterrupted = false,
+  }: Pick<Check, 'kind'> & { readonly passed: string; readonly isInterrupted?: boolean },
 ): Check {
-  if (failures.length === 0) return { name, status: 'pass', reason: passed }
+  if (failures.length === 0) return { name, kind, status: 'pass', reason: passed }
   const isUnknown = isInterrupted || failures.every(({ isExcused }) => isExcused)
-  return { name, status: isUnknown ? 'unknown' : 'fail', reason: failures.map(({ reason }) => reason).join('; ') }
+  return { name, kind, status: isUnknown ? 'unknown' : 'fail', reason: failures.map(({ reason }) => reason).join('; ') }
 }

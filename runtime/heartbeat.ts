@@ -2,7 +2,12 @@
 // the signed JSON array [header, ...reports].
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
-import { heartbeat, type AgentHeartbeat, type Heartbeat, type ControllerHeartbeat } from '#protocol/heartbeat.ts'
+import {
+  heartbeat,
+  type AgentHeartbeat,
+  type Heartbeat,
+  type ControllerHeartbeat,
+} from '#protocol/reference/heartbeat.ts'
 import { hybridClock } from './hybrid-clock.ts'
 
 /** The fields that all heartbeats in a datagram share. */

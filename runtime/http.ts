@@ -32,7 +32,7 @@ export function createPoolWithConnector(
   return new Agent({
     pipelining: 1,
     connections: perTarget,
-    connect: ({ hostname, port }, callback) => void passSocket(open(hostname, Number(port)), callback),
+    connect: ({ hostname, port }, callback) => void passSocket(open(hostname, Number(port || 80)), callback),
   })
 }
 

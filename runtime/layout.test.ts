@@ -6,12 +6,18 @@ import { a, b, c } from '#test/fixtures/layouts.ts'
 
 const { regions } = standardLayout
 
-void test('site names must be valid in host names, environment variables and Postgres', () => {
+void test('site names must be valid in host names and Postgres', () => {
   for (const shape of [regionName, areaName, siteName]) {
-    for (const good of ['a', 'na', 'west2', 'abcdefghijkl']) assert.ok(shape.safeParse(good).success, good)
-    for (const bad of ['', 'A', '2west', 'us-east', 'us_east', 'a.b', 'a\n', 'abcdefghijklm', 'é', 5, null])
+    for (const good of ['a', 'na', 'west2', 'us-east-1', 'australiaeast', 'a'.repeat(24)])
+      assert.ok(shape.safeParse(good).success, good)
+    for (const bad of ['', 'A', '2west', 'us-', '-us', 'us_east', 'a.b', 'a\n', 'a'.repeat(25), 'é', 5, null])
       assert.match(shape.safeParse(bad).error?.issues[0]?.message ?? '', /^expected the name of a /, String(bad))
   }
+})
+
+void test('role names are reserved', () => {
+  for (const name of ['primary', 'standby', 'second-standby', 'others', 'home', 'random'])
+    assert.match(regionName.safeParse(name).error?.message ?? '', /not reserved/)
 })
 
 void test('a per-site record keeps the region order and rejects an unknown site', () => {

@@ -1,7 +1,7 @@
 // pgBackRest, on a repository in the object store of one region (https://pgbackrest.org/configuration.html).
 import { execFile } from 'node:child_process'
 import { createHmac } from 'node:crypto'
-import { backupBucket, repositoryOf } from '#protocol/backups.ts'
+import { backupBucket, repositoryOf } from '#protocol/reference/backups.ts'
 import { ports } from '#protocol/sites.ts'
 import type { Secrets } from './config.ts'
 

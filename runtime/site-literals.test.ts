@@ -5,13 +5,12 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { areasOf, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { areaHosts, regionHosts } from '#protocol/sites.ts'
+import { areaHosts, regionHosts } from '#protocol/reference/hosts.ts'
 
 const checkout = join(import.meta.dirname, '..')
-const folders =
-  'chaos,cli,drill,lab,measure,observe,orchestrator,protocol,report,runbook,runtime,services,simulation,world'
+const folders = 'chaos,cli,harness,orchestrator,protocol,runtime,services,stacks,testbed,world'
 /** The default topology, and examples written for it. */
-const exemptFiles = ['protocol/layout.ts', 'chaos/fault-examples.ts', 'cli/starter-files.ts', 'cli/examples.ts']
+const exemptFiles = ['protocol/layout.ts', 'protocol/fault-examples.ts', 'cli/starter-files.ts', 'cli/examples.ts']
 
 const anyOf = (words: readonly string[]): string => `(?:${words.join('|')})`
 const site = anyOf(sitesOf(standardLayout))

@@ -16,7 +16,7 @@ export function throwIfInterrupted(signal: AbortSignal): void {
 }
 
 /** @throws Interrupted */
-export function pause(ms: number, signal: AbortSignal): Promise<void> {
+export function pause(ms: number, signal = new AbortController().signal): Promise<void> {
   return new Promise((resolve, reject) => {
     const stop = (): void => {
       clearTimeout(timer)
@@ -73,4 +73,37 @@ export async function retryUntilSuccess<Result>(
     }
     await pause(250, signal)
   }
+}
+
+/** Collects the unmet conditions of all subjects, prefixed with the subject's name if there are several. */
+export async function labelledConditions<Subject extends { readonly name: string }>(
+  subjects: readonly Subject[],
+  check: (subject: Subject) => Promise<readonly string[]>,
+): Promise<readonly string[]> {
+  const labelled = subjects.map(async (subject) =>
+    (await check(subject)).map((each) => (subjects.length === 1 ? each : `${subject.name}: ${each}`)),
+  )
+  return (await Promise.all(labelled)).flat()
+}
+
+/** Polls until `probe` returns a value other than null or false. Returns that value, or null once `withinMs` has passed. */
+export async function pollFor<Value>(
+  probe: () => Promise<Value | null | false>,
+  withinMs: number,
+  intervalMs = 100,
+): Promise<Value | null> {
+  const deadline = performance.now() + withinMs
+  for (;;) {
+    const value = await probe()
+    if (value !== null && value !== false) return value
+    if (performance.now() > deadline) return null
+    await pause(intervalMs)
+  }
+}
+
+/** Does not cancel `work`. @throws Error that begins with `problem` once `withinMs` has passed */
+export async function withTimeout<Value>(work: Promise<Value>, withinMs: number, problem: string): Promise<Value> {
+  const late = Promise.withResolvers<never>()
+  const timer = setTimeout(() => late.reject(new Error(`${problem} within ${withinMs} ms`)), withinMs)
+  return Promise.race([work, late.promise]).finally(() => clearTimeout(timer))
 }

@@ -1,4 +1,5 @@
 // Checks the documentation against the code: commands, links, example runbooks and generated pages.
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -7,7 +8,7 @@ import { type Command, CommanderError } from 'commander'
 import GithubSlugger from 'github-slugger'
 import { parse } from 'shell-quote'
 import { createProgram } from '#cli/program.ts'
-import { loadRunbook } from '#runbook/validate.ts'
+import { loadRunbook } from '#harness/runbook/validate.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { referencePages } from './reference-pages.ts'
 

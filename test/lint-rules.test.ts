@@ -10,31 +10,37 @@ import { runProcess } from '#world/host/child-process.ts'
 /** [folder, forbidden line, rule that must report it] */
 const forbidden: readonly (readonly [string, string, string?])[] = [
   ['protocol', "import '#runtime/clock.ts'"],
-  ['runtime', "import '#services/wan/tun.ts'"],
+  ['runtime', "import '#testbed/wan/tun.ts'"],
   ['services', "import '#world/host/checkout.ts'"],
-  ['orchestrator', "import '#drill/run-drill.ts'"],
+  ['orchestrator', "import '#harness/drill/run-drill.ts'"],
   ['orchestrator/controller/core', "import 'node:fs'"],
   ['services/gate/core', "import '#runtime/clock.ts'"],
   ['world', "import '#orchestrator/controller/core/step.ts'"],
   ['chaos', "import 'dockerode'"],
-  ['runbook', "import '#measure/measure.ts'"],
-  ['measure', "import '#drill/run-drill.ts'"],
-  ['report', "import '#drill/run-drill.ts'"],
-  ['drill', "import '#services/gate/app.ts'"],
-  ['lab', "import '#observe/dashboard/server.ts'"],
-  ['observe', "import '../../lab/bench/run-bench.ts'"],
+  ['harness/runbook', "import '#harness/measure/measure.ts'"],
+  ['harness/measure', "import '#harness/drill/run-drill.ts'"],
+  ['harness/report', "import '#harness/drill/run-drill.ts'"],
+  ['harness/drill', "import '#services/gate/app.ts'"],
+  ['harness/lab', "import '#harness/observe/dashboard/server.ts'"],
+  ['harness/observe', "import '../../lab/bench/failover.ts'"],
   ['cli', "import '#services/gate/app.ts'"],
   ['orchestrator/agent/core', "import 'node:fs/promises'"],
   ['orchestrator/controller/core', "import '#orchestrator/controller/calls.ts'"],
   ['orchestrator/controller/core', "import '../../calls.ts'"],
   ['services/bridge/core', "import '../../copier.ts'"],
-  ['simulation', "import '#orchestrator/agent/node.ts'"],
+  ['stacks/reference/simulation', "import '#orchestrator/agent/node.ts'"],
+  ['testbed', "import '#services/gate/app.ts'"],
+  ...['world', 'chaos', 'harness', 'harness/drill', 'harness/workloads'].flatMap((folder) =>
+    ['#stacks/compose/stack.ts', '../../stacks/reference/stack.ts', '#protocol/reference/epoch.ts'].map(
+      (path) => [folder, `import '${path}'`] as const,
+    ),
+  ),
   ['world', "import '../../chaos/heal.ts'"],
   ['services', "import '#world/host/checkout.ts'"],
-  ...['runtime', 'services', 'orchestrator', 'chaos', 'world', 'measure', 'drill', 'cli'].map(
+  ...['runtime', 'services', 'orchestrator', 'chaos', 'world', 'harness/measure', 'harness/drill', 'cli'].map(
     (folder) => [folder, 'export const deadline = Date.now() + 1000', 'no-restricted-properties'] as const,
   ),
-  ...['services', 'orchestrator', 'world', 'drill', 'cli'].map(
+  ...['services', 'orchestrator', 'world', 'harness/drill', 'cli'].map(
     (folder) =>
       [
         folder,

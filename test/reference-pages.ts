@@ -1,7 +1,7 @@
 // Generates the CLI, runbook and fault references from the command-line parser and the runbook's JSON Schema.
 import type { Command } from 'commander'
 import { stringify } from 'yaml'
-import { faultExamples } from '#chaos/fault-examples.ts'
+import { faultExamples } from '#protocol/fault-examples.ts'
 import { createProgram } from '#cli/program.ts'
 import type { FaultKind } from '#protocol/faults.ts'
 import runbookSchema from '../runbooks/runbook.schema.json' with { type: 'json' }

@@ -7,9 +7,15 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
-import { readLiveDrill } from '#drill/live-drill.ts'
-import { comparisonsFolder } from '#lab/patterns/comparison.ts'
-import { isCold, type PatternName, patternNames, patterns, defaultPattern } from '#protocol/patterns/patterns.ts'
+import { readLiveDrill } from '#harness/drill/live-drill.ts'
+import { comparisonsFolder } from '#stacks/reference/lab/patterns/comparison.ts'
+import {
+  isCold,
+  type PatternName,
+  patternNames,
+  patterns,
+  defaultPattern,
+} from '#protocol/reference/patterns/patterns.ts'
 import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { openChromium } from './rigs/chromium.ts'
 import { dashboardUrl } from './rigs/dashboard-url.ts'
@@ -51,7 +57,7 @@ async function untilMoved(page: Page): Promise<void> {
   await page.locator('[data-fault].active').waitFor({ timeout: slowMs })
   await page.locator('[data-region][data-role="primary"]:not([data-region="a"])').waitFor({ timeout: slowMs })
   await page.locator('[data-region="a"][data-role="down"]').waitFor({ timeout: slowMs })
-  await page.locator('body', { hasNotText: /(writes|reads) → [A?]/ }).waitFor({ timeout: slowMs })
+  await page.locator('body', { hasNotText: /(writes|reads) → [a?]/ }).waitFor({ timeout: slowMs })
 }
 
 /** Shows the report of the drill once it has passed. */

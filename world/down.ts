@@ -1,6 +1,7 @@
 // Removes all Docker resources that carry a world's label.
 import type Dockerode from 'dockerode'
 import { removeChild } from '#runtime/remove-child.ts'
+import { pause } from '#runtime/wait.ts'
 import { worldsFolder } from './host/checkout.ts'
 import { EnvironmentError } from './host/environment-error.ts'
 import { containersOf, siteLabel, worldLabel } from './docker/world-containers.ts'
@@ -60,7 +61,7 @@ export async function removeWorld(docker: Dockerode, world: string, settleMs = 0
       throw new EnvironmentError(
         `world ${world} could not be removed completely. Remaining: ${left.map((each) => `${each.name} (${each.why})`).join('; ')}; run the same command again`,
       )
-    await new Promise((resolve) => setTimeout(resolve, 200))
+    await pause(200)
   }
   await removeChild(worldsFolder, world)
   return { ...removed, stuckNetworks }
@@ -106,8 +107,11 @@ async function removeOnce(
       await attempt('containers', Names[0] ?? Id, docker.getContainer(Id).remove({ force: true, v: true }))
   }
   // Docker miscounts a network's endpoints when several of its containers exit at once (moby/moby issue 42119). Remove
-  // the WAN first, since it is on every network, and then each site's containers sequentially.
-  const bySite = Map.groupBy(containers, ({ Labels }) => Labels[siteLabel] ?? null)
+  // the WAN first, since it is on every network, and then each site's containers sequentially. Sites with pods share networks.
+  const hasPods = containers.some(
+    ({ Image, HostConfig }) => Image.startsWith('firedrill-pod:') || HostConfig.NetworkMode.startsWith('container:'),
+  )
+  const bySite = Map.groupBy(containers, ({ Labels }) => (hasPods ? null : (Labels[siteLabel] ?? null)))
   await removeInTurn(bySite.get(null) ?? [])
   bySite.delete(null)
   await Promise.all([...bySite.values()].map(removeInTurn))

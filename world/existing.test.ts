@@ -12,11 +12,12 @@ const healthy: ExistingWorld = {
   difference: null,
   recreate: './firedrill up --recreate --world x',
   faults: [],
-  orders: 2003,
+  records: 2003,
+  noun: 'order',
 }
 
 test('creates the world if it has no containers or volumes', () => {
-  const none = { ...healthy, containers: 0, volumes: 0, absent: ['wan'], orders: null, faults: null }
+  const none = { ...healthy, containers: 0, volumes: 0, absent: ['wan'], records: null, faults: null }
   assert.deepEqual(planStartup(none, false), { does: 'create', instead: null })
   assert.deepEqual(planStartup(none, true), { does: 'create', instead: null })
 })
@@ -34,10 +35,10 @@ test('removes a world with data only with consent', () => {
   for (const each of [
     { ...healthy, difference: 'commit quorum -> async' },
     { ...healthy, absent: ['postgres.b'] },
-    { ...healthy, difference: 'its images are older than this checkout', orders: null },
-    { ...healthy, difference: 'home a -> b', orders: 0, faults: ['region-freeze of region c (id manual.f1)'] },
-    { ...healthy, difference: 'home a -> b', orders: 0, faults: null },
-    { ...healthy, containers: 0, absent: ['wan'], orders: null, faults: null },
+    { ...healthy, difference: 'its images are older than this checkout', records: null },
+    { ...healthy, difference: 'home a -> b', records: 0, faults: ['region-freeze of region c (id manual.f1)'] },
+    { ...healthy, difference: 'home a -> b', records: 0, faults: null },
+    { ...healthy, containers: 0, absent: ['wan'], records: null, faults: null },
   ]) {
     const plan = planStartup(each, false)
     assert.equal(plan.does, 'refuse')
@@ -63,7 +64,7 @@ test('suggests heal for missing containers, and also reports different settings'
 })
 
 test('replaces an empty world that has a different topology', () => {
-  assert.deepEqual(planStartup({ ...healthy, difference: 'home a -> b', orders: 0 }, false), {
+  assert.deepEqual(planStartup({ ...healthy, difference: 'home a -> b', records: 0 }, false), {
     does: 'create',
     instead: 'it was created with different settings (home a -> b), and it contains no data',
   })
@@ -80,8 +81,8 @@ test('refuses a world with an active fault, and suggests both heal and recreate'
 })
 
 test('states how many orders would be deleted', () => {
-  const message = (orders: number | null): string =>
-    describeNotReady({ ...healthy, orders }, 'not ready after 180 s: app.a')
+  const message = (records: number | null): string =>
+    describeNotReady({ ...healthy, records }, 'not ready after 180 s: app.a')
   assert.match(message(1), /^not ready after 180 s: app\.a; try /)
   assert.match(message(1), /which deletes 1 order:/)
   assert.match(message(0), /which deletes 0 orders:/)

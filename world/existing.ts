@@ -16,8 +16,15 @@ export interface ExistingWorld {
   readonly recreate: string
   /** Descriptions of the faults in the ledger, or null if it is unreadable. */
   readonly faults: readonly string[] | null
-  /** Number of stored orders, excluding the test writes of `up`. Null if no Postgres is reachable. */
-  readonly orders: number | null
+  /** Number of stored records, or null if unknown. */
+  readonly records: number | null
+  /** The stack's word for one record. */
+  readonly noun: string
+}
+
+/** The world cannot recover without an operator's decision. The message gives the command to run. */
+export class DecisionNeeded extends Error {
+  override readonly name = 'DecisionNeeded'
 }
 
 export type StartupPlan =
@@ -33,7 +40,7 @@ export function planStartup(world: ExistingWorld, mayDelete: boolean): StartupPl
   if (mayDelete) return { does: 'create', instead: `this ${describeDeletion(world)}` }
   const beyond = reasonToRecreate(world)
   if (beyond !== null) {
-    if (world.orders === 0 && world.faults?.length === 0)
+    if (world.records === 0 && world.faults?.length === 0)
       return { does: 'create', instead: `${beyond}, and it contains no data` }
     const heal = world.absent.length > 0 ? `repair it: ./firedrill heal --world ${world.name}; or ` : ''
     return { does: 'refuse', why: `${beyond}; ${heal}${recreateHint(world)}` }
@@ -52,9 +59,9 @@ export function describeNotReady(world: ExistingWorld, reason: string): string {
   return `${reason}; try ./firedrill heal --world ${world.name}; or ${recreateHint(world)}`
 }
 
-/** Describes what removing the world would discard, e.g. "deletes 3 orders". */
-export function describeDeletion({ orders, faults }: Pick<ExistingWorld, 'orders' | 'faults'>): string {
-  const many = orders === null ? 'an unknown number of orders' : `${orders} order${orders === 1 ? '' : 's'}`
+/** Describes what removing the world would discard, e.g. "deletes 3 records". */
+export function describeDeletion({ records, noun, faults }: ExistingWorld): string {
+  const many = records === null ? `an unknown number of ${noun}s` : `${records} ${noun}${records === 1 ? '' : 's'}`
   return `deletes ${many}${faults === null || faults.length === 0 ? '' : ` and ends ${faults.join(', ')}`}`
 }
 

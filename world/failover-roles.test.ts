@@ -1,20 +1,16 @@
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { AgentStatus } from '#protocol/agent.ts'
-import type { EpochRecord } from '#protocol/epoch.ts'
-import { standardLayout } from '#protocol/layout.ts'
+import type { AgentStatus } from '#protocol/reference/agent.ts'
+import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { checkout } from './host/checkout.ts'
-import {
-  type DataSetView,
-  failoverRoles,
-  checkActualRole,
-  checkRoleLabel,
-  latestAgents,
-  type Resource,
-} from './failover-roles.ts'
+import { failoverRoles, checkRoleLabel, type Resource } from './failover-roles.ts'
+import { checkActualRole, latestAgents, type ObservedRoles } from '#stacks/reference/deployment/roles.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
 
 const part = (name: string, role: string | null, more: Partial<Resource> = {}): Resource => ({
   kind: 'service',
@@ -40,8 +36,8 @@ const record = (
   alone: null,
   history: [],
 })
-const design = { ...standardLayout, home: a } as const
-const view = (of: EpochRecord | null, agents: DataSetView['agents']): DataSetView => ({
+const design = referenceTopology.parse({})
+const view = (of: EpochRecord | null, agents: ObservedRoles['agents']): ObservedRoles => ({
   world: 'w',
   design,
   record: of,
@@ -145,4 +141,13 @@ test('latestAgents uses the most recent status and ignores stale ones', () => {
   const latest = latestAgents(statuses, 2000)
   assert.equal(latest[a]?.state, 'primary')
   assert.deepEqual([latest[b], latest[c]], [undefined, undefined])
+})
+
+test('in another stack, a container and its pod must have the role of their service', () => {
+  for (const service of ['db1', 'pod-db1']) {
+    const verdict = (role: string | null) =>
+      checkRoleLabel(part('x', role, { service, site: 'us-east-1' }), plainTopology)?.verdict
+    assert.deepEqual(['replica', 'service', null].map(verdict), [undefined, 'contradicting', 'missing'])
+  }
+  assert.equal(checkRoleLabel(part('data', null, { kind: 'volume' }), plainTopology)?.verdict, 'missing')
 })

@@ -1,28 +1,23 @@
 // Tests world inspection against an in-memory Docker.
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type Dockerode from 'dockerode'
-import { topology as topologyShape } from '#protocol/topology.ts'
-import { inspectExistingWorld, maxOrderCount } from './inspect-existing.ts'
-import { worldVariables } from './topology-environment.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
+import { inspectExistingWorld } from './inspect-existing.ts'
 import { serviceLabel, siteLabel, targetsOf } from './docker/world-containers.ts'
+import { maxOrderCount } from '#stacks/reference/deployment/count-orders.ts'
+import { preparedReference } from '#stacks/reference/deployment/deployment.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import { fingerprintLabel } from './docker/testbed.ts'
 
-const topology = topologyShape.parse({})
+const topology = referenceTopology.parse({})
 const targets = targetsOf(topology)
-const variables = Object.entries(
-  worldVariables({
-    world: 'x',
-    made: 'x',
-    topology,
-    prefixes: ['1.2.3'],
-    tag: 't',
-    port: null,
-    publishOn: '127.0.0.1',
-  }),
-).map(([name, value]) => `${name}=${value}`)
+const variables = [`FIREDRILL_TOPOLOGY=${JSON.stringify(topology)}`]
+const withApp = referenceTopology.parse({ app: 'mine' })
 
 /** All containers have exited, so none can be queried. */
-function dockerWith(count: number, environment: readonly string[], appImage = 'image'): Dockerode {
+function dockerWith(count: number, environment: readonly string[], appImage = 'own, as last built'): Dockerode {
   const containers = targets.slice(0, count).map(({ site, service }, index) => ({
     Id: `${index}`,
     Names: [`/${service}-${site}`],
@@ -34,12 +29,16 @@ function dockerWith(count: number, environment: readonly string[], appImage = 'i
   return {
     listContainers: async () => containers,
     listVolumes: async () => ({ Volumes: Array.from({ length: 14 }, () => ({})) }),
-    getImage: () => ({ inspect: async () => ({ Id: 'own, as last built' }) }),
-    getContainer: () => ({ inspect: async () => ({ Config: { Env: environment } }) }),
+    getContainer: () => ({
+      inspect: async () => ({ Config: { Env: environment, Labels: { [fingerprintLabel]: appImage } } }),
+    }),
   } as unknown as Dockerode
 }
 
-const images = (id: string) => ({ images: [{ id }] }) as never
+const images = (id: string) => ({
+  images: { images: [{ id }] } as never,
+  stack: preparedReference(withApp, 'own, as last built'),
+})
 
 test('a fully stopped world has unknown orders and faults', async () => {
   const result = await inspectExistingWorld(dockerWith(targets.length, variables), 'x', topology, images('image'))
@@ -55,7 +54,8 @@ test('a fully stopped world has unknown orders and faults', async () => {
       difference: null,
       recreate: './firedrill up --recreate --world x',
       faults: null,
-      orders: null,
+      records: null,
+      noun: 'order',
     },
   )
 })
@@ -67,7 +67,7 @@ test('reports missing containers and differing settings', async () => {
   const other = await inspectExistingWorld(
     completeDocker,
     'x',
-    topologyShape.parse({ commit: 'async', home: 'b' }),
+    referenceTopology.parse({ commit: 'async', home: 'b' }),
     null,
   )
   assert.match(other.difference ?? '', /commit quorum -> async/)
@@ -79,8 +79,8 @@ test('reports missing containers and differing settings', async () => {
 
 test('a world with a user-supplied app matches until the app image is rebuilt', async () => {
   const differenceTo = async (app: string | null, running: string): Promise<string | null> => {
-    const docker = dockerWith(targets.length, [...variables, 'FIREDRILL_APP=mine'], running)
-    return (await inspectExistingWorld(docker, 'x', topologyShape.parse({ app }), images('image'))).difference
+    const docker = dockerWith(targets.length, [`FIREDRILL_TOPOLOGY=${JSON.stringify(withApp)}`], running)
+    return (await inspectExistingWorld(docker, 'x', referenceTopology.parse({ app }), images('image'))).difference
   }
   assert.equal(await differenceTo('mine', 'own, as last built'), null)
   assert.equal(await differenceTo('mine', 'own, as built before'), 'the image mine has changed')
@@ -88,7 +88,7 @@ test('a world with a user-supplied app matches until the app image is rebuilt', 
 })
 
 test('reports invalid settings as a difference', async () => {
-  const strange = dockerWith(targets.length, ['FIREDRILL_HOME=moon'])
+  const strange = dockerWith(targets.length, ['FIREDRILL_TOPOLOGY={}'])
   const result = await inspectExistingWorld(strange, 'x', topology, null)
   assert.equal(result.difference, 'its settings are not valid in this version of firedrill')
 })
@@ -101,4 +101,10 @@ test('the order count is zero only if every Postgres reports zero', () => {
   assert.equal(maxOrderCount([0, 0, 0], true), 0)
   assert.equal(maxOrderCount([null, 0, null], true), null)
   assert.equal(maxOrderCount([null, 7, 0], false), 7)
+})
+
+test('a world of another stack differs only in its stack', async () => {
+  const found = await inspectExistingWorld(dockerWith(targets.length, variables), 'x', plainTopology, null)
+  assert.equal(found.difference, 'stack reference -> plain')
+  assert.equal(found.recreate, './firedrill up --recreate --world x --topology plain.yaml')
 })

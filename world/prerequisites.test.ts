@@ -1,7 +1,8 @@
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
-import { wideLayout } from '#test/fixtures/layouts.ts'
+import { topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
 import { checkHostResources } from './prerequisites.ts'
 
 const gibibyte = 2 ** 30
@@ -10,22 +11,32 @@ const problems = (...args: Parameters<typeof checkHostResources>): readonly stri
   checkHostResources(...args).flatMap(({ verdict, what }) => (verdict === 'problem' ? [what] : []))
 
 test('finds no problem on a sufficient or a remote host', () => {
-  assert.deepEqual(problems(engine, standardLayout, false, { freeDiskBytes: 6 * gibibyte, lacksTun: false }), [])
-  assert.deepEqual(problems(engine, standardLayout, false), [])
-  assert.deepEqual(problems(engine, standardLayout, true, { freeDiskBytes: 2 * gibibyte, lacksTun: false }), [])
+  assert.deepEqual(
+    problems(engine, topologyWith(standardLayout), false, { freeDiskBytes: 6 * gibibyte, lacksTun: false }),
+    [],
+  )
+  assert.deepEqual(problems(engine, topologyWith(standardLayout), false), [])
+  assert.deepEqual(
+    problems(engine, topologyWith(standardLayout), true, { freeDiskBytes: 2 * gibibyte, lacksTun: false }),
+    [],
+  )
 })
 
 test('more regions need more memory', () => {
   const small = { ...engine, memoryBytes: 3 * gibibyte }
-  assert.deepEqual(problems(small, standardLayout, true), [])
-  assert.match(problems(small, wideLayout, true).join(), /^3\.0 GiB memory for containers, need 3\.6 GiB$/)
+  assert.deepEqual(problems(small, topologyWith(standardLayout), true), [])
+  assert.match(
+    problems(small, topologyWith(wideLayout), true).join(),
+    /^3\.0 GiB memory for containers, need 3\.6 GiB$/,
+  )
 })
 
 test('reports each unmet prerequisite with a fix', () => {
   const small = { ...engine, memoryBytes: 2 * gibibyte }
-  const findings = checkHostResources(small, standardLayout, false, { freeDiskBytes: gibibyte, lacksTun: true }).filter(
-    ({ verdict }) => verdict === 'problem',
-  )
+  const findings = checkHostResources(small, topologyWith(standardLayout), false, {
+    freeDiskBytes: gibibyte,
+    lacksTun: true,
+  }).filter(({ verdict }) => verdict === 'problem')
   assert.deepEqual(
     findings.map(({ what }) => what),
     [

@@ -2,7 +2,7 @@
 import { statfsSync, existsSync } from 'node:fs'
 import { availableParallelism, hostname, totalmem } from 'node:os'
 import { faultKinds } from '#protocol/faults.ts'
-import { type Layout, standardLayout } from '#protocol/layout.ts'
+import { sitesOf } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { freeRangeHint, checkAddressRange } from './docker/address-range.ts'
@@ -12,6 +12,7 @@ import { canInstallPackages, findProgram } from './docker/docker-set-up.ts'
 import { requiredImages } from './images/build-images.ts'
 import { imageId } from './images/base.ts'
 import { listWorlds } from './docker/world-containers.ts'
+import { deploymentOf } from './deployment.ts'
 
 /** The keys are part of the output of `doctor --json`. */
 export interface Finding {
@@ -26,31 +27,24 @@ function finding(verdict: Finding['verdict'], description: string, fix: string |
 }
 
 const gibibyte = 2 ** 30
-type Planned = Layout & Partial<Pick<Topology, 'more-data-sets'>>
-
-/**
- * Containers use 1.3 GiB with three regions, 1.9 GiB with a second data set and 2.6 GiB with five regions. The result
- * allows for machines of nominally 3 or 4 GiB reporting slightly less.
- */
-function neededMemoryBytes({ regions, 'more-data-sets': further = {} }: Planned): number {
-  return (1.35 + (0.45 + 0.2 * Object.keys(further).length) * regions.length) * gibibyte
-}
+/** For the WAN and the load clients, if the stack has no estimate of its own. */
+const testbedMemoryGiB = 1
 /** `building` applies if the images still have to be built. */
 const neededDiskBytes = { building: 5 * gibibyte, running: 1.5 * gibibyte }
 
-export async function checkPrerequisites(config: HostConfig): Promise<readonly Finding[]> {
+export async function checkPrerequisites(config: HostConfig, topology: Topology): Promise<readonly Finding[]> {
   const findings: Finding[] = [finding('ok', `Node ${process.version} on ${process.platform} ${process.arch}`)]
   const engineState = await probeEngine(config)
   if (engineState.state === 'ready') {
     const { engine } = engineState
     findings.push(...engineFindings(engine))
-    const missing = await missingImages(engine)
+    const missing = await missingImages(engine, topology)
     findings.push(
-      ...checkHostResources(engine, standardLayout, missing.length === 0),
+      ...checkHostResources(engine, topology, missing.length === 0),
       ...faultFindings(engine),
       imageFinding(missing),
     )
-    const noRange = await checkAddressRange(engine.docker, config.networkBase, standardLayout)
+    const noRange = await checkAddressRange(engine.docker, config.networkBase, sitesOf(topology).length)
     if (noRange !== null) findings.push(finding('problem', noRange, freeRangeHint))
     const worlds = await listWorlds(engine.docker)
     findings.push(finding('ok', worlds.length === 0 ? 'no world is up' : `worlds: ${worlds.join(', ')}`))
@@ -64,7 +58,7 @@ export async function checkPrerequisites(config: HostConfig): Promise<readonly F
         canFixAutomatically ? './firedrill up fixes this automatically when run as root' : engineState.fix,
       ),
     )
-    if (canFixAutomatically) findings.push(...checkHostResources(futureEngine(), standardLayout, false))
+    if (canFixAutomatically) findings.push(...checkHostResources(futureEngine(), topology, false))
   }
   findings.push(await composeFinding(config))
   return findings
@@ -84,11 +78,12 @@ function futureEngine(): Machine {
  */
 export function checkHostResources(
   engine: Machine,
-  layout: Planned,
+  topology: Topology,
   hasImages: boolean,
   host: HostFacts = thisHost(engine),
 ): readonly Finding[] {
   const memory = engine.memoryBytes > 0 ? engine.memoryBytes : totalmem()
+  const neededMemory = (deploymentOf(topology).memoryGiB?.(topology) ?? testbedMemoryGiB) * gibibyte
   const disk = host.freeDiskBytes
   const neededDisk = hasImages ? neededDiskBytes.running : neededDiskBytes.building
   return [
@@ -97,7 +92,7 @@ export function checkHostResources(
       `${engine.cpus} CPUs for containers`,
       engine.cpus >= 2 ? null : 'give Docker at least 2 CPUs, or CPU contention will distort the results',
     ),
-    checkCapacity('memory for containers', memory, neededMemoryBytes(layout), 'give Docker or the machine more memory'),
+    checkCapacity('memory for containers', memory, neededMemory, 'give Docker or the machine more memory'),
     ...(disk === null ? [] : [checkCapacity('disk', disk, neededDisk, 'docker system df; docker image prune')]),
     ...(host.lacksTun
       ? [finding('problem', '/dev/net/tun is missing, and the WAN requires it', 'sudo modprobe tun')]
@@ -142,15 +137,14 @@ function faultFindings({ unsupportedFaults }: Engine): readonly Finding[] {
   )
 }
 
-export async function missingImages(engine: Engine): Promise<readonly string[]> {
-  const present = await Promise.all(
-    requiredImages.map(async (name) => imageId(engine.docker, `firedrill-${name}:latest`)),
-  )
-  return requiredImages.filter((_, index) => present[index] === null)
+export async function missingImages(engine: Engine, topology: Topology): Promise<readonly string[]> {
+  const names = requiredImages(deploymentOf(topology).images(topology))
+  const present = await Promise.all(names.map(async (name) => imageId(engine.docker, `firedrill-${name}:latest`)))
+  return names.filter((_, index) => present[index] === null)
 }
 
 function imageFinding(missing: readonly string[]): Finding {
-  if (missing.length === 0) return finding('ok', `${requiredImages.length} images are built`)
+  if (missing.length === 0) return finding('ok', 'all required images are built')
   return finding('warning', `images not built yet: ${missing.join(', ')}`, './firedrill build')
 }
 

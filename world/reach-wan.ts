@@ -1,10 +1,10 @@
 // Verifies that a newly started WAN is reachable. If it listens but is unreachable, the Docker host address is wrong.
 import { ports } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { retryUntilSuccess } from '#runtime/wait.ts'
+import { pause, retryUntilSuccess } from '#runtime/wait.ts'
 import type { DockerWorld } from './docker/docker-world.ts'
 import { EnvironmentError } from './host/environment-error.ts'
-import { clockNs } from './view/wan-calls.ts'
+import { clockNs } from './wan-calls.ts'
 
 const answersWithinMs = 5000
 const pollIntervalMs = 200
@@ -26,7 +26,7 @@ export async function waitForWan(world: DockerWorld, signal: AbortSignal, within
       throw new EnvironmentError(
         `the WAN of world ${world.name} is running but not listening after ${withinMs / 1000} s`,
       )
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
+    await pause(pollIntervalMs)
   }
   try {
     await retryUntilSuccess(() => clockNs(world), answersWithinMs, signal)

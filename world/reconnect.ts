@@ -1,6 +1,7 @@
 // Reconnects containers that were disconnected from their site's network, with their original static addresses.
 import type Dockerode from 'dockerode'
-import { listContainers, targetName } from './docker/world-containers.ts'
+import { listContainers } from './docker/world-containers.ts'
+import { targetName } from './running-world.ts'
 
 /** @returns the names of the reconnected containers */
 export async function reconnect(docker: Dockerode, world: string): Promise<readonly string[]> {

@@ -1,10 +1,12 @@
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { regionName } from '#protocol/sites.ts'
-import { topology as topologyShape } from '#protocol/topology.ts'
-import { describePermanentLosses, type RecreatedContainer, describeRecreated } from './recreate-containers.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
+import { type RecreatedContainer, describeRecreated } from './recreate-containers.ts'
+import { describePermanentLosses } from '#stacks/reference/deployment/lost-disks.ts'
 
-const topology = topologyShape.parse({})
+const topology = referenceTopology.parse({})
 const emptied = (...containers: readonly string[]): readonly RecreatedContainer[] =>
   containers.map((container) => ({ container, isEmpty: true }))
 

@@ -99,6 +99,7 @@ test('every option value and Docker label yields a valid world name or is reject
   const found = labels.map((each) => ({ Labels: { [worldLabel]: each } }))
   const docker = {
     listContainers: async () => found,
+    listImages: async () => [],
     listNetworks: async () => found,
     listVolumes: async () => ({ Volumes: found }),
   } as unknown as Dockerode

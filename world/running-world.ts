@@ -1,9 +1,8 @@
 // The interface through which higher layers use a running world. Only `world/` talks to Docker.
-import type { DataSet } from '#protocol/data-set.ts'
 import type { Socket } from 'node:net'
 import type { Dispatcher } from 'undici'
 import type { z } from 'zod'
-import type { AreaHost, RegionHost, Site } from '#protocol/sites.ts'
+import type { Site } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Secrets } from '#runtime/config.ts'
 import type { UnsupportedFault } from './docker/fault-support.ts'
@@ -11,12 +10,15 @@ import type { UnsupportedFault } from './docker/fault-support.ts'
 /** The harness reaches the provisioner through the gateway. */
 export type KnownSecrets = Omit<Secrets, 'provisioner'>
 
-export type ServiceName = RegionHost | AreaHost | 'wan'
-
-/** One container of a world. `site` is null for the WAN. */
+/** One container of a world. `site` is null for the WAN and for containers outside all sites. */
 export interface Target {
   readonly site: Site | null
-  readonly service: ServiceName
+  readonly service: string
+}
+
+/** `client.na`, or `wan`. */
+export function targetName(target: Target): string {
+  return target.site === null ? target.service : `${target.service}.${target.site}`
 }
 
 export interface ContainerFacts extends Target {
@@ -24,6 +26,10 @@ export interface ContainerFacts extends Target {
   readonly name: string
   readonly image: string
   readonly state: 'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead'
+  /** Present if it is running and has a health check. */
+  readonly health?: 'starting' | 'healthy' | 'unhealthy'
+  /** Present if it has exited or is restarting. */
+  readonly exitCode?: number
   readonly failoverRole: string | null
   /** Names of the networks that it is attached to. */
   readonly networks: readonly string[]
@@ -45,7 +51,7 @@ export interface EngineFacts {
 export interface Gateway {
   /** One JSON call to the WAN itself, e.g. POST /links. Throws CallRefused for 4xx and 5xx. */
   wan<Shape extends z.ZodType>(call: GatewayCall<Shape>): Promise<z.infer<Shape>>
-  /** One JSON call to the control listener of `host` (`controller.b`, `client.na`), through CONNECT. */
+  /** One JSON call to the control listener of `host` (such as `client.na`), through CONNECT. */
   control<Shape extends z.ZodType>(host: string, call: GatewayCall<Shape>): Promise<z.infer<Shape>>
   /** A raw stream to `host:port`, through CONNECT. Rejects within `timeoutMs` (default 3000). */
   connect(host: string, port: number, timeoutMs?: number): Promise<Socket>
@@ -105,11 +111,9 @@ export interface EventStream {
 /** `spare`: until it listens, a container gets only the CPU time that running ones leave. `normal` is for containers that someone waits for. */
 export type StartPriority = 'spare' | 'normal'
 
-export interface RunningWorld extends AsyncDisposable {
+export interface RunningWorld<T extends Topology = Topology> extends AsyncDisposable {
   readonly name: string
-  readonly topology: Topology
-  /** The data set that requests are addressed to; see `dataSetViews`. */
-  readonly dataSet: DataSet
+  readonly topology: T
   readonly secrets: KnownSecrets
   readonly gateway: Gateway
   containers(): Promise<readonly ContainerFacts[]>
@@ -119,7 +123,8 @@ export interface RunningWorld extends AsyncDisposable {
   kill(targets: readonly Target[]): Promise<void>
   stop(targets: readonly Target[]): Promise<void>
   /**
-   * Resolves when each container listens, has exited again, or has had 15 s.
+   * Resolves when each container listens, has exited again, or has had 15 s. A pod starts before its
+   * containers, and any of them that is still running in the pod's previous namespace is restarted.
    * @param priority by default `spare`, except in a world of one region, whose clients wait for these containers
    */
   start(targets: readonly Target[], priority?: StartPriority): Promise<void>
@@ -127,12 +132,21 @@ export interface RunningWorld extends AsyncDisposable {
   unpause(targets: readonly Target[]): Promise<void>
   /** Lets the world run for this long. A fake world returns at once. */
   sleep(ms: number): Promise<void>
-  /** @param limitMs timeout (default: three minutes) */
+  /** @param limitMs timeout (default: three minutes), after which the command may still be running */
   exec(
     target: Target,
     argv: readonly string[],
     limitMs?: number,
+    /** Additional environment variables, as `NAME=value`. */
+    variables?: readonly string[],
   ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }>
+  /**
+   * Like `exec`, for a command that needs bash and coreutils. For a service with a pod, it runs in a temporary container
+   * that shares the target's process namespace and may signal its processes.
+   */
+  execWithTools(target: Target, argv: readonly string[], limitMs?: number): ReturnType<RunningWorld['exec']>
+  /** Replaces the stack's passwords with asterisks. `exec` output must pass through it before being stored. */
+  redact(text: string): string
   /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
   writeFile(target: Target, path: string, text: string): Promise<void>
   limitsOf(target: Target): Promise<ContainerLimits>
@@ -144,6 +158,6 @@ export interface RunningWorld extends AsyncDisposable {
    * @param sinceMs replay events from this time on Docker's wall clock, or null for new events only
    */
   events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream>
-  /** The container's whole output so far. */
+  /** The container's whole output so far, redacted. */
   logs(target: Target): Promise<string>
 }

@@ -1,38 +1,44 @@
 // Compares topologies setting by setting.
-import { encodePlacement } from '#protocol/placement.ts'
+import { z } from 'zod'
 import { encodeLinks } from '#protocol/links.ts'
-import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
+import { type Topology } from '#protocol/topology.ts'
+import { deploymentOf } from './deployment.ts'
 
-/** Formats a setting as one token, e.g. `quorum`, `a,b,c` or `na:a,eu:b`. Settings are compared in this form. */
+/** Formats a setting as one token, e.g. `quorum`, `a,b,c` or `na:a,eu:b`. */
 export function formatSettingValue(value: unknown): string {
-  if (Array.isArray(value)) return value.join(',')
   if (typeof value !== 'object' || value === null) return String(value)
-  return Object.entries(value)
-    .map((entry) => entry.join(':'))
-    .join(',')
+  const format = (each: unknown): string => (typeof each === 'string' ? each : JSON.stringify(each))
+  if (Array.isArray(value)) return value.map(format).join(',')
+  const entries = Object.entries(value).filter(([, each]) => each !== undefined)
+  return entries.map(([key, each]) => `${key}:${format(each)}`).join(',')
 }
 
-function formatSetting(topology: Topology, name: keyof Topology): string {
-  if (name === 'replicas' || name === 'stores') return encodePlacement(topology[name]) || 'in every region'
-  return name === 'links' ? encodeLinks(topology.links) || 'default' : formatSettingValue(topology[name])
+/** The form in which settings are compared. Order is ignored in links and in placements (lists of regions by name). */
+function formatSetting(topology: Topology, name: string): string {
+  if (name === 'links') return encodeLinks(topology.links) || 'default'
+  const { [name]: value = {} }: Readonly<Record<string, unknown>> = topology
+  const placement = z.record(z.string(), z.array(z.enum(topology.regions))).safeParse(value).data
+  if (placement === undefined) return formatSettingValue(value)
+  const entries = Object.entries(placement).map(([key, regions]) => `${key}:${regions.toSorted().join('+')}`)
+  return entries.toSorted().join(',') || 'default'
 }
 
 export interface TopologyDifference {
-  readonly name: keyof Topology
+  readonly name: string
   readonly wanted: string
   readonly actual: string
 }
 
+/** Ignores `defaults`, which affects only runbooks. */
 export function topologyDifferences(wanted: Topology, actual: Topology): readonly TopologyDifference[] {
-  return topologyShape
-    .keyof()
-    .options.map((name) => ({ name, wanted: formatSetting(wanted, name), actual: formatSetting(actual, name) }))
-    .filter((each) => each.wanted !== each.actual)
+  return (wanted.stack === actual.stack ? Object.keys({ ...wanted, ...actual }) : ['stack'])
+    .map((name) => ({ name, wanted: formatSetting(wanted, name), actual: formatSetting(actual, name) }))
+    .filter((each) => each.name !== 'defaults' && each.wanted !== each.actual)
 }
 
 export function hasSameSites(left: Topology, right: Topology): boolean {
+  const { layoutSettings } = deploymentOf(left)
   return topologyDifferences(left, right).every(
-    ({ name }) =>
-      !['regions', 'areas', 'witness', 'more-data-sets', 'replicas', 'stores', 'backups', 'attachments'].includes(name),
+    ({ name }) => name !== 'stack' && layoutSettings?.includes(name) === false,
   )
 }

@@ -1,4 +1,4 @@
-// Tracks whether a world's creation completed. If it was interrupted, etcd may never have formed a cluster, and
+// Tracks whether a world's creation completed. If it was interrupted, the stack may never have formed a cluster, and
 // recreated members must bootstrap one instead of joining.
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,7 +9,6 @@ const fileOf = (world: string): string => join(worldFolder(world), 'unfinished')
 
 /**
  * Also deletes the drill state of any earlier world with this name, so that the dashboard does not show it.
- * @param creationId the world's FIREDRILL_MADE ID
  */
 export async function markCreationStarted(world: string, creationId: string): Promise<void> {
   await writeFile(fileOf(world), creationId)

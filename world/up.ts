@@ -10,14 +10,13 @@ import { messageOf } from '#runtime/message-of.ts'
 import {
   removeStaleReservations,
   freeRangeHint,
-  sitePrefixes,
+  networkPrefixes,
+  requireFreeSubnets,
   reserveRange,
   checkAddressRange,
 } from './docker/address-range.ts'
 import { stateFolder } from './host/checkout.ts'
-import { lastLines } from './host/child-process.ts'
-import { ensureCompose, type Compose, composeUp, freeProjectName, writeComposeFiles } from './docker/compose.ts'
-import { publishAddress } from './docker/docker-endpoint.ts'
+import { ensureCompose, type Compose, composeUp, freeProjectName, saveComposeFile } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import { readContainerOutput } from './docker/docker-output.ts'
@@ -25,22 +24,26 @@ import type { WorldLock } from './locks/world-lock.ts'
 import { removeWorld } from './down.ts'
 import { EnvironmentError } from './host/environment-error.ts'
 import { checkHostResources, missingImages } from './prerequisites.ts'
-import { type StartupPlan, planStartup, type ExistingWorld, describeDeletion, describeNotReady } from './existing.ts'
-import { imageId } from './images/base.ts'
-import { type BuiltImages, buildImages } from './images/build-images.ts'
-import { inspectExistingWorld } from './inspect-existing.ts'
+import {
+  DecisionNeeded,
+  type StartupPlan,
+  planStartup,
+  type ExistingWorld,
+  describeDeletion,
+  describeNotReady,
+} from './existing.ts'
+import { buildImages } from './images/build-images.ts'
+import { inspectExistingWorld, type WorldInputs } from './inspect-existing.ts'
 import { type ProgressCallback, showSteps } from './host/progress.ts'
 import { waitForWan } from './reach-wan.ts'
-import { DecisionNeeded, waitUntilReadyAgain } from './ready-again.ts'
-import { hasStandbySize } from './view/sizes.ts'
-import { waitUntilWorldReady } from './view/readiness.ts'
-import type { Target } from './running-world.ts'
-import { worldVariables } from './topology-environment.ts'
+import { type Target, targetName } from './running-world.ts'
 import { markCreationFinished, markCreationStarted } from './unfinished.ts'
 import { startWan } from './wan-start.ts'
-import { listContainers, parseTarget, targetName } from './docker/world-containers.ts'
+import { listContainers, parseTarget } from './docker/world-containers.ts'
+import { deploymentOf, type PrepareContext, type StartContext } from './deployment.ts'
+import { worldComposeFile } from './docker/testbed.ts'
+import { type Redact, redactor } from '#runtime/secrets.ts'
 
-const pollIntervalMs = 2000
 /** Docker may still be processing requests that compose sent before it was interrupted. */
 const interruptedSettleMs = 2000
 
@@ -55,7 +58,7 @@ export interface UpOptions {
   readonly lock: WorldLock
   /** Confirms deleting an existing world, given a description of the loss. Null if recreation was not requested. */
   readonly confirmDelete: ((loss: string) => Promise<boolean>) | null
-  /** Starts an existing world's watchdog. The world may be waiting for it to carry out a provisioning request. */
+  /** Starts an existing world's watchdog. The world may need it to become ready. */
   readonly startWatchdog?: () => Promise<void>
 }
 
@@ -72,26 +75,41 @@ export interface UpResult {
  * @throws EnvironmentError after removing the partly created world, unless another command has locked it
  */
 export async function bringUp(options: UpOptions): Promise<UpResult> {
-  const { engine, config, world, topology, say, lock, signal } = options
+  const { engine, config, world, topology, say, signal } = options
   const named = worldName.safeParse(world)
   if (!named.success)
     throw new EnvironmentError(`${named.error.issues[0]?.message ?? 'no world name'}, found ${JSON.stringify(world)}`)
   // Check prerequisites before spending minutes on building images.
-  let compose: Compose | null = null
-  if ((await listContainers(engine.docker, world)).length === 0) {
-    await requirePrerequisites(engine, topology)
-    compose = await ensureCompose(config, say)
+  if ((await listContainers(engine.docker, world)).length === 0) await requirePrerequisites(engine, topology)
+  const compose = await ensureCompose(config, say)
+  const inputs = await prepareInputs(topology, { engine, config, compose, world, signal })
+  try {
+    return await createOrResume(options, inputs, compose)
+  } catch (error) {
+    const message = redactor(inputs.stack.secrets)(messageOf(error))
+    // The original error is not attached, because it contains a password.
+    throw message === messageOf(error) ? error : new EnvironmentError(message)
   }
-  const images = await buildImages(engine, config, topology, signal)
-  const existing = await inspectExistingWorld(engine.docker, world, topology, images)
+}
+
+/** Builds firedrill's images first, because the stack's own may be based on them. */
+export async function prepareInputs(topology: Topology, context: Omit<PrepareContext, 'tag'>): Promise<WorldInputs> {
+  const deployment = deploymentOf(topology)
+  const images = await buildImages(context.engine, context.config, deployment.images(topology), context.signal)
+  return { images, stack: await deployment.prepare(topology, { ...context, tag: images.tag }) }
+}
+
+async function createOrResume(options: UpOptions, inputs: WorldInputs, compose: Compose): Promise<UpResult> {
+  const { engine, config, world, topology, say, lock, signal } = options
+  const existing = await inspectExistingWorld(engine.docker, world, topology, inputs)
   const plan = planStartup(existing, options.confirmDelete !== null)
   if (plan.does === 'refuse') throw new EnvironmentError(`world ${world} was left unchanged: ${plan.why}`)
-  if (plan.does !== 'create') return { world: await resumeWorld(options, images, existing), created: false }
-  compose ??= await ensureCompose(config, say)
+  if (plan.does !== 'create') return { world: await resumeWorld(options, inputs, existing), created: false }
+  await requireFreeSubnets(engine.docker, inputs.stack, world)
   if (plan.instead !== null) {
     if ((await options.confirmDelete?.(describeDeletion(existing))) === false)
       throw new EnvironmentError(`world ${world} was left unchanged: recreating it was not confirmed`)
-    const noRange = await checkAddressRange(engine.docker, config.networkBase, topology, world)
+    const noRange = await checkAddressRange(engine.docker, config.networkBase, inputs.stack.networkCount, world)
     if (noRange !== null) throw new EnvironmentError(`world ${world} was left unchanged: ${noRange}; ${freeRangeHint}`)
     await requirePrerequisites(engine, topology)
     say(`recreating world ${world}: ${plan.instead}`)
@@ -100,9 +118,9 @@ export async function bringUp(options: UpOptions): Promise<UpResult> {
   await lock.claim()
   await removeWorld(engine.docker, world)
   try {
-    return { world: await start(options, images, compose), created: true }
+    return { world: await start(options, inputs, compose), created: true }
   } catch (error) {
-    await removeFailed(options)
+    await removeFailed(options, redactor(inputs.stack.secrets))
     if (options.signal.aborted) throw new EnvironmentError(`interrupted; world ${world} was removed`, { cause: error })
     throw error
   }
@@ -110,18 +128,13 @@ export async function bringUp(options: UpOptions): Promise<UpResult> {
 
 /** @throws EnvironmentError listing the unmet prerequisites for a new world */
 async function requirePrerequisites(engine: Engine, topology: Topology): Promise<void> {
-  const hasImages = (await missingImages(engine)).length === 0
+  const hasImages = (await missingImages(engine, topology)).length === 0
   const problems = checkHostResources(engine, topology, hasImages).filter(({ verdict }) => verdict === 'problem')
   if (problems.length > 0) throw new EnvironmentError(problems.map(({ what, fix }) => `${what}; ${fix}`).join('; '))
-  await refuseMissingApp(engine.docker, topology)
+  await deploymentOf(topology).precheck?.(topology, engine.docker)
 }
 
-async function refuseMissingApp(docker: Dockerode, { app }: Topology): Promise<void> {
-  if (app !== null && (await imageId(docker, app)) === null)
-    throw new EnvironmentError(`the app image ${app} does not exist; build it: docker build --tag ${app} FOLDER`)
-}
-
-/** Describes what `bringUp` would do, without comparing images. @throws EnvironmentError if the app image is missing */
+/** Describes what `bringUp` would do, without comparing images. @throws UserError if a precheck fails */
 export async function planUp(
   docker: Dockerode,
   world: string,
@@ -130,7 +143,7 @@ export async function planUp(
 ): Promise<string> {
   const existing = await inspectExistingWorld(docker, world, topology, null)
   const plan = planStartup(existing, mayDelete)
-  if (plan.does === 'create') await refuseMissingApp(docker, topology)
+  if (plan.does === 'create') await deploymentOf(topology).precheck?.(topology, docker)
   return `world ${world} ${describePlan(plan, existing)}`
 }
 
@@ -150,7 +163,7 @@ function describeRepairs({ thaw, start }: Extract<StartupPlan, { does: 'repair' 
  * Resumes stopped and paused containers, starting with the WAN so that the ledger can be read.
  * @throws EnvironmentError if the world has faults or is not ready in time; it is not removed
  */
-async function resumeWorld(options: UpOptions, images: BuiltImages, found: ExistingWorld): Promise<DockerWorld> {
+async function resumeWorld(options: UpOptions, inputs: WorldInputs, found: ExistingWorld): Promise<DockerWorld> {
   const { engine, world: name, topology, say, lock, signal } = options
   const { docker } = engine
   const isUnheld = !lock.isHeld
@@ -158,7 +171,7 @@ async function resumeWorld(options: UpOptions, images: BuiltImages, found: Exist
   if (isUnheld) await lock.claim()
   const woken = await startWan(docker, name)
   if (isUnheld) await lock.attach()
-  const existing = woken === null ? found : await inspectExistingWorld(docker, name, topology, images)
+  const existing = woken === null ? found : await inspectExistingWorld(docker, name, topology, inputs)
   const plan = planStartup(existing, false)
   if (plan.does === 'refuse') throw new EnvironmentError(`world ${name} was left unchanged: ${plan.why}`)
   const world = await openWorldOn(docker, name)
@@ -171,8 +184,9 @@ async function resumeWorld(options: UpOptions, images: BuiltImages, found: Exist
     }
     const repairs = [...(woken === null ? [] : [woken]), ...(plan.does === 'repair' ? describeRepairs(plan) : [])]
     say(repairs.length === 0 ? `world ${name} is already running` : `world ${name} was repaired: ${repairs.join(', ')}`)
-    if (hasStandbySize(world.topology)) await options.startWatchdog?.()
-    await waitUntilReadyAgain(world, AbortSignal.any([signal, lock.lost]))
+    await options.startWatchdog?.()
+    await deploymentOf(topology).waitUntilReady(world, { isNew: false, signal: AbortSignal.any([signal, lock.lost]) })
+    await markCreationFinished(name)
     return world
   } catch (error) {
     await world[Symbol.asyncDispose]()
@@ -184,7 +198,7 @@ async function resumeWorld(options: UpOptions, images: BuiltImages, found: Exist
 }
 
 /** @throws EnvironmentError, without removing anything, if another command has locked the world */
-async function removeFailed({ engine, world, lock, say, signal }: UpOptions): Promise<void> {
+async function removeFailed({ engine, world, lock, say, signal }: UpOptions, redact: Redact): Promise<void> {
   try {
     await lock.claim()
   } catch (error) {
@@ -192,92 +206,60 @@ async function removeFailed({ engine, world, lock, say, signal }: UpOptions): Pr
       cause: error,
     })
   }
-  if (!signal.aborted) await keepLogs(engine.docker, world, say)
+  if (!signal.aborted)
+    await keepLogs(engine.docker, world, redact, say).catch((error: unknown) =>
+      say(`could not save the containers' logs: ${messageOf(error)}`),
+    )
   await removeWorld(engine.docker, world, signal.aborted ? interruptedSettleMs : 0)
 }
 
-async function start(options: UpOptions, images: BuiltImages, compose: Compose): Promise<DockerWorld> {
-  const { engine, config, world, topology } = options
+async function start(options: UpOptions, { images, stack }: WorldInputs, compose: Compose): Promise<DockerWorld> {
+  const { engine, config, world, topology, lock } = options
   await removeStaleReservations()
-  const { range, hold } = await reserveRange(engine.docker, config.networkBase, topology)
+  const { range, hold } = await reserveRange(engine.docker, config.networkBase, stack)
   await using _hold = hold
-  const creationId = randomUUID()
-  const variables = worldVariables({
-    world,
-    made: creationId,
-    topology,
-    prefixes: sitePrefixes(topology, range),
-    tag: images.tag,
-    port: config.port,
-    publishOn: publishAddress(engine.endpoint),
-  })
-  const files = await writeComposeFiles(world, topology, variables)
-  await markCreationStarted(world, creationId)
+  const prefixes = networkPrefixes(stack.networkCount, range)
+  const allocation = { world, creationId: randomUUID(), prefixes, tag: images.tag }
+  await saveComposeFile(world, worldComposeFile(topology, stack, allocation, config.port))
+  await markCreationStarted(world, allocation.creationId)
 
   let running: DockerWorld | undefined
-  await showSteps([
+  const startContainers = async (note: ProgressCallback): Promise<void> => {
+    const project = await freeProjectName(engine.docker, world)
+    const composing = { compose, engine, config, world, project, onLine: note }
+    // Start the WAN first, to detect a busy or unreachable port before starting the rest.
+    await composeUp({ ...composing, services: ['wan'], signal: options.signal })
+    running = await openWorldOn(engine.docker, world)
+    await waitForWan(running, options.signal)
+    await lock.attach()
+    const signal = AbortSignal.any([options.signal, lock.lost])
+    const up: StartContext<Topology>['up'] = (request) =>
+      composeUp({ ...composing, ...request, signal: AbortSignal.any([signal, request?.signal ?? signal]) })
+    await (stack.start?.({ world: running, up, signal, note }) ?? up())
+  }
+  const waitUntilReady = async (note: ProgressCallback): Promise<void> => {
+    const signal = AbortSignal.any([options.signal, lock.lost])
+    try {
+      if (running) await deploymentOf(topology).waitUntilReady(running, { isNew: true, signal, note })
+    } catch (error) {
+      throw new EnvironmentError(`world ${world}: ${messageOf(error)}`, { cause: error })
+    }
+    await markCreationFinished(world)
+  }
+  const steps = [
     {
       title: `start the containers of world ${world} (${compose.command.join(' ')} ${compose.version})`,
-      work: async (note) => {
-        const project = await freeProjectName(engine.docker, world)
-        const composeOptions = { compose, engine, config, world, files, project, onLine: note }
-        // Start the WAN first, to detect a busy or unreachable port before starting the rest.
-        await composeUp({ ...composeOptions, services: ['wan'], signal: options.signal })
-        running = await openWorldOn(engine.docker, world)
-        await waitForWan(running, options.signal)
-        await options.lock.attach()
-        await composeUp({ ...composeOptions, signal: AbortSignal.any([options.signal, options.lock.lost]) })
-      },
+      work: startContainers,
     },
-    {
-      title: 'wait until the world is ready',
-      work: async (note) => {
-        if (running === undefined) return
-        const signal = AbortSignal.any([options.signal, options.lock.lost])
-        await waitUntilReady(running, signal, note)
-        await markCreationFinished(world)
-      },
-    },
-  ])
+    { title: 'wait until the world is ready', work: waitUntilReady },
+  ]
+  await showSteps(steps, { redact: redactor(stack.secrets) })
   if (running === undefined) throw new Error('compose ended without a world')
   return running
 }
 
-/** Fails immediately if a container exits, because containers are not restarted. */
-async function waitUntilReady(world: DockerWorld, interrupted: AbortSignal, note: ProgressCallback): Promise<void> {
-  const stop = new AbortController()
-  const signal = AbortSignal.any([interrupted, stop.signal])
-  const ready = waitUntilWorldReady(world, { isNew: true, signal, note })
-  try {
-    const ended = await Promise.race([ready, untilOneEnds(world, signal)])
-    if (typeof ended === 'string') throw new Error(ended)
-  } catch (error) {
-    throw new EnvironmentError(`world ${world.name}: ${messageOf(error)}`, { cause: error })
-  } finally {
-    stop.abort()
-  }
-}
-
-/** Resolves with a description of the first container that exits, or with undefined when `signal` aborts. */
-async function untilOneEnds(world: DockerWorld, signal: AbortSignal): Promise<string | undefined> {
-  while (!signal.aborted) {
-    const ended = await describeEnded(world)
-    if (ended !== null && !signal.aborted) return ended
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
-  }
-  return undefined
-}
-
-/** Returns the name and last log line of an exited container, or null. */
-async function describeEnded(world: DockerWorld): Promise<string | null> {
-  const ended = (await world.containers()).find(({ state }) => state === 'exited' || state === 'dead')
-  if (ended === undefined) return null
-  const lastLine = lastLines(await readContainerOutput(world.docker.getContainer(ended.id), 20), 1)
-  return `${targetName(ended)} exited: ${lastLine.slice(0, 300)}`
-}
-
 /** Saves the container logs of a world that failed to start. */
-async function keepLogs(docker: Dockerode, world: string, log: (line: string) => void): Promise<void> {
+async function keepLogs(docker: Dockerode, world: string, redact: Redact, log: (line: string) => void): Promise<void> {
   const folder = join(stateFolder, 'failed-up', world)
   await mkdir(folder, { recursive: true })
   const containers = await listContainers(docker, world)
@@ -285,7 +267,7 @@ async function keepLogs(docker: Dockerode, world: string, log: (line: string) =>
     containers.map(async (each) => {
       await writeFile(
         join(folder, `${targetName(each)}.log`),
-        await readContainerOutput(docker.getContainer(each.id), 2000),
+        redact(await readContainerOutput(docker.getContainer(each.id), 2000)),
       )
     }),
   )

@@ -3,7 +3,7 @@ import type Dockerode from 'dockerode'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { EnvironmentError } from './host/environment-error.ts'
-import { clockNs } from './view/wan-calls.ts'
+import { clockNs } from './wan-calls.ts'
 import { findContainer, currentRecreateCommand } from './docker/world-containers.ts'
 
 const answersWithinMs = 20_000

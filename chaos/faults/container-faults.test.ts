@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
-import { topology } from '#protocol/topology.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { ap } from '#test/fixtures/layouts.ts'
 import { FaultImpossible, FaultUnproven, NothingToBreak } from '../fault.ts'
@@ -133,7 +133,7 @@ void describe('a full disk', () => {
   const full = spec({ kind: 'disk-full', target: 'postgres.b' })
   function worldWithDisks(): FakeWorld {
     const world = createFakeWorld()
-    return Object.assign(world, { topology: topology.parse({ disk: '512MiB' }) })
+    return Object.assign(world, { topology: referenceTopology.parse({ disk: '512MiB' }) })
   }
 
   void test('is refused with a hint if the topology has no dedicated disks', async () => {

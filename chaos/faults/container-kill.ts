@@ -3,8 +3,9 @@ import { inspectContainers, checkContainersRunning, startStoppedContainers } fro
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
 import { containerFaultStatus } from '../proof/snapshot.ts'
-import { formatTargetName, regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { timeOnWanClock } from '#world/view/wan-calls.ts'
+import { regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { targetName } from '#world/running-world.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
 
 const killDetail = z.object({ target: z.string(), signal: z.enum(['kill', 'stop']) })
 
@@ -14,9 +15,9 @@ export const containerKill: FaultHandler<'container-kill'> = {
     spec.signal === 'kill'
       ? `${spec.target}: killed immediately; connections are reset and the disk is preserved`
       : `${spec.target}: stopped gracefully, as for maintenance; the disk is preserved`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
-  claims: (layout, target) => servicesOf(layout, target).map(claimOn('dead')),
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
 
   detail: (_, spec) => ({ target: spec.target, signal: spec.signal }),
 
@@ -35,8 +36,8 @@ export const containerKill: FaultHandler<'container-kill'> = {
     return `${target}: no container is running`
   },
 
-  endedIn: (layout, entry, snapshot) =>
-    containerFaultStatus(servicesOf(layout, killDetail.parse(entry.detail).target), 'dead', snapshot),
+  endedIn: (topology, entry, snapshot) =>
+    containerFaultStatus(servicesOf(topology, killDetail.parse(entry.detail).target), 'dead', snapshot),
 
   async heal(world, entry, claimOwners = noClaims) {
     await startStoppedContainers(world, servicesOf(world.topology, killDetail.parse(entry.detail).target), claimOwners)

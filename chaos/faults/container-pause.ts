@@ -3,17 +3,18 @@ import type { FaultHandler } from '../fault.ts'
 import { claimOn, noClaims } from '../claims.ts'
 import { checkThawed, provePaused, thaw } from '../proof/pausing.ts'
 import { containerFaultStatus } from '../proof/snapshot.ts'
-import { formatTargetName, regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { timeOnWanClock } from '#world/view/wan-calls.ts'
+import { regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { targetName } from '#world/running-world.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
 
 const pauseDetail = z.object({ target: z.string() })
 
 export const containerPause: FaultHandler<'container-pause'> = {
   summary: 'pause containers, leaving their sockets open; healing resumes them',
   expected: (_, spec) => `${spec.target}: connections stay open, calls to it time out`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
-  claims: (layout, target) => servicesOf(layout, target).map(claimOn('paused')),
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('paused')),
 
   detail: (_, spec) => ({ target: spec.target }),
 
@@ -27,8 +28,8 @@ export const containerPause: FaultHandler<'container-pause'> = {
     return provePaused(world, servicesOf(world.topology, target), target)
   },
 
-  endedIn: (layout, entry, snapshot) =>
-    containerFaultStatus(servicesOf(layout, pauseDetail.parse(entry.detail).target), 'paused', snapshot),
+  endedIn: (topology, entry, snapshot) =>
+    containerFaultStatus(servicesOf(topology, pauseDetail.parse(entry.detail).target), 'paused', snapshot),
 
   heal(world, entry, claimOwners = noClaims) {
     return thaw(world, servicesOf(world.topology, pauseDetail.parse(entry.detail).target), claimOwners)

@@ -1,8 +1,9 @@
 // Adds delay, loss, reordering or a bandwidth limit to links, for all traffic or for one traffic class.
 import { z } from 'zod'
+import type { Topology } from '#protocol/topology.ts'
 import { parseFaultTarget } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
-import { baseDelayMs, type Layout } from '#protocol/layout.ts'
+import { baseDelayMs } from '#protocol/layout.ts'
 import { linkClasses } from '#protocol/sites.ts'
 import { linkSetting, type LedgerEntry, type LinkChange, type LinkSetting } from '#protocol/wan.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
@@ -20,7 +21,7 @@ import { faultDurationMs } from '../lease.ts'
 import { linkFaultStatus } from '../proof/snapshot.ts'
 import { expandLinks, linkName, linksOf, regionsOfLinks } from '../proof/targets.ts'
 import { effectiveLinkSetting } from '../proof/traffic.ts'
-import { changeLinks, linkChanges, readLinksState, removeLinkChange } from '#world/view/wan-calls.ts'
+import { changeLinks, linkChanges, readLinksState, removeLinkChange } from '#world/wan-calls.ts'
 
 const degradeDetail = z.object({
   target: z.string(),
@@ -84,7 +85,10 @@ function describeDegradation(spec: Extract<FaultSpec, { kind: 'link-degrade' }>)
   ].join(', ')
 }
 
-function validate(layout: Layout, fault: Extract<FaultSpec, { kind: 'link-degrade' }>): readonly FaultOptionError[] {
+function validate(
+  topology: Topology,
+  fault: Extract<FaultSpec, { kind: 'link-degrade' }>,
+): readonly FaultOptionError[] {
   const { target, delay, jitter, loss, reorder, bandwidth } = fault
   const flaws: FaultOptionError[] = []
   if ([delay, jitter, loss, reorder, bandwidth].every((each) => each === undefined))
@@ -99,21 +103,21 @@ function validate(layout: Layout, fault: Extract<FaultSpec, { kind: 'link-degrad
       expected: 'expected a jitter, loss or reorder above 0: nothing else is changed',
       found: '0',
     })
-  else if ([jitter, loss, reorder, bandwidth].every((each) => !each) && hasBaseDelay(layout, target, delay ?? -1))
+  else if ([jitter, loss, reorder, bandwidth].every((each) => !each) && hasBaseDelay(topology, target, delay ?? -1))
     flaws.push({
       key: 'delay',
       expected: 'expected a delay that differs from the base delay of these links, or an additional setting',
       found: formatExactMs(delay ?? 0),
     })
-  if (linksOf(layout, target).every(({ from, to }) => new Set([...from, ...to]).size === 1))
+  if (linksOf(topology, target).every(({ from, to }) => new Set([...from, ...to]).size === 1))
     flaws.push({ key: 'target', expected: 'expected a link between two sites', found: JSON.stringify(target) })
   return flaws
 }
 
 /** Whether every target link already has this one-way delay. */
-function hasBaseDelay(layout: Layout, target: string, ms: number): boolean {
-  const links = expandLinks(linksOf(layout, target))
-  return links.length > 0 && links.every(({ from, to }) => baseDelayMs(layout, from, to) === ms)
+function hasBaseDelay(topology: Topology, target: string, ms: number): boolean {
+  const links = expandLinks(linksOf(topology, target))
+  return links.length > 0 && links.every(({ from, to }) => baseDelayMs(topology, from, to) === ms)
 }
 
 export const linkDegrade: FaultHandler<'link-degrade'> = {
@@ -121,17 +125,17 @@ export const linkDegrade: FaultHandler<'link-degrade'> = {
   endsBy: 'the WAN',
   expected: (_, spec) =>
     `${describeDegradation(spec)}${spec.class === undefined ? '' : `, for class ${spec.class} only`}`,
-  touches: (layout, spec) =>
+  touches: (topology, spec) =>
     parseFaultTarget(spec.target).form === 'all-links'
       ? ['all links']
-      : expandLinks(linksOf(layout, spec.target)).map(linkName),
+      : expandLinks(linksOf(topology, spec.target)).map(linkName),
 
   validate,
-  affectedRegions: (layout, target) => regionsOfLinks(layout, expandLinks(linksOf(layout, target))),
-  cuts: (layout, spec, linkClass) =>
-    spec.loss === 1 && (spec.class ?? linkClass) === linkClass ? expandLinks(linksOf(layout, spec.target)) : [],
+  affectedRegions: (topology, target) => regionsOfLinks(topology, expandLinks(linksOf(topology, target))),
+  cuts: (topology, spec, linkClass) =>
+    spec.loss === 1 && (spec.class ?? linkClass) === linkClass ? expandLinks(linksOf(topology, spec.target)) : [],
   movesRole: 'never',
-  verifiedOn: (layout, target) => expandLinks(linksOf(layout, target)),
+  verifiedOn: (topology, target) => expandLinks(linksOf(topology, target)),
   // Link changes stack, and healing one leaves the others in place.
   claims: () => [],
 
@@ -166,8 +170,8 @@ export const linkDegrade: FaultHandler<'link-degrade'> = {
 
   prove,
 
-  endedIn: (layout, entry, snapshot) =>
-    linkFaultStatus(entry, linksOf(layout, degradeDetail.parse(entry.detail).target).length, snapshot),
+  endedIn: (topology, entry, snapshot) =>
+    linkFaultStatus(entry, linksOf(topology, degradeDetail.parse(entry.detail).target).length, snapshot),
 
   heal: (world, entry) => removeLinkChange(world, entry.id),
 

@@ -4,11 +4,15 @@ import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { inspectContainers, checkContainersRunning, startStoppedContainers } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
-import { readContainerLimits, findChangedLimit, savedLimits } from '../proof/limits.ts'
-import { formatTargetName, regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { timeOnWanClock } from '#world/view/wan-calls.ts'
+import { readLimitsToLower, findChangedLimit, savedLimits } from '../proof/limits.ts'
+import { regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { targetName } from '#world/running-world.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
 
 const memoryDetail = z.object({ target: z.string(), limitBytes: z.number(), before: savedLimits })
+
+/** The kernel rounds a limit down to whole pages. */
+const maxPageBytes = 65_536
 
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 
@@ -16,14 +20,16 @@ export const memoryLimit: FaultHandler<'memory-limit'> = {
   summary: 'limit the memory of containers (default: 64MiB); healing lifts the limit and restarts killed containers',
   expected: (_, spec) =>
     `${spec.target}: no more than ${mebibytes(spec.limit)} each; caches are evicted, and a process that needs more is killed by the kernel`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
-  claims: (layout, target) => servicesOf(layout, target).map(claimOn('memory')),
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('memory')),
 
   detail: (_, spec) => ({ target: spec.target, limitBytes: spec.limit }),
 
   async survey(world, spec) {
-    return { before: await readContainerLimits(world, servicesOf(world.topology, spec.target)) }
+    return {
+      before: await readLimitsToLower(world, servicesOf(world.topology, spec.target), 'memoryBytes', spec.limit),
+    }
   },
 
   inject(world, entry) {
@@ -46,9 +52,10 @@ export const memoryLimit: FaultHandler<'memory-limit'> = {
     const evidence: string[] = []
     for (const each of await inspectContainers(world, servicesOf(world.topology, target))) {
       const { memoryLimitBytes, memoryBytes, ranOutOfMemory } = await world.statistics(each)
-      if (each.state === 'exited' && ranOutOfMemory)
-        evidence.push(`${each.label} was killed by the kernel (out of memory)`)
-      else if (each.state === 'exited' && (await world.limitsOf(each)).memoryBytes === limitBytes)
+      // Under a restart policy, the container may have exited again since it was listed.
+      const hasExited = each.state === 'exited' || each.state === 'restarting' || memoryBytes === 0
+      if (hasExited && ranOutOfMemory) evidence.push(`${each.label} was killed by the kernel (out of memory)`)
+      else if (hasExited && (await world.limitsOf(each)).memoryBytes === limitBytes)
         evidence.push(`${each.label} was killed because it used more than ${mebibytes(limitBytes)}`)
       else if (memoryLimitBytes === null || memoryLimitBytes > limitBytes)
         throw new FaultUnproven(
@@ -71,9 +78,7 @@ export const memoryLimit: FaultHandler<'memory-limit'> = {
     const { target, before } = memoryDetail.parse(entry.detail)
     const targets = servicesOf(world.topology, target)
     await settleAllOrThrow(
-      targets.map(async (each) =>
-        world.limit(each, { memoryBytes: before[formatTargetName(each)]?.memoryBytes ?? null }),
-      ),
+      targets.map(async (each) => world.limit(each, { memoryBytes: before[targetName(each)]?.memoryBytes ?? null })),
     )
     await startStoppedContainers(world, targets, claimOwners)
   },
@@ -84,8 +89,9 @@ export const memoryLimit: FaultHandler<'memory-limit'> = {
     const free = unclaimedTargets(targets, 'dead', claimOwners)
     if ((await checkContainersRunning(world, unclaimedTargets(free, 'paused', claimOwners))) !== null) return null
     for (const each of free) {
-      const had = before[formatTargetName(each)]?.memoryBytes ?? null
-      if ((await world.statistics(each)).memoryLimitBytes !== had) return null
+      const had = before[targetName(each)]?.memoryBytes ?? null
+      const { memoryLimitBytes } = await world.statistics(each)
+      if (Math.abs((memoryLimitBytes ?? 0) - (had ?? 0)) >= maxPageBytes) return null
     }
     return `${target}: running with the previous memory limit${describeClaims(targets, 'dead', claimOwners)}`
   },

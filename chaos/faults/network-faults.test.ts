@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as dnsPacket from 'dns-packet'
-import type { AgentStatus } from '#protocol/agent.ts'
+import type { AgentStatus } from '#protocol/reference/agent.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { LinkChange } from '#protocol/wan.ts'
@@ -151,7 +151,7 @@ void test('only a standby can lag, and only while it streams', async () => {
   const { entry } = await injectFault(world, 'd', specOf({ kind: 'replication-lag', target: 'region b' }))
   assert.deepEqual(
     world.links.map(({ from, to, class: linkClass, expiresInMs }) => [from, to, linkClass, expiresInMs]),
-    [[['a', 'c'], ['b'], 'postgres', 30_000]],
+    [[['a', 'c'], ['b'], 'replication', 30_000]],
   )
   world.responses.set('postgres.b', [status(b, 'standby', '0/100')])
   assert.match(await proveFault(world, entry), /region b streams from a and is 256 bytes of WAL behind, at 0\/100$/)

@@ -1,16 +1,17 @@
 // Network partitions: links are cut while all containers keep running.
+import type { Topology } from '#protocol/topology.ts'
 import { linkEndpointsOf, parseFaultTarget } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
-import { isArea, type Layout } from '#protocol/layout.ts'
+import { isRemoteArea, remoteAreasOf } from '#protocol/layout.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import type { FaultHandler, FaultOptionError } from '../fault.ts'
 import { cutChanges, describeCut, proveCut, verifyDelivery } from '../proof/cut.ts'
 import { faultDurationMs } from '../lease.ts'
 import { linkFaultStatus } from '../proof/snapshot.ts'
 import { parseCutTarget, expandLinks, linkName, regionsOfLinks, parseOrDefault } from '../proof/targets.ts'
-import { changeLinks, linkChanges, removeLinkChange } from '#world/view/wan-calls.ts'
+import { changeLinks, linkChanges, removeLinkChange } from '#world/wan-calls.ts'
 
-function validate(layout: Layout, fault: Extract<FaultSpec, { kind: 'partition' }>): readonly FaultOptionError[] {
+function validate(topology: Topology, fault: Extract<FaultSpec, { kind: 'partition' }>): readonly FaultOptionError[] {
   const { target, clients, flap } = fault
   const found = JSON.stringify(target)
   const read = parseFaultTarget(target)
@@ -21,14 +22,18 @@ function validate(layout: Layout, fault: Extract<FaultSpec, { kind: 'partition' 
       expected: 'expected clients with target "region X" only: all other targets name the sites that they cut',
       found: `clients: ${clients} with ${found}`,
     })
-  const links = parseOrDefault(() => expandLinks(parseCutTarget(layout, target, clients ?? 'cut').cut), null)
+  const links = parseOrDefault(() => expandLinks(parseCutTarget(topology, target, clients ?? 'cut').cut), null)
   if (links?.length === 0 && 'region' in read)
     flaws.push({
       key: 'target',
       expected: 'expected a target that cuts a link: this world has too few regions for this one',
       found,
     })
-  if (links !== null && links.length > 0 && links.every(({ from, to }) => isArea(layout, from) && isArea(layout, to)))
+  if (
+    links !== null &&
+    links.length > 0 &&
+    links.every(({ from, to }) => isRemoteArea(topology, from) && isRemoteArea(topology, to))
+  )
     flaws.push({
       key: 'target',
       expected: 'expected a region on one side at least: client areas do not talk to each other',
@@ -55,28 +60,30 @@ export const partition: FaultHandler<'partition'> = {
   summary: 'cut links around a region, in one direction, between groups or around a bridge; optionally flapping',
   endsBy: 'the WAN',
 
-  expected(_, spec) {
+  expected(topology, spec) {
     const packets = spec.class === undefined ? 'packets' : `packets of class ${spec.class}`
     const when =
       spec.flap === undefined ? '' : `, alternating between ${spec.flap.down} ms down and ${spec.flap.up} ms up`
-    const stay = spec.clients === 'stay' ? ' Client areas still reach it.' : ''
+    const stay = spec.clients === 'stay' && remoteAreasOf(topology).length > 0 ? ' Client areas still reach it.' : ''
     return `${packets} are dropped silently${when}: open connections hang, nothing is refused.${stay}`
   },
 
-  touches: (layout, spec) => expandLinks(parseCutTarget(layout, spec.target, spec.clients ?? 'cut').cut).map(linkName),
+  touches: (topology, spec) =>
+    expandLinks(parseCutTarget(topology, spec.target, spec.clients ?? 'cut').cut).map(linkName),
 
   validate,
-  affectedRegions: (layout, target) => regionsOfLinks(layout, expandLinks(parseCutTarget(layout, target, 'cut').cut)),
-  cuts: (layout, spec, linkClass) =>
+  affectedRegions: (topology, target) =>
+    regionsOfLinks(topology, expandLinks(parseCutTarget(topology, target, 'cut').cut)),
+  cuts: (topology, spec, linkClass) =>
     spec.flap === undefined && (spec.class ?? linkClass) === linkClass
-      ? parseOrDefault(() => expandLinks(parseCutTarget(layout, spec.target, spec.clients ?? 'cut').cut), [])
+      ? parseOrDefault(() => expandLinks(parseCutTarget(topology, spec.target, spec.clients ?? 'cut').cut), [])
       : [],
   movesRole: 'without-majority',
   // Link changes stack, and healing one leaves the others in place.
   claims: () => [],
 
-  detail: (layout, spec) =>
-    describeCut(parseCutTarget(layout, spec.target, spec.clients ?? 'cut'), {
+  detail: (topology, spec) =>
+    describeCut(parseCutTarget(topology, spec.target, spec.clients ?? 'cut'), {
       class: spec.class,
       turns: spec.flap === undefined ? undefined : { onMs: spec.flap.down, offMs: spec.flap.up },
       expiresInMs: faultDurationMs(spec),

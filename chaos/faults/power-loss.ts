@@ -1,5 +1,8 @@
 // A region loses power: its links are cut at one instant, its containers are frozen, and then they are killed. Volumes survive.
-import type { ContainerFacts } from '#world/running-world.ts'
+// Its clients keep running, and so do its pods, so that the names of the dead services still resolve.
+import { listServices, type Service } from '#world/deployment.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { type ContainerFacts, type RunningWorld, type Target, targetName } from '#world/running-world.ts'
 import { inspectContainers, checkContainersRunning } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
@@ -13,49 +16,65 @@ import {
   expandLinks,
   type Link,
   linkName,
-  formatTargetName,
+  namespaceOwner,
   regionOf,
 } from '../proof/targets.ts'
-import { changeLinks, clockNs, linkChanges, readLedger, removeLinkChange } from '#world/view/wan-calls.ts'
-import { isElector, type Layout } from '#protocol/layout.ts'
+import { changeLinks, clockNs, linkChanges, readLedger, removeLinkChange } from '#world/wan-calls.ts'
+import { isElector } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 
 /** Tearing containers down costs about a second of CPU time, which must not compete with the failover being measured. */
 const killDelayMs = 2000
 
-function notIn(facts: readonly ContainerFacts[], region: Region, states: readonly string[]): readonly string[] {
-  return facts.filter((each) => each.site === region && !states.includes(each.state)).map(formatTargetName)
+/** The cut outlasts the fault's expiry by up to this long, so that the watchdog can restart the pods first. */
+const podRestartGraceMs = 30_000
+
+const podsOf = (services: readonly Service[]): readonly Target[] =>
+  services.filter(({ pod }) => pod !== undefined).map(namespaceOwner)
+
+const isDead = ({ state }: ContainerFacts): boolean => state === 'exited' || state === 'dead'
+
+/** A pod keeps the sockets of its dead service. After the cut it would deliver their queued data, which hides data loss. */
+async function restartPods(world: RunningWorld, id: string, services: readonly Service[]): Promise<void> {
+  if (podsOf(services).length === 0) return
+  if ((await linkChanges(world)).some((change) => change.id === id)) {
+    const dead = new Set((await world.containers()).filter(isDead).map(targetName))
+    for (const pod of podsOf(services.filter((each) => dead.has(targetName(each))))) await world.kill([pod])
+  }
+  await world.start(podsOf(services), 'normal')
 }
 
-/** Whether another voting site is running. Its dropped heartbeats are the evidence for the cut. */
-function hasRunningPeer(layout: Layout, facts: readonly ContainerFacts[], region: Region): boolean {
+/** Whether another voting site is running. Its dropped packets are the evidence for the cut. */
+function hasRunningPeer(topology: Topology, facts: readonly ContainerFacts[], region: Region): boolean {
   return facts.some(
-    ({ site, state }) => site !== null && isElector(layout, site) && site !== region && state === 'running',
+    ({ site, state }) => site !== null && isElector(topology, site) && site !== region && state === 'running',
   )
 }
 
-/** Heartbeats already flow on links between regions, so verifying only those adds no traffic during a failover. */
+/** Links between regions usually carry heartbeats, so verifying only those adds little traffic during a failover. */
 const isBetweenRegions =
-  (layout: Layout) =>
+  (topology: Topology) =>
   ({ from, to }: Link): boolean =>
-    isElector(layout, from) && isElector(layout, to)
+    isElector(topology, from) && isElector(topology, to)
 
 export const powerLoss: FaultHandler<'power-loss'> = {
   summary: "cut a region's links, then kill its containers; disks are preserved",
   endsBy: 'the WAN (links) and the watchdog (containers)',
   expected: (_, spec) =>
     `${spec.target} is down and unreachable; if it was the primary, another region takes over (if there is one)`,
-  touches: (layout, spec) => {
-    const links = expandLinks(parseCutTarget(layout, spec.target, 'cut').cut).map(linkName)
-    return [...containersOf(layout, regionOf(layout, spec.target)).map(formatTargetName), ...links]
+  touches: (topology, spec) => {
+    const links = expandLinks(parseCutTarget(topology, spec.target, 'cut').cut).map(linkName)
+    return [...containersOf(topology, regionOf(topology, spec.target)).map(targetName), ...links]
   },
 
-  affectedRegions: (layout, target) => [regionOf(layout, target)],
+  affectedRegions: (topology, target) => [regionOf(topology, target)],
   takesRegion: 'dead',
-  claims: (layout, target) => containersOf(layout, regionOf(layout, target)).map(claimOn('dead')),
+  claims: (topology, target) => containersOf(topology, regionOf(topology, target)).map(claimOn('dead')),
 
-  detail: (layout, spec) =>
-    describeCut(parseCutTarget(layout, spec.target, 'cut'), { expiresInMs: faultDurationMs(spec) }),
+  detail: (topology, spec) =>
+    describeCut(parseCutTarget(topology, spec.target, 'cut'), {
+      expiresInMs: faultDurationMs(spec) + (podsOf(listServices(topology)).length > 0 ? podRestartGraceMs : 0),
+    }),
 
   async inject(world, entry) {
     const region = regionOf(world.topology, entry.target)
@@ -78,7 +97,11 @@ export const powerLoss: FaultHandler<'power-loss'> = {
   async prove(world, entry) {
     const region = regionOf(world.topology, entry.target)
     const facts = await world.containers()
-    const alive = notIn(facts, region, ['exited', 'dead'])
+    const names = containersOf(world.topology, region).map(targetName)
+    const alive = facts
+      .filter((each) => !isDead(each))
+      .map(targetName)
+      .filter((name) => names.includes(name))
     if (alive.length > 0)
       throw new FaultUnproven(`could not power off region ${region}; still running: ${alive.join(', ')}`)
     const cut = hasRunningPeer(world.topology, facts, region)
@@ -87,10 +110,10 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     return `no container of region ${region} runs, ${cut}`
   },
 
-  endedIn: (layout, entry, snapshot) =>
+  endedIn: (topology, entry, snapshot) =>
     combineStatuses([
       linkFaultStatus(entry, cutChanges(entry).length, snapshot),
-      containerFaultStatus(containersOf(layout, regionOf(layout, entry.target)), 'dead', snapshot),
+      containerFaultStatus(containersOf(topology, regionOf(topology, entry.target)), 'dead', snapshot),
     ]),
 
   async heal(world, entry, claimOwners = noClaims) {
@@ -101,6 +124,7 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     )
     // An interrupted injection leaves frozen containers.
     await thaw(world, targets, claimOwners)
+    await restartPods(world, entry.id, targets)
     await removeLinkChange(world, entry.id)
     await world.start(targets)
   },

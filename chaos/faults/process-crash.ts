@@ -1,14 +1,11 @@
 // Sends SIGKILL to one process inside a container.
-import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
-import type { RunningWorld, Target } from '#world/running-world.ts'
-import {
-  inspectContainers,
-  checkContainersRunning,
-  checkPostgresRecovered,
-  startStoppedContainers,
-} from '../proof/containers.ts'
+import { pollFor } from '#runtime/wait.ts'
+import type { Service } from '#world/deployment.ts'
+import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
+import { inspectContainers, checkContainersRunning, startStoppedContainers } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
+import { faultHooksOf } from '../fault-hooks.ts'
 import { describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import {
   findProcess,
@@ -16,12 +13,15 @@ import {
   processIdentity,
   signalProcess,
   findTargetProcess,
+  workerTitle,
   type ProcessIdentity,
 } from '../proof/processes.ts'
-import { formatTargetName, regionOf, regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { timeOnWanClock } from '#world/view/wan-calls.ts'
+import { regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { clockNs, readSnapshot } from '#world/wan-calls.ts'
 
 const diesWithinMs = 3000
+/** Time for a supervisor in the container to replace the process, before a heal restarts the container. */
+const supervisorWaitNs = 30_000_000_000n
 
 const crashDetail = z.object({
   target: z.string(),
@@ -29,67 +29,86 @@ const crashDetail = z.object({
   /** The process to kill, by container name. */
   victims: z.record(z.string(), processIdentity),
 })
+type Crash = z.infer<typeof crashDetail>
 
-/** Whether this exact process is still running. Tolerates the container exiting during the check. */
-async function isAlive(world: RunningWorld, target: Target, victim: ProcessIdentity): Promise<boolean> {
-  if ((await checkContainersRunning(world, [target])) !== null) return false
-  const processes = await processesOf(world, target).catch(async (error: unknown) => {
-    if ((await checkContainersRunning(world, [target])) !== null) return []
-    throw error
-  })
-  return processes.some((each) => each.pid === victim.pid && each.startedTicks === victim.startedTicks)
+/** Whether this exact process has exited. The listing fails if the container exits or restarts meanwhile. */
+async function hasExited(world: RunningWorld, target: Target, victim: ProcessIdentity): Promise<boolean> {
+  if ((await checkContainersRunning(world, [target])) !== null) return true
+  const processes = await processesOf(world, target).catch(() => null)
+  return processes?.every((each) => each.pid !== victim.pid || each.startedTicks !== victim.startedTicks) ?? false
 }
 
-/** For Postgres, which restarts its own children, queries the agent. For other services, searches for the process. */
-async function isBack(world: RunningWorld, target: Target, wanted: string): Promise<boolean> {
-  if (target.service === 'postgres')
-    return (await checkPostgresRecovered(world, regionOf(world.topology, target.site ?? ''))) !== null
-  return findProcess(await processesOf(world, target), wanted) !== null
+async function isBack(world: RunningWorld, service: Service, { process, victims }: Crash): Promise<boolean> {
+  const hasRecovered = (await faultHooksOf(world.topology).hasRecovered?.(world, service)) ?? null
+  if (hasRecovered !== null) return hasRecovered
+  const name = targetName(service)
+  // Try the port first, because listing the processes of such a service starts a container.
+  if (service.pod !== undefined && service.port !== null) {
+    const socket = await world.gateway.connect(name, service.port).catch(() => null)
+    if (socket === null) return false
+    socket.destroy()
+    // A server that has changed its role no longer runs the same workers.
+    if (workerTitle.test(victims[name]?.title ?? '')) return true
+  }
+  return findProcess(await processesOf(world, service), process) !== null
+}
+
+/** Whether the container survived the crash, but has not replaced the process. */
+async function needsRestart(world: RunningWorld, service: Service, crash: Crash): Promise<boolean> {
+  if ((await checkContainersRunning(world, [service])) !== null || (await isBack(world, service, crash))) return false
+  const victimTicks = crash.victims[targetName(service)]?.startedTicks ?? 0
+  return (await processesOf(world, service)).some(({ startedTicks }) => startedTicks <= victimTicks)
 }
 
 export const processCrash: FaultHandler<'process-crash'> = {
   summary: 'kill one process in a container, selected by name or command-line prefix (the oldest, if several match)',
   expected: (_, spec) =>
     `${spec.process} in ${spec.target} is killed immediately; the container exits if that was its main process`,
-  touches: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
-  requiredContainers: (layout, spec) => servicesOf(layout, spec.target).map(formatTargetName),
+  requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   claims: () => [],
 
   detail: (_, spec) => ({ target: spec.target, process: spec.process }),
 
   async survey(world, spec) {
     const found = servicesOf(world.topology, spec.target).map(
-      async (target) => [formatTargetName(target), await findTargetProcess(world, target, spec.process)] as const,
+      async (target) => [targetName(target), await findTargetProcess(world, target, spec.process)] as const,
     )
     return { victims: Object.fromEntries(await Promise.all(found)) }
   },
 
-  inject(world, entry) {
+  async inject(world, entry) {
     const { target, victims } = crashDetail.parse(entry.detail)
-    return timeOnWanClock(world, () =>
-      Promise.all(
-        servicesOf(world.topology, target).map(async (each) => {
-          const victim = victims[formatTargetName(each)]
-          if (victim !== undefined) await signalProcess(world, each, victim, 'KILL')
-        }),
-      ),
+    const { links, wallMs } = await readSnapshot(world)
+    const sentMs = await Promise.all(
+      servicesOf(world.topology, target).map(async (each) => {
+        const victim = victims[targetName(each)]
+        if (victim !== undefined && victim.pid !== 1) {
+          const atMs = await signalProcess(world, each, victim, 'KILL')
+          return each.pod === undefined ? wallMs : atMs
+        }
+        // The kernel ignores a SIGKILL for PID 1 that comes from its own namespace.
+        await world.kill([each])
+        return wallMs
+      }),
     )
+    // The time to start a container with tools is not part of the outage.
+    const [beganNs, lastNs] = [BigInt(links.atNs), await clockNs(world)]
+    const sentNs = beganNs + BigInt(Math.round(Math.min(...sentMs) - wallMs)) * 1_000_000n
+    return { firstNs: sentNs > beganNs && sentNs < lastNs ? sentNs : beganNs, lastNs }
   },
 
   async prove(world, entry) {
     const { target, victims } = crashDetail.parse(entry.detail)
     const gone: string[] = []
     for (const each of servicesOf(world.topology, target)) {
-      const victim = victims[formatTargetName(each)]
+      const victim = victims[targetName(each)]
       if (victim === undefined) continue
-      const description = `process ${victim.pid} of ${formatTargetName(each)} (${victim.title.slice(0, 60)})`
+      const description = `process ${victim.pid} of ${targetName(each)} (${victim.title.slice(0, 60)})`
       // The kernel frees the process's memory first, which takes a moment on a busy machine.
-      const deadline = performance.now() + diesWithinMs
-      while (await isAlive(world, each, victim)) {
-        if (performance.now() > deadline) throw new FaultUnproven(`${description} is still running after kill -9`)
-        await sleep(100)
-      }
+      if ((await pollFor(() => hasExited(world, each, victim), diesWithinMs)) === null)
+        throw new FaultUnproven(`${description} is still running after kill -9`)
       gone.push(description)
     }
     const ended = (await inspectContainers(world, servicesOf(world.topology, target))).filter(
@@ -99,20 +118,26 @@ export const processCrash: FaultHandler<'process-crash'> = {
     return `${gone.join(', ')} has exited${withIt}`
   },
 
-  heal(world, entry, claimOwners = noClaims) {
-    return startStoppedContainers(
-      world,
-      servicesOf(world.topology, crashDetail.parse(entry.detail).target),
-      claimOwners,
-    )
+  async heal(world, entry, claimOwners = noClaims) {
+    const crash = crashDetail.parse(entry.detail)
+    const targets = servicesOf(world.topology, crash.target)
+    // In firedrill's own images, every process is supervised or ends its container.
+    for (const each of targets.filter(({ pod }) => pod !== undefined))
+      if (
+        (await clockNs(world)) > BigInt(entry.injectedNs) + supervisorWaitNs &&
+        (await needsRestart(world, each, crash))
+      )
+        await world.stop([each])
+    await startStoppedContainers(world, targets, claimOwners)
   },
 
   async isHealed(world, entry, claimOwners = noClaims) {
-    const { target, process } = crashDetail.parse(entry.detail)
+    const crash = crashDetail.parse(entry.detail)
+    const { target, process } = crash
     const targets = servicesOf(world.topology, target)
     const free = unclaimedTargets(targets, 'dead', claimOwners)
     if ((await checkContainersRunning(world, free)) !== null) return null
-    for (const each of free) if (!(await isBack(world, each, process))) return null
+    for (const each of free) if (!(await isBack(world, each, crash))) return null
     return `${target} is running, and ${process} has restarted or its server responds${describeClaims(targets, 'dead', claimOwners)}`
   },
 }

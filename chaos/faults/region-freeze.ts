@@ -4,8 +4,9 @@ import type { FaultHandler } from '../fault.ts'
 import { claimOn, noClaims } from '../claims.ts'
 import { checkThawed, provePaused, thaw } from '../proof/pausing.ts'
 import { containerFaultStatus } from '../proof/snapshot.ts'
-import { containersOf, formatTargetName, regionOf } from '../proof/targets.ts'
-import { timeOnWanClock } from '#world/view/wan-calls.ts'
+import { containersOf, regionOf } from '../proof/targets.ts'
+import { targetName } from '#world/running-world.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
 
 const freezeDetail = z.object({ region: regionName })
 
@@ -13,12 +14,12 @@ export const regionFreeze: FaultHandler<'region-freeze'> = {
   summary: 'pause every container of a region, leaving sockets open; healing resumes them',
   expected: (_, spec) =>
     `${spec.target} freezes with its connections open; if it was the primary, another region takes over (if there is one), which it discovers on resuming`,
-  touches: (layout, spec) => containersOf(layout, regionOf(layout, spec.target)).map(formatTargetName),
-  affectedRegions: (layout, target) => [regionOf(layout, target)],
+  touches: (topology, spec) => containersOf(topology, regionOf(topology, spec.target)).map(targetName),
+  affectedRegions: (topology, target) => [regionOf(topology, target)],
   takesRegion: 'frozen',
-  claims: (layout, target) => containersOf(layout, regionOf(layout, target)).map(claimOn('paused')),
+  claims: (topology, target) => containersOf(topology, regionOf(topology, target)).map(claimOn('paused')),
 
-  detail: (layout, spec) => ({ region: regionOf(layout, spec.target) }),
+  detail: (topology, spec) => ({ region: regionOf(topology, spec.target) }),
 
   inject(world, entry) {
     const { region } = freezeDetail.parse(entry.detail)
@@ -30,8 +31,8 @@ export const regionFreeze: FaultHandler<'region-freeze'> = {
     return provePaused(world, containersOf(world.topology, region), `region ${region}`)
   },
 
-  endedIn: (layout, entry, snapshot) =>
-    containerFaultStatus(containersOf(layout, freezeDetail.parse(entry.detail).region), 'paused', snapshot),
+  endedIn: (topology, entry, snapshot) =>
+    containerFaultStatus(containersOf(topology, freezeDetail.parse(entry.detail).region), 'paused', snapshot),
 
   heal(world, entry, claimOwners = noClaims) {
     return thaw(world, containersOf(world.topology, freezeDetail.parse(entry.detail).region), claimOwners)

@@ -1,15 +1,15 @@
 // Kafka, Redis and etcd faults in a fake world: the order of operations, and targets that cannot be broken.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import type { Layout } from '#protocol/layout.ts'
+import { defaultTopology } from '#protocol/runbook.ts'
 import { faultSpec } from '#protocol/faults.ts'
-import { standardLayout } from '#protocol/layout.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
-import type { Target } from '#world/running-world.ts'
+import { type Target, targetName } from '#world/running-world.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven, NothingToBreak } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
 import { handlerOf } from '../library.ts'
-import { formatTargetName } from '../proof/targets.ts'
 
 type ExecResult = { readonly exitCode: number; readonly stdout: string; readonly stderr: string }
 
@@ -19,7 +19,7 @@ function withExec(world: FakeWorld, answer: (command: string) => Partial<ExecRes
     ...world,
     exec: (target: Target, argv: readonly string[]) => {
       const command = argv.join(' ')
-      world.done.push(`exec ${formatTargetName(target)}`)
+      world.done.push(`exec ${targetName(target)}`)
       return Promise.resolve({ exitCode: 0, stdout: '', stderr: '', ...answer(command) })
     },
   }
@@ -91,8 +91,11 @@ void test('redis-empty counts as healed while another fault blocks the rebuild, 
 })
 
 void test('etcd-loss predicts whether a quorum remains', () => {
-  const expected = (target: string, layout = standardLayout): string =>
-    handlerOf('etcd-loss').expected(layout, faultSpec.parse({ id: 'x', kind: 'etcd-loss', target }))
+  const expected = (target: string, layout: Layout = defaultTopology): string =>
+    handlerOf('etcd-loss').expected(
+      { ...defaultTopology, ...layout },
+      faultSpec.parse({ id: 'x', kind: 'etcd-loss', target }),
+    )
   assert.match(expected('etcd.b'), /the other 2 members form a quorum/)
   assert.match(expected('etcd.*'), /0 of 3 members cannot form a quorum/)
   assert.match(expected('etcd.a, etcd.b'), /1 of 3 members cannot form a quorum/)

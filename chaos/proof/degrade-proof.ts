@@ -1,5 +1,6 @@
 // Verifies link degradation by timing TCP handshakes from inside a site and by reading the WAN's packet counters.
 // Each check takes at most about 3 s.
+import { pollFor, pause } from '#runtime/wait.ts'
 import type { LinkClass } from '#protocol/sites.ts'
 import type { LinkSetting, LinksReply } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -7,7 +8,7 @@ import { FaultUnproven } from '../fault.ts'
 import { handshakeTimes, sendDatagrams, type LinkEndpoints } from './network-probes.ts'
 import { linkName, type Link } from './targets.ts'
 import { linkCounterValue, effectiveLinkSetting, isUsable } from './traffic.ts'
-import { linkCounters, readLinksState } from '#world/view/wan-calls.ts'
+import { linkCounters, readLinksState } from '#world/wan-calls.ts'
 
 const proofMs = 2500
 const pollIntervalMs = 100
@@ -65,21 +66,19 @@ export async function proveDelay(world: RunningWorld, sample: LinkSample, set: L
   if (expected.minMs > longestRoundTripMs) return proveNoHandshake(world, sample, expected)
   const spreadMs = expected.maxMs - expected.minMs
   const isSpread = (set.jitter ?? 0) > 0 && spreadMs > smallestSpreadMs
-  const beganMs = performance.now()
   const times: number[] = []
-  for (;;) {
+  const measureMore = async (): Promise<boolean> => {
     const more = isSpread ? { count: 12, pauseMs: 50 } : { count: 5, pauseMs: 20 }
     times.push(...(await handshakeTimes(world, sample.ends, more)))
-    if (times.length > 0 && fits(times, expected, isSpread)) {
-      const small = (set.jitter ?? 0) > 0 && !isSpread ? ' (the jitter is too small to distinguish from noise)' : ''
-      return `${times.length} handshakes over ${name} took ${milliseconds(times)}${small}`
-    }
-    if (performance.now() - beganMs > proofMs)
-      throw new FaultUnproven(
-        `handshakes over ${name} should take ${expected.minMs.toFixed(0)} to ${expected.maxMs.toFixed(0)} ms, ` +
-          `but ${times.length === 0 ? 'none completed' : `took ${milliseconds(times)}`}`,
-      )
+    return times.length > 0 && fits(times, expected, isSpread)
   }
+  if ((await pollFor(measureMore, proofMs, 0)) === null)
+    throw new FaultUnproven(
+      `handshakes over ${name} should take ${expected.minMs.toFixed(0)} to ${expected.maxMs.toFixed(0)} ms, ` +
+        `but ${times.length === 0 ? 'none completed' : `took ${milliseconds(times)}`}`,
+    )
+  const small = (set.jitter ?? 0) > 0 && !isSpread ? ' (the jitter is too small to distinguish from noise)' : ''
+  return `${times.length} handshakes over ${name} took ${milliseconds(times)}${small}`
 }
 
 function fits(times: readonly number[], expected: RoundTrip, isSpread: boolean): boolean {
@@ -114,7 +113,7 @@ export async function provePacketRatio(
   for (;;) {
     await sendDatagrams(world, [ends], { rounds: 1, pauseMs: 0, each, bytes: 1 })
     // Dropped packets are counted immediately, but delivered packets only after the link's delay.
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
+    await pause(pollIntervalMs)
     const now = await linkCounters(world)
     const since = (of: 'packets' | 'dropped' | 'reordered'): number =>
       linkCounterValue(now, link, sample.class, of) - linkCounterValue(before, link, sample.class, of)
@@ -149,12 +148,14 @@ const overflowingBurst = { rounds: 1, pauseMs: 0, each: 1000, bytes: 1200 }
 
 async function proveOverflow(world: RunningWorld, { link, ends, class: linkClass }: LinkSample): Promise<string> {
   const before = linkCounterValue(await linkCounters(world), link, linkClass, 'dropped')
-  const beganMs = performance.now()
-  while (performance.now() - beganMs < proofMs) {
+  const sendBurst = async (): Promise<number | false> => {
     await sendDatagrams(world, [ends], overflowingBurst)
-    const dropped = linkCounterValue(await linkCounters(world), link, linkClass, 'dropped') - before
-    if (dropped > 0) return `a burst of 1.2 MB over ${linkName(link)} overflowed its queue: ${dropped} packets dropped`
+    const now = linkCounterValue(await linkCounters(world), link, linkClass, 'dropped')
+    return now > before && now - before
   }
+  const dropped = await pollFor(sendBurst, proofMs, 0)
+  if (dropped !== null)
+    return `a burst of 1.2 MB over ${linkName(link)} overflowed its queue: ${dropped} packets dropped`
   throw new FaultUnproven(`a burst of 1.2 MB did not overflow the queue of ${linkName(link)}: no packets were dropped`)
 }
 
@@ -168,16 +169,14 @@ async function proveRate(
   // Use packets small enough that several fit in each measured span, and a burst that takes about 800 ms at the limit.
   const bytes = Math.min(1200, Math.max(64, Math.round(bytesPerMs * 50)))
   const burst = bytesPerMs * 800 + 5 * (bytes + headerBytes)
-  const beganMs = performance.now()
   const each = Math.ceil(burst / (bytes + headerBytes))
   const sending = sendDatagrams(world, [ends], { rounds: 1, pauseMs: 0, each, bytes })
   const readings: { readonly atMs: number; readonly bytes: number }[] = []
-  while (performance.now() - beganMs < proofMs) {
+  await pollFor(async () => {
     const now = await linkCounters(world)
     readings.push({ atMs: Number(BigInt(now.atNs)) / 1e6, bytes: linkCounterValue(now, link, linkClass, 'bytes') })
-    if (readings.at(-1)!.bytes - readings[0]!.bytes > burst * 0.8) break
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
-  }
+    return readings.at(-1)!.bytes - readings[0]!.bytes > burst * 0.8
+  }, proofMs)
   await sending
   const spans = readings.flatMap((from) =>
     readings.filter((to) => to.atMs - from.atMs >= spanMs).map((to) => ({ from, to })),

@@ -1,7 +1,7 @@
 // Records container resource limits before a fault. They are stored in the ledger so that any process can restore them.
 import { z } from 'zod'
-import type { ContainerLimits, RunningWorld, Target } from '#world/running-world.ts'
-import { formatTargetName } from './targets.ts'
+import { type ContainerLimits, type RunningWorld, type Target, targetName } from '#world/running-world.ts'
+import { NothingToBreak } from '../fault.ts'
 
 /** Resource limits by container name. */
 export const savedLimits = z.record(
@@ -9,11 +9,19 @@ export const savedLimits = z.record(
   z.object({ cpus: z.number().nullable(), memoryBytes: z.number().nullable() }),
 )
 
-export async function readContainerLimits(
+/** @throws NothingToBreak if setting `field` to `value` would raise a container's own limit */
+export async function readLimitsToLower(
   world: RunningWorld,
   targets: readonly Target[],
+  field: keyof ContainerLimits,
+  value: number,
 ): Promise<Readonly<Record<string, ContainerLimits>>> {
-  const found = targets.map(async (each) => [formatTargetName(each), await world.limitsOf(each)] as const)
+  const found = targets.map(async (each) => {
+    const limits = await world.limitsOf(each)
+    if ((limits[field] ?? Infinity) >= value) return [targetName(each), limits] as const
+    const own = `${limits[field]} ${field === 'cpus' ? 'CPU' : 'bytes'}`
+    throw new NothingToBreak(`${targetName(each)} is already limited to ${own}. Choose a lower limit`)
+  })
   return Object.fromEntries(await Promise.all(found))
 }
 
@@ -28,7 +36,7 @@ export async function findChangedLimit(
     for (const [field, value] of Object.entries(expectedLimits)) {
       const actual = found[field as keyof ContainerLimits]
       if (actual !== value)
-        return `the limit of ${formatTargetName(target)} was changed (${field === 'memoryBytes' ? 'memory' : 'CPU'}: ${actual ?? 'unlimited'})`
+        return `the limit of ${targetName(target)} was changed (${field === 'memoryBytes' ? 'memory' : 'CPU'}: ${actual ?? 'unlimited'})`
     }
   }
   return null

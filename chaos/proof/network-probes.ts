@@ -1,49 +1,39 @@
-// Network probes that run inside a site. They use only bash, which is cheap to start and present in every image.
+// Network probes that run inside a site. They use only bash, which is cheap to start and present in firedrill's images.
 import * as dnsPacket from 'dns-packet'
 import type { Packet, StringAnswer } from 'dns-packet'
-import { hostClass, hostsOf, type Layout } from '#protocol/layout.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { listServices, type Service } from '#world/deployment.ts'
 import { packetClass, ports, type LinkClass, type Site } from '#protocol/sites.ts'
-import type { RunningWorld, ServiceName, Target } from '#world/running-world.ts'
-import { formatTargetName, type Link } from './targets.ts'
+import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
+import { namespaceOwner, type Link } from './targets.ts'
 
 const scriptLimitS = 3
 
-/** A port of each service that is cheap to connect to, preferably the control port. */
-const openPorts: Readonly<Record<Exclude<ServiceName, 'wan'>, number>> = {
-  app: ports.app,
-  gate: ports.control,
-  postgres: ports.control,
-  redis: ports.redis,
-  kafka: ports.kafka,
-  etcd: ports.etcd,
-  controller: ports.control,
-  bridge: ports.control,
-  objects: ports.control,
-  dns: ports.control,
-  client: ports.control,
-  resolver: ports.dns,
-  glb: ports.glb,
-}
-
-type SiteService = keyof typeof openPorts
+/** Nothing listens on this port. */
+export const discardPort = 9
 
 /** Two containers whose packets cross a given link in a given traffic class. */
 export interface LinkEndpoints {
   readonly source: Target
-  /** Destination host name, such as `postgres.b`. */
+  /** Destination host name, such as `app.b`. */
   readonly host: string
   readonly port: number
   readonly class: LinkClass
 }
 
-/** Returns the names of running containers, such as `postgres.b`. */
+/** Returns the names of running containers, such as `app.b`. */
 export async function runningContainerNames(world: RunningWorld): Promise<ReadonlySet<string>> {
   const facts = await world.containers()
-  return new Set(facts.filter(({ state }) => state === 'running').map(formatTargetName))
+  return new Set(facts.filter(({ state }) => state === 'running').map(targetName))
 }
 
-function servicesAt(layout: Layout, site: Site): readonly (readonly [SiteService, number])[] {
-  return Object.entries(hostsOf(layout, site)) as [SiteService, number][]
+/** Clients come first, because they share a network with every service and no fault stops them. */
+function servicesAt(topology: Topology, site: Site, isUsable: (name: string) => boolean): readonly Service[] {
+  const rank = ({ kind, linkClass }: Service): number => (kind === 'client' ? 0 : linkClass === 'app' ? 1 : 2)
+  return listServices(topology)
+    .filter((each) => each.site === site && (each.kind === 'stack' || each.kind === 'client'))
+    .filter((each) => isUsable(targetName(namespaceOwner(each))))
+    .toSorted((left, right) => rank(left) - rank(right))
 }
 
 /**
@@ -52,24 +42,20 @@ function servicesAt(layout: Layout, site: Site): readonly (readonly [SiteService
  * @returns null if there are none
  */
 export function findEndpoints(
-  layout: Layout,
+  topology: Topology,
   { from, to }: Link,
   linkClass: LinkClass | undefined,
   usable: { readonly source: (name: string) => boolean; readonly host: (name: string) => boolean },
 ): LinkEndpoints | null {
-  for (const [source, sourceNumber] of servicesAt(layout, from)) {
-    if (!usable.source(`${source}.${from}`)) continue
-    for (const [host, number] of servicesAt(layout, to)) {
-      const actualClass = packetClass(hostClass(layout, from, sourceNumber), hostClass(layout, to, number))
-      if ((linkClass !== undefined && actualClass !== linkClass) || !usable.host(`${host}.${to}`)) continue
-      return {
-        source: { site: from, service: source },
-        host: `${host}.${to}`,
-        port: openPorts[host],
-        class: actualClass,
-      }
+  const hosts = servicesAt(topology, to, usable.host)
+  for (const source of servicesAt(topology, from, usable.source))
+    for (const host of hosts) {
+      const actualClass = packetClass(source.linkClass, host.linkClass)
+      if ((linkClass ?? actualClass) !== actualClass) continue
+      // A pod refuses a connection in one round trip, whatever the state of its service, and without disturbing it.
+      const port = (host.pod === undefined ? host.port : null) ?? discardPort
+      return { source: namespaceOwner(source), host: host.hostname, port, class: actualClass }
     }
-  }
   return null
 }
 
@@ -84,9 +70,8 @@ export async function runInside(
   return (await world.exec(target, command)).stdout
 }
 
-// Nothing listens on this port. The resulting ICMP error makes the next send fail, so each send is retried once.
+// The ICMP error from the closed port makes the next send fail, so each send is retried once.
 // A burst reuses one socket: a socket per datagram is four times slower and cannot saturate 10 Mbit/s on a busy machine.
-const discardPort = 9
 const datagrams = `
 rounds=$1 pause=$2 each=$3 bytes=$4; shift 4
 payload=$(printf '%*s' "$bytes" '')
@@ -104,7 +89,7 @@ export async function sendDatagrams(
   ends: readonly LinkEndpoints[],
   options: { readonly rounds: number; readonly pauseMs: number; readonly each: number; readonly bytes: number },
 ): Promise<void> {
-  const bySource = Map.groupBy(ends, ({ source }) => formatTargetName(source))
+  const bySource = Map.groupBy(ends, ({ source }) => targetName(source))
   const { rounds, pauseMs, each, bytes } = options
   await Promise.allSettled(
     [...bySource.values()].map(async (group) => {
@@ -120,10 +105,13 @@ const handshakes = `
 host=$1 port=$2 count=$3 pause=$4
 for ((i = 0; i < count; i++)); do
   (
-    from=$EPOCHREALTIME
-    { : <>/dev/tcp/"$host"/"$port"; } 2>/dev/null || exit
-    to=$EPOCHREALTIME
-    echo $((\${to/./} - \${from/./}))
+    output=$(
+      from=$EPOCHREALTIME
+      { : <>/dev/tcp/"$host"/"$port"; } 2>&1
+      to=$EPOCHREALTIME
+      echo $((\${to/./} - \${from/./}))
+    )
+    [[ $output != *:* || ($port == ${discardPort} && $output == *refused*) ]] && echo "\${output##*[!0-9]}"
   ) &
   sleep "$pause"
 done

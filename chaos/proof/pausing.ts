@@ -1,10 +1,9 @@
 // Helpers shared by `region-freeze` and `container-pause`.
 import { clockReply } from '#protocol/wan.ts'
-import type { RunningWorld, Target } from '#world/running-world.ts'
+import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
 import { inspectContainers, hasControlApi } from './containers.ts'
 import { FaultUnproven } from '../fault.ts'
 import { describeClaims, unclaimedTargets, type ClaimOwners } from '../claims.ts'
-import { formatTargetName } from './targets.ts'
 
 /** A process that does not respond within this time is considered paused. */
 const responseTimeoutMs = 1000
@@ -16,9 +15,9 @@ export async function provePaused(world: RunningWorld, targets: readonly Target[
     .map((each) => each.label)
   if (awake.length > 0) throw new FaultUnproven(`could not pause ${label}; not paused: ${awake.join(', ')}`)
   // A pause can fail silently on a busy host, so Docker's own view is not enough.
-  const probeTargets = targets.filter(hasControlApi)
+  const probeTargets = targets.filter((each) => hasControlApi(world.topology, each))
   const answers = await Promise.all(
-    probeTargets.map(async (each) => ((await responds(world, each)) ? formatTargetName(each) : null)),
+    probeTargets.map(async (each) => ((await responds(world, each)) ? targetName(each) : null)),
   )
   const answered = answers.filter((each) => each !== null)
   if (answered.length > 0) throw new FaultUnproven(`could not pause ${label}; still responding: ${answered.join(', ')}`)
@@ -27,7 +26,7 @@ export async function provePaused(world: RunningWorld, targets: readonly Target[
 
 async function responds(world: RunningWorld, target: Target): Promise<boolean> {
   return world.gateway
-    .control(formatTargetName(target), {
+    .control(targetName(target), {
       method: 'GET',
       path: '/clock',
       reply: clockReply,

@@ -1,11 +1,12 @@
 // Takes one snapshot for all active faults: container states, WAN state, and the Docker events since the previous
 // snapshot. All times are on the WAN's clock.
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
-import type { DockerEvent, EventStream, RunningWorld } from '#world/running-world.ts'
+import { withTimeout } from '#runtime/wait.ts'
+import { type DockerEvent, type EventStream, type RunningWorld, targetName } from '#world/running-world.ts'
 import type { ContainerEvent, FaultSnapshot } from './snapshot.ts'
-import { formatTargetName } from './targets.ts'
-import { readSnapshot } from '#world/view/wan-calls.ts'
+import { readSnapshot } from '#world/wan-calls.ts'
 
+/** Shorter than the Docker client's own timeout. */
 const timeoutMs = 3000
 
 /** The WAN's clocks, and the harness's own at the same moment. */
@@ -61,7 +62,7 @@ export class WorldPoller {
     this.#lastReceivedMs ??= this.#clocks.wallMs
     // Replay the events that were missed while the stream was closed.
     const opened = this.#world.events(this.#lastReceivedMs, (event) => this.#receive(event))
-    const stream = await withTimeout(opened).catch((error: unknown) => {
+    const stream = await withTimeout(opened, timeoutMs, 'Docker did not respond').catch((error: unknown) => {
       opened.then((late) => late.close()).catch(() => {})
       throw error
     })
@@ -106,7 +107,7 @@ export class WorldPoller {
     const atNs = wan === null ? this.#guessNs() : BigInt(wan.links.atNs)
     const events = received.map((event) => this.#dated(event, atNs))
     this.#lastNs = atNs
-    return { atNs, containers, wan, events, ledger: wan?.ledger ?? null, provisioner: wan?.provisioner ?? null }
+    return { atNs, containers, wan, events, ledger: wan?.ledger ?? null }
   }
 
   async #listContainers(): Promise<FaultSnapshot['containers']> {
@@ -116,15 +117,15 @@ export class WorldPoller {
     }
     this.#listingsDue = Math.max(0, this.#listingsDue - 1)
     this.#listReuses = 0
-    const facts = await withTimeout(this.#world.containers()).catch(() => null)
-    this.#containers = facts === null ? null : new Map(facts.map((each) => [formatTargetName(each), each]))
+    const facts = await withTimeout(this.#world.containers(), timeoutMs, 'Docker did not respond').catch(() => null)
+    this.#containers = facts === null ? null : new Map(facts.map((each) => [targetName(each), each]))
     return this.#containers
   }
 
   #receive(event: DockerEvent): void {
     this.invalidate()
     if (listOnlyActions.has(event.action)) return
-    const key = `${formatTargetName(event)} ${event.action} ${event.wallMs}`
+    const key = `${targetName(event)} ${event.action} ${event.wallMs}`
     if (this.#known.has(key)) return
     this.#known.add(key)
     const [oldest] = this.#known
@@ -140,7 +141,7 @@ export class WorldPoller {
     const latest = reportedNs > nowNs ? nowNs : reportedNs
     const atNs = this.#wallStepped && latest < this.#lastNs ? this.#lastNs : latest
     const betweenNs = this.#wallStepped ? ([this.#lastNs, nowNs] as const) : ([atNs, atNs] as const)
-    return { name: formatTargetName(event), action: event.action, signal: event.signal ?? null, atNs, betweenNs }
+    return { name: targetName(event), action: event.action, signal: event.signal ?? null, atNs, betweenNs }
   }
 
   #setClocks(clocks: Clocks): void {
@@ -162,14 +163,3 @@ function clocksOf({ links, wallMs }: WanSnapshot): Clocks {
 }
 
 const closed = (): Error => new Error('the Docker event poller is closed')
-
-/** Applies a shorter timeout than the Docker client's own. @throws Error after 3 s */
-async function withTimeout<Value>(work: Promise<Value>): Promise<Value> {
-  const late = Promise.withResolvers<never>()
-  const timer = setTimeout(() => late.reject(new Error(`Docker did not respond within ${timeoutMs} ms`)), timeoutMs)
-  try {
-    return await Promise.race([work, late.promise])
-  } finally {
-    clearTimeout(timer)
-  }
-}

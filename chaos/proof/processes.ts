@@ -1,16 +1,15 @@
 // Lists and signals processes inside a container, using only /proc and a shell.
 import { z } from 'zod'
-import type { RunningWorld, Target } from '#world/running-world.ts'
+import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
 import { NothingToBreak } from '../fault.ts'
 import { checkContainersRunning } from './containers.ts'
-import { formatTargetName } from './targets.ts'
 
 /** Identifies a process in a ledger entry. */
 export const processIdentity = z.object({
   pid: z.number(),
   /** Start time in clock ticks since boot. Distinguishes processes that reuse a PID. */
   startedTicks: z.number(),
-  /** The kernel's name for the process (`comm`), such as `postgres`. */
+  /** The kernel's name for the process (`comm`), such as `node`. */
   name: z.string(),
   /** The command line, or the title that the process has set. */
   title: z.string(),
@@ -30,20 +29,21 @@ for folder in /proc/[0-9]*; do
   printf '%s\\t%s\\t%s\\t%s\\t%s\\t%s\\n' \${folder#/proc/} $2 $1 \${20} "$name" "$(tr '\\0\\n\\t' '   ' <$folder/cmdline 2>/dev/null)"
 done`
 
-/** Sends the signal $1 to the process $2 if it is still the one that started at $3. */
-const signalling = `IFS= read -r line </proc/$2/stat && signal=$1 && pid=$2 && started=$3 && set -- \${line##*) } && [ \${20} = $started ] && kill -$signal $pid`
+/** Sends the signal $1 to the process $2 if it is still the one that started at $3. Prints the wall time in ms first. */
+const signalling = `IFS= read -r line </proc/$2/stat && signal=$1 && pid=$2 && started=$3 && set -- \${line##*) } && [ \${20} = $started ] && date +%s%3N && kill -$signal $pid`
 
-/** Lists a container's processes, excluding PID 1, zombies and the listing script. */
+/** Lists a container's processes, excluding an init process, zombies and the listing script. */
 export async function processesOf(world: RunningWorld, target: Target): Promise<readonly Process[]> {
-  const { stdout } = await world.exec(target, ['sh', '-c', listing])
-  return parseProcessList(stdout)
+  const { stdout } = await world.execWithTools(target, ['sh', '-c', listing])
+  // Command lines can contain passwords, and they are stored in the ledger and the journal.
+  return parseProcessList(stdout).map((each) => ({ ...each, title: world.redact(each.title) }))
 }
 
 export function parseProcessList(text: string): readonly Process[] {
   const [own = '', ...lines] = text.split('\n')
   return lines.flatMap((line) => {
     const [pid = '', parent, state, started, name = '', title = ''] = line.split('\t')
-    if (pid === '' || pid === '1' || pid === own || parent === own || state === 'Z') return []
+    if (pid === '' || /^(docker-init|tini)$/.test(name) || pid === own || parent === own || state === 'Z') return []
     return [{ pid: Number(pid), startedTicks: Number(started), name, title: title.trim(), isStopped: state === 'T' }]
   })
 }
@@ -51,13 +51,13 @@ export function parseProcessList(text: string): readonly Process[] {
 /** @throws NothingToBreak if the container is not running or has no matching process */
 export async function findTargetProcess(world: RunningWorld, target: Target, wanted: string): Promise<Process> {
   if ((await checkContainersRunning(world, [target])) !== null)
-    throw new NothingToBreak(`${formatTargetName(target)} is not running`)
+    throw new NothingToBreak(`${targetName(target)} is not running`)
   const processes = await processesOf(world, target)
   const victim = findProcess(processes, wanted)
   if (victim !== null) return victim
   const titles = [...new Set(processes.map((each) => each.title.slice(0, 60) || each.name))].join('; ')
   throw new NothingToBreak(
-    `no process matches ${JSON.stringify(wanted)} in ${formatTargetName(target)}. Running processes: ${titles || 'none'}`,
+    `no process matches ${JSON.stringify(wanted)} in ${targetName(target)}. Running processes: ${titles || 'none'}`,
   )
 }
 
@@ -67,20 +67,31 @@ export function findProcess(processes: readonly Process[], wanted: string): Proc
   return found.toSorted((left, right) => left.startedTicks - right.startedTicks || left.pid - right.pid)[0] ?? null
 }
 
+/** The title that a server gives its workers: `SERVER: DUTY` or `SERVER: CLUSTER: DUTY`. */
+export const workerTitle = /^(\w+): (?:\S+: )?(.*)$/
+
 function isCalled({ name, title }: Process, wanted: string): boolean {
-  // Postgres includes the cluster name in its process titles: `postgres: a: walwriter`.
-  const duty = /^postgres: (?:\w+: )?(.*)$/.exec(title)?.[1]
+  const [, server, duty] = workerTitle.exec(title) ?? []
   const program = title.split(' ')[0]?.split('/').at(-1)
   if (name === wanted || program === wanted || title.startsWith(wanted)) return true
-  return duty !== undefined && (duty.startsWith(wanted) || `postgres: ${duty}`.startsWith(wanted))
+  return duty !== undefined && (duty.startsWith(wanted) || `${server}: ${duty}`.startsWith(wanted))
 }
 
-/** Does nothing if the process has already exited. */
+/** Does nothing if the process has already exited. @returns the wall time just before the signal in ms, or 0 if unknown */
 export async function signalProcess(
   world: RunningWorld,
   target: Target,
   { pid, startedTicks }: ProcessIdentity,
   signal: 'KILL' | 'STOP' | 'CONT',
-): Promise<void> {
-  await world.exec(target, ['sh', '-c', signalling, 'sh', signal, String(pid), String(startedTicks)])
+): Promise<number> {
+  const { stdout } = await world.execWithTools(target, [
+    'sh',
+    '-c',
+    signalling,
+    'sh',
+    signal,
+    String(pid),
+    String(startedTicks),
+  ])
+  return Number.parseInt(stdout, 10) || 0
 }

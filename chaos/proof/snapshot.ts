@@ -1,9 +1,7 @@
 // A snapshot of a world, and pure functions that decide from it whether a fault is still active.
-import type { ProvisionerState } from '#protocol/provisioner.ts'
-import type { FenceState, LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
+import type { EndedFault, LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
-import type { ContainerFacts, Target } from '#world/running-world.ts'
-import { formatTargetName } from './targets.ts'
+import { type ContainerFacts, type Target, targetName } from '#world/running-world.ts'
 
 export interface ContainerEvent {
   readonly name: string
@@ -21,13 +19,11 @@ export interface FaultSnapshot {
   /** By container name. Null if Docker did not respond or events may have been missed. */
   readonly containers: ReadonlyMap<string, Pick<ContainerFacts, 'state' | 'networks'>> | null
   /** Null if the WAN did not respond. */
-  readonly wan: Pick<WanSnapshot, 'links' | 'fence'> | null
+  readonly wan: WanSnapshot | null
   /** Docker events since the previous snapshot. A fault handler receives only those after its fault took effect. */
   readonly events: readonly ContainerEvent[]
   /** Read after `events`, so it includes any fault that caused one of them. Null if the WAN did not respond. */
   readonly ledger: LedgerHistory | null
-  /** Also read after `events`. Null if the WAN did not respond. */
-  readonly provisioner: ProvisionerState | null
 }
 
 /** The first evidence that any part of a fault has ended. */
@@ -65,7 +61,7 @@ export function containerFaultStatus(
   const descriptions: Readonly<Record<string, string>> = undoing[verb]
   const states: readonly string[] = statesOf[verb]
   return combineStatuses(
-    targets.map(formatTargetName).map((name): FaultStatus => {
+    targets.map(targetName).map((name): FaultStatus => {
       const event = snapshot.events.find((each) => each.name === name && Object.hasOwn(descriptions, each.action))
       if (event !== undefined)
         return { atNs: event.atNs, why: `container ${name} ${descriptions[event.action]}`, expired: false }
@@ -98,12 +94,12 @@ export function ledgerEntryStatus({ id, injectedNs }: LedgerEntry, { ledger, atN
 }
 
 /** Checks a fault that exists only in the WAN's memory, and therefore ends if the WAN restarts. */
-function wanFaultStatus(
+export function wanFaultStatus(
   entry: LedgerEntry,
   snapshot: FaultSnapshot,
-  partOf: (wan: NonNullable<FaultSnapshot['wan']>) => {
+  partOf: (wan: WanSnapshot) => {
     readonly isThere: boolean
-    readonly ended: FenceState['ended']
+    readonly ended: readonly EndedFault[]
     readonly what: string
   },
 ): FaultStatus {
@@ -123,16 +119,4 @@ export function linkFaultStatus(entry: LedgerEntry, changes: number, snapshot: F
   return wanFaultStatus(entry, snapshot, ({ links: { layers, ended } }) => {
     return { isThere: layers.filter(({ id }) => id === entry.id).length >= changes, ended, what: 'link change' }
   })
-}
-
-export function fenceFaultStatus(entry: LedgerEntry, snapshot: FaultSnapshot): FaultStatus {
-  return wanFaultStatus(entry, snapshot, ({ fence: { brokenBy, ended } }) => {
-    return { isThere: brokenBy === entry.id, ended, what: 'fence device failure' }
-  })
-}
-
-export function provisionerFaultStatus(entry: LedgerEntry, snapshot: FaultSnapshot): FaultStatus {
-  if (snapshot.provisioner === null) return 'unseen'
-  const { brokenBy, ended } = snapshot.provisioner
-  return wanFaultStatus(entry, snapshot, () => ({ isThere: brokenBy === entry.id, ended, what: 'provisioner failure' }))
 }

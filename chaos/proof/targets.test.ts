@@ -1,10 +1,12 @@
 // Resolving fault targets to links and containers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { defaultTopology } from '#protocol/runbook.ts'
+import '#cli/stacks.ts'
 import { faultKinds, faultSpec } from '#protocol/faults.ts'
-import { standardLayout } from '#protocol/layout.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
-import { parseCutTarget, expandLinks, linkName, formatTargetName, regionOf, servicesOf } from './targets.ts'
+import { parseCutTarget, expandLinks, linkName, regionOf, servicesOf } from './targets.ts'
+import { targetName } from '#world/running-world.ts'
 
 const names = (sets: Parameters<typeof expandLinks>[0]): readonly string[] => expandLinks(sets).map(linkName).toSorted()
 
@@ -22,35 +24,35 @@ const cuts: readonly (readonly [string, 'cut' | 'stay', readonly string[], reado
 ]
 for (const [target, clients, cut, spared] of cuts)
   void test(`${target}: resolves to the cut and spared links`, () => {
-    const found = parseCutTarget(standardLayout, target, clients)
+    const found = parseCutTarget(defaultTopology, target, clients)
     assert.deepEqual([names(found.cut), names(found.spared)], [cut, spared])
   })
 
 void test('a region loses the links to all five other sites, both ways', () => {
-  const found = names(parseCutTarget(standardLayout, 'region a', 'cut').cut)
+  const found = names(parseCutTarget(defaultTopology, 'region a', 'cut').cut)
   assert.equal(found.length, 10)
   assert.ok(found.every((link) => /^a -> |-> a$/.test(link)))
 })
 
 void test('invalid partition targets are rejected', () => {
   for (const target of ['bridge na', 'region q', 'a', 'a|', 'a <-> '])
-    assert.throws(() => parseCutTarget(standardLayout, target, 'cut'), RangeError, target)
+    assert.throws(() => parseCutTarget(defaultTopology, target, 'cut'), RangeError, target)
 })
 
 void test('targets are resolved against the given layout', () => {
-  assert.deepEqual(servicesOf(wideLayout, 'etcd.*').map(formatTargetName), [
+  assert.deepEqual(servicesOf({ ...defaultTopology, ...wideLayout }, 'etcd.*').map(targetName), [
     'etcd.a',
     'etcd.b',
     'etcd.c',
     'etcd.d',
     'etcd.e',
   ])
-  assert.deepEqual(servicesOf(wideLayout, 'glb.sa').map(formatTargetName), ['glb.sa'])
+  assert.deepEqual(servicesOf({ ...defaultTopology, ...wideLayout }, 'glb.sa').map(targetName), ['glb.sa'])
   assert.equal(names(parseCutTarget(wideLayout, 'region e', 'cut').cut).length, 2 * 8)
   assert.deepEqual(names(parseCutTarget(wideLayout, 'e,sa|d', 'cut').cut), ['d -> e', 'd -> sa', 'e -> d', 'sa -> d'])
-  assert.throws(() => servicesOf(standardLayout, 'etcd.d'), RangeError)
+  assert.throws(() => servicesOf(defaultTopology, 'etcd.d'), RangeError)
   assert.throws(
-    () => regionOf(standardLayout, 'region d'),
+    () => regionOf(defaultTopology, 'region d'),
     /expected "region a", "region b" or "region c", found "region d"/,
   )
 })

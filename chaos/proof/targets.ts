@@ -1,18 +1,11 @@
 // Resolves fault targets in runbook syntax to regions, containers and links.
+import type { Topology } from '#protocol/topology.ts'
+import { listServices, type Service } from '#world/deployment.ts'
 import { parseFaultTarget, regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
-import {
-  areasOf,
-  hostsOf,
-  isElector,
-  isRegion,
-  isSite,
-  type Layout,
-  otherElectors,
-  serviceInstances,
-  sitesOf,
-} from '#protocol/layout.ts'
+import { remoteAreasOf, isElector, isRegion, isSite, type Layout, otherElectors, sitesOf } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
-import type { ServiceName, Target } from '#world/running-world.ts'
+import type { Target } from '#world/running-world.ts'
+import { faultHooksOf } from '../fault-hooks.ts'
 
 const oneOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })
 
@@ -34,17 +27,27 @@ export function parseOrDefault<Value>(parse: () => Value, fallback: Value): Valu
   }
 }
 
-export function containersOf(layout: Layout, region: Region): readonly Target[] {
-  return Object.keys(hostsOf(layout, region)).map((service) => ({ site: region, service: service as ServiceName }))
+/** The containers that a fault may target. Clients, pods and jobs are not among them. */
+export function targetableServices(topology: Topology): readonly Service[] {
+  return listServices(topology).filter(({ kind, site }) => kind === 'stack' && site !== null)
 }
 
-/** Resolves a list such as `controller.*, etcd.a` to containers. @throws RangeError if one does not exist */
-export function servicesOf(layout: Layout, target: string): readonly Target[] {
+export function containersOf(topology: Topology, region: Region): readonly Service[] {
+  return targetableServices(topology).filter(({ site }) => site === region)
+}
+
+/** The service's pod, or the service itself if it has none. Either way, that container has bash and coreutils. */
+export function namespaceOwner({ site, service, pod = service }: Service): Target {
+  return { site, service: pod }
+}
+
+/** Resolves a list such as `app.*, db1.a` to containers. @throws RangeError if one does not exist */
+export function servicesOf(topology: Topology, target: string): readonly Service[] {
   const named = servicesInTarget(target)
   if (named.length === 0)
     throw new RangeError(`expected services, each as "service.site", found ${JSON.stringify(target)}`)
-  return named.flatMap(({ name: each, service, site }): readonly Target[] => {
-    const all = serviceInstances(layout, [service]) as readonly Target[]
+  return named.flatMap(({ name: each, service, site }) => {
+    const all = targetableServices(topology).filter((one) => one.service === service)
     const found = site === '*' ? all : all.filter((one) => one.site === site)
     if (found.length > 0) return found
     if (all.length === 0)
@@ -74,14 +77,16 @@ export function expandLinks(sets: readonly LinkSet[]): readonly Link[] {
   )
 }
 
-/** Services that a region needs in order to be the primary or to elect one. */
-const roleParts: readonly string[] = ['postgres', 'app', 'gate', 'controller', 'etcd']
+/** Returns the regions (and witness) that need one of these services in order to be or to elect the primary. */
+export function regionsDependingOn(topology: Topology, services: readonly Service[]): readonly Region[] {
+  const { vitalServices } = faultHooksOf(topology)
+  return services
+    .filter(({ kind, service }) => kind === 'stack' && (vitalServices?.includes(service) ?? true))
+    .flatMap(({ site }) => (site !== null && isElector(topology, site) ? [site] : []))
+}
 
-/** Returns the regions (and witness) in which the target includes a service needed to be or to elect the primary. */
-export function regionsOfServices(layout: Layout, target: string): readonly Region[] {
-  return servicesOf(layout, target).flatMap(({ site, service }) =>
-    roleParts.includes(service) && site !== null && isElector(layout, site) ? [site] : [],
-  )
+export function regionsOfServices(topology: Topology, target: string): readonly Region[] {
+  return regionsDependingOn(topology, servicesOf(topology, target))
 }
 
 /** Returns the regions (and witness) at either end of the links. May contain duplicates. */
@@ -135,7 +140,7 @@ export function parseCutTarget(layout: Layout, target: string, clients: 'cut' | 
   if (read.form === 'region') {
     const region = regionOf(layout, target)
     const cut = bothWays([region], othersThan(layout, region, clients === 'cut'))
-    return { cut, spared: clients === 'cut' ? [] : bothWays([region], [...areasOf(layout)]) }
+    return { cut, spared: clients === 'cut' ? [] : bothWays([region], [...remoteAreasOf(layout)]) }
   }
   if (read.form === 'bridge' && isRegion(layout, read.region)) {
     const others = othersThan(layout, read.region, false)
@@ -154,12 +159,7 @@ export function parseCutTarget(layout: Layout, target: string, clients: 'cut' | 
   }
 }
 
-/** Text form, as in container names: `controller.a`, `wan`. */
-export function formatTargetName(target: Target): string {
-  return target.site === null ? target.service : `${target.service}.${target.site}`
-}
-
 /** Everything but one region: the other regions and the witness, and the areas if `withAreas`. */
 function othersThan(layout: Layout, region: Region, withAreas: boolean): Site[] {
-  return [...otherElectors(layout, region), ...(withAreas ? areasOf(layout) : [])]
+  return [...otherElectors(layout, region), ...(withAreas ? remoteAreasOf(layout) : [])]
 }

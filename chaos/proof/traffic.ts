@@ -1,13 +1,14 @@
 // Reads the WAN's packet counters, and generates traffic on idle links so that there is something to count.
 import { linkClasses, type LinkClass } from '#protocol/sites.ts'
 import type { Counters, LinksReply } from '#protocol/wan.ts'
+import { pause } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { findEndpoints, runningContainerNames, sendDatagrams, type LinkEndpoints } from './network-probes.ts'
 import { linkName, type Link } from './targets.ts'
-import { linkCounters, readLinksState } from '#world/view/wan-calls.ts'
+import { linkCounters, readLinksState } from '#world/wan-calls.ts'
 
 const pollIntervalMs = 150
-/** Wait this long before generating traffic. Heartbeats are sent at least five times a second and often suffice. */
+/** Wait this long before generating traffic. The stack's own packets often suffice. */
 const ownTrafficMs = 300
 
 type Count = 'packets' | 'dropped' | 'reordered' | 'bytes'
@@ -91,7 +92,7 @@ export async function watchTraffic(
   const countDelta = (now: Counters, { link, field }: Expectation): number =>
     linkCounterValue(now, link, options.class, field) - linkCounterValue(before, link, options.class, field)
   for (;;) {
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs))
+    await pause(pollIntervalMs)
     const now = await linkCounters(world)
     const sum = (field: Expectation['field']): number =>
       all.filter((each) => each.field === field).reduce((total, each) => total + countDelta(now, each), 0)

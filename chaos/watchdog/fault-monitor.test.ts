@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { z } from 'zod'
+import { defaultTopology } from '#protocol/runbook.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
-import { standardLayout } from '#protocol/layout.ts'
 import { clockReply, type LedgerEntry } from '#protocol/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { isMomentary } from '../fault.ts'
-import { allFaultExamples } from '../fault-examples.ts'
+import { allFaultExamples } from '#protocol/fault-examples.ts'
 import { healFault, injectFault } from '../inject.ts'
 import { handlerOf } from '../library.ts'
-import { markHealing } from '#world/view/wan-calls.ts'
+import { markHealing } from '#world/wan-calls.ts'
 import { FaultMonitor } from './fault-monitor.ts'
 
 interface Rig {
@@ -154,7 +154,7 @@ void describe('detecting the end of a fault', () => {
     rig.world.ended.push({ id: 'drill.x', why: 'removed', atNs: String(BigInt(rig.entry.injectedNs) - 1n) })
     rig.world.ended.push({ id: 'drill.x', why: 'expired', atNs: String(atNs) })
     await rig.monitor.poll()
-    assert.deepEqual(rig.monitor.observed('drill.x').ended, { atNs, why: 'it expired (for: 15s)' })
+    assert.deepEqual(rig.monitor.observed('drill.x').ended, { atNs, expired: true, why: 'it expired (for: 15s)' })
   })
 
   void test('a link fault ends if any of its changes is removed', async () => {
@@ -175,6 +175,7 @@ void describe('detecting the end of a fault', () => {
     await rig.monitor.poll()
     assert.deepEqual(rig.monitor.observed('drill.x').ended, {
       atNs: rig.world.wan.sinceNs,
+      expired: false,
       why: 'the WAN was restarted',
     })
   })
@@ -291,7 +292,7 @@ void test('only faults without claims are instantaneous', () => {
     const handler = handlerOf(kind)
     if (!isMomentary(handler)) continue
     momentary.add(kind)
-    assert.deepEqual(handler.claims(standardLayout, String(options['target'])), [], kind)
+    assert.deepEqual(handler.claims(defaultTopology, String(options['target'])), [], kind)
   }
   assert.deepEqual([...momentary].toSorted(), ['postgres-crash', 'process-crash', 'redis-empty'])
 })

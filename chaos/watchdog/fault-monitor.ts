@@ -13,7 +13,7 @@ import {
   type FaultStatus,
   type FaultSnapshot,
 } from '../proof/snapshot.ts'
-import { clockNs } from '#world/view/wan-calls.ts'
+import { clockNs } from '#world/wan-calls.ts'
 
 const pollIntervalMs = 1000
 /** Interval of the more expensive probes inside containers. */
@@ -22,7 +22,8 @@ const probeIntervalMs = 5000
 export interface FaultObservation {
   /** The fault is instantaneous, so it is not monitored. */
   readonly momentary: boolean
-  readonly ended: { readonly atNs: bigint; readonly why: string } | null
+  /** `expired` is true only if the fault's `for` duration ran out. */
+  readonly ended: FaultEnd | null
   /** The longest interval without confirmation that the fault was active. */
   readonly blindMs: number
 }
@@ -40,7 +41,7 @@ interface MonitoredFault {
 
 export interface FaultMonitorPorts {
   nowMs(): number
-  onEnded(id: string, ended: { readonly atNs: bigint; readonly why: string }): void
+  onEnded(id: string, ended: FaultEnd): void
   /** Called with every snapshot, in order. */
   onSnapshot(snapshot: FaultSnapshot): void
 }
@@ -102,7 +103,7 @@ export class FaultMonitor {
     const { ended, entry } = watched
     return {
       momentary: isMomentary(handlerOf(entry.kind)),
-      ended: ended === null ? null : { atNs: ended.atNs, why: reasonOf(entry, ended) },
+      ended: ended === null ? null : explainEnd(entry, ended),
       blindMs: Math.round(watched.blindMs),
     }
   }
@@ -131,7 +132,7 @@ export class FaultMonitor {
     const watched = new Set(this.#watched.values())
     const snapshot = await this.#poller.poll()
     // The state may predate a fault that began during this poll. Such a fault gets only the events, which have timestamps.
-    const received = { ...snapshot, containers: null, wan: null, ledger: null, provisioner: null }
+    const received = { ...snapshot, containers: null, wan: null, ledger: null }
     for (const each of this.#watched.values()) this.#judge(each, watched.has(each) ? snapshot : received)
     this.#ports.onSnapshot(snapshot)
   }
@@ -149,17 +150,17 @@ export class FaultMonitor {
   #judge(watched: MonitoredFault, snapshot: FaultSnapshot): void {
     if (watched.seenAtMs.size === 0) return
     const { entry, effect } = watched
-    const layout = this.#world.topology
+    const { topology } = this.#world
     const handler = handlerOf(entry.kind)
     const events = snapshot.events.filter(({ atNs }) => atNs > effect.firstNs)
     const judgement = firstEnd(
-      handler.endedIn?.(layout, entry, { ...snapshot, events }) ?? 'unseen',
+      handler.endedIn?.(topology, entry, { ...snapshot, events }) ?? 'unseen',
       ledgerEntryStatus(entry, snapshot),
     )
     if (typeof judgement === 'object') return this.#found(watched, judgement)
     if (judgement === 'in-force') this.#confirm(watched, 'snapshot')
     const isTouched = events.some(({ name }) =>
-      handler.claims(layout, entry.target).some((hold) => hold.endsWith(`:${name}`)),
+      handler.claims(topology, entry.target).some((hold) => hold.endsWith(`:${name}`)),
     )
     if (isTouched || this.#ports.nowMs() - watched.probeStartedMs >= probeIntervalMs) void this.#probe(watched)
   }
@@ -194,7 +195,7 @@ export class FaultMonitor {
     if (watched.seenAtMs.size === 0) return
     watched.ended = ended
     this.#close(watched)
-    this.#ports.onEnded(watched.entry.id, { atNs: ended.atNs, why: reasonOf(watched.entry, ended) })
+    this.#ports.onEnded(watched.entry.id, explainEnd(watched.entry, ended))
   }
 
   #close(watched: MonitoredFault): void {
@@ -207,6 +208,11 @@ export class FaultMonitor {
 /** The ledger can show that a fault has ended, but only the handler can confirm that it is still active. */
 function firstEnd(fromHandler: FaultStatus, fromLedger: FaultStatus): FaultStatus {
   return typeof fromLedger === 'object' ? combineStatuses([fromHandler, fromLedger]) : fromHandler
+}
+
+function explainEnd(entry: LedgerEntry, ended: FaultEnd): FaultEnd {
+  const expired = entry.leased !== true && (ended.expired || ended.atNs >= BigInt(entry.expiresNs))
+  return { atNs: ended.atNs, why: reasonOf(entry, ended), expired }
 }
 
 /** Explains why a fault ended. If it had expired, the expiry is the cause and `why` is only the symptom. */

@@ -2,8 +2,13 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { z } from 'zod'
+import type { Topology } from '#protocol/topology.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import { createFakeWorld } from '#test/fixtures/fake-world.ts'
+import { readSnapshot } from '#world/wan-calls.ts'
+import { defaultTopology } from '#protocol/runbook.ts'
+import '#cli/stacks.ts'
 import { faultRecord } from '#protocol/journal.ts'
-import { standardLayout } from '#protocol/layout.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { InterferenceDetector } from './interference.ts'
@@ -34,7 +39,7 @@ function snapshotOf(
     networks === null
       ? null
       : new Map(Object.entries(networks).map(([name, each]) => [name, { state: 'running' as const, networks: each }]))
-  return { atNs: at(atS), containers, wan: null, events: containerEvents, ledger, provisioner: null }
+  return { atNs: at(atS), containers, wan: null, events: containerEvents, ledger }
 }
 
 function entryOf(kind: string, target: string, injectedS: number, overrides: Partial<LedgerEntry> = {}): LedgerEntry {
@@ -51,9 +56,9 @@ interface Rig {
   reported(): readonly string[]
 }
 
-function rig(): Rig {
+function rig(topology: Topology = defaultTopology): Rig {
   const [found, died]: [string[], string[]] = [[], []]
-  const detector = new InterferenceDetector(standardLayout, 'd', {
+  const detector = new InterferenceDetector(topology, 'd', {
     onDied: (name) => died.push(name),
     onFound: ({ id }) => found.push(id),
   })
@@ -110,12 +115,12 @@ void describe('external Docker commands', () => {
     assert.deepEqual(after(stopped).reported(), ['docker-signal of app.a 10 10', 'docker-signal of app.a 12 12'])
     const died = after([...stopped, ['app.a', 'die', 13]])
     assert.deepEqual([died.reported().length, died.died], [2, ['app.a']])
-    const hangUp = [
-      ['app.a', 'kill', 10, '1'],
+    const terminated = [
+      ['app.a', 'kill', 10, '15'],
       ['app.a', 'die', 10.5],
     ] as const
-    assert.deepEqual(after(hangUp).reported(), ['docker-kill of app.a 10 on'])
-    assert.deepEqual(after([['app.a', 'kill', 9, '28'], ...hangUp]).reported(), [
+    assert.deepEqual(after(terminated).reported(), ['docker-kill of app.a 10 on'])
+    assert.deepEqual(after([['app.a', 'kill', 9, '28'], ...terminated]).reported(), [
       'docker-signal of app.a 9 9',
       'docker-kill of app.a 10 on',
     ])
@@ -137,16 +142,17 @@ void describe('external Docker commands', () => {
     assert.deepEqual(after(killed).reported(), ['docker-pause of app.a 3 5', 'docker-kill of app.a 5 on'])
   })
 
-  void test('containers affected by one command form one fault, and a later command forms another', () => {
+  void test('each pause of each container is a fault of its own', () => {
     const events = [
       ['app.a', 'pause', 3],
       ['app.b', 'pause', 3.4],
       ['app.a', 'unpause', 5],
       ['app.b', 'unpause', 6],
     ] as const
-    assert.deepEqual(after(events).reported(), ['docker-pause of app.a, app.b 3 6'])
+    assert.deepEqual(after(events).reported(), ['docker-pause of app.a 3 5', 'docker-pause of app.b 3.4 6'])
     assert.deepEqual(after([...events, ['app.a', 'pause', 9]]).reported(), [
-      'docker-pause of app.a, app.b 3 6',
+      'docker-pause of app.a 3 5',
+      'docker-pause of app.b 3.4 6',
       'docker-pause of app.a 9 on',
     ])
     const twice = after([
@@ -162,18 +168,6 @@ void describe('external Docker commands', () => {
       after([
         ['app.a', 'pause', 3],
         ['app.a', 'pause', 3.1],
-        ['app.a', 'unpause', 4],
-      ]).reported(),
-      ['docker-pause of app.a 3 4'],
-    )
-  })
-
-  void test('a retried pause counts as one pause', () => {
-    assert.deepEqual(
-      after([
-        ['app.a', 'pause', 3],
-        ['app.a', 'unpause', 3.03],
-        ['app.a', 'pause', 3.05],
         ['app.a', 'unpause', 4],
       ]).reported(),
       ['docker-pause of app.a 3 4'],
@@ -243,15 +237,7 @@ void describe('attributing events to the drill', () => {
     assert.equal(after([['app.a', 'pause', 10]], [entryOf('clock-skew', 'app.a', 9)]).reported().length, 1)
   })
 
-  void test('a fault no longer explains events of a container that was restored externally, except during its heal', () => {
-    const paused = entryOf('container-pause', 'app.a', 9)
-    const taken = [
-      ['app.a', 'pause', 9.1],
-      ['app.a', 'unpause', 11],
-      ['app.a', 'pause', 13],
-      ['app.a', 'unpause', 15],
-    ] as const
-    assert.deepEqual(after(taken, [paused]).reported(), ['docker-pause of app.a 13 15'])
+  void test('a heal may restart its containers more than once', () => {
     const lost = entryOf('kafka-loss', 'kafka.a', 9, { healing: true, healingNs: `${at(14)}` })
     const heal = [
       ['kafka.a', 'kill', 9.1],
@@ -314,7 +300,7 @@ void describe('attributing events to the drill', () => {
     for (const entry of [entryOf('process-crash', 'app.a', 9), entryOf('disk-full', 'postgres.a, app.a', 9)])
       assert.deepEqual(after([['app.a', 'die', 10]], [entry]).died, [])
     const signalled = after([
-      ['app.a', 'kill', 10],
+      ['app.a', 'kill', 10, '1'],
       ['app.a', 'die', 200],
     ])
     assert.deepEqual([signalled.reported(), signalled.died], [['docker-signal of app.a 10 10'], ['app.a']])
@@ -357,24 +343,7 @@ void describe('a fault injected by another process', () => {
     assert.deepEqual(after([], [], [{ entry, goneNs: `${at(9.5)}` }]).reported(), ['partition of region a 5 8'])
   })
 
-  void test('ends when all its containers are restored externally', () => {
-    const killed = manual({ kind: 'container-kill', target: 'app.a' })
-    const events = [
-      ['app.a', 'kill', 5.1],
-      ['app.a', 'die', 5.2],
-      ['app.a', 'start', 7],
-    ] as const
-    const world = after(events, [killed])
-    assert.deepEqual(world.reported(), ['container-kill of app.a 5 7'])
-    const [fault] = world.detector.faults
-    assert.deepEqual([fault?.healProof, fault?.healedNs], ['container app.a was restored externally', `${at(7)}`])
-    const two = manual({ kind: 'container-kill', target: 'app.a, app.b' })
-    const both = [...events, ['app.b', 'kill', 5.1], ['app.b', 'die', 5.2]] as const
-    assert.deepEqual(after(both, [two]).reported(), ['container-kill of app.a, app.b 5 on'])
-    assert.deepEqual(after([...both, ['app.b', 'start', 8]], [two]).reported(), ['container-kill of app.a, app.b 5 8'])
-  })
-
-  void test('is not reported as restored externally when its own heal restarts the container', () => {
+  void test('is healed when its ledger entry is removed', () => {
     const killed = manual({ kind: 'container-kill', target: 'app.a', healing: true, healingNs: `${at(9)}` })
     const events = [
       ['app.a', 'kill', 5.1],
@@ -417,17 +386,21 @@ void test('the longest gap between complete snapshots is recorded', () => {
   assert.equal(world.detector.blindMs, 11_000)
 })
 
-void test('a provisioner request explains only kills that match its services, region and time', () => {
+void test('a provisioner request explains only kills that match its services, region and time', async () => {
   const order = { id: 1, region: b, size: 'standby', epoch: 1, orderedNs: `${at(5)}`, doneNs: `${at(9)}` } as const
   const provisioner = { atNs: '0', broken: null, brokenBy: null, ended: [], hosts: ['app', 'gate'], orders: [order] }
   const kills = Object.entries({ 'postgres.b': 2, 'app.b': 6, 'etcd.b': 6.5, 'app.c': 7, 'gate.b': 12 })
   const events = kills.flatMap(([name, atS]) => [[name, 'kill', atS, '9'] as const, [name, 'die', atS] as const])
   const world = rig()
   world.observe(1)
-  world.detector.observe({ ...snapshotOf(20, { events }), provisioner })
+  world.detector.observe({
+    ...snapshotOf(20, { events }),
+    wan: { ...(await readSnapshot(createFakeWorld())), provisioner },
+  })
   assert.deepEqual(world.reported(), [
     'docker-kill of postgres.b 2 on',
-    'docker-kill of etcd.b, app.c 6.5 on',
+    'docker-kill of etcd.b 6.5 on',
+    'docker-kill of app.c 7 on',
     'docker-kill of gate.b 12 on',
   ])
 })
@@ -441,4 +414,42 @@ void test('a power loss may freeze its containers, and only its heal may change 
     ['app.b', 'update', 15],
   ] as const
   assert.deepEqual(after(events, [entry]).reported(), ['docker-update of gate.a 5 on', 'docker-update of app.b 15 on'])
+})
+
+void describe('a stack with pods', () => {
+  const restart = (name: string, atS: number): NonNullable<SnapshotInput['events']> =>
+    ['kill', 'die', 'start'].map((action) => [name, action, atS])
+  function observed(entry: LedgerEntry, events: NonNullable<SnapshotInput['events']>): Rig {
+    const world = rig(plainTopology)
+    world.observe(20, { events, ledger: { entries: [entry], past: [] } })
+    return world
+  }
+
+  void test('only the heal of a power loss may restart the pods of its services', () => {
+    const entry = entryOf('power-loss', 'region us-east-1', 2, { healing: true, healingNs: `${at(10)}` })
+    const world = observed(entry, [
+      ...restart('pod-db1.us-east-1', 5),
+      ...restart('pod-db1.us-east-1', 11),
+      ...restart('pod-client.us-east-1', 12),
+    ])
+    assert.deepEqual(world.reported(), [
+      'docker-kill of pod-db1.us-east-1 5 5',
+      'docker-kill of pod-client.us-east-1 12 12',
+    ])
+  })
+
+  void test('a crash of PID 1, a restart policy, health checks and tool containers are not interference', () => {
+    const later = ['die', 'start', 'exec_die'].map((action) => ['db1.us-east-1', action, 4] as const)
+    const world = observed(entryOf('process-crash', 'db1.us-east-1', 2), [
+      ...restart('db1.us-east-1', 3),
+      ...later,
+      ...restart('toolbox', 5),
+    ])
+    assert.deepEqual([world.reported(), world.died], [[], []])
+  })
+
+  void test('a manual fault records the client areas that it isolates', () => {
+    const { faults } = observed(entryOf('partition', 'region us-east-1', 2, { drill: 'manual' }), []).detector
+    assert.deepEqual(faults[0]?.isolatedAreas, ['us-east-1'])
+  })
 })

@@ -1,70 +1,42 @@
-// Detects interference with a drill: faults injected by others, and Docker actions that neither a fault nor the provisioner
+// Detects interference with a drill: faults injected by others, and Docker events that neither a fault nor the stack
 // explains. Does no I/O; the drill passes in its snapshots.
-import { parseFaultTarget } from '#protocol/fault-target.ts'
-import type { LedgerEntry } from '#protocol/wan.ts'
-import type { FaultRecord } from '#protocol/journal.ts'
-import type { Layout } from '#protocol/layout.ts'
-import type { SharedClaimType } from '../claims.ts'
+import { regionInTarget } from '#protocol/fault-target.ts'
+import { faultSpec } from '#protocol/faults.ts'
+import { faultRecord, type FaultRecord } from '#protocol/journal.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
+import { listServices } from '#world/deployment.ts'
+import { isolatedAreas } from '../affected-regions.ts'
 import { claimsOf } from '../conflicts.ts'
+import { faultHooksOf, type PlannedActivity } from '../fault-hooks.ts'
 import { handlerOf } from '../library.ts'
 import type { ContainerEvent, FaultSnapshot } from '../proof/snapshot.ts'
-import { formatTargetName, regionOf, containersOf, servicesOf, parseOrDefault } from '../proof/targets.ts'
+import { containersOf, namespaceOwner, parseOrDefault, regionOf, servicesOf } from '../proof/targets.ts'
+import { targetName } from '#world/running-world.ts'
 
-/** The journal's fault kind for each Docker action. */
-const kinds = {
-  kill: 'docker-kill',
-  pause: 'docker-pause',
-  update: 'docker-update',
-  disconnect: 'docker-disconnect',
-  signal: 'docker-signal',
-} as const
-type DockerAction = keyof typeof kinds
-
-/** Signals that do not terminate a process by default: CHLD, CONT, STOP, TSTP, URG, WINCH. */
-const harmlessSignals: ReadonlySet<string> = new Set(['17', '18', '19', '20', '23', '28'])
-
-/** Claim types that explain each Docker action. For example, a memory limit can kill its container. */
-const verbsOf: Readonly<Record<'kill' | 'pause' | 'update', readonly string[]>> = {
-  kill: ['dead', 'memory'],
-  // `power-loss` freezes its containers before it kills them.
-  pause: ['paused', 'dead'],
-  update: ['cpu', 'memory'],
+/** INT, QUIT, KILL and TERM. Any other signal is recorded as an instantaneous event. */
+const stopSignals: readonly string[] = ['2', '3', '9', '15']
+/** The Docker events that a claim explains. `power-loss` freezes its containers before it kills them. */
+const actionsByClaim: Readonly<Record<string, readonly string[]>> = {
+  dead: ['kill', 'pause'],
+  paused: ['pause'],
+  cpu: ['update'],
+  memory: ['update', 'kill'],
 }
-
+/** The kind of external fault that each event ends, and how to describe that. */
+const endings: Readonly<Record<string, readonly [kind: string, description: string]>> = {
+  start: ['docker-kill', 'was started'],
+  die: ['docker-pause', 'died'],
+  unpause: ['docker-pause', 'was unpaused'],
+  update: ['docker-update', 'was updated again'],
+  connect: ['docker-disconnect', 'is attached again'],
+}
 /** Maximum error in converting Docker's timestamps to the WAN's clock. */
 const clockToleranceNs = 100_000_000n
-/** Actions this close together are grouped, because one Docker command handles its containers sequentially. */
-const groupWindowNs = 2_000_000_000n
 
-interface Entry {
+interface KnownFault {
   readonly entry: LedgerEntry
-  goneNs: bigint | null
-  /** Claimed containers that were restarted or resumed externally, and when. */
-  readonly freed: Map<string, bigint>
-}
-
-/** The kernel can abort a freeze, which is then retried. A pause this soon after an unpause counts as the same pause. */
-const pauseRetryWindowNs = 200_000_000n
-
-/** A container's exit is attributed only to signals sent within this time. */
-const dyingNs = 60_000_000_000n
-
-interface ExternalAction {
-  readonly id: string
-  readonly act: DockerAction
-  readonly names: string[]
-  readonly firstNs: bigint
-  lastNs: bigint
-  /** Containers that are still affected. */
-  readonly left: Set<string>
-  ended: { readonly atNs: bigint; readonly why: string } | null
-}
-
-interface ContainerHistory {
-  /** Signals received since the container started, oldest first. */
-  signals: readonly ContainerEvent[]
-  networks: readonly string[]
-  networksNs: bigint
+  readonly goneNs: bigint | null
 }
 
 export interface InterferenceListener {
@@ -75,246 +47,131 @@ export interface InterferenceListener {
 }
 
 export class InterferenceDetector {
-  readonly #layout: Layout
+  readonly #topology: Topology
   readonly #drill: string
-  readonly #ports: InterferenceListener
+  readonly #listener: InterferenceListener
+  /** Excludes jobs and temporary containers. */
+  readonly #watched: ReadonlySet<string>
   /** Keyed by ID and injection time, because IDs can be reused. */
-  readonly #entries = new Map<string, Entry>()
+  readonly #known = new Map<string, KnownFault>()
   /** Keys of ledger entries that were removed before the drill began. */
   #before: ReadonlySet<string> | null = null
-  readonly #actions: ExternalAction[] = []
-  readonly #histories = new Map<string, ContainerHistory>()
-  readonly #startedActions = new Map<DockerAction, number>()
-  readonly #reported = new Set<string>()
-  #clearNs: bigint | null = null
-  #blindNs = 0n
-  #provisioner: FaultSnapshot['provisioner'] = null
+  #stackActivities: readonly PlannedActivity[] = []
   /** Events that cannot be attributed until the ledger is readable again. */
-  readonly #pending: ContainerEvent[] = []
+  #pending: readonly ContainerEvent[] = []
+  readonly #dockerFaults: FaultRecord[] = []
+  /** Containers that have received a stop signal and have not exited yet. */
+  readonly #stopping = new Set<string>()
+  readonly #attachments = new Map<string, { readonly networks: readonly string[]; readonly atNs: bigint }>()
+  readonly #reported = new Set<string>()
+  #completeNs: bigint | null = null
+  #blindMs = 0
 
-  constructor(layout: Layout, drill: string, ports: InterferenceListener) {
-    this.#layout = layout
+  constructor(topology: Topology, drill: string, listener: InterferenceListener) {
+    this.#topology = topology
     this.#drill = drill
-    this.#ports = ports
+    this.#listener = listener
+    const permanent = listServices(topology).filter(({ kind }) => kind !== 'job')
+    this.#watched = new Set(['wan', ...permanent.map(targetName)])
   }
 
   /** Pass snapshots in order, starting before the load. Faults that ended before the first snapshot are not reported. */
-  observe(snapshot: FaultSnapshot): void {
-    const { ledger, containers, atNs } = snapshot
-    if (ledger !== null) this.#keep(ledger, atNs)
-    this.#provisioner = snapshot.provisioner ?? this.#provisioner
-    const blindNs = atNs - (this.#clearNs ?? atNs)
-    if (blindNs > this.#blindNs) this.#blindNs = blindNs
-    if (ledger !== null && containers !== null) this.#clearNs = atNs
-    const events = [...this.#pending.splice(0), ...snapshot.events]
+  observe({ ledger, wan, containers, events, atNs }: FaultSnapshot): void {
+    if (ledger !== null) this.#readLedger(ledger, atNs)
+    if (wan !== null) this.#stackActivities = faultHooksOf(this.#topology).plannedActivities?.(wan) ?? []
+    this.#blindMs = Math.max(this.#blindMs, Math.round(Number(atNs - (this.#completeNs ?? atNs)) / 1e6))
+    if (ledger !== null && containers !== null) this.#completeNs = atNs
+    // Docker also emits `disconnect` when a container exits, so compare the networks of the running ones instead.
+    for (const [name, { state, networks }] of containers ?? [])
+      if (state === 'running' || state === 'paused') this.#compareNetworks(name, networks, atNs)
+    this.#pending = [...this.#pending, ...events.filter(({ name }) => this.#watched.has(name))]
     // No fault targets the WAN container, so its events can be attributed without the ledger.
-    const isKnown = ({ name }: ContainerEvent): boolean => ledger !== null || name === 'wan'
-    this.#pending.push(...events.filter((each) => !isKnown(each)))
-    for (const event of events.filter(isKnown)) this.#judge(event)
-    this.#compareNetworks(snapshot)
-    this.#reportNew()
-  }
-
-  #reportNew(): void {
-    for (const fault of this.faults) {
-      if (this.#reported.has(fault.id)) continue
-      this.#reported.add(fault.id)
-      this.#ports.onFound(fault)
-    }
-  }
-
-  /** The longest gap between two complete snapshots. */
-  get blindMs(): number {
-    return Math.round(Number(this.#blindNs) / 1e6)
-  }
-
-  /** Registers one of the drill's own faults, in case the ledger becomes unreadable before the next snapshot. */
-  registerOwnFault(entry: LedgerEntry): void {
-    if (!this.#entries.has(keyOf(entry))) this.#remember(entry, null)
-  }
-
-  #remember(entry: LedgerEntry, goneNs: bigint | null): void {
-    const freed = this.#entries.get(keyOf(entry))?.freed ?? new Map<string, bigint>()
-    this.#entries.set(keyOf(entry), { entry, goneNs, freed })
+    this.#processPending(({ name }) => ledger !== null || name === 'wan')
   }
 
   /** Attributes pending events using the last known ledger. This is safe because no fault can be injected while it is down. */
   finish(): void {
-    for (const event of this.#pending.splice(0)) this.#judge(event)
-    this.#reportNew()
+    this.#processPending(() => true)
+  }
+
+  /** Registers one of the drill's own faults, in case the ledger becomes unreadable before the next snapshot. */
+  registerOwnFault(entry: LedgerEntry): void {
+    if (!this.#known.has(keyOf(entry))) this.#known.set(keyOf(entry), { entry, goneNs: null })
+  }
+
+  /** The longest gap between two complete snapshots. */
+  get blindMs(): number {
+    return this.#blindMs
   }
 
   /** External faults found so far, sorted by start time. */
   get faults(): readonly FaultRecord[] {
-    const injected = [...this.#entries.values()].filter(({ entry }) => entry.drill !== this.#drill)
-    const all = [...injected.map((each) => recordOfEntry(this.#layout, each)), ...this.#actions.map(recordOfAction)]
-    return all.toSorted((left, right) => (BigInt(left.firstNs) < BigInt(right.firstNs) ? -1 : 1))
+    const injected = [...this.#known.values()].filter(({ entry }) => entry.drill !== this.#drill)
+    const all = [...injected.map((each) => recordOfEntry(this.#topology, each)), ...structuredClone(this.#dockerFaults)]
+    return all.toSorted((left, right) => Number(BigInt(left.firstNs) - BigInt(right.firstNs)))
   }
 
-  #keep({ entries, past }: NonNullable<FaultSnapshot['ledger']>, atNs: bigint): void {
-    const known = this.#entries
-    const before = (this.#before ??= new Set(past.map(({ entry }) => keyOf(entry))))
-    const gone = past.filter(({ entry }) => !before.has(keyOf(entry)))
-    for (const { entry, goneNs } of gone) this.#remember(entry, BigInt(goneNs))
-    for (const entry of entries) this.#remember(entry, null)
-    // A restarted WAN loses its history of removed entries.
-    const presentKeys = new Set([...entries, ...gone.map((each) => each.entry)].map(keyOf))
-    for (const [key, each] of known) if (!presentKeys.has(key)) each.goneNs ??= atNs
+  #readLedger({ entries, past }: LedgerHistory, atNs: bigint): void {
+    this.#before ??= new Set(past.map(({ entry }) => keyOf(entry)))
+    // A restarted WAN loses its history, so an entry that is not listed below has been removed by now.
+    for (const [key, { entry, goneNs }] of this.#known) this.#known.set(key, { entry, goneNs: goneNs ?? atNs })
+    for (const { entry, goneNs } of past)
+      if (!this.#before.has(keyOf(entry))) this.#known.set(keyOf(entry), { entry, goneNs: BigInt(goneNs) })
+    for (const entry of entries) this.#known.set(keyOf(entry), { entry, goneNs: null })
   }
 
-  #inForce({ betweenNs: [earliestNs, latestNs] }: ContainerEvent): readonly Entry[] {
-    return [...this.#entries.values()].filter(({ entry, goneNs }) => {
-      const fromNs = BigInt(entry.injectedNs) - clockToleranceNs
-      return latestNs >= fromNs && (goneNs === null || earliestNs <= goneNs + clockToleranceNs)
-    })
+  #processPending(isReady: (event: ContainerEvent) => boolean): void {
+    for (const event of this.#pending.filter(isReady)) this.#process(event)
+    this.#pending = this.#pending.filter((each) => !isReady(each))
+    for (const fault of this.faults.filter(({ id }) => !this.#reported.has(id))) {
+      this.#reported.add(fault.id)
+      this.#listener.onFound(fault)
+    }
   }
 
-  /** Whether a provisioner request explains the event. Only scaling down to standby size kills containers. */
-  #isProvisioning({ name, action, betweenNs: [earliestNs, latestNs] }: ContainerEvent): boolean {
-    const { hosts = [], orders = [] } = this.#provisioner ?? {}
-    return orders.some(
-      ({ region, size, orderedNs, doneNs }) =>
-        (action === 'update' || (action === 'kill' && size === 'standby')) &&
-        hosts.some((host) => name === `${host}.${region}`) &&
-        latestNs >= BigInt(orderedNs) - clockToleranceNs &&
-        (doneNs === null || earliestNs <= BigInt(doneNs) + clockToleranceNs),
+  #process(event: ContainerEvent): void {
+    const { name, action, signal, atNs } = event
+    const isExplained = this.#isExplained(event)
+    const isStop = action === 'kill' && stopSignals.includes(signal ?? '9')
+    if (action !== 'update' || !isExplained) this.#end(name, action, atNs)
+    if (isStop) this.#stopping.add(name)
+    if (action === 'die' && !this.#stopping.delete(name) && !isExplained) this.#listener.onDied(name, atNs)
+    if (isExplained) return
+    if (isStop || action === 'pause' || action === 'update') this.#begin(`docker-${action}`, name, atNs)
+    else if (action === 'kill')
+      this.#begin('docker-signal', name, atNs, { momentary: true, ...endedAt(atNs, 'it was instantaneous') })
+  }
+
+  #isExplained({ name, action, betweenNs: [earliestNs, latestNs] }: ContainerEvent): boolean {
+    const overlaps = (fromNs: bigint, toNs: bigint | null): boolean =>
+      latestNs >= fromNs - clockToleranceNs && (toNs === null || earliestNs <= toNs + clockToleranceNs)
+    const active = [...this.#known.values()].filter(({ entry, goneNs }) => overlaps(BigInt(entry.injectedNs), goneNs))
+    return [...this.#stackActivities, ...active.flatMap((each) => activitiesOf(this.#topology, each))].some(
+      ({ containers, actions, fromNs, toNs }) =>
+        containers.includes(name) && actions.includes(action) && overlaps(fromNs, toNs),
     )
   }
 
-  #isClaimed(event: ContainerEvent, verbs: readonly string[]): boolean {
-    if (this.#isProvisioning(event)) return true
-    return this.#inForce(event).some(({ entry, freed }) => {
-      const isClaimed = claimsOf(this.#layout, entry).some((claim) =>
-        verbs.some((verb) => claim === `${verb}:${event.name}`),
-      )
-      const freedNs = freed.get(event.name)
-      return isClaimed && (freedNs === undefined || event.atNs <= freedNs || isInHeal(entry, event))
-    })
+  #compareNetworks(name: string, networks: readonly string[], atNs: bigint): void {
+    const before = this.#attachments.get(name)
+    if (before?.networks.some((each) => !networks.includes(each)) === true)
+      return this.#begin('docker-disconnect', name, before.atNs, { lastNs: `${atNs}` })
+    this.#end(name, 'connect', atNs)
+    this.#attachments.set(name, { networks, atNs })
   }
 
-  /** Whether a heal is restarting this container. Its changes of CPU priority are not external interference. */
-  #isRestarting(event: ContainerEvent): boolean {
-    return this.#inForce(event).some(
-      ({ entry }) => isInHeal(entry, event) && coversContainer(this.#layout, entry, event.name),
-    )
-  }
-
-  /** Ends a fault's claim on a container that was restarted or resumed by anything other than the fault's own heal. */
-  #free(event: ContainerEvent, verb: SharedClaimType): void {
-    for (const { entry, freed } of this.#inForce(event))
-      if (
-        claimsOf(this.#layout, entry).includes(`${verb}:${event.name}`) &&
-        !isInHeal(entry, event) &&
-        !freed.has(event.name)
-      )
-        freed.set(event.name, event.atNs)
-  }
-
-  #died(event: ContainerEvent, { signals }: ContainerHistory): void {
-    const { name, atNs } = event
-    const deadly = signals.filter((each) => atNs - each.atNs <= dyingNs && !harmlessSignals.has(each.signal ?? ''))
-    const last = deadly.at(-1)
-    this.#forgetSignals(name, deadly)
-    if (last === undefined) {
-      if (!this.#inForce(event).some(({ entry }) => coversContainer(this.#layout, entry, name)))
-        this.#ports.onDied(name, atNs)
-    } else if (!this.#isClaimed(last, verbsOf.kill)) {
-      // `docker stop` sends SIGTERM and then SIGKILL. The action starts with the first signal.
-      const first = deadly.find((each) => !this.#isClaimed(each, verbsOf.kill)) ?? last
-      this.#do('kill', name, first.atNs, atNs)
-    }
-  }
-
-  #judge(event: ContainerEvent): void {
-    const { name, action, atNs } = event
-    const history = this.#historyOf(name)
-    if (action === 'kill') {
-      history.signals = [...history.signals, event]
-      if (!this.#isClaimed(event, verbsOf.kill)) this.#begin('signal', name, atNs, atNs)
-    } else if (action === 'die') {
-      this.#undo('pause', name, atNs, 'died')
-      this.#died(event, history)
-    } else if (action === 'start') {
-      history.signals = []
-      this.#free(event, 'dead')
-      this.#undo('kill', name, atNs, 'was started')
-    } else if (action === 'pause' && !this.#isClaimed(event, verbsOf.pause)) this.#do('pause', name, atNs, atNs)
-    else if (action === 'unpause') {
-      this.#free(event, 'paused')
-      this.#undo('pause', name, atNs, 'was unpaused')
-    } else if (action === 'update' && !this.#isClaimed(event, verbsOf.update) && !this.#isRestarting(event)) {
-      this.#undo('update', name, atNs, 'was updated again')
-      this.#do('update', name, atNs, atNs)
-    }
-  }
-
-  /** Docker also emits `disconnect` when a container exits, so compare the networks of the running ones instead. */
-  #compareNetworks({ containers, atNs }: FaultSnapshot): void {
-    for (const [name, { state, networks }] of containers ?? []) {
-      if (state !== 'running' && state !== 'paused') continue
-      const history = this.#historyOf(name)
-      const hasAllNetworks = history.networks.every((each) => networks.includes(each))
-      if (hasAllNetworks) {
-        this.#undo('disconnect', name, atNs, 'is attached again')
-        history.networks = networks
-        history.networksNs = atNs
-      } else this.#do('disconnect', name, history.networksNs, atNs)
-    }
-  }
-
-  #historyOf(name: string): ContainerHistory {
-    const before = this.#histories.get(name)
-    if (before !== undefined) return before
-    const history: ContainerHistory = { signals: [], networks: [], networksNs: 0n }
-    this.#histories.set(name, history)
-    return history
-  }
-
-  #do(act: DockerAction, name: string, firstNs: bigint, lastNs: bigint): void {
-    // Docker may emit duplicate events.
-    if (this.#isDone(act, name)) return
-    const same = this.#actions.findLast((each) => each.act === act)
-    if (
-      act === 'pause' &&
-      same?.ended &&
-      same.names.includes(name) &&
-      firstNs - same.ended.atNs <= pauseRetryWindowNs
-    ) {
-      same.ended = null
-      same.left.add(name)
-    } else if (same?.ended === null && !same.names.includes(name) && firstNs - same.lastNs <= groupWindowNs) {
-      same.names.push(name)
-      same.left.add(name)
-      same.lastNs = lastNs
-    } else this.#begin(act, name, firstNs, lastNs)
-  }
-
-  #isDone(act: DockerAction, name: string): boolean {
-    return this.#actions.some((each) => each.act === act && each.left.has(name))
-  }
-
-  #begin(act: DockerAction, name: string, firstNs: bigint, lastNs: bigint): void {
-    const number = (this.#startedActions.get(act) ?? 0) + 1
-    this.#startedActions.set(act, number)
+  #begin(kind: string, target: string, atNs: bigint, fields: Partial<FaultRecord> = {}): void {
+    const ofKind = this.#dockerFaults.filter((each) => each.kind === kind)
+    if (ofKind.some((each) => each.target === target && each.healedNs === null)) return
     // The dot prevents collisions with fault IDs in runbooks.
-    const id = `${kinds[act]}.${number}`
-    this.#actions.push({ id, act, names: [name], firstNs, lastNs, left: new Set([name]), ended: null })
+    const id = `${kind}.${ofKind.length + 1}`
+    this.#dockerFaults.push(externalRecord(`${atNs}`, { id, kind, target, proof: 'reported by Docker', ...fields }))
   }
 
-  /** Drops the records of signals that killed a container, because they are reported as a kill instead. */
-  #forgetSignals(name: string, signals: readonly ContainerEvent[]): void {
-    const times = new Set(signals.map(({ atNs }) => atNs))
-    const rest = this.#actions.filter(
-      ({ act, names, firstNs }) => !(act === 'signal' && names[0] === name && times.has(firstNs)),
-    )
-    this.#actions.splice(0, this.#actions.length, ...rest)
-  }
-
-  #undo(act: DockerAction, name: string, atNs: bigint, description: string): void {
-    for (const action of this.#actions) {
-      if (action.act !== act || !action.left.delete(name)) continue
-      if (action.left.size === 0) action.ended = { atNs, why: `container ${name} ${description}` }
-    }
+  #end(name: string, action: string, atNs: bigint): void {
+    const [kind, description] = endings[action] ?? []
+    const open = this.#dockerFaults.find((each) => each.kind === kind && each.target === name && each.healedNs === null)
+    if (open !== undefined) Object.assign(open, endedAt(atNs, `container ${name} ${description}`))
   }
 }
 
@@ -322,84 +179,66 @@ function keyOf({ id, injectedNs }: LedgerEntry): string {
   return `${id} ${injectedNs}`
 }
 
-/** Whether the container is in the fault's target, so that the fault may explain its exit. */
-function coversContainer(layout: Layout, { target }: LedgerEntry, name: string): boolean {
-  const read =
-    parseFaultTarget(target).form === 'region'
-      ? () => containersOf(layout, regionOf(layout, target))
-      : () => servicesOf(layout, target)
-  return parseOrDefault(read, []).some((each) => formatTargetName(each) === name)
-}
-
-/** Whether the event happened while the fault was being healed. */
-function isInHeal({ healing, healingNs }: LedgerEntry, { betweenNs: [, latestNs] }: ContainerEvent): boolean {
-  return healing === true && (healingNs === undefined || latestNs >= BigInt(healingNs) - clockToleranceNs)
-}
-
-type FaultRecordFields = Pick<FaultRecord, 'id' | 'kind' | 'target' | 'firstNs' | 'proof' | 'healProof'> & {
-  readonly lastNs: string
-  readonly healedNs: string | null
-  readonly healBeganNs: string | null
-  readonly momentary: boolean
-}
-
-/** Uses the schema's key order, so that the record is identical after being written and parsed. */
-function recordOf(fields: FaultRecordFields): FaultRecord {
-  const { id, kind, target, firstNs, lastNs, proof, healedNs, healProof, healBeganNs, momentary } = fields
-  const ofDrill = { background: false, outside: true }
-  const times = { firstNs, lastNs, proof, healedNs, healProof, healBeganNs }
-  return { id, kind, target, ...ofDrill, ...times, momentary, backNs: null, endedNs: null, endedBy: null, blindMs: 0 }
-}
-
-function recordOfEntry(layout: Layout, { entry, goneNs, freed }: Entry): FaultRecord {
-  const { id, kind, target, injectedNs, expiresNs, healingNs } = entry
-  const isEndedByWan = parseOrDefault(() => handlerOf(kind).endsBy === 'the WAN', false)
-  const containers = claimsOf(layout, entry).filter((hold) => /^(dead|paused):/.test(hold))
-  const lastFreed = [...freed].toSorted(([, left], [, right]) => (left < right ? -1 : 1)).at(-1)
-  const byHand = lastFreed !== undefined && freed.size === containers.length ? lastFreed : null
-  const ends = [
-    healingNs,
-    goneNs?.toString(),
-    isEndedByWan && goneNs !== null ? expiresNs : undefined,
-    byHand?.[1].toString(),
+/** The Docker events to expect from a fault and from its heal, which may restart containers and their pods. */
+function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readonly PlannedActivity[] {
+  const { kind, target, injectedNs, healing, healingNs = injectedNs } = entry
+  const services = parseOrDefault(
+    () =>
+      regionInTarget(target) === null
+        ? servicesOf(topology, target)
+        : containersOf(topology, regionOf(topology, target)),
+    [],
+  )
+  const span = { fromNs: BigInt(injectedNs), toNs: goneNs }
+  const claimed = claimsOf(topology, entry).map((claim) => {
+    const [type = '', ...containers] = claim.split(':')
+    return { ...span, containers, actions: actionsByClaim[type] ?? [] }
+  })
+  // Only Docker can kill the first process of a container that has no init process.
+  const killed = kind === 'process-crash' ? services.filter(({ pod }) => pod !== undefined) : []
+  const pods = kind === 'power-loss' ? services.map(namespaceOwner) : []
+  const healSpan = { ...span, fromNs: BigInt(healingNs) }
+  return [
+    ...claimed,
+    { ...span, containers: services.map(targetName), actions: ['die'] },
+    { ...span, containers: killed.map(targetName), actions: ['kill'] },
+    ...(healing === true
+      ? [
+          { ...healSpan, containers: pods.map(targetName), actions: ['kill', 'die'] },
+          { ...healSpan, containers: [...services, ...pods].map(targetName), actions: ['update'] },
+        ]
+      : []),
   ]
-  const [first] = ends.filter((each) => each !== undefined).toSorted((left, right) => compareNs(left, right))
-  return recordOf({
+}
+
+function endedAt(atNs: bigint, healProof: string): Partial<FaultRecord> {
+  return { healedNs: `${atNs}`, healBeganNs: `${atNs}`, healProof }
+}
+
+function externalRecord(firstNs: string, fields: Partial<FaultRecord>): FaultRecord {
+  const active = { background: false, outside: true, healedNs: null, healProof: null }
+  return faultRecord.parse({ ...active, firstNs, lastNs: firstNs, ...fields })
+}
+
+function recordOfEntry(topology: Topology, { entry, goneNs }: KnownFault): FaultRecord {
+  const { id, kind, target, detail, injectedNs, expiresNs, healingNs } = entry
+  const hasExpiredInWan = goneNs !== null && parseOrDefault(() => handlerOf(kind).endsBy === 'the WAN', false)
+  const ends = [healingNs, goneNs?.toString(), hasExpiredInWan ? expiresNs : undefined].filter(
+    (each) => each !== undefined,
+  )
+  const { data: spec } = faultSpec.safeParse({
+    id: 'external',
+    kind,
+    target,
+    ...('class' in detail && { class: detail['class'] }),
+  })
+  return externalRecord(injectedNs, {
     id,
     kind,
     target,
-    firstNs: injectedNs,
-    lastNs: injectedNs,
+    isolatedAreas: spec === undefined ? [] : isolatedAreas(topology, spec),
     proof: 'it was in the ledger',
-    healedNs: byHand?.[1].toString() ?? goneNs?.toString() ?? null,
-    healProof:
-      byHand !== null
-        ? `container ${byHand[0]} was restored externally`
-        : goneNs === null
-          ? null
-          : 'it was removed from the ledger',
-    healBeganNs: first ?? null,
-    momentary: false,
+    ...(goneNs !== null && endedAt(goneNs, 'it was removed from the ledger')),
+    healBeganNs: ends.toSorted((left, right) => Number(BigInt(left) - BigInt(right)))[0] ?? null,
   })
-}
-
-function recordOfAction({ id, act, names, firstNs, lastNs, ended }: ExternalAction): FaultRecord {
-  const isMoment = act === 'signal'
-  const endNs = isMoment ? firstNs.toString() : (ended?.atNs.toString() ?? null)
-  return recordOf({
-    id,
-    kind: kinds[act],
-    target: names.join(', '),
-    firstNs: firstNs.toString(),
-    lastNs: lastNs.toString(),
-    proof: 'reported by Docker',
-    healedNs: endNs,
-    healProof: isMoment ? 'it was instantaneous' : (ended?.why ?? null),
-    healBeganNs: endNs,
-    momentary: isMoment,
-  })
-}
-
-function compareNs(left: string, right: string): number {
-  return BigInt(left) < BigInt(right) ? -1 : 1
 }

@@ -20,7 +20,7 @@ const owner: Omit<LockOwner, 'doing'> = {
   since: 'then',
 }
 const free: LockStatus = { state: 'free', holder: null }
-const by = (state: 'held' | 'away' | 'dead', doing = 'run region-loss'): LockStatus => ({
+const by = (state: 'held' | 'dead', doing = 'run region-loss'): LockStatus => ({
   state,
   holder: { ...owner, doing },
 })
@@ -51,11 +51,9 @@ function decided(
   return [ids(decision.expired), ids(decision.orphaned), decision.cleanup]
 }
 
-void test('only expired faults are healed while a drill has the lock, even during a WAN restart', () => {
-  for (const state of ['held', 'away'] as const) {
-    assert.deepEqual(decided([lasts, over, byHand, byHandOver], by(state)), ['over by-hand-over', '', 'nothing'])
-    assert.deepEqual(decided([], by(state), { suspect: true }), ['', '', 'nothing'])
-  }
+void test('only expired faults are healed while a drill has the lock', () => {
+  assert.deepEqual(decided([lasts, over, byHand, byHandOver], by('held')), ['over by-hand-over', '', 'nothing'])
+  assert.deepEqual(decided([], by('held'), { suspect: true }), ['', '', 'nothing'])
 })
 
 void test('all faults of a dead drill are healed, followed by a full cleanup', () => {
@@ -256,7 +254,7 @@ void test('if a drill and the WAN both die, the cleanup runs after the WAN is re
   rig.lock = by('dead')
   await rig.watchdog.round()
   assert.deepEqual(rig.actions, ['wake the WAN'])
-  rig.lock = by('away')
+  rig.lock = by('held')
   await rig.watchdog.round()
   assert.deepEqual(rig.actions, ['wake the WAN'])
   rig.lock = by('dead')

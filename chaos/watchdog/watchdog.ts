@@ -6,7 +6,8 @@ import { manualDrill, type LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { type HealReport, healEntries } from '../heal.ts'
-import { clockNs, readLedger } from '#world/view/wan-calls.ts'
+import { faultHooksOf } from '../fault-hooks.ts'
+import { clockNs, readLedger } from '#world/wan-calls.ts'
 
 export interface WatchdogState {
   readonly entries: readonly LedgerEntry[]
@@ -32,9 +33,8 @@ export interface WatchdogDecision {
 /** A crash during `up` or `down` leaves a partial world, which must not be healed. */
 const builders = /^(up|down)\b/
 
-/** `away` counts as locked: the owner keeps the lock across a WAN restart. */
 function isLocked({ state }: LockStatus): boolean {
-  return state === 'held' || state === 'away'
+  return state === 'held'
 }
 
 export function decideCleanup({ entries, nowNs, lock, suspect, unfinished }: WatchdogState): WatchdogDecision {
@@ -84,6 +84,24 @@ const waitsForHealsMs = 2000
 const retryDelayMs = 5000
 /** The watchdog and the dashboard exit after this long without Docker. The next command starts them again. */
 export const maxDockerOutageMs = 3_600_000
+
+/** Runs the stack's `watchdogTask`, if any, until it returns. Reconnects to the world after an error. */
+export async function runStackTask(open: WatchdogPorts['open'], log: (line: string) => void): Promise<void> {
+  let lastError = ''
+  for (;;) {
+    try {
+      const opened = await open()
+      if (typeof opened !== 'string') {
+        await using world = opened
+        return await faultHooksOf(world.topology).watchdogTask?.(world, log)
+      }
+    } catch (error) {
+      if (messageOf(error) !== lastError) log(`the stack's background task failed: ${messageOf(error)}`)
+      lastError = messageOf(error)
+    }
+    await sleep(1000)
+  }
+}
 
 export class Watchdog {
   readonly #ports: WatchdogPorts

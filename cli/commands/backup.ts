@@ -1,19 +1,25 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { z } from 'zod'
-import type { Backup } from '#protocol/backups.ts'
-import { firstDataSet } from '#protocol/data-set.ts'
+import type { Backup } from '#protocol/reference/backups.ts'
+import { firstDataSet } from '#protocol/reference/data-set.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
-import { renderTable } from '#report/distribution.ts'
-import { formatCount } from '#report/format.ts'
+import { renderTable } from '#harness/report/distribution.ts'
+import { formatCount } from '#harness/report/format.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { asReference, type DataSetView } from '#stacks/reference/control/data-set-view.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
-import { restoreRows, insertMissingRowsSql, listBackups, takeBackup, verifyBackups } from '#world/view/backups.ts'
+import {
+  restoreRows,
+  insertMissingRowsSql,
+  listBackups,
+  takeBackup,
+  verifyBackups,
+} from '#stacks/reference/control/backups.ts'
 import { selectDataSetViews } from '../data-set-option.ts'
 import { hostConfig, print, printNotice, worldOption } from '../shared.ts'
 
@@ -42,26 +48,26 @@ export function registerBackup(program: Command): void {
       .addOption(new Option('--data-set <name>', 'data set name').default(firstDataSet))
   command('list', 'list the backups of the last three epochs in each region')
     .option('--json', 'print the result as JSON')
-    .action((options: Options) => inWorld(options, null, (world) => show(world, options, listBackups)))
+    .action((options: Options) => inWorld(options, null, (view) => show(view, options, listBackups)))
   command('verify', 'verify the checksums of the backups and their WAL')
     .option('--json', 'print the result as JSON')
     .addHelpText(
       'after',
       '\nExit codes: 0 all intact, 1 damaged or missing files, 2 an object store could not be read.',
     )
-    .action((options: Options) => inWorld(options, null, (world) => verify(world, options)))
+    .action((options: Options) => inWorld(options, null, (view) => verify(view, options)))
   command('take', 'take a backup of the primary now')
     .option('--full', 'take a full backup instead of an incremental one')
     .action((options: Options & { readonly full?: true }) =>
-      inWorld(options, null, async (world) => {
-        const { label, epoch } = await takeBackup(world, options.full === true ? 'full' : 'incr')
+      inWorld(options, null, async (view) => {
+        const { label, epoch } = await takeBackup(view, options.full === true ? 'full' : 'incr')
         print(`created backup ${label} in epoch ${epoch}; it is being replicated to the other regions`)
       }),
     )
   command('restore', 'recover deleted orders from a point-in-time copy')
     .requiredOption('--before <time>', 'recovery target time, such as 2026-12-25T14:03:10Z', parseTimestamp)
     .action((options: Options & { readonly before: number }) =>
-      inWorld(options, 'backup restore', (world) => restore(world, options.before)),
+      inWorld(options, 'backup restore', (view) => restore(view, options.before)),
     )
 }
 
@@ -74,26 +80,28 @@ function parseTimestamp(text: string): number {
 async function inWorld(
   options: Options,
   doing: string | null,
-  work: (world: RunningWorld) => Promise<unknown>,
+  work: (view: DataSetView) => Promise<unknown>,
 ): Promise<void> {
   const { docker } = await requireEngine(hostConfig())
   await using world = await openWorldOn(docker, options.world)
-  if (!world.topology.backups)
+  const { topology } = asReference(world)
+  const withBackups = { ...topology, backups: true }
+  if (!topology.backups)
     throw new EnvironmentError(
-      `world ${world.name} has backups disabled; to enable them, run ${recreateCommand(world.name, { ...world.topology, backups: true })}`,
+      `world ${world.name} has backups disabled; to enable them, run ${recreateCommand(world.name, withBackups)}`,
     )
   await using _lock = doing === null ? null : await lockWorld({ docker, world: world.name, doing, say: printNotice })
   for (const view of selectDataSetViews(world, options.dataSet)) await work(view)
 }
 
 async function show(
-  world: RunningWorld,
+  view: DataSetView,
   { json }: Options,
-  read: (world: RunningWorld, region: Region) => Promise<Pick<StoreContents, 'backups' | 'troubles'>>,
+  read: (view: DataSetView, region: Region) => Promise<Pick<StoreContents, 'backups' | 'troubles'>>,
 ): Promise<readonly StoreContents[]> {
   const stores = await Promise.all(
-    world.topology.regions.map((region) =>
-      read(world, region).then(
+    view.topology.regions.map((region) =>
+      read(view, region).then(
         (found) => ({ region, ...found, isRead: true }),
         (error: unknown) => ({ region, backups: [], troubles: [`unreadable: ${messageOf(error)}`], isRead: false }),
       ),
@@ -123,21 +131,21 @@ function formatBackups(stores: readonly StoreContents[]): string {
   return [...(rows.length === 0 ? [] : [table]), ...troubles].join('\n')
 }
 
-async function verify(world: RunningWorld, options: Options): Promise<void> {
-  const stores = await show(world, options, verifyBackups)
+async function verify(view: DataSetView, options: Options): Promise<void> {
+  const stores = await show(view, options, verifyBackups)
   const isFlawed = ({ isRead, backups, troubles }: StoreContents): boolean =>
     isRead && (troubles.length > 0 || backups.length === 0 || backups.some(({ flaw }) => flaw !== null))
   if (stores.some(isFlawed)) {
     printNotice(
-      `a restore uses the newest intact backup; to take a new one, run ./firedrill backup take --full --world ${world.name}`,
+      `a restore uses the newest intact backup; to take a new one, run ./firedrill backup take --full --world ${view.world.name}`,
     )
     process.exitCode = exitCodes.fail
   } else if (stores.some(({ isRead }) => !isRead)) process.exitCode = exitCodes.unknown
 }
 
-async function restore(world: RunningWorld, beforeMs: number): Promise<void> {
+async function restore(view: DataSetView, beforeMs: number): Promise<void> {
   let used = ''
-  const back = await restoreRows(world, beforeMs, (label) => {
+  const back = await restoreRows(view, beforeMs, (label) => {
     used = label
     return `WITH back AS (${insertMissingRowsSql} RETURNING 1) SELECT count(*) FROM back`
   })

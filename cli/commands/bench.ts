@@ -1,20 +1,18 @@
 import { join } from 'node:path'
 import { Argument, type Command, Option } from 'commander'
-import { benchKinds, type BenchKind } from '#lab/bench/bench.ts'
-import { runBench } from '#lab/bench/run-bench.ts'
-import { loadBenchRunbooks } from '#lab/bench/failover.ts'
-import { watchdogTopology } from '#lab/bench/watchdog.ts'
-import { moveUserTopology } from '#lab/bench/move-user.ts'
-import { objectsTopology } from '#lab/bench/objects.ts'
-import { restoreTopology } from '#lab/bench/restore.ts'
+import type { BenchOptions, BenchResult } from '#harness/lab/bench/bench.ts'
+import { benchFailover, loadBenchRunbooks } from '#harness/lab/bench/failover.ts'
+import { benchFootprint } from '#harness/lab/bench/footprint.ts'
+import { asReference, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
+import { benchSteady } from '#stacks/reference/lab/bench-steady.ts'
+import { benchRestore, restoreTopology } from '#stacks/reference/lab/bench-restore.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import { topology as topologyShape, type Topology } from '#protocol/topology.ts'
-import { lockWorld } from '#world/locks/world-lock.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { stateFolder } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { checkFaultKind } from '../fault-kind.ts'
 import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import {
   durationParser,
@@ -35,30 +33,26 @@ import {
 } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 
-interface BenchOptions extends OutOptions, RecreateOptions {
+export interface BenchCommandOptions extends OutOptions, RecreateOptions {
   readonly world: string
   readonly topology?: string
   readonly pattern?: string
-  readonly runs: number
-  readonly runbook: readonly string[]
-  readonly duration: number
-  readonly rate?: number
-  readonly kind: readonly string[]
-  readonly megabytes: readonly number[]
   readonly json?: true
 }
 
-const kindsWithCustomTopology: readonly BenchKind[] = ['failover', 'wan', 'footprint']
+interface KindOptions extends BenchCommandOptions {
+  readonly runs: number
+  readonly runbook: readonly string[]
+  readonly duration: number
+  readonly rate: number
+  readonly megabytes: readonly number[]
+}
+
+const benchKinds = ['failover', 'footprint', 'steady', 'restore'] as const
 const benchmarkHelp = `  failover   distribution of RTO and RPO over many drills
-  steady     false failovers under steady load
-  wan        WAN latency and throughput
-  footprint  CPU and memory usage, idle and under load
-  growth     disk and memory usage after a long write load
-  watchdog   time to heal the faults of a killed drill
-  gate       overhead of the gate in front of an app
-  restore    cold-standby RTO by data size
-  objects    replication lag of attachments
-  move-user  client impact of moving a user between data sets`
+  footprint  CPU and memory of the stack and of the testbed, idle and under load
+  steady     false failovers of the reference stack under steady load
+  restore    cold-standby RTO of the reference stack by data size`
 
 export function registerBench(program: Command): void {
   const command = program
@@ -69,20 +63,11 @@ export function registerBench(program: Command): void {
     .option('--runs <number>', 'failover: number of runs per runbook', integerParser('--runs', 1, 1000), 10)
     .option('--runbook <name>', 'failover: run only this runbook (repeatable)', collectRepeatedOption, [])
     .addOption(
-      new Option('--duration <time>', 'steady, growth, objects: duration of the load')
+      new Option('--duration <time>', 'steady: duration of the load')
         .argParser(durationParser('--duration'))
         .default(600_000, '10m'),
     )
-    .option(
-      '--rate <number>',
-      'operations per second for growth (default: 300) and footprint (default: 50)',
-      rateParser(10),
-    )
-    .addOption(
-      new Option('--kind <fault>', 'watchdog: test only this fault kind (repeatable)')
-        .argParser(collectFaultKind)
-        .default([], 'all'),
-    )
+    .option('--rate <number>', 'footprint: operations per second', rateParser(10), 50)
     .addOption(
       new Option('--megabytes <numbers>', 'restore: comma-separated data sizes')
         .argParser((text) => text.split(',').map(integerParser('--megabytes', 50, 1_000_000)))
@@ -92,18 +77,41 @@ export function registerBench(program: Command): void {
     .option('--json', 'print the results as JSON')
     .addHelpText(
       'after',
-      `\nBenchmarks:\n${benchmarkHelp}\n\n--topology and --pattern apply to ${kindsWithCustomTopology.join(', ')}.\nTo resume an interrupted failover benchmark, repeat the command.\nExit codes: 0 pass, 1 fail, 2 unknown, 3 usage or environment error.`,
+      `\nBenchmarks:\n${benchmarkHelp}\n\n--topology and --pattern apply to failover and footprint.\nTo resume an interrupted failover benchmark, repeat the command.\nExit codes: 0 pass, 1 fail, 2 unknown, 3 usage or environment error.`,
     )
   addRecreateOption(addTopologyFile(command).addOption(patternOption())).action(bench)
 }
 
-async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
-  const config = hostConfig()
+async function bench(kind: (typeof benchKinds)[number], options: KindOptions): Promise<void> {
+  if ((kind === 'steady' || kind === 'restore') && (options.topology ?? options.pattern) !== undefined)
+    throw new EnvironmentError(
+      `${options.topology === undefined ? '--pattern' : '--topology'} applies only to failover, footprint; omit it for bench ${kind}`,
+    )
   // Validate the input before spending time on starting a world.
-  const topology = await topologyFor(kind, options)
-  const stated = await mergeTopologyOptions({ ...options, set: [] })
+  const selection = { ...options, ...(kind === 'restore' && restoreTopology), set: [] }
+  const topology = await topologyFromOptions(selection)
   const runbooks =
-    kind === 'failover' || options.runbook.length > 0 ? await loadBenchRunbooks(options.runbook, stated) : []
+    kind === 'failover' ? await loadBenchRunbooks(options.runbook, await mergeTopologyOptions(selection)) : []
+  const stateFile = join(stateFolder, 'bench', `${kind}-${options.world}.json`)
+  await runBenchmark(kind, topology, options, (common) => {
+    if (kind === 'failover') return benchFailover({ ...common, runs: options.runs, runbooks, stateFile })
+    if (kind === 'footprint') return benchFootprint({ ...common, rate: options.rate })
+    if (kind === 'steady') return benchSteady({ ...common, durationMs: options.duration })
+    const recreate = (why: string): Promise<ReferenceWorld> => common.recreate(why).then(asReference)
+    const sizes = options.megabytes.map((each) => each * 1e6)
+    return benchRestore({ ...common, world: asReference(common.world), recreate, sizes })
+  })
+  if (kind === 'failover') printNotice(`results of each run: ${stateFile}`)
+}
+
+/** Locks and prepares a world, runs the benchmark in it, prints the result and sets the exit code. */
+export async function runBenchmark(
+  kind: string,
+  topology: Topology,
+  options: BenchCommandOptions,
+  run: (common: BenchOptions, lock: WorldLock) => Promise<BenchResult>,
+): Promise<void> {
+  const config = hostConfig()
   const interrupted = createInterruptSignal('healing the injected faults')
   requireWritableOut(options)
   const engine = await connectEngine(config, printNotice)
@@ -123,51 +131,9 @@ async function bench(kind: BenchKind, options: BenchOptions): Promise<void> {
     lock,
     dashboard: kind === 'footprint',
   })
-  const stateFile = join(stateFolder, 'bench', `${kind}-${options.world}.json`)
   const world = await manager.ready(topology, signal)
-  // This benchmark runs drills as child processes, which acquire the world lock themselves.
-  if (kind === 'watchdog') await lock.release()
-  const result = await runBench({
-    kind,
-    world,
-    recreate: async (why) => {
-      const recreated = await manager.recreate(why, topology)
-      if (kind === 'watchdog') await lock.release()
-      return recreated
-    },
-    runs: options.runs,
-    runbooks,
-    durationMs: options.duration,
-    rate: options.rate ?? (kind === 'growth' ? 300 : 50),
-    kinds: options.kind,
-    sizes: options.megabytes.map((each) => each * 1e6),
-    drillsFolder: options.out,
-    stateFile,
-    progress: drillProgress,
-    signal,
-  })
+  const recreate: BenchOptions['recreate'] = (why) => manager.recreate(why, topology)
+  const result = await run({ world, recreate, drillsFolder: options.out, progress: drillProgress, signal }, lock)
   print(options.json === true ? JSON.stringify(result.json, null, 2) : result.screen)
-  if (kind === 'failover') printNotice(`results of each run: ${stateFile}`)
   process.exitCode = signal.aborted ? exitCodes.unknown : exitCodes[result.verdict]
-}
-
-async function topologyFor(kind: BenchKind, options: BenchOptions): Promise<Topology> {
-  const isDefault = options.topology === undefined && options.pattern === undefined
-  if (isDefault && kind === 'restore') return topologyFromOptions({ ...restoreTopology, set: [] })
-  if (isDefault && kind === 'move-user') return topologyFromOptions({ ...moveUserTopology, set: [] })
-  if (isDefault && kind === 'objects') return topologyShape.parse(objectsTopology)
-  if (isDefault) return topologyShape.parse(kind === 'watchdog' ? watchdogTopology : {})
-  if (!kindsWithCustomTopology.includes(kind))
-    throw new EnvironmentError(
-      `${options.topology === undefined ? '--pattern' : '--topology'} applies only to ${kindsWithCustomTopology.join(', ')}; omit it for bench ${kind}`,
-    )
-  const topology = await topologyFromOptions({ ...options, set: [] })
-  if (kind === 'wan' && topology.regions.length < 2)
-    throw new EnvironmentError('bench wan needs at least two regions; choose another --topology')
-  return topology
-}
-
-function collectFaultKind(text: string, previous: readonly string[]): readonly string[] {
-  checkFaultKind(text)
-  return [...previous, text]
 }

@@ -1,17 +1,19 @@
 import { type Command, Option } from 'commander'
+import { isReference } from '#protocol/reference/topology.ts'
 import { handlerOf } from '#chaos/library.ts'
-import { clockNs, linkChanges, readFence, readLedger } from '#world/view/wan-calls.ts'
-import { faultDurationParameter } from '#runbook/fault-descriptions.ts'
-import { parseFaultArguments, injectManualFault } from '#runbook/manual-fault.ts'
+import { clockNs, linkChanges, readFence, readLedger } from '#world/wan-calls.ts'
+import { faultDurationParameter } from '#harness/runbook/fault-descriptions.ts'
+import { parseFaultArguments, injectManualFault } from '#harness/runbook/manual-fault.ts'
+import { pause } from '#runtime/wait.ts'
 import { worldLockedError } from '#world/locks/world-lock.ts'
 import { requireEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
-import { layoutOf } from '#world/docker/world-containers.ts'
 import { describeLockOwner } from '#world/locks/lock-owner.ts'
 import { watchdogActivity, inspectWorldLock, readLocks } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { faultRow, fenceLine, linkRow, formatRoundedDuration, textColumns } from '../fault-screen.ts'
+import { worldTopology } from '../target.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, print, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
 import { collectRepeatedOption } from '../topology-options.ts'
@@ -25,7 +27,7 @@ export function registerChaos(program: Command): void {
     .command('inject')
     .description('inject a fault, even during a drill; it expires after --for')
     .argument('<kind>', 'fault kind, such as partition; see ./firedrill list faults')
-    .argument('<target...>', 'fault target, such as region a, controller.b or "a -> b,c"')
+    .argument('<target...>', 'fault target, such as primary, region of primary, app.b or "a -> b,c"')
     .addOption(worldOption())
     .addOption(
       new Option('--for <time>', `maximum duration of the fault (default: ${faultDurationParameter().default})`),
@@ -50,7 +52,7 @@ async function inject(kind: string, target: readonly string[], options: InjectOp
   checkFaultKind(kind)
   const { set } = options
   const engine = await requireEngine(hostConfig())
-  const spec = parseFaultArguments(await layoutOf(engine.docker, options.world), {
+  const spec = parseFaultArguments(await worldTopology(engine, options.world), {
     kind,
     target: target.join(' '),
     set,
@@ -85,7 +87,7 @@ export async function beforeManualFault(engine: Engine, name: string): Promise<v
 async function checkLockOwner(docker: Engine['docker'], world: RunningWorld): Promise<void> {
   for (;;) {
     const { state, holder } = await inspectWorldLock(docker, world.name, world)
-    if (state !== 'held' && state !== 'away') return
+    if (state !== 'held') return
     if (holder.doing !== watchdogActivity) {
       if (!/^(run|fuzz|bench)\b/.test(holder.doing)) throw worldLockedError(world.name, holder)
       printNotice(
@@ -93,7 +95,7 @@ async function checkLockOwner(docker: Engine['docker'], world: RunningWorld): Pr
       )
       return
     }
-    await new Promise((resolve) => setTimeout(resolve, 200))
+    await pause(200)
   }
 }
 
@@ -130,7 +132,7 @@ async function status(options: { readonly world: string; readonly json?: true })
         faults.map((each) => faultRow(each, now)),
       ),
       ...block('link changes:', 'no link changes', links.map(linkRow)),
-      fenceLine(fence),
+      ...(isReference(world.topology) ? [fenceLine(fence)] : []),
       watchdogOwner === null
         ? 'watchdog: none'
         : `watchdog: process ${watchdogOwner.pid} of user ${watchdogOwner.user} on host ${watchdogOwner.host} since ${watchdogOwner.since}`,

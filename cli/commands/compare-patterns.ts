@@ -2,23 +2,22 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { worstVerdict } from '#lab/bench/failover.ts'
-import { measurePatterns } from '#lab/compare-patterns.ts'
-import { loadPrices, type PriceSheet } from '#lab/cost/price-sheet.ts'
-import { type Comparison, costOf, type PatternMeasurement, writeComparison } from '#lab/patterns/comparison.ts'
-import { patternsHtml } from '#lab/patterns/page.ts'
-import { formatPatternComparison } from '#lab/patterns/table.ts'
+import { worstVerdict } from '#harness/lab/bench/failover.ts'
+import { measurePatterns } from '#stacks/reference/lab/compare-patterns.ts'
+import { loadPrices, type PriceSheet } from '#stacks/reference/lab/cost/price-sheet.ts'
+import {
+  type Comparison,
+  costOf,
+  type PatternMeasurement,
+  writeComparison,
+} from '#stacks/reference/lab/patterns/comparison.ts'
+import { patternsHtml } from '#stacks/reference/lab/patterns/page.ts'
+import { formatPatternComparison } from '#stacks/reference/lab/patterns/table.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import { connectEngine } from '#world/docker/docker-engine.ts'
-import { listWorlds } from '#world/docker/world-containers.ts'
-import { removeWorld } from '#world/down.ts'
-import { lockWorld } from '#world/locks/world-lock.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { pricesOption } from '../prices-option.ts'
 import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import {
-  hostConfig,
   createInterruptSignal,
   print,
   rateParser,
@@ -27,7 +26,7 @@ import {
   worldOption,
   writeHtmlReport,
 } from '../shared.ts'
-import { WorldManager } from '../world-manager.ts'
+import { withTemporaryWorld } from '../temporary-world.ts'
 
 interface Options extends OutOptions {
   readonly world: string
@@ -84,31 +83,10 @@ async function comparePatterns({
   const sheet = await loadPrices(prices)
   const startedAt = new Date().toISOString()
   const beganMs = performance.now()
-  const config = hostConfig()
   const interrupted = createInterruptSignal('healing the injected faults and removing the world')
   requireWritableOut({ out: drillsFolder })
-  const engine = await connectEngine(config, printNotice)
-  await using lock = await lockWorld({
-    docker: engine.docker,
-    world: name,
-    doing: 'compare patterns',
-    say: printNotice,
-  })
-  if ((await listWorlds(engine.docker)).includes(name))
-    throw new EnvironmentError(
-      `world ${name} already exists, but this command creates its own; choose another name with --world, or run ./firedrill down --world ${name}`,
-    )
-  const signal = AbortSignal.any([interrupted, lock.lost])
-  try {
-    await using manager = new WorldManager({ engine, config, name, signal: interrupted, lock })
-    const measuring = measurePatterns({
-      runs,
-      rate,
-      ready: (runbook) => manager.ready(runbook.topology, signal, runbook),
-      drillsFolder,
-      progress: drillProgress,
-      signal,
-    })
+  await withTemporaryWorld({ name, doing: 'compare patterns', interrupted }, async (ready, signal) => {
+    const measuring = measurePatterns({ runs, rate, ready, drillsFolder, progress: drillProgress, signal })
     let comparison: Comparison = { schemaVersion: 1, startedAt, wallMs: 0, patterns: [] }
     let page: string | null = null
     // Save after each pattern, so that earlier results survive if the next world fails to start.
@@ -121,8 +99,5 @@ async function comparePatterns({
     print(json === true ? pricedJson(comparison, sheet) : formatPatternComparison(comparison, sheet))
     printNotice(`report: ${page}`)
     if (html !== undefined) await writeHtmlReport(html, patternsHtml(comparison, sheet))
-  } finally {
-    await lock.claim()
-    await removeWorld(engine.docker, name)
-  }
+  })
 }

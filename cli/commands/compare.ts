@@ -1,15 +1,16 @@
 import type { Command } from 'commander'
-import { compareGroups, renderComparisonHtml, renderComparisonText } from '#report/compare.ts'
-import { allDrills, findGroup, findDuplicateGroups } from '#report/find-drills.ts'
+import { compareGroups, renderComparisonHtml, renderComparisonText, splitByStack } from '#harness/report/compare.ts'
+import { allDrills, findGroup, findDuplicateGroups } from '#harness/report/find-drills.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
 import { print, printNotice, writeHtmlReport } from '../shared.ts'
 import { registerComparePatterns } from './compare-patterns.ts'
+import { registerCompareStacks } from './compare-stacks.ts'
 
 export function registerCompare(program: Command): void {
   const command = program
     .command('compare')
-    .description('compare the results of drills or patterns')
+    .description('compare the results of drills, patterns or stacks')
     .argument(
       '<drills...>',
       "two or more of: a drill, a runbook name, a glob such as '*-region-loss', NAME=drill,drill",
@@ -19,6 +20,7 @@ export function registerCompare(program: Command): void {
     .option('--json', 'print the results as JSON')
     .action(compare)
   registerComparePatterns(command)
+  registerCompareStacks(command)
 }
 
 async function compare(
@@ -28,13 +30,14 @@ async function compare(
   if (selectors.length < 2) throw new EnvironmentError('specify at least two drills or groups to compare')
   const drillsFolder = options.out
   const all = await allDrills(drillsFolder, printNotice)
-  const groups = await Promise.all(selectors.map((word) => findGroup(word, drillsFolder, all, printNotice)))
+  const selected = await Promise.all(selectors.map((word) => findGroup(word, drillsFolder, all, printNotice)))
+  const groups = selected.flatMap(splitByStack)
   const names = groups.map(({ name }) => name)
   if (new Set(names).size < names.length)
     throw new EnvironmentError(
       `group names must be unique (${names.join(', ')}); name each group with NAME=drill,drill`,
     )
-  const same = findDuplicateGroups(groups)
+  const same = findDuplicateGroups(selected)
   if (same !== null) throw new EnvironmentError(`${same.join(' and ')} select the same drills; specify different ones`)
   const compared = compareGroups(groups)
   if (options.json !== true) print(renderComparisonText(groups, compared))

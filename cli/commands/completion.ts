@@ -1,8 +1,8 @@
 // Generates static completion scripts from the command definitions, so that pressing Tab does not start Node.
 import { Argument, type Command } from 'commander'
 import { faultKinds } from '#protocol/faults.ts'
-import { shippedTopologies } from '#runbook/topology-file.ts'
-import { shippedRunbooks } from '#runbook/validate.ts'
+import { shippedTopologies } from '#harness/runbook/topology-file.ts'
+import { shippedRunbooks } from '#harness/runbook/validate.ts'
 import { print } from '../shared.ts'
 
 interface CommandCompletion {

@@ -1,17 +1,18 @@
 import type { Command } from 'commander'
-import { composeText } from '#world/docker/compose-text.ts'
+import { isReference } from '#protocol/reference/topology.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { print } from '../shared.ts'
 import { addTopologyOptions, topologyFromOptions, type TopologyOptions } from '../topology-options.ts'
+import { composeText } from '../compose-text.ts'
 
 export function registerCompose(program: Command): void {
   const command = program.command('compose').description('print the Docker Compose file for a topology')
   addTopologyOptions(command).action(async (options: TopologyOptions) => {
     const topology = await topologyFromOptions(options)
-    if (topology.disk !== null)
+    if (isReference(topology) && topology.disk !== null)
       throw new EnvironmentError(
         'a Compose file cannot limit disk sizes; remove the disk setting, or use ./firedrill up',
       )
-    print(composeText(topology))
+    print(await composeText(topology))
   })
 }

@@ -1,11 +1,15 @@
+import { once } from 'node:events'
 import { Argument, type Command } from 'commander'
-import { requireEngine } from '#world/docker/docker-engine.ts'
+import { isReference } from '#protocol/reference/topology.ts'
+import { openWorldOn } from '#world/docker/docker-world.ts'
+import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { runInteractively } from '#world/docker/terminal.ts'
 import { findContainer } from '#world/docker/world-containers.ts'
+import { targetName } from '#world/running-world.ts'
 import { ensureWatchdog } from '../watchdog.ts'
-import { hostConfig, worldOption } from '../shared.ts'
-import { resolveContainerTarget } from '../target.ts'
+import { createInterruptSignal, hostConfig, integerParser, print, worldOption } from '../shared.ts'
+import { resolveContainerTarget, worldTopology } from '../target.ts'
 
 const programs: Readonly<Record<string, readonly string[]>> = {
   postgres: ['psql', '-U', 'agent', '-h', '/var/run/postgresql', 'firedrill'],
@@ -15,13 +19,18 @@ const programs: Readonly<Record<string, readonly string[]>> = {
 export function registerConnect(program: Command): void {
   program
     .command('connect')
-    .description('open psql, redis-cli or a shell in a container')
-    .addArgument(new Argument('<target>', 'container, such as postgres.a, redis.b or app.c'))
+    .description('open a client or shell in a container, or forward a port')
+    .addArgument(new Argument('<target>', 'container, such as postgres.a; with :PORT, forward a local port to it'))
     .argument('[command...]', 'command to run instead; put -- before it if it has options')
     .addOption(worldOption())
     .action(async (name: string, command: readonly string[], options: { readonly world: string }) => {
+      const [, container = name, portText] = /^(.*):(.*)$/.exec(name) ?? []
+      const port = portText === undefined ? null : integerParser('the port', 1, 65_535)(portText)
+      if (port !== null && command.length > 0)
+        throw new EnvironmentError('specify either a port or a command, not both')
       const engine = await requireEngine(hostConfig())
-      const target = await resolveContainerTarget(engine, options.world, name)
+      const topology = await worldTopology(engine, options.world)
+      const target = resolveContainerTarget(topology, container)
       await ensureWatchdog(engine, options.world)
       const { docker } = engine
       const { id, state } = await findContainer(docker, options.world, target)
@@ -29,7 +38,20 @@ export function registerConnect(program: Command): void {
         throw new EnvironmentError(
           `${name} of world ${options.world} is not running (${state}); run ./firedrill heal --world ${options.world}`,
         )
-      const argv = command.length > 0 ? command : (programs[target.service] ?? ['sh'])
-      process.exitCode = await runInteractively(docker, id, argv)
+      const client = isReference(topology) ? programs[target.service] : undefined
+      if (port !== null) await forwardPort(engine, options.world, targetName(target), port)
+      else process.exitCode = await runInteractively(docker, id, command.length > 0 ? command : (client ?? ['sh']))
     })
+}
+
+async function forwardPort({ docker }: Engine, name: string, host: string, port: number): Promise<void> {
+  await using world = await openWorldOn(docker, name)
+  const probe = await world.gateway.connect(host, port).catch((error: Error) => {
+    throw new EnvironmentError(`cannot connect to ${host}:${port} (${error.message}); check the port number`)
+  })
+  probe.destroy()
+  const local = await world.gateway.forward(host, port)
+  print(`forwarding 127.0.0.1:${local.port} to ${host}:${port}; press Ctrl-C to stop`)
+  await once(createInterruptSignal('stopping'), 'abort')
+  await local.close()
 }

@@ -1,14 +1,16 @@
 import { join } from 'node:path'
-import { type Command, Option } from 'commander'
-import { generateSchedule, defaultFuzzRate } from '#lab/fuzz/schedule.ts'
-import { maxRunMs } from '#lab/fuzz/evaluate.ts'
-import { runFuzz } from '#lab/fuzz/run-fuzz.ts'
-import type { Progress } from '#drill/progress.ts'
+import type { Command } from 'commander'
+import { generateSchedule, defaultFuzzRate } from '#harness/lab/fuzz/schedule.ts'
+import { fuzzProfileOf } from '#harness/lab/stack-lab.ts'
+import { describeStack } from '#harness/stack.ts'
+import { topologyOptions } from '#world/topology-environment.ts'
+import { runFuzz } from '#harness/lab/fuzz/run-fuzz.ts'
+import type { Progress } from '#harness/drill/progress.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import { type CommitMode, commitModes, topology as topologyShape } from '#protocol/topology.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { stateFolder } from '#world/host/checkout.ts'
 import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
 import { removeWorld, describeStuckNetworks } from '#world/down.ts'
 import { stopWatchdog, removeWatchdogLog } from '#world/stop-watchdog.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
@@ -23,14 +25,19 @@ import {
   integerParser,
   worldOption,
 } from '../shared.ts'
+import {
+  addTopologyOptions,
+  mergeTopologyOptions,
+  topologyFromOptions,
+  type TopologyOptions,
+} from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 
-interface FuzzCommandOptions extends OutOptions, RecreateOptions {
+interface FuzzCommandOptions extends OutOptions, RecreateOptions, TopologyOptions {
   readonly world: string
   readonly runs: number
   readonly seed?: number
   readonly only?: number
-  readonly commit: CommitMode
   readonly rate: number
   readonly keep?: true
   readonly steps?: true
@@ -48,29 +55,28 @@ export function registerFuzz(program: Command): void {
     .option('--runs <number>', 'number of runs', integerParser('--runs', 1, maxRuns), 10)
     .option('--seed <number>', 'random seed (default: generated and printed)', integerParser('--seed', 0, 2 ** 31 - 1))
     .option('--only <number>', 'replay only this run of the seed, counted from 1', integerParser('--only', 1, maxRuns))
-    .addOption(
-      new Option('--commit <mode>', 'commit mode; with async, lost writes are not a violation')
-        .choices([...commitModes])
-        .default('quorum'),
-    )
     .option('--rate <number>', 'operations per second', rateParser(1), defaultFuzzRate)
     .addOption(outOption())
     .option('--keep', 'also keep the drill folders of passing runs')
     .option('--steps', "show each drill's steps")
     .option('--dry-run', 'print the runbooks that would be run')
     .addHelpText('after', '\nExit codes: 0 no violation, 1 violation, 2 unknown, 3 usage or environment error.')
-  addRecreateOption(command).action(fuzz)
+  addRecreateOption(addTopologyOptions(command)).action(fuzz)
 }
 
 async function fuzz(options: FuzzCommandOptions): Promise<void> {
   const config = hostConfig()
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
-  const topology = topologyShape.parse({ commit: options.commit })
+  const topology = await topologyFromOptions(options)
+  if (topology.regions.length < 2)
+    throw new EnvironmentError('fuzz needs at least two regions; choose another --topology, or use soak')
+  const stated = await mergeTopologyOptions(options)
+  const { maxRunMs } = fuzzProfileOf(topology)
   const runs =
     options.only === undefined ? Array.from({ length: options.runs }, (_, index) => index + 1) : [options.only]
   if (options.dryRun === true) {
     for (const run of runs)
-      print(`# run ${run} of seed ${seed}\n${generateSchedule({ ...options, seed, run, topology }).text}`)
+      print(`# run ${run} of seed ${seed}\n${generateSchedule({ ...options, seed, run, topology, stated }).text}`)
     return
   }
   const interrupted = createInterruptSignal('healing the injected faults')
@@ -87,15 +93,14 @@ async function fuzz(options: FuzzCommandOptions): Promise<void> {
   const world = await manager.start(topology)
   // Remove the world on exit only if this command created it.
   if (!found) ends.defer(async () => takeDown(engine.docker, options.world, lock))
-  const { commit, home, pattern } = topology
   print(
-    `fuzz --seed ${seed}: ${options.only === undefined ? `${runs.length} runs` : `run ${options.only}`} in world ${options.world} (${pattern}, commit ${commit}, home ${home}), each at most ${maxRunMs / 1000} s; to replay a run: --seed ${seed}${options.rate === defaultFuzzRate ? '' : ` --rate ${options.rate}`} --only RUN`,
+    `fuzz --seed ${seed}: ${options.only === undefined ? `${runs.length} runs` : `run ${options.only}`} in world ${options.world} (${describeStack(topology).label}), each at most ${maxRunMs / 1000} s; to replay a run: --seed ${seed}${options.rate === defaultFuzzRate ? '' : ` --rate ${options.rate}`}${topologyOptions(topology)} --only RUN`,
   )
   const { verdict } = await runFuzz({
     world,
     seed,
     runs,
-    commit,
+    stated,
     rate: options.rate,
     recordFolder: join(stateFolder, 'fuzz', options.world),
     drillsFolder: options.out,

@@ -1,27 +1,26 @@
 import { Argument, type Command } from 'commander'
 import { healFault } from '#chaos/inject.ts'
-import { readLedger } from '#world/view/wan-calls.ts'
-import { healWorld } from '#drill/heal-world.ts'
+import { readLedger } from '#world/wan-calls.ts'
+import { healWorld } from '#harness/drill/heal-world.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { requireEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError, environmentExitCode } from '#world/host/environment-error.ts'
-import { DecisionNeeded, waitUntilReadyAgain } from '#world/ready-again.ts'
+import { isReference } from '#protocol/reference/topology.ts'
+import { describePermanentLosses } from '#stacks/reference/deployment/lost-disks.ts'
+import { deploymentOf } from '#world/deployment.ts'
+import { DecisionNeeded } from '#world/existing.ts'
+import { markCreationFinished } from '#world/unfinished.ts'
 import { reconnect } from '#world/reconnect.ts'
-import {
-  hasVolumes,
-  describePermanentLosses,
-  describeRecreated,
-  recreateMissingContainers,
-} from '#world/recreate-containers.ts'
+import { hasVolumes, describeRecreated, recreateMissingContainers } from '#world/recreate-containers.ts'
 import { findContainer, listContainers } from '#world/docker/world-containers.ts'
 import { startWan } from '#world/wan-start.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, print, printNotice, worldOption } from '../shared.ts'
 
-const waitNoticeAfterMs = 3000
+const waitNoticeIntervalMs = 10_000
 
 interface HealOptions {
   readonly world: string
@@ -62,11 +61,11 @@ async function heal(fault: string | undefined, options: HealOptions): Promise<vo
   const hasWan = containers.some(({ service }) => service === 'wan')
   const wokenFirst = hasWan ? await ensureWanRunning(engine, options.world) : null
   const {
-    layout,
+    topology,
     recreated: remade,
     revived,
   } = await recreateMissingContainers({ engine, config: hostConfig(), world: options.world, say: printNotice })
-  for (const line of [...describeRecreated(layout, remade), ...revived]) print(`healed: ${line}`)
+  for (const line of [...describeRecreated(topology, remade), ...revived]) print(`healed: ${line}`)
   const reconnected = await reconnect(docker, options.world)
   for (const name of reconnected) print(`healed: reconnected ${name} to its network`)
   const woken = hasWan ? wokenFirst : await ensureWanRunning(engine, options.world)
@@ -74,28 +73,34 @@ async function heal(fault: string | undefined, options: HealOptions): Promise<vo
   await using world = await openWorldOn(docker, options.world)
   const { healed, left } = await healWorld(world)
   for (const line of healed) print(`healed: ${line}`)
-  const lost = describePermanentLosses(remade, world.name, world.topology)
+  const lost = isReference(topology) ? describePermanentLosses(remade, world.name, topology) : []
   // Check readiness even if nothing needed healing, because an earlier heal may have been interrupted.
   const problems = lost.length + left.length > 0 ? lost : await findReadinessProblems(world)
-  for (const line of [...left, ...problems]) print(`unresolved: ${line}`)
+  for (const line of [...left, ...problems]) print(`unresolved: ${world.redact(line)}`)
   if (woken === null && remade.length + reconnected.length + healed.length + left.length + problems.length === 0)
     print(`world ${world.name} has no active faults or load`)
   if (left.length + problems.length > 0) process.exitCode = environmentExitCode
 }
 
 async function findReadinessProblems(world: DockerWorld): Promise<readonly string[]> {
-  const noticeTimer = setTimeout(
-    () => printNotice(`waiting for world ${world.name} to become ready`),
-    waitNoticeAfterMs,
+  let reason = ''
+  const noticeTimer = setInterval(
+    () => printNotice(`waiting for world ${world.name} to become ready${reason}`),
+    waitNoticeIntervalMs,
   )
   try {
-    await waitUntilReadyAgain(world, new AbortController().signal)
+    await deploymentOf(world.topology).waitUntilReady(world, {
+      note: (text) => (reason = `: ${text}`),
+      isNew: false,
+      signal: AbortSignal.any([]),
+    })
+    await markCreationFinished(world.name)
     return []
   } catch (error) {
     if (error instanceof DecisionNeeded) return [error.message]
-    return [`the world is ${messageOf(error)}; see ./firedrill status --world ${world.name}`]
+    return [`world ${world.name}: ${messageOf(error)}; see ./firedrill status --world ${world.name}`]
   } finally {
-    clearTimeout(noticeTimer)
+    clearInterval(noticeTimer)
   }
 }
 

@@ -1,18 +1,23 @@
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { LineCounter } from 'yaml'
-import { readText, readYaml, type YamlKind } from '#runbook/read-yaml.ts'
+import { readText, readYaml, type YamlKind } from '#harness/runbook/read-yaml.ts'
+import { checkActualRole, observedRoles } from '#stacks/reference/deployment/roles.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { checkComposeRoles, parseComposeLayout } from '#world/docker/compose-roles.ts'
+import { readComposeRoles } from '#world/docker/compose-roles.ts'
 import { type Engine, probeEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import type { Resource, RoleFinding } from '#world/failover-roles.ts'
-import { checkLiveRoles } from '#world/live-roles.ts'
+import { checkRoleLabel, type LocatedResource, type Resource, type RoleFinding } from '#world/failover-roles.ts'
+import { liveResources } from '#world/live-roles.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
 import { hostConfig, print, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
+import { composeText } from '../compose-text.ts'
+import { readStatus } from '../read-status.ts'
+import { addTopologyFile, topologyFromOptions } from '../topology-options.ts'
 
 interface LintOptions {
   readonly world: string
+  readonly topology?: string
 }
 
 interface Report {
@@ -22,8 +27,7 @@ interface Report {
 }
 
 interface Finding extends RoleFinding {
-  readonly where: string
-  readonly resource: Resource
+  readonly resource: LocatedResource
 }
 
 /** Compose files may use tags such as `!reset`, and the built-in one has about 200 aliases. */
@@ -31,8 +35,7 @@ const composeKind: YamlKind = { label: 'a compose file', maxAliases: 10_000, all
 const shippedFile = 'docker-compose.yml'
 
 export function registerLint(program: Command): void {
-  program
-    .command('lint')
+  addTopologyFile(program.command('lint'))
     .description('check the failover_role labels of Docker resources')
     .argument('[file]', 'Compose file to check (default: the built-in file and the running world)')
     .addOption(worldOption())
@@ -42,8 +45,9 @@ export function registerLint(program: Command): void {
     )
     .action(async (file: string | undefined, options: LintOptions, command: Command) => {
       const isWorldExplicit = command.getOptionValueSource('world') === 'cli'
-      const reports = [await lintFile(file)]
-      if (file === undefined || isWorldExplicit) reports.push(await lintWorld(options.world, isWorldExplicit))
+      const reports = [await lintFile(file, options)]
+      if ((file ?? options.topology) === undefined || isWorldExplicit)
+        reports.push(await lintWorld(options.world, isWorldExplicit))
       const found = reports.flatMap((each) => each.findings)
       for (const { findings, clean } of reports) {
         for (const each of findings) print(formatFinding(each))
@@ -53,24 +57,29 @@ export function registerLint(program: Command): void {
     })
 }
 
-function formatFinding({ where, resource, verdict, expected, seen, remedy }: Finding): string {
-  return `${where}: ${resource.name}: failover_role ${verdict}: expected ${expected}, found ${seen}; ${remedy}`
+function formatFinding({ resource, verdict, expected, seen, remedy }: Finding): string {
+  return `${resource.where}: ${resource.name}: failover_role ${verdict}: expected ${expected}, found ${seen}; ${remedy}`
 }
 
-async function lintFile(file: string | undefined): Promise<Report> {
-  const path = file ?? join(checkout, shippedFile)
-  const shown = file ?? shippedFile
-  const lineCounter = new LineCounter()
-  const text = await readText(path, composeKind)
-  const document = readYaml(shown, text, lineCounter, composeKind)
-  const { resources, findings } = checkComposeRoles(parseComposeLayout(shown, text), {
-    file: shown,
-    document,
-    lineCounter,
+function check(resources: readonly LocatedResource[], rule: (resource: Resource) => RoleFinding | null): Finding[] {
+  return resources.flatMap((resource) => {
+    const finding = rule(resource)
+    return finding === null ? [] : [{ ...finding, resource }]
   })
+}
+
+async function lintFile(file: string | undefined, { topology: name }: LintOptions): Promise<Report> {
+  const fallback = await topologyFromOptions({ set: [], ...(name !== undefined && { topology: name }) })
+  const isGenerated = file === undefined && name !== undefined
+  const shown = isGenerated ? `compose file of ${name}` : (file ?? shippedFile)
+  const text = await (isGenerated ? composeText(fallback) : readText(file ?? join(checkout, shippedFile), composeKind))
+  const lineCounter = new LineCounter()
+  const document = readYaml(shown, text, lineCounter, composeKind)
+  const { resources, topology } = readComposeRoles({ file: shown, document, lineCounter })
+  const findings = check(resources, (each) => checkRoleLabel(each, topology ?? fallback))
   return {
     findings,
-    clean: `${shown}: ${resources} services, networks and volumes, all failover_role labels are correct`,
+    clean: `${shown}: ${resources.length} services, networks and volumes, all failover_role labels are correct`,
   }
 }
 
@@ -78,9 +87,16 @@ async function lintFile(file: string | undefined): Promise<Report> {
 async function lintWorld(world: string, isExplicit: boolean): Promise<Report> {
   const docker = await runningWorld(world, isExplicit)
   if (docker === null) return { findings: [], clean: null }
-  const { resources, findings, unseen } = await checkLiveRoles(docker, world)
-  if (unseen !== null) printNotice(`could not query the current Postgres roles in world ${world}: ${unseen}`)
-  const clean = `world ${world}: ${resources} containers, networks and volumes, all failover_role labels are correct`
+  const status = await readStatus(docker, world)
+  const resources = await liveResources(docker, world)
+  const findings = check(resources, (each) => checkRoleLabel(each, status.topology))
+  if ('controllers' in status) {
+    const observed = observedRoles(world, status)
+    findings.push(...check(resources, (each) => checkActualRole(each, observed)))
+    const reason = status.wanReason ?? status.controllers[0]?.reason ?? 'no epoch is known'
+    if (observed.record === null) printNotice(`could not query the current Postgres roles in world ${world}: ${reason}`)
+  }
+  const clean = `world ${world}: ${resources.length} containers, networks and volumes, all failover_role labels are correct`
   return { findings, clean }
 }
 

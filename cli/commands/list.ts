@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Argument, type Command } from 'commander'
-import { standardLayout } from '#protocol/layout.ts'
+import { defaultTopology, type Runbook } from '#protocol/runbook.ts'
 import { unsupportedFaults } from '#protocol/unsupported-faults.ts'
-import { describeFaults, faultDurationParameter } from '#runbook/fault-descriptions.ts'
-import { shippedTopologies } from '#runbook/topology-file.ts'
-import { loadRunbook, shippedRunbooks } from '#runbook/validate.ts'
+import { describeFaults, faultDurationParameter } from '#harness/runbook/fault-descriptions.ts'
+import { shippedTopologies } from '#harness/runbook/topology-file.ts'
+import { loadRunbook, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { checkFaultKind } from '../fault-kind.ts'
@@ -20,7 +20,7 @@ interface ListOptions {
   readonly json?: true
 }
 
-interface Entry {
+interface Entry extends Partial<Pick<Runbook, 'description' | 'owner' | 'tags'>> {
   readonly name: string
   readonly title: string
 }
@@ -54,7 +54,8 @@ async function list(
 
 async function runbookEntry(name: string): Promise<Entry> {
   const { runbook } = await loadRunbook(name, { set: [], canApprove: true })
-  return { name, title: runbook.title }
+  const { title, description, owner, tags } = runbook
+  return { name, title, description, owner, tags }
 }
 
 /** The title of a built-in topology is the comment on its first line. */
@@ -66,8 +67,12 @@ async function topologyEntry(name: string): Promise<Entry> {
 /** Targets use the site names of the existing world, or those of the default topology. */
 async function printFaultKinds(kind: string | undefined, { world, json }: ListOptions): Promise<void> {
   if (kind !== undefined) checkFaultKind(kind)
-  const layout = (await readExistingTopology(world)) ?? standardLayout
-  const kinds = describeFaults(layout).filter((each) => kind === undefined || each.kind === kind)
+  const topology = (await readExistingTopology(world)) ?? defaultTopology
+  const kinds = describeFaults(topology).filter((each) => kind === undefined || each.kind === kind)
+  if (kinds.length === 0)
+    throw new EnvironmentError(
+      `the ${topology.stack} stack of world ${world} does not support ${kind}; run ./firedrill list faults`,
+    )
   if (json === true)
     return print(JSON.stringify({ kinds, for: faultDurationParameter(), notOffered: unsupportedFaults }, null, 2))
   if (kind !== undefined) return print(formatFaultDetails(kinds, faultDurationParameter()))
@@ -76,5 +81,7 @@ async function printFaultKinds(kind: string | undefined, { world, json }: ListOp
 }
 
 function formatEntries(entries: readonly Entry[]): string {
-  return textColumns(entries.map(({ name, title }) => [name, title])).join('\n')
+  return textColumns(
+    entries.map(({ name, title, tags = [] }) => [name, tags.length === 0 ? title : `${title} [${tags.join(', ')}]`]),
+  ).join('\n')
 }

@@ -4,9 +4,10 @@ import { requireEngine } from '#world/docker/docker-engine.ts'
 import { readContainerOutput } from '#world/docker/docker-output.ts'
 import { followLogs } from '#world/docker/terminal.ts'
 import { findContainer } from '#world/docker/world-containers.ts'
+import { readRedactor } from '#world/redact.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, createInterruptSignal, print, worldOption } from '../shared.ts'
-import { resolveContainerTarget } from '../target.ts'
+import { resolveContainerTarget, worldTopology } from '../target.ts'
 
 export function registerLogs(program: Command): void {
   program
@@ -17,11 +18,12 @@ export function registerLogs(program: Command): void {
     .option('-f, --follow', 'stream new output until Ctrl-C')
     .action(async (name: string, options: { readonly world: string; readonly follow?: true }) => {
       const engine = await requireEngine(hostConfig())
-      const target = await resolveContainerTarget(engine, options.world, name)
+      const target = resolveContainerTarget(await worldTopology(engine, options.world), name)
       await ensureWatchdog(engine, options.world)
       const { docker } = engine
       const { id } = await findContainer(docker, options.world, target)
-      if (options.follow === true) await followLogs(docker, id, createInterruptSignal('stopping'))
-      else print(await readContainerOutput(docker.getContainer(id)))
+      const redact = await readRedactor(docker, options.world)
+      if (options.follow === true) await followLogs(docker, id, redact, createInterruptSignal('stopping'))
+      else print(redact(await readContainerOutput(docker.getContainer(id))))
     })
 }

@@ -1,12 +1,13 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { orderRequest } from '#protocol/order.ts'
-import { formatCount } from '#report/format.ts'
-import { formatMs } from '#runbook/objectives.ts'
+import { orderRequest } from '#protocol/reference/order.ts'
+import { formatCount } from '#harness/report/format.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { moveUser, openHomeSessions, checkUserMovable } from '#world/view/move-user.ts'
+import { asReference } from '#stacks/reference/control/data-set-view.ts'
+import { moveUser, openHomeSessions, checkUserMovable } from '#stacks/reference/control/move-user.ts'
 import { selectDataSetViews } from '../data-set-option.ts'
 import { hostConfig, createInterruptSignal, print, printNotice, worldOption } from '../shared.ts'
 
@@ -19,7 +20,8 @@ export function registerMoveUser(program: Command): void {
     .addOption(worldOption())
     .action(async (customer: string, options: { readonly world: string; readonly to: string }) => {
       const { docker } = await requireEngine(hostConfig())
-      await using world = await openWorldOn(docker, options.world)
+      await using opened = await openWorldOn(docker, options.world)
+      const world = asReference(opened)
       const refusal = checkUserMovable(world.topology, customer)
       if (refusal !== null) throw new EnvironmentError(refusal)
       selectDataSetViews(world, options.to, '--to')

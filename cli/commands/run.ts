@@ -2,25 +2,33 @@ import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Command, Option } from 'commander'
-import { groupByTopology, renderGameDayJunit, renderSummary, runGameDay, worstExitCode } from '#drill/game-day.ts'
-import type { ConfirmPrompt } from '#drill/live-drill.ts'
-import { renderPlan } from '#drill/plan.ts'
-import { renderJunit } from '#report/junit.ts'
-import { reportDrill } from '#report/past-drill.ts'
-import type { DrillOptions, DrillResult } from '#drill/run-drill.ts'
-import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks, definesRegions } from '#runbook/validate.ts'
-import { loadTopology } from '#runbook/topology-file.ts'
+import {
+  groupByTopology,
+  renderGameDayJunit,
+  renderSummary,
+  runGameDay,
+  worstExitCode,
+} from '#harness/drill/game-day.ts'
+import type { ConfirmPrompt } from '#harness/drill/live-drill.ts'
+import { renderPlan } from '#harness/drill/plan.ts'
+import { renderJunit } from '#harness/report/junit.ts'
+import { reportDrill } from '#harness/report/past-drill.ts'
+import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
+import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
+import { loadTopology } from '#harness/runbook/topology-file.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
-import { patternNames, defaultPattern } from '#protocol/patterns/patterns.ts'
-import { commitModes, type Topology } from '#protocol/topology.ts'
+import { patternNames } from '#protocol/reference/patterns/patterns.ts'
+import { commitModes, isReference } from '#protocol/reference/topology.ts'
+import { type Topology } from '#protocol/topology.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { siteSettings } from '#world/topology-environment.ts'
+import { deploymentOf } from '#world/deployment.ts'
+import { siteSettings } from '#stacks/reference/deployment/settings.ts'
 import { promptYesNo, canPrompt } from '../prompt.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { readExistingTopology } from '../existing-topology.ts'
@@ -30,13 +38,13 @@ import {
   createInterruptSignal,
   parseOtlpEndpoint,
   print,
-  shellQuote,
   rateParser,
   printNotice,
   integerParser,
   worldOption,
   formatWorldFlag,
 } from '../shared.ts'
+import { shellQuote } from '#world/topology-environment.ts'
 import { addTopologyFile, collectRepeatedOption, expandShorthandOptions } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 
@@ -51,12 +59,15 @@ interface RunOptions extends OutOptions, RecreateOptions {
   readonly all?: true
   readonly junit?: string
   readonly dryRun?: true
+  readonly allowExec?: true
   readonly approveInDashboard?: true
   readonly verbose?: true
   readonly json?: true
   readonly otlp?: string
   readonly dashboard: boolean
 }
+
+export type RunSettings = Pick<RunOptions, 'topology' | 'set' | 'pattern' | 'commit' | 'rate' | 'allowExec'>
 
 export function registerRun(program: Command): void {
   const command = program
@@ -77,6 +88,7 @@ export function registerRun(program: Command): void {
     .option('--seed <number>', 'random seed for the load (default: generated)', integerParser('--seed', 0, 2 ** 31 - 1))
     .option('--dry-run', 'print the steps, their targets and the duration; does not need Docker')
     .option('--yes', 'confirm all approve steps and --recreate')
+    .option('--allow-exec', 'let exec steps run commands on this machine')
     .option('--approve-in-dashboard', 'wait for approvals in the dashboard, even without a terminal')
     .option('--junit <file>', 'write one JUnit file, with a suite for each runbook')
     .option('-v, --verbose', 'print all results instead of the summary')
@@ -146,7 +158,8 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
   process.exitCode = worstExitCode(outcomes)
 }
 
-const setsSites = ({ set }: RunOptions): boolean => set.some((each) => /^topology\.(regions|areas|witness)=/.test(each))
+const setsSites = ({ set }: RunSettings): boolean =>
+  set.some((each) => /^topology\.(regions|areas|witness)=/.test(each))
 
 /** Returns the topology of the existing world, or null if there is none or the options override its sites. */
 async function findInheritedTopology(options: RunOptions): Promise<Topology | null> {
@@ -168,7 +181,13 @@ async function loadAll(
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
   const canApprove =
     options.dryRun === true || options.yes === true || options.approveInDashboard === true || canPrompt()
-  const loadOptions = { topology, world, set: settingsOf(options), canApprove }
+  const loadOptions = {
+    topology,
+    world,
+    set: settingsOf(options),
+    canApprove,
+    allowExec: options.allowExec ?? options.dryRun,
+  }
   const wanted = options.all === true ? await listCompatibleRunbooks(loadOptions) : names
   if (wanted.length === 0)
     throw new EnvironmentError('specify a runbook or --all; ./firedrill list runbooks shows the built-in runbooks')
@@ -180,25 +199,27 @@ async function loadAll(
 /** Returns the built-in runbooks that support the selected topology and pattern, and prints those it skips. */
 async function listCompatibleRunbooks(loadOptions: Parameters<typeof loadRunbooks>[1]): Promise<readonly string[]> {
   const all = await shippedRunbooks()
-  const regions = JSON.stringify(loadOptions.world?.regions ?? standardLayout.regions)
-  const hasOtherSites = loadOptions.topology !== undefined || regions !== JSON.stringify(standardLayout.regions)
   const pattern = loadOptions.set.filter((each) => each.startsWith('topology.pattern='))
-  if (!hasOtherSites && pattern.length === 0 && (loadOptions.world?.pattern ?? defaultPattern) === defaultPattern)
-    return all
-  // Ignore the other settings here: an invalid one must cause an error later, not skip the runbook.
-  const plain = { ...loadOptions, set: pattern, canApprove: true }
-  const isFit = async (name: string): Promise<boolean> =>
-    (!hasOtherSites || loadOptions.topology?.['regions'] !== undefined || !(await definesRegions(name))) &&
-    (await loadRunbooks([name], plain)).problems.length === 0
-  const fit = await Promise.all(all.map(isFit))
-  const left = all.filter((_, index) => fit[index] === false)
+  const { regions } = loadOptions.world ?? standardLayout
+  // Only a world with the default regions may be replaced for a runbook that defines its own.
+  const keepsRegions = loadOptions.topology !== undefined || regions.join() !== standardLayout.regions.join()
+  const wanted = [loadOptions.topology?.['regions'] ?? regions].flat().map(String).join()
+  const reasonToSkip = async (name: string): Promise<string | undefined> => {
+    // Ignore the other settings here: an invalid one must cause an error later, not skip the runbook.
+    const { valid, problems } = await loadRunbooks([name], { ...loadOptions, set: pattern, canApprove: true })
+    const own = valid[0]?.runbook.topology.regions.join()
+    return problems[0] ?? (keepsRegions && own !== wanted ? `it requires the regions ${own}` : undefined)
+  }
+  const reasons = await Promise.all(all.map(reasonToSkip))
+  const fit = all.filter((_, index) => reasons[index] === undefined)
   // If no runbook fits, the topology itself is invalid. Loading one runbook reports why.
-  if (left.length === all.length) return ['region-loss']
-  if (left.length > 0) printNotice(`skipping runbooks that need another topology: ${left.join(', ')}`)
-  return all.filter((_, index) => fit[index] === true)
+  if (fit.length === 0) return ['region-loss']
+  for (const [index, reason] of reasons.entries())
+    if (reason !== undefined) printNotice(`skipping ${all[index]}: ${reason}`)
+  return fit
 }
 
-function settingsOf({ pattern, commit, rate, set }: RunOptions): readonly string[] {
+export function settingsOf({ pattern, commit, rate, set }: RunSettings): readonly string[] {
   const rateSettings = rate === undefined ? [] : [`load.rate=${rate}/s`]
   const conflict = set.find((each) => each.startsWith('load.rate='))
   if (rate !== undefined && conflict !== undefined)
@@ -235,7 +256,7 @@ async function drillIn(
 ): Promise<DrillResult> {
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   // Dry runs and invalid runbooks do not need the database clients.
-  const { runDrill } = await import('#drill/run-drill.ts')
+  const { runDrill } = await import('#harness/drill/run-drill.ts')
   const result = await runDrill({
     world,
     loaded,
@@ -249,7 +270,7 @@ async function drillIn(
   const endpoint = options.otlp ?? hostConfig().otlpEndpoint
   if (endpoint !== null) {
     // Imported lazily because OpenTelemetry is slow to load.
-    const { sendTraces } = await import('#observe/telemetry/send-traces.ts')
+    const { sendTraces } = await import('#harness/observe/telemetry/send-traces.ts')
     printNotice(await sendTraces(result.folder, endpoint))
   }
   return result
@@ -267,13 +288,16 @@ async function printResult({ journal, folder }: DrillResult, options: RunOptions
 }
 
 /** Returns the command line that reproduces the drill. */
-function commandOf(loaded: LoadedRunbook, options: RunOptions, seed: number): string {
+export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string {
   const isShipped = loaded.file.startsWith(join(checkout, 'runbooks'))
   const isStated = options.topology !== undefined || setsSites(options)
   // Include the sites explicitly, because a different world may be running when the command is repeated.
-  const sites = isStated ? [] : siteSettings(loaded.runbook.topology)
-  const topology = options.topology === undefined ? [] : ['--topology', options.topology]
+  const { topology: used } = loaded.runbook
+  const sites = isStated || !isReference(used) ? [] : siteSettings(used)
+  const inherited = isReference(used) ? [] : deploymentOf(used).commandOptions(used)
+  const topology = options.topology === undefined ? inherited : ['--topology', options.topology]
   const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
+  if (options.allowExec === true) argv.push('--allow-exec')
   return [...argv, ...[...new Set([...sites, ...settingsOf(options)])].flatMap((each) => ['--set', each])]
     .map(shellQuote)
     .join(' ')

@@ -1,10 +1,14 @@
 // Mutation testing: removes one safety rule at a time from a copy of the code, and searches for an invariant violation.
 import { requireClone } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { searchMutation, type MutationSearchResult, replayMutated } from '#simulation/mutations/hunt.ts'
-import { mutations } from '#simulation/mutations/list.ts'
-import { filesOf, type Mutation } from '#simulation/mutations/mutation.ts'
-import { invariants } from '#simulation/violation.ts'
+import {
+  searchMutation,
+  type MutationSearchResult,
+  replayMutated,
+} from '#stacks/reference/simulation/mutations/hunt.ts'
+import { mutations } from '#stacks/reference/simulation/mutations/list.ts'
+import { filesOf, type Mutation } from '#stacks/reference/simulation/mutations/mutation.ts'
+import { invariants } from '#stacks/reference/simulation/violation.ts'
 import { createInterruptSignal, print, printNotice } from '../shared.ts'
 import { printScheduleOutcome, printSchedule } from './simulate-transcript.ts'
 

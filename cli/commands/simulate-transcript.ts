@@ -1,6 +1,6 @@
-import type { Schedule } from '#simulation/schedule.ts'
-import type { ScheduleOutcome } from '#simulation/run.ts'
-import { invariants } from '#simulation/violation.ts'
+import type { Schedule } from '#stacks/reference/simulation/schedule.ts'
+import type { ScheduleOutcome } from '#stacks/reference/simulation/run.ts'
+import { invariants } from '#stacks/reference/simulation/violation.ts'
 import { print } from '../shared.ts'
 
 export function printSchedule({ faults, ...settings }: Schedule): void {

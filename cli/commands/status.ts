@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { requireEngine } from '#world/docker/docker-engine.ts'
-import { readWorldStatus } from '#world/status.ts'
+import { readStatus } from '../read-status.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, print, worldOption } from '../shared.ts'
 import { formatStatus } from '../status-screen.ts'
@@ -14,7 +14,7 @@ export function registerStatus(program: Command): void {
     .action(async (options: { readonly world: string; readonly json?: true }) => {
       const engine = await requireEngine(hostConfig())
       await ensureWatchdog(engine, options.world)
-      const status = await readWorldStatus(engine.docker, options.world)
+      const status = await readStatus(engine.docker, options.world)
       print(options.json === true ? JSON.stringify(status, null, 2) : formatStatus(status))
     })
 }

@@ -1,12 +1,18 @@
 import type { Command } from 'commander'
-import { topologyNotes } from '#runbook/topology-file.ts'
-import { describeTopology } from '#runbook/describe-topology.ts'
+import { isWholeTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
+import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { planUp } from '#world/up.ts'
 import { hostConfig, createInterruptSignal, print, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
-import { addTopologyOptions, topologyFromOptions, type TopologyOptions } from '../topology-options.ts'
+import { readExistingTopology } from '../existing-topology.ts'
+import {
+  addTopologyOptions,
+  mergeTopologyOptions,
+  topologyFromOptions,
+  type TopologyOptions,
+} from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 
 interface UpOptions extends TopologyOptions, RecreateOptions {
@@ -27,7 +33,10 @@ export function registerUp(program: Command): void {
 
 async function up(options: UpOptions): Promise<void> {
   const config = hostConfig()
-  const topology = await topologyFromOptions(options)
+  // The options cannot express a topology that is defined by a file, so plain `up` keeps that of an existing world.
+  const isPlain = options.topology === undefined && Object.keys(await mergeTopologyOptions(options)).length === 0
+  const existing = isPlain ? await readExistingTopology(options.world) : null
+  const topology = isWholeTopology(existing) ? existing : await topologyFromOptions(options)
   for (const note of topologyNotes(topology)) printNotice(note)
   if (options.dryRun === true) {
     const engine = await requireEngine(config)

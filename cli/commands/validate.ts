@@ -1,9 +1,9 @@
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { runbookSchema } from '#runbook/schema.ts'
-import { loadTopology, topologyNotes } from '#runbook/topology-file.ts'
-import { loadRunbooks, RunbookInvalid, shippedRunbooks } from '#runbook/validate.ts'
+import { runbookSchema } from '#harness/runbook/schema.ts'
+import { loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
+import { loadRunbooks, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { EnvironmentError, environmentExitCode } from '#world/host/environment-error.ts'
 import { print, printNotice } from '../shared.ts'
 import { addTopologyFile, collectRepeatedOption, topologyFromOptions } from '../topology-options.ts'
@@ -14,6 +14,7 @@ export function registerValidate(program: Command): void {
     .description('check runbooks or a topology for errors')
     .argument('[runbooks...]', 'built-in runbook names such as region-loss, files or folders')
     .option('--json', 'print { valid, validFiles, problems } as JSON')
+    .option('--allow-exec', 'accept exec steps that run commands on this machine')
     .option('--schema', 'print the JSON Schema of runbooks, for editors')
     .option(
       '--set <name=value>',
@@ -28,6 +29,7 @@ interface ValidateOptions {
   readonly topology?: string
   readonly set: readonly string[]
   readonly schema?: true
+  readonly allowExec?: true
   readonly json?: true
 }
 
@@ -57,7 +59,7 @@ async function validateFiles(names: readonly string[], options: ValidateOptions)
   }
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
   const files = (await Promise.all(names.map(expandFolder))).flat()
-  const { valid, problems } = await loadRunbooks(files, { topology, set: options.set, canApprove: true })
+  const { valid, problems } = await loadRunbooks(files, { ...options, topology, canApprove: true })
   return { validFiles: valid.map(({ file }) => file), problems }
 }
 

@@ -1,8 +1,8 @@
 // Archives a primary to its region's object store: a full backup at the start of each epoch, incremental backups, and
 // all WAL (docs/decisions/015).
 import { readdir } from 'node:fs/promises'
-import { type BackupReply, describeFullStore, maxArchiveLagMs } from '#protocol/backups.ts'
-import type { History } from '#protocol/epoch.ts'
+import { type BackupReply, describeFullStore, maxArchiveLagMs } from '#protocol/reference/backups.ts'
+import type { History } from '#protocol/reference/epoch.ts'
 import { siteEntries } from '#protocol/layout.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import { messageOf } from '#runtime/message-of.ts'

@@ -1,6 +1,12 @@
 // Client for the local region's object store. Runs pgBackRest against it for one data set.
 import { renameSync, writeFileSync } from 'node:fs'
-import { backupsReply, type BackupsReply, backupBucket, storeStatus, type StoreStatus } from '#protocol/backups.ts'
+import {
+  backupsReply,
+  type BackupsReply,
+  backupBucket,
+  storeStatus,
+  type StoreStatus,
+} from '#protocol/reference/backups.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Secrets } from '#runtime/config.ts'
 import { call } from '#runtime/http.ts'

@@ -1,7 +1,7 @@
 // The agent's backup features: archiving, restoring the node, and point-in-time instances.
 import type { FastifyInstance } from 'fastify'
-import { type Backup, backupRequest, pointInTimeRestoreRequest } from '#protocol/backups.ts'
-import type { History } from '#protocol/epoch.ts'
+import { type Backup, backupRequest, pointInTimeRestoreRequest } from '#protocol/reference/backups.ts'
+import type { History } from '#protocol/reference/epoch.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { Archive, type PrimaryTerm } from './archive.ts'

@@ -1,6 +1,6 @@
 // Verifies that a standby receives no more WAL and finds where its WAL ends (rule 1 of docs/explanation/safety.md).
 import { endOfReplay, type ReplaySample, appendRetryWait } from './core/decisions.ts'
-import { compareLsns } from '#protocol/epoch.ts'
+import { compareLsns } from '#protocol/reference/epoch.ts'
 import type { Session } from '#runtime/postgres.ts'
 import { countSleeps, sendSignal } from './processes.ts'
 import { pause } from './waits.ts'

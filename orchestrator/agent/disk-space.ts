@@ -2,7 +2,7 @@
 // next WAL segment. The agent therefore reports it as unresponsive.
 import { statfsSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
-import type { DiskCapacity } from '#protocol/capacity.ts'
+import type { DiskCapacity } from '#protocol/reference/capacity.ts'
 import { onBeat } from '#runtime/beat.ts'
 
 const intervalMs = 200

@@ -1,6 +1,6 @@
 // Sends the agent's heartbeats periodically, and immediately after a status change.
 import { lookup } from 'node:dns/promises'
-import type { AgentStatus } from '#protocol/agent.ts'
+import type { AgentStatus } from '#protocol/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Beat } from '#runtime/beat.ts'
 import type { HeartbeatSender } from '#runtime/heartbeat.ts'

@@ -1,7 +1,7 @@
 // Exports the transactions that a rewind will discard to a file, so that reports can refer to them.
 import { mkdir, readdir, readFile } from 'node:fs/promises'
 import type { Region } from '#protocol/sites.ts'
-import { exportedTail, type ExportedTail } from '#protocol/agent.ts'
+import { exportedTail, type ExportedTail } from '#protocol/reference/agent.ts'
 import type { Session } from '#runtime/postgres.ts'
 import { oldestContiguousLsn, walRemovedSqlState } from './core/wal-files.ts'
 import { writeDurably } from './durable-state.ts'

@@ -1,6 +1,6 @@
 // Entry point of a region's Postgres container. Starts one agent per data set.
 import { randomUUID } from 'node:crypto'
-import { type DataSet, dataSetsInRegion } from '#protocol/data-set.ts'
+import { type DataSet, dataSetsInRegion } from '#protocol/reference/data-set.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'

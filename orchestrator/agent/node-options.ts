@@ -1,9 +1,9 @@
 // Configuration and callbacks of a `Node`.
 import type { PersistedState } from './core/decisions.ts'
-import type { TimelineNotice } from '#protocol/agent.ts'
-import type { History } from '#protocol/epoch.ts'
+import type { TimelineNotice } from '#protocol/reference/agent.ts'
+import type { History } from '#protocol/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/topology.ts'
+import type { CommitMode } from '#protocol/reference/topology.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import type { Log } from '#runtime/log.ts'
 import type { Cluster } from './paths.ts'

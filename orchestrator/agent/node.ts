@@ -10,11 +10,11 @@ import type {
   MarkOriginalReply,
   PromiseReply,
   PromoteReply,
-} from '#protocol/agent.ts'
-import type { RestoreRequest, RestoreReply } from '#protocol/backups.ts'
-import type { Position } from '#protocol/epoch.ts'
+} from '#protocol/reference/agent.ts'
+import type { RestoreRequest, RestoreReply } from '#protocol/reference/backups.ts'
+import type { Position } from '#protocol/reference/epoch.ts'
 import { otherRegions } from '#protocol/layout.ts'
-import type { CommitMode } from '#protocol/topology.ts'
+import type { CommitMode } from '#protocol/reference/topology.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { Session } from '#runtime/postgres.ts'
 import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'

@@ -1,6 +1,6 @@
 // Announces the new timeline to the other regions' agents after a promotion.
-import { agentStatus, agentCommandBody, timelineReply, type TimelineNotice } from '#protocol/agent.ts'
-import { type DataSet, portsOf } from '#protocol/data-set.ts'
+import { agentStatus, agentCommandBody, timelineReply, type TimelineNotice } from '#protocol/reference/agent.ts'
+import { type DataSet, portsOf } from '#protocol/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 import { onBeat } from '#runtime/beat.ts'
 import { call, WarmConnections } from '#runtime/http.ts'

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { rm, writeFile } from 'node:fs/promises'
-import type { PointInTimeRestoreReply } from '#protocol/backups.ts'
+import type { PointInTimeRestoreReply } from '#protocol/reference/backups.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { Session } from '#runtime/postgres.ts'
 import { Refused } from './core/refused.ts'

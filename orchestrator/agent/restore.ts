@@ -1,6 +1,6 @@
 // Restores a data directory from the region's object store: a backup plus all WAL archived after it.
 import { readdir, rm, writeFile } from 'node:fs/promises'
-import { type Backup, hasEndedBy } from '#protocol/backups.ts'
+import { type Backup, hasEndedBy } from '#protocol/reference/backups.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { PgbackrestFailed } from '#runtime/pgbackrest.ts'
 import { segmentAfter } from './core/wal-files.ts'

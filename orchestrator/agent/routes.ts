@@ -1,4 +1,4 @@
-// The agent's control API. The schemas are in protocol/agent.ts.
+// The agent's control API. The schemas are in protocol/reference/agent.ts.
 import type { FastifyInstance } from 'fastify'
 import type { z } from 'zod'
 import {
@@ -11,8 +11,8 @@ import {
   awaitLsnRequest,
   timelineNotice,
   type AgentStatus,
-} from '#protocol/agent.ts'
-import { restoreRequest } from '#protocol/backups.ts'
+} from '#protocol/reference/agent.ts'
+import { restoreRequest } from '#protocol/reference/backups.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'

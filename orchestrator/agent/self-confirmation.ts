@@ -1,7 +1,7 @@
 // Lets the primary of a two-node cluster commit alone. A local replication connection acts as a standby and reports all
 // WAL as flushed, which is true because Postgres only sends flushed WAL (docs/decisions/008).
 import { Client } from 'pg'
-import { lsnToBigInt } from '#protocol/epoch.ts'
+import { lsnToBigInt } from '#protocol/reference/epoch.ts'
 import type { Session } from '#runtime/postgres.ts'
 import { endOfWalIn, statusUpdate } from './core/wal-replies.ts'
 import type { Cluster } from './paths.ts'

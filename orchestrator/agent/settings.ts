@@ -2,10 +2,10 @@
 import { rename, writeFile } from 'node:fs/promises'
 import { followerName } from './core/decisions.ts'
 import { startupPacket } from './core/replication-framing.ts'
-import { archiveTimeoutS } from '#protocol/backups.ts'
-import { type AddressPlan, addressOf } from '#protocol/layout.ts'
-import { regionHosts, type Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/topology.ts'
+import { archiveTimeoutS } from '#protocol/reference/backups.ts'
+import { type AddressPlan, addressOf, regionHosts } from '#protocol/reference/hosts.ts'
+import { type Region } from '#protocol/sites.ts'
+import type { CommitMode } from '#protocol/reference/topology.ts'
 import { type Cluster, paths } from './paths.ts'
 
 /** A replication source and the epoch in which it is followed. */

@@ -2,7 +2,7 @@
 import { chown, open, readdir, readFile, rename } from 'node:fs/promises'
 import { canonicalLsn, decideTimeline, type Fork, type NodeView, type TimelineDecision } from './core/decisions.ts'
 import { streamStart, type StreamStart } from './core/replication-pipelining.ts'
-import type { TimelineNotice, TimelineReply } from '#protocol/agent.ts'
+import type { TimelineNotice, TimelineReply } from '#protocol/reference/agent.ts'
 import type { Log } from '#runtime/log.ts'
 import type { Session } from '#runtime/postgres.ts'
 import { awaitEndOfReplay } from './cut.ts'

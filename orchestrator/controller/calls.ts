@@ -12,14 +12,14 @@ import {
   promoteReply,
   awaitLsnReply,
   refusal,
-} from '#protocol/agent.ts'
-import { type DataSet, portsOf } from '#protocol/data-set.ts'
-import type { History } from '#protocol/epoch.ts'
-import { drainReply, type Permit, permitRequest, type PermitRequest } from '#protocol/permit.ts'
+} from '#protocol/reference/agent.ts'
+import { type DataSet, portsOf } from '#protocol/reference/data-set.ts'
+import type { History } from '#protocol/reference/epoch.ts'
+import { drainReply, type Permit, permitRequest, type PermitRequest } from '#protocol/reference/permit.ts'
 import { provisionJob } from '#protocol/provisioner.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/topology.ts'
-import { type RestoreRequest, restoreReply, type RestoreReply } from '#protocol/backups.ts'
+import type { CommitMode } from '#protocol/reference/topology.ts'
+import { type RestoreRequest, restoreReply, type RestoreReply } from '#protocol/reference/backups.ts'
 import { fenceReply } from '#protocol/wan.ts'
 import { CallRefused, refusalReason } from '#runtime/call-refused.ts'
 import { type Call, call, type WarmConnections } from '#runtime/http.ts'

@@ -1,7 +1,7 @@
 // The controller's I/O shell: feeds inputs to the pure core and starts the resulting effects in order.
 import type { Registry } from 'prom-client'
-import type { Heartbeat } from '#protocol/heartbeat.ts'
-import type { ControllerStatus, MoveReply } from '#protocol/controller.ts'
+import type { Heartbeat } from '#protocol/reference/heartbeat.ts'
+import type { ControllerStatus, MoveReply } from '#protocol/reference/controller.ts'
 import type { Region } from '#protocol/sites.ts'
 import { onBeat } from '#runtime/beat.ts'
 import { monotonicMs } from '#runtime/clock.ts'

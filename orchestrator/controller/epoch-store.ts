@@ -1,5 +1,5 @@
 // Stores the epoch record, the leader keys and this process's lease in etcd.
-import { epochRecord, type EpochRecord } from '#protocol/epoch.ts'
+import { epochRecord, type EpochRecord } from '#protocol/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import type { Etcd } from '#runtime/etcd.ts'

@@ -1,7 +1,7 @@
 // Receives the heartbeats of controllers and agents, for all data sets on one UDP port.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import type { Heartbeat } from '#protocol/heartbeat.ts'
+import type { Heartbeat } from '#protocol/reference/heartbeat.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { decodeHeartbeats } from '#runtime/heartbeat.ts'
 import { hybridClock } from '#runtime/hybrid-clock.ts'

@@ -1,8 +1,9 @@
 // Health checks of the local region's app and derived stores. They run concurrently, each with its own deadline.
 import { connect, type Socket } from 'node:net'
-import { type Layout, regionsWith } from '#protocol/layout.ts'
+import { type Layout } from '#protocol/layout.ts'
+import { regionsWith } from '#protocol/reference/hosts.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type DerivedStore, derivedStores, mapStores, stores } from '#protocol/stores.ts'
+import { type DerivedStore, derivedStores, mapStores, stores } from '#protocol/reference/stores.ts'
 import { attemptRequest, createConnectionPool } from '#runtime/attempt.ts'
 import { onBeat } from '#runtime/beat.ts'
 

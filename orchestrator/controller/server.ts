@@ -1,4 +1,4 @@
-// The controller's HTTP API (protocol/controller.ts).
+// The controller's HTTP API (protocol/reference/controller.ts).
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import {
   controllerStatus,
@@ -7,7 +7,7 @@ import {
   moveReply,
   type MoveReply,
   switchoverRequest,
-} from '#protocol/controller.ts'
+} from '#protocol/reference/controller.ts'
 import type { Region } from '#protocol/sites.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { createControlListener } from '#runtime/control-listener.ts'

@@ -1,6 +1,6 @@
 // Tracks the event IDs in the local Kafka during a backfill. Every source has every event, but each is copied only once.
-import { ordersPartitions } from '#protocol/bus.ts'
-import { eventHeaders, ordersTopic } from '#protocol/order.ts'
+import { ordersPartitions } from '#protocol/reference/bus.ts'
+import { eventHeaders, ordersTopic } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { KafkaSession } from '#runtime/kafka.ts'
 

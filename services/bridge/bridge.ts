@@ -1,5 +1,5 @@
 // Replicates Kafka events into one region, with one copier per source region.
-import type { PositionsReply } from '#protocol/bus.ts'
+import type { PositionsReply } from '#protocol/reference/bus.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'

@@ -1,6 +1,6 @@
 // Runs the procedure in core/copy-steps.ts against real Kafka brokers.
-import { longPollMs, ordersPartitions, type BridgeSource } from '#protocol/bus.ts'
-import { ordersTopic } from '#protocol/order.ts'
+import { longPollMs, ordersPartitions, type BridgeSource } from '#protocol/reference/bus.ts'
+import { ordersTopic } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type FetchedRecord, KafkaError, type KafkaSession, type OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'

@@ -1,6 +1,6 @@
 // Entry point of the bridge. Copies each data set's events from the other regions and reports its progress.
-import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
-import { writeRegion } from '#protocol/permit.ts'
+import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#protocol/reference/data-set.ts'
+import { writeRegion } from '#protocol/reference/permit.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'

@@ -1,6 +1,6 @@
 // Pure functions that select the region to which a DNS name resolves, based on health.
 import { baseDelayMs, siteEntries, type Layout, nearestRegion, otherRegions, valueForSite } from '#protocol/layout.ts'
-import type { ReadHealth } from '#protocol/readiness.ts'
+import type { ReadHealth } from '#protocol/reference/readiness.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 
 /** The latest readiness of one region. `writesSince` is when it became ready for writes (monotonic ms), null if it is not. */

@@ -1,9 +1,9 @@
 // Chooses the regions for one data set's names from the readiness of its gates. The published write region only breaks ties.
 import { isDeepStrictEqual } from 'node:util'
-import type { DataSet } from '#protocol/data-set.ts'
+import type { DataSet } from '#protocol/reference/data-set.ts'
 import { mapSites } from '#protocol/layout.ts'
-import type { WriteRegion } from '#protocol/permit.ts'
-import type { RegionReadiness } from '#protocol/readiness.ts'
+import type { WriteRegion } from '#protocol/reference/permit.ts'
+import type { RegionReadiness } from '#protocol/reference/readiness.ts'
 import type { Region } from '#protocol/sites.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import type { Log } from '#runtime/log.ts'

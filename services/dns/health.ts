@@ -1,6 +1,6 @@
-// Subscribes to a region's readiness feed (protocol/readiness.ts), so that steering works even if every controller is down.
+// Subscribes to a region's readiness feed (protocol/reference/readiness.ts), so that steering works even if every controller is down.
 import { connect } from 'node:net'
-import { parseReadiness, type RegionReadiness } from '#protocol/readiness.ts'
+import { parseReadiness, type RegionReadiness } from '#protocol/reference/readiness.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { onLines } from '#runtime/lines.ts'
 

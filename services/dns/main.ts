@@ -2,7 +2,7 @@
 // to the write region and `reads.orders.firedrill.test` to the nearest ready region.
 import type { z } from 'zod'
 import { dnsFailure, dnsRenewal, type dnsStatus } from '#protocol/dns.ts'
-import { writeRegion } from '#protocol/permit.ts'
+import { writeRegion } from '#protocol/reference/permit.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'

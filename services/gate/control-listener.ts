@@ -1,6 +1,6 @@
 // The gate's control API for controllers and the harness: permits, write region, drains, events and event bus status.
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { BusReply } from '#protocol/bus.ts'
+import type { BusReply } from '#protocol/reference/bus.ts'
 import {
   drainRequest,
   leaveRequest,
@@ -9,7 +9,7 @@ import {
   type Permit,
   type PermitRequest,
   type WriteRegion,
-} from '#protocol/permit.ts'
+} from '#protocol/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'

@@ -1,6 +1,7 @@
 // Entry point of a region's gates, one per data set.
-import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#protocol/data-set.ts'
-import { otherRegions, regionsWith } from '#protocol/layout.ts'
+import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#protocol/reference/data-set.ts'
+import { otherRegions } from '#protocol/layout.ts'
+import { regionsWith } from '#protocol/reference/hosts.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
 import { withTopicPrefix } from '#runtime/kafka.ts'

@@ -1,7 +1,7 @@
 // The region's consumer: applies each event of the region's Kafka exactly once to the projection in the region's Redis.
 // Effect, event id and position change in one Lua call; a Redis without our position has lost its data and is rebuilt.
-import { bridgeHeaders, longPollMs, ordersPartitions, type BusReply } from '#protocol/bus.ts'
-import { eventHeaders, orderEvent, ordersTopic, redisKeys } from '#protocol/order.ts'
+import { bridgeHeaders, longPollMs, ordersPartitions, type BusReply } from '#protocol/reference/bus.ts'
+import { eventHeaders, orderEvent, ordersTopic, redisKeys } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { KafkaError, type FetchedPartition, type FetchedRecord, type OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'

@@ -1,8 +1,8 @@
 // The gate's public HTTP server. It serves the health and metrics endpoints and proxies all other paths to the app.
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { maxRequestBodyBytes } from '#protocol/attachments.ts'
-import type { ReadHealth } from '#protocol/readiness.ts'
+import { maxRequestBodyBytes } from '#protocol/reference/attachments.ts'
+import type { ReadHealth } from '#protocol/reference/readiness.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { WriteResponse } from './core/gate-commands.ts'
 import type { Readiness } from './core/readiness.ts'

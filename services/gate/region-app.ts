@@ -1,8 +1,9 @@
 // HTTP client for the local app. docs/how-to/bring-your-own-app.md defines the meaning of the app's responses.
 import type { IncomingHttpHeaders } from 'node:http'
 import { z } from 'zod'
-import { orderReply } from '#protocol/order.ts'
+import { orderReply } from '#protocol/reference/order.ts'
 import { attemptRequest, createConnectionPool, type DetailedAttemptOutcome } from '#runtime/attempt.ts'
+import { parseJson } from '#runtime/parse-json.ts'
 import type { AppWriteResult } from './core/gate-commands.ts'
 import { ConcurrencyLimiter } from './concurrency-limiter.ts'
 
@@ -109,7 +110,7 @@ export function parseWriteResponse(status: number, text: string): AppWriteResult
   if (status === 503) return { kind: 'not-done', reason: parseReason(text) }
   if (status >= 400 && status < 500) return { kind: 'refused', status, error: 'refused', ...parseRefusal(text) }
   if (status !== 200 && status !== 201) return { kind: 'unanswered', reason: parseReason(text) }
-  const reply = orderReply.safeParse(parsed(text))
+  const reply = orderReply.safeParse(parseJson(text))
   if (reply.success) return { kind: 'committed', status, reply: reply.data }
   const expected = 'expected JSON with id, epoch and region (docs/how-to/bring-your-own-app.md, rule 3)'
   return {
@@ -125,7 +126,7 @@ const errorBody = z.union([
 
 /** Returns the `message` or `reason` field of a JSON error body, or else the raw text. */
 function parseReason(text: string): string {
-  const reason = errorBody.safeParse(parsed(text))
+  const reason = errorBody.safeParse(parseJson(text))
   return (reason.success ? reason.data : text).slice(0, 300)
 }
 
@@ -133,13 +134,5 @@ const movedBody = z.object({ home: z.string().max(100) })
 
 /** Parses an error body. `home` is present if the user has moved to another data set. */
 export function parseRefusal(text: string): { readonly reason: string; readonly home?: string } {
-  return { reason: parseReason(text), ...movedBody.safeParse(parsed(text)).data }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return null
-  }
+  return { reason: parseReason(text), ...movedBody.safeParse(parseJson(text)).data }
 }

@@ -1,8 +1,8 @@
 // Runs core/relay-steps.ts, which publishes events from the Postgres outbox to the local Kafka.
-import { ordersPartitions, partitionOf, positionsReply, type BusReply } from '#protocol/bus.ts'
-import { eventHeaders, ordersTopic } from '#protocol/order.ts'
+import { ordersPartitions, partitionOf, positionsReply, type BusReply } from '#protocol/reference/bus.ts'
+import { eventHeaders, ordersTopic } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/topology.ts'
+import type { CommitMode } from '#protocol/reference/topology.ts'
 import { call } from '#runtime/http.ts'
 import { KafkaError, type KafkaRecord, type KafkaSession, type OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'

@@ -1,68 +1,24 @@
 #!/bin/sh
 # Generates the HAProxy configuration for one client area and runs HAProxy. /etc/hosts must define gate.<region>.
-#   FIREDRILL_REGIONS    all regions (a,b,c)
-#   FIREDRILL_AREAS      each client area with its nearest region (na:a,eu:b)
-#   FIREDRILL_SITE       this client area
-#   FIREDRILL_HOME       the initial write region
-#   FIREDRILL_DATA_SETS  additional data sets with their home regions (stock:b); see protocol/data-set.ts for ports
-#   FIREDRILL_REPLICAS   regions of data sets that are not replicated everywhere (stock:b+c+d)
-#   FIREDRILL_LINKS      link delays in ms (a-na:10,b-na:45)
+#   FIREDRILL_BACKENDS  each data set with its home region and its regions, nearest first (orders:a:b,a,c stock:b:b,c);
+#                       see protocol/reference/data-set.ts for ports
 set -eu
-: "${FIREDRILL_REGIONS:?not set; set it to the list of regions, such as a,b,c}"
-: "${FIREDRILL_AREAS:?not set; set it to the list of client areas, such as na:a,eu:b}"
+: "${FIREDRILL_BACKENDS:?not set; set it to each data set with its home and its regions, such as orders:a:b,a,c}"
 
-near=''
-areas=''
-for pair in $(echo "$FIREDRILL_AREAS" | tr , ' '); do
-  areas="$areas${areas:+, }${pair%%:*}"
-  if [ "${pair%%:*}" = "${FIREDRILL_SITE:-}" ]; then near=${pair#*:}; fi
-done
-if [ -z "$near" ]; then
-  echo "environment variable FIREDRILL_SITE: expected one of $areas, found '${FIREDRILL_SITE:-}'; set it to this container's client area" >&2
-  exit 3
-fi
-# Prints "DELAY_MS REGION" for each region. The delay is 0 if none is configured.
-distances() {
-  for region in $(echo "$FIREDRILL_REGIONS" | tr , ' '); do
-    ms=0
-    for link in $(echo "${FIREDRILL_LINKS:-}" | tr , ' '); do
-      case "${link%:*}" in "$FIREDRILL_SITE-$region" | "$region-$FIREDRILL_SITE") ms=${link#*:} ;; esac
-    done
-    echo "$ms $region"
-  done
-}
-# Sort regions nearest first. Ties keep their configured order.
-order=$near
-for region in $(distances | sort -s -n -k 1,1 | cut -d ' ' -f 2); do
-  if [ "$region" != "$near" ]; then order="$order $region"; fi
-done
-case " $order " in
-  *" ${FIREDRILL_HOME:=${FIREDRILL_REGIONS%%,*}} "*) ;;
-  *)
-    echo "environment variable FIREDRILL_HOME: expected one of $FIREDRILL_REGIONS, found '$FIREDRILL_HOME'; set it to the home region" >&2
-    exit 3
-    ;;
-esac
-
-# The regions that hold a data set, the nearest first.
-everywhere=$order
-replicas_of() { # name
-  stated=$(echo "${FIREDRILL_REPLICAS:-}" | tr , '\n' | sed -n "s/^$1://p")
-  for region in $everywhere; do
-    case "+${stated:-$region}+" in *"+$region+"*) printf '%s ' "$region" ;; esac
-  done
-}
+regions_of() { echo "${1##*:}" | tr , ' '; }
+# The first data set is in every region.
+everywhere=$(regions_of "${FIREDRILL_BACKENDS%% *}")
 
 for_each_data_set() { # command
   port=8080
-  for pair in "orders:$FIREDRILL_HOME" $(echo "${FIREDRILL_DATA_SETS:-}" | tr , ' '); do
-    name=${pair%%:*} home=${pair#*:} order=$(replicas_of "${pair%%:*}")
+  for entry in $FIREDRILL_BACKENDS; do
+    name=${entry%%:*} home=$(echo "$entry" | cut -d : -f 2) order=$(regions_of "$entry")
     "$1"
     port=$((port + 100))
   done
 }
 
-# Formats HAProxy's own errors like those of the order service (protocol/order.ts). The outcome is `failed` if no
+# Formats HAProxy's own errors like those of the order service (protocol/reference/order.ts). The outcome is `failed` if no
 # connection was established, and `unknown` once the request may have been sent.
 own_error() { # status outcome reason
   printf '  http-error status %s content-type application/json string {"error":"%s","outcome":"%s","reason":"%s","primary":null}\n' \

@@ -1,4 +1,4 @@
--- Subscribes to each region's readiness feed (protocol/readiness.ts) and keeps HAProxy's routing map up to date. No Lua runs per request.
+-- Subscribes to each region's readiness feed (protocol/reference/readiness.ts) and keeps HAProxy's routing map up to date. No Lua runs per request.
 -- Arguments: the map file, then the regions, nearest first. The map's keys are `<data set>.writes` and `<data set>.reads`.
 local routes_file = ...
 local regions = { select(2, ...) }

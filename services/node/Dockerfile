@@ -4,6 +4,7 @@ FROM ${RUNTIME}
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
+COPY testbed /firedrill/testbed
 COPY services /firedrill/services
 COPY orchestrator /firedrill/orchestrator
 # The object store has its own image and packages.

@@ -1,7 +1,12 @@
 // The attachments of one data set in the region's store, and the listener through which the region's app reaches them.
 import { hash } from 'node:crypto'
 import fastify, { type FastifyInstance } from 'fastify'
-import { attachment, type Attachment, type FindAttachmentsReply, maxRequestBodyBytes } from '#protocol/attachments.ts'
+import {
+  attachment,
+  type Attachment,
+  type FindAttachmentsReply,
+  maxRequestBodyBytes,
+} from '#protocol/reference/attachments.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import type { ObjectStore } from './store.ts'
 

@@ -1,7 +1,7 @@
 // Lists and verifies the backups in this store with pgBackRest.
 import { z } from 'zod'
-import { type Backup, type BackupsReply, repositoryOf, type VerifyReply } from '#protocol/backups.ts'
-import { history } from '#protocol/epoch.ts'
+import { type Backup, type BackupsReply, repositoryOf, type VerifyReply } from '#protocol/reference/backups.ts'
+import { history } from '#protocol/reference/epoch.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { pgbackrest, type PgbackrestOptions } from '#runtime/pgbackrest.ts'
 

@@ -17,7 +17,7 @@ import {
   S3ServiceException,
 } from '@aws-sdk/client-s3'
 import type { z } from 'zod'
-import type { deletedReply } from '#protocol/backups.ts'
+import type { deletedReply } from '#protocol/reference/backups.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { Change, ChangeLog } from './changes.ts'
 

@@ -8,8 +8,8 @@ import {
   contentDigest,
   maxRequestBodyBytes,
   objectPath,
-} from '#protocol/attachments.ts'
-import type { OrderReply } from '#protocol/order.ts'
+} from '#protocol/reference/attachments.ts'
+import type { OrderReply } from '#protocol/reference/order.ts'
 import type { Pools } from './pools.ts'
 import { params } from './shop.ts'
 import { throwUnavailable, write } from './write.ts'

@@ -3,7 +3,13 @@
 // docs/how-to/bring-your-own-app.md can replace it.
 import fastify, { type FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { type Order, type OrderReply, orderRequest, type OrderRequest, type OrderTotal } from '#protocol/order.ts'
+import {
+  type Order,
+  type OrderReply,
+  orderRequest,
+  type OrderRequest,
+  type OrderTotal,
+} from '#protocol/reference/order.ts'
 import { withHomeCheck } from './at-home.ts'
 import type { Pools } from './pools.ts'
 import { throwUnavailable, write } from './write.ts'

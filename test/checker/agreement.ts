@@ -1,12 +1,21 @@
 // Runs the product and the independent checker on generated histories, and compares their results and detected anomalies.
-import { measure } from '#measure/measure.ts'
-import type { DrillRecord } from '#measure/record/record.ts'
+import { measure } from '#harness/measure/measure.ts'
+import type { DrillRecord } from '#harness/measure/record/record.ts'
 import { toDrillFiles } from './as-files.ts'
 import { computeCheckerMetrics, type CheckerMetrics } from './metrics.ts'
 import { isDetected, type ReportedMetrics } from './detection.ts'
 import { generateHistory, type History } from './generate-history.ts'
 import { checkStatusFor, differences, journalValues, type JournalFile } from './journal-metrics.ts'
-import type { PlantedAnomaly, AnomalyKind } from './planted.ts'
+import { factKinds, findings } from './ground-truth.ts'
+import { generatePlainHistory, type PlainHistory } from './plain-history.ts'
+import { anomalyKinds, type PlantedAnomaly, type AnomalyKind } from './planted.ts'
+
+/** Histories with and without epochs, and the kinds that a sample of each must contain. */
+export const families = [
+  { name: 'epochs', generate: generateHistory, kinds: anomalyKinds },
+  { name: 'plain', generate: generatePlainHistory, kinds: factKinds },
+] as const
+export type Family = (typeof families)[number]
 
 export interface DetectionCounts {
   planted: number
@@ -18,7 +27,7 @@ export interface Agreement {
   readonly histories: number
   readonly operations: number
   readonly different: readonly { readonly seed: number; readonly lines: readonly string[] }[]
-  readonly found: ReadonlyMap<AnomalyKind, DetectionCounts>
+  readonly found: ReadonlyMap<string, DetectionCounts>
   /** Planted anomalies that were not detected, each as `seed kind`. */
   readonly overlooked: { readonly byProduct: readonly string[]; readonly byChecker: readonly string[] }
 }
@@ -55,47 +64,59 @@ export function withSortedOperations(record: DrillRecord): DrillRecord {
 
 /** A history with the checker's metrics and the product's journal. */
 export interface EvaluatedHistory {
-  readonly history: History
+  readonly history: History | PlainHistory
   readonly metrics: CheckerMetrics
   readonly journal: JournalFile
 }
 
-export function evaluateHistory(seed: number): EvaluatedHistory {
-  const history = generateHistory(seed)
+export function evaluateHistory(family: Family, seed: number): EvaluatedHistory {
+  const history = family.generate(seed)
   return { history, metrics: computeCheckerMetrics(toDrillFiles(history.record)), journal: journalOf(history.record) }
 }
 
 /** Updates the counts in `found` and returns the planted anomalies that each implementation missed. */
-function countDetections({ history, metrics, journal }: EvaluatedHistory, found: Map<AnomalyKind, DetectionCounts>) {
+function countDetections({ history, metrics, journal }: EvaluatedHistory, found: Map<string, DetectionCounts>) {
   const overlooked: { byProduct: string[]; byChecker: string[] } = { byProduct: [], byChecker: [] }
   const product = reportedMetrics(journal, history.planted)
+  const tally = (kind: string, byProduct: boolean, byChecker: boolean): void => {
+    const of = found.get(kind) ?? { planted: 0, byProduct: 0, byChecker: 0 }
+    if (!byChecker) overlooked.byChecker.push(`${history.plan.seed} ${kind}`)
+    if (!byProduct) overlooked.byProduct.push(`${history.plan.seed} ${kind}`)
+    found.set(kind, {
+      planted: of.planted + 1,
+      byProduct: of.byProduct + Number(byProduct),
+      byChecker: of.byChecker + Number(byChecker),
+    })
+  }
   for (const planted of history.planted) {
-    const of = found.get(planted.kind) ?? { planted: 0, byProduct: 0, byChecker: 0 }
     const byChecker = isDetected(planted, metrics, history, () =>
       computeCheckerMetrics(toDrillFiles(withSortedOperations(history.record))),
     )
     const byProduct = isDetected(planted, product, history, () =>
       reportedMetrics(journalOf(withSortedOperations(history.record)), history.planted),
     )
-    if (!byChecker) overlooked.byChecker.push(`${history.plan.seed} ${planted.kind}`)
-    if (!byProduct) overlooked.byProduct.push(`${history.plan.seed} ${planted.kind}`)
-    found.set(planted.kind, {
-      planted: of.planted + 1,
-      byProduct: of.byProduct + Number(byProduct),
-      byChecker: of.byChecker + Number(byChecker),
-    })
+    tally(planted.kind, byProduct, byChecker)
+  }
+  if ('lost' in history) {
+    const ofChecker = [...findings(history, metrics)]
+    for (const [index, [kind, byProduct]] of [...findings(history, product)].entries())
+      tally(kind, byProduct, ofChecker[index]?.[1] === true)
   }
   return overlooked
 }
 
 /** Compares the histories generated from seeds 1 to `count`. */
-export function compareHistories(count: number, onProgress: (seed: number) => void = () => {}): Agreement {
-  const found = new Map<AnomalyKind, DetectionCounts>()
+export function compareHistories(
+  family: Family,
+  count: number,
+  onProgress: (seed: number) => void = () => {},
+): Agreement {
+  const found = new Map<string, DetectionCounts>()
   const different: { seed: number; lines: readonly string[] }[] = []
   const overlooked: { byProduct: string[]; byChecker: string[] } = { byProduct: [], byChecker: [] }
   let operations = 0
   for (let seed = 1; seed <= count; seed += 1) {
-    const evaluated = evaluateHistory(seed)
+    const evaluated = evaluateHistory(family, seed)
     const { history, metrics, journal } = evaluated
     operations += history.record.operations.length
     const lines = differences(metrics, journal, history.isClean)

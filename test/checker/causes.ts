@@ -1,11 +1,21 @@
-// Finds the start of each incident (consecutive faults or an operator command) and the ends of its observation periods.
-import { nanoseconds, type DrillFiles, type RecordedFault, type RecordFile } from './files.ts'
+// Finds the start of each incident (a fault group, command or script) and the ends of its observation periods.
+import { nanoseconds, type DrillFiles, type Op, type RecordedFault, type RecordFile } from './files.ts'
+import { isFailedOrSlow, outcomeTime, thresholdsOf } from './restored.ts'
 
 export interface Cause {
-  readonly cause: 'fault' | 'outside' | 'switchover' | 'failover' | 'failback'
+  readonly cause: 'fault' | 'outside' | 'switchover' | 'failover' | 'failback' | 'exec' | 'http'
   readonly t0Ns: string
   readonly t0: number
+  /** The first effect of the group's last fault. */
+  readonly lastFault: number
+  readonly applied: number
+  /** Infinity if a fault never ended. */
+  readonly end: number
+  readonly isolatedAreas: readonly string[]
 }
+
+/** A cause is in effect for this long after its end. */
+export const inEffectNs = 30e9
 
 type Step = RecordFile['runbook']['method'][number]
 
@@ -39,38 +49,78 @@ function faultGroups(record: RecordFile): readonly (readonly RecordedFault[])[] 
   )
 }
 
+function earliest(times: readonly (string | null | undefined)[], origin: bigint): number {
+  return Math.min(...times.map((each) => (typeof each === 'string' ? nanoseconds(each, origin) : Infinity)))
+}
+
+/** The start of the heal, or the fault's earlier end; Infinity if there is neither. */
+export function healOf({ firstNs, healBeganNs, endedNs, backNs = null }: RecordedFault, origin: bigint): number {
+  return earliest(backNs === null ? [healBeganNs, endedNs === firstNs ? null : endedNs] : [backNs], origin)
+}
+
+function groupCause(group: readonly RecordedFault[], origin: bigint): Cause {
+  const starts = group.map(({ firstNs }) => nanoseconds(firstNs, origin))
+  const [t0, lastFault] = [Math.min(...starts), Math.max(...starts)]
+  const { firstNs, lastNs = firstNs } = group[starts.indexOf(t0)] as RecordedFault
+  return {
+    cause: group.some(({ outside }) => outside === true) ? 'outside' : 'fault',
+    t0Ns: firstNs,
+    t0,
+    lastFault,
+    applied: lastFault + nanoseconds(lastNs, origin) - t0,
+    end: Math.max(...group.map(({ backNs, healedNs }) => earliest([backNs ?? healedNs], origin))),
+    isolatedAreas: group.flatMap(({ isolatedAreas = [] }) => isolatedAreas),
+  }
+}
+
+function stepCause(
+  cause: Cause['cause'],
+  { fromNs, toNs = fromNs }: RecordFile['steps'][number],
+  origin: bigint,
+): Cause {
+  const t0 = nanoseconds(fromNs, origin)
+  return { cause, t0Ns: fromNs, t0, lastFault: t0, applied: t0, end: nanoseconds(toNs, origin), isolatedAreas: [] }
+}
+
 /** Returns causes in chronological order, excluding those after the load ended. */
-export function causesOf({ record }: DrillFiles, loadEnd: number): readonly Cause[] {
+export function causesOf({ record }: DrillFiles, loadEnd: number, operations: readonly Op[]): readonly Cause[] {
   const origin = BigInt(record.originNs)
-  const at = (cause: Cause['cause'], t0Ns: string): Cause => ({ cause, t0Ns, t0: nanoseconds(t0Ns, origin) })
-  const ofFaults = faultGroups(record).map((row) => {
-    const [first] = row.map(({ firstNs }) => firstNs).sort((left, right) => (BigInt(left) < BigInt(right) ? -1 : 1))
-    return at(row.some(({ outside }) => outside === true) ? 'outside' : 'fault', first ?? '')
+  const thresholds = thresholdsOf(record)
+  const steps = record.steps.filter(({ skipped }) => skipped === undefined)
+  const certain = [
+    ...faultGroups(record).map((group) => groupCause(group, origin)),
+    ...steps.flatMap((step) => (step.action === null ? [] : [stepCause(step.action, step, origin)])),
+  ]
+  const scripts = steps.flatMap((step) =>
+    step.kind === 'exec' || step.kind === 'http' ? [stepCause(step.kind, step, origin)] : [],
+  )
+  const limits = [...[...certain, ...scripts].map(({ t0 }) => t0), ...record.faults.map((each) => healOf(each, origin))]
+  const bad = operations.filter((op) => !op.shed && isFailedOrSlow(op, thresholds))
+  const noticed = scripts.filter(({ t0, end }) => {
+    const limit = Math.min(end + inEffectNs, ...limits.filter((at) => at > t0))
+    return bad.some((op) => op.intended >= t0 && outcomeTime(op, thresholds) < limit)
   })
-  const ofCommands = record.steps.flatMap(({ action, fromNs }) => (action === null ? [] : [at(action, fromNs)]))
-  return [...ofFaults, ...ofCommands].filter(({ t0 }) => t0 < loadEnd).sort((left, right) => left.t0 - right.t0)
+  const causes = certain.length + noticed.length === 0 ? scripts.slice(0, 1) : [...certain, ...noticed]
+  return causes.filter(({ t0 }) => t0 < loadEnd).sort((left, right) => left.t0 - right.t0)
+}
+
+/** The heals that are horizons of this cause. */
+export function healsAfter({ faults, originNs }: RecordFile, { lastFault }: Cause): readonly number[] {
+  return faults
+    .filter(({ background }) => !background)
+    .map((fault) => healOf(fault, BigInt(originNs)))
+    .filter((at) => at - lastFault >= 3e9)
 }
 
 /** Candidate ends of an incident's observation period, ascending. The last is the end of the load. */
 export function observationEnds(
   { record }: DrillFiles,
   causes: readonly Cause[],
-  t0: number,
+  cause: Cause,
   loadEnd: number,
 ): readonly number[] {
-  const origin = BigInt(record.originNs)
-  const heals = record.faults
-    .filter(({ background }) => !background)
-    .flatMap(({ firstNs, healBeganNs, endedNs, backNs = null }) => {
-      const ends = (backNs === null ? [healBeganNs, endedNs === firstNs ? null : endedNs] : [backNs]).flatMap((each) =>
-        each === null ? [] : [nanoseconds(each, origin)],
-      )
-      return ends.length === 0 ? [] : [Math.min(...ends)]
-    })
-  const injectionTimes = faultGroups(record).map((row) => row.map(({ firstNs }) => nanoseconds(firstNs, origin)))
-  const last = Math.max(t0, ...(injectionTimes.find((row) => Math.min(...row) === t0) ?? []))
-  const inside = [...heals.filter((each) => each - last >= 3e9), ...causes.map((each) => each.t0)].filter(
-    (each) => each > t0 && each < loadEnd,
+  const inside = [...healsAfter(record, cause), ...causes.map(({ t0 }) => t0)].filter(
+    (at) => at > cause.t0 && at < loadEnd,
   )
   return [...new Set([...inside, loadEnd])].sort((left, right) => left - right)
 }

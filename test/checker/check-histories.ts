@@ -1,17 +1,16 @@
-// Compares the product and the checker on 10,000 generated histories: `npm run -s check-histories`. Pass a seed to
-// inspect a single history.
-import { compareHistories, evaluateHistory, type Agreement } from './agreement.ts'
+// Compares the product and the checker on 10,000 generated histories with epochs and 10,000 without:
+// `npm run -s check-histories [epochs|plain [SEED]]`. A seed shows a single history.
+import { compareHistories, evaluateHistory, families, type Agreement, type Family } from './agreement.ts'
 import { differences } from './journal-metrics.ts'
-import { anomalyKinds } from './planted.ts'
 
 const histories = 10_000
 const maxListed = 20
 
 const print = (line: string): boolean => process.stdout.write(`${line}\n`)
 
-function printTable({ found }: Agreement): void {
+function printTable({ kinds }: Family, { found }: Agreement): void {
   print(`${'planted'.padEnd(28)} count  product  checker`)
-  for (const kind of anomalyKinds) {
+  for (const kind of new Set([...kinds, ...found.keys()])) {
     const { planted, byProduct, byChecker } = found.get(kind) ?? { planted: 0, byProduct: 0, byChecker: 0 }
     const numbers = `${String(planted).padStart(5)}  ${String(byProduct).padStart(7)}  ${String(byChecker).padStart(7)}`
     print(`${kind.padEnd(28)} ${numbers}`)
@@ -26,28 +25,30 @@ function printDifferences({ different }: Agreement): void {
       line
         .replace(/: .*/, '')
         .replace(/@\d+/, '')
-        .replace(/\.(na|eu|ap)\./, '.AREA.'),
+        .replace(/(areas|collection)\.[\w-]+/, '$1.AREA'),
   )
   const sorted = [...byMetric].sort(([, left], [, right]) => right.length - left.length)
   for (const [metric, each] of sorted)
     print(`  ${metric}: ${each.length} times, first in history ${each[0]?.seed}: ${each[0]?.line}`)
 }
 
-function checkAll(): number {
-  const agreement = compareHistories(histories, (seed) => {
+function checkAll(family: Family): number {
+  const agreement = compareHistories(family, histories, (seed) => {
     if (seed % 1000 === 0) process.stderr.write(`${seed} histories\n`)
   })
   const { operations, different, overlooked } = agreement
-  print(`${histories} histories, ${operations} operations: ${different.length} histories with differences`)
+  print(
+    `${family.name}: ${histories} histories, ${operations} operations: ${different.length} histories with differences`,
+  )
   printDifferences(agreement)
-  printTable(agreement)
+  printTable(family, agreement)
   for (const line of overlooked.byProduct.slice(0, maxListed)) print(`not found by the product: history ${line}`)
   for (const line of overlooked.byChecker.slice(0, maxListed)) print(`not found by the checker: history ${line}`)
   return different.length + overlooked.byProduct.length + overlooked.byChecker.length === 0 ? 0 : 1
 }
 
-function checkOne(seed: number): number {
-  const { history, metrics, journal } = evaluateHistory(seed)
+function checkOne(family: Family, seed: number): number {
+  const { history, metrics, journal } = evaluateHistory(family, seed)
   const { causes, areas, rate, reads, successRate, p99Ms, epochs } = history.plan
   print(
     JSON.stringify({ planted: history.planted, areas, rate, reads, successRate, p99Ms, origin: `${history.origin}` }),
@@ -59,4 +60,13 @@ function checkOne(seed: number): number {
   return lines.length === 0 ? 0 : 1
 }
 
-process.exitCode = process.argv[2] === undefined ? checkAll() : checkOne(Number(process.argv[2]))
+function main([name, seed]: readonly string[]): number {
+  const selected = families.filter((family) => name === undefined || family.name === name)
+  if (selected.length === 0 || !/^\d*$/.test(seed ?? '')) {
+    process.stderr.write('Invalid arguments. Usage: npm run -s check-histories [epochs|plain [SEED]]\n')
+    return 3
+  }
+  return Math.max(...selected.map((family) => (seed === undefined ? checkAll(family) : checkOne(family, Number(seed)))))
+}
+
+process.exitCode = main(process.argv.slice(2))

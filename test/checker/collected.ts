@@ -1,5 +1,5 @@
 // Determines which planned operations were collected and which are missing.
-import { toOp, type DrillFiles, type Op } from './files.ts'
+import { hasEpochs, toOp, type DrillFiles, type Op } from './files.ts'
 
 const lateNs = 100e6
 
@@ -32,6 +32,13 @@ export function isLate(op: Op): boolean {
   return op.started !== null && op.started - op.intended > lateNs
 }
 
+/** Drops shed and late ok operations, and sorts the rest by scheduled time. */
+export function windowOperations(operations: readonly Op[]): readonly Op[] {
+  return operations
+    .filter((op) => !op.shed && (op.outcome !== 'ok' || !isLate(op)))
+    .sort((left, right) => left.intended - right.intended || left.seq - right.seq)
+}
+
 /** `operations` must be sorted by sequence number. */
 function spansOfMissing(operations: readonly Op[], planned: number, load: Span): readonly Span[] {
   const ends = [...operations, { seq: planned, intended: load.to }]
@@ -42,11 +49,14 @@ function spansOfMissing(operations: readonly Op[], planned: number, load: Span):
 }
 
 /** Detects an inconsistent record, which is treated as missing. */
-function isImpossible({ intended, started, sent, done, outcome, isWrite, orderId, epoch }: Op): boolean {
+function isImpossible(
+  { intended, started, sent, done, outcome, isWrite, id, epoch }: Op,
+  needsEpoch: boolean,
+): boolean {
   const turned = started ?? intended
   const written = sent ?? turned
   if (turned < intended || written < turned || done < written) return true
-  const lacks = sent === null || (isWrite && (orderId === null || epoch === null))
+  const lacks = sent === null || (needsEpoch && isWrite && (id === null || epoch === null))
   return outcome === 'ok' && lacks
 }
 
@@ -69,7 +79,7 @@ export function collectArea(area: string, planned: number, files: DrillFiles, lo
     const isAfterLoad = line.seq >= planned && op.intended >= load.to
     if (isAfterLoad) continue
     if (line.seq < 0 || line.seq >= planned || op.intended < load.from || op.intended >= load.to) outside += 1
-    else if (isImpossible(op)) continue
+    else if (isImpossible(op, hasEpochs(files.record))) continue
     else {
       const first = bySeq.get(line.seq)
       if (first === undefined) bySeq.set(line.seq, op)

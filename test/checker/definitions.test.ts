@@ -1,11 +1,19 @@
 // Tests each definition in docs/reference/measuring.md on examples small enough to verify by hand. Times in ms.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { causesOf } from './causes.ts'
+import { causesOf, type Cause } from './causes.ts'
 import type { Ack, DrillFiles, FinalReadsFile, Op, OperationLine } from './files.ts'
 import { computeCheckerMetrics } from './metrics.ts'
 import { longestGap } from './gaps.ts'
-import { incidentOf, countDuplicateIds, splitBrain, lossWindowOf } from './loss.ts'
+import {
+  incidentOf,
+  incidentWithoutEpochs,
+  provenSplitBrain,
+  voidWrites,
+  countDuplicateIds,
+  splitBrain,
+  lossWindowOf,
+} from './loss.ts'
 import { computeRecovery, type RecoveryQuery } from './restored.ts'
 
 const ns = (ms: number): number => Math.round(ms * 1e6)
@@ -16,14 +24,15 @@ function op(intendedMs: number, more: Partial<Op> = {}): Op {
   const response = {
     done: intended + ns(10),
     outcome: 'ok' as const,
-    status: 201,
-    orderId: `o${intendedMs}`,
+    isStale: false,
+    node: null,
+    id: `o${intendedMs}`,
     epoch: 1,
     shed: false,
   }
   return { ...common, intended, ...response, ...more }
 }
-const failed = (intendedMs: number): Op => op(intendedMs, { outcome: 'failed', orderId: null, epoch: null })
+const failed = (intendedMs: number): Op => op(intendedMs, { outcome: 'failed', id: null, epoch: null })
 const ack = (intendedMs: number, epoch: number, more: Partial<Op> = {}): Ack =>
   op(intendedMs, { epoch, ...more }) as Ack
 
@@ -39,11 +48,17 @@ function query(more: Partial<RecoveryQuery> = {}): RecoveryQuery {
     horizons: [ns(20_000)],
     thresholds: { successRate: 0.99, p99: ns(500) },
     newAcks: [],
+    firstWrite: Infinity,
     ...more,
   }
 }
 
-const topology = { regions: ['a', 'b', 'c'] }
+function causeAt(ms: number, more: Partial<Cause> = {}): Cause {
+  const t0 = ns(ms)
+  return { cause: 'fault', t0Ns: `${t0}`, t0, lastFault: t0, applied: t0, end: Infinity, isolatedAreas: [], ...more }
+}
+
+const topology = { stack: 'reference', regions: ['a', 'b', 'c'] }
 
 void test('recovery lies between the last bad operation and the first good one', () => {
   const restored = computeRecovery(query())
@@ -74,8 +89,8 @@ void test('one failure followed by a few successes is not an ongoing outage', ()
 })
 
 void test('an area is not restored before its own first ack in the new epoch', () => {
-  const newAcks = [op(12_250, { epoch: 2, done: ns(12_400), area: 'eu' }), op(13_000, { epoch: 2, done: ns(13_100) })]
-  const restored = computeRecovery(query({ newAcks }))
+  const newAcks = [op(13_000, { epoch: 2, done: ns(13_100) })]
+  const restored = computeRecovery(query({ newAcks, firstWrite: ns(12_400) }))
   assert.deepEqual(restored, {
     kind: 'time',
     at: ns(3100),
@@ -103,7 +118,7 @@ void test('a gap that began before a span counts from its beginning, and is cut 
 })
 
 void test('a lost write is attributed to the fault or command that ended its epoch', () => {
-  const causes = [10_000, 20_000].map((at) => ({ cause: 'fault' as const, t0Ns: `${ns(at)}`, t0: ns(at) }))
+  const causes = [10_000, 20_000].map((at) => causeAt(at))
   const acks = [ack(8000, 1), ack(9000, 1), ack(12_000, 2), ack(19_500, 2), ack(20_200, 2), ack(25_000, 3)]
   const [first, , , late, later] = acks as [Ack, Ack, Ack, Ack, Ack, Ack]
   assert.equal(incidentOf(first, acks, causes), causes[0])
@@ -115,12 +130,44 @@ void test('a lost write is attributed to the fault or command that ended its epo
 })
 
 void test('split brain and shared ids are counted', () => {
-  const acks = [ack(1000, 1), ack(2000, 2), ack(2005, 1), ack(2011, 1), ack(3000, 1, { orderId: 'o1000' })]
-  assert.equal(splitBrain(acks), 2)
+  const acks = [ack(1000, 1), ack(2000, 2), ack(2005, 1), ack(2011, 1), ack(3000, 1, { id: 'o1000' })]
+  assert.equal(splitBrain(acks).length, 2)
   assert.equal(countDuplicateIds(acks), 1)
 })
 
-const noReads: FinalReadsFile = { postgres: { ids: [], keys: [] }, kafka: null, redis: null }
+void test('without epochs, a lost write belongs to the cut of its area, or to a cause in effect', () => {
+  const [lost, next] = [ack(50_000, 0), ack(51_000, 0)]
+  const indexIn = (...causes: Cause[]): number =>
+    causes.indexOf(incidentWithoutEpochs(lost, [lost, next], causes, new Set([lost])) as Cause)
+  assert.equal(indexIn(causeAt(1000, { isolatedAreas: ['na'] }), causeAt(40_000)), 0)
+  assert.equal(indexIn(causeAt(1000, { isolatedAreas: ['eu'] }), causeAt(40_000)), 1)
+  assert.equal(indexIn(causeAt(1000, { end: ns(20_010) }), causeAt(60_000)), 0)
+  assert.equal(indexIn(causeAt(1000, { end: ns(20_009) }), causeAt(60_000)), 1)
+  assert.equal(indexIn(causeAt(1000, { end: ns(20_009) }), causeAt(90_000)), 0)
+})
+
+void test('a write that a command lost is void from the start of the active fault', () => {
+  const [lost, script] = [[ack(500, 0), ack(2000, 0), ack(6000, 0)], causeAt(5000, { cause: 'exec' })]
+  const attribution = new Map([[script, lost]])
+  assert.deepEqual(voidWrites(attribution, [causeAt(1000), script]), lost.slice(1))
+  assert.deepEqual(voidWrites(attribution, [causeAt(1000, { end: ns(4000) }), script]), lost.slice(2))
+})
+
+void test('without epochs, split brain needs more rollbacks than the promotions explain', () => {
+  const count = (rounds: number, promotions: readonly number[], node: string | null): number => {
+    const lost = Array.from({ length: rounds }, (_, index) => ack(1000 + index * 100, 0, { node }))
+    const rivals = lost.map((_, index) => ack(1050 + index * 100, 0, { node: 'new' }))
+    const cause = causeAt(0)
+    return provenSplitBrain(new Map([[cause, lost]]), [...lost, ...rivals], [cause], promotions).length
+  }
+  assert.deepEqual([count(3, [], 'old'), count(3, [1], null)], [2, 2])
+  assert.deepEqual(
+    [count(2, [], 'old'), count(3, [1, 2, 3], 'old'), count(3, [], null), count(3, [1], 'new')],
+    [0, 0, 0, 0],
+  )
+})
+
+const noReads: FinalReadsFile = { primary: { ids: [], keys: [] }, derived: {} }
 
 function line(seq: number, intendedMs: number): OperationLine {
   const times = {
@@ -136,8 +183,8 @@ function line(seq: number, intendedMs: number): OperationLine {
     key: `k${seq}`,
     ...times,
     outcome: 'ok',
-    status: 201,
-    orderId: `o${seq}`,
+    node: null,
+    id: `o${seq}`,
     epoch: 1,
   }
 }
@@ -206,7 +253,7 @@ void test('a fault group continues across background faults and ends at any othe
     'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 },
     load: { timeout: 3000 },
   }
-  const causes = causesOf(drill([], 0, { runbook, faults, steps }), ns(10_000))
+  const causes = causesOf(drill([], 0, { runbook, faults, steps }), ns(10_000), [])
   assert.deepEqual(
     causes.map(({ cause, t0 }) => [cause, t0 / 1e6]),
     [
@@ -229,14 +276,14 @@ void test('a fault that ended before its heal is counted, unless it expired as p
       'faults ended before their heal'
     ]
   }
-  const ended = { endedNs: `${ns(3000)}`, endedBy: 'it expired (2 s)' }
+  const ended = { endedNs: `${ns(3000)}`, expired: true }
   assert.equal(early({}), 0)
   assert.equal(early(ended), 1)
   assert.equal(early({ ...ended, healBeganNs: `${ns(3000)}` }), 0)
   assert.equal(early({ ...ended, healBeganNs: null }, null), 0)
   assert.equal(early({ ...ended, healBeganNs: null }, 'f', true), 1)
-  assert.equal(early({ ...ended, endedBy: 'somebody healed it', healBeganNs: null }, null), 1)
+  assert.equal(early({ ...ended, expired: false, healBeganNs: null }, null), 1)
   assert.equal(early({ ...ended, momentary: true }), 0)
-  assert.equal(early({ endedNs: `${ns(1000)}`, endedBy: 'it was not shown to be whole' }), null)
+  assert.equal(early({ endedNs: `${ns(1000)}` }), null)
   assert.equal(early({ blindMs: 10_001 }), null)
 })

@@ -35,7 +35,9 @@ function nameOf({ origin }: History, { kind, t0 }: PlannedCause): string {
 }
 
 function readStores({ record }: History): readonly (typeof stores)[number][] {
-  return stores.filter((store) => record.finalReads[store] !== null)
+  return stores.filter(
+    (store) => (store === 'postgres' ? record.finalReads.primary : record.finalReads.derived[store]) !== null,
+  )
 }
 
 function lossIsFound(reported: ReportedMetrics, history: History, { cause, window }: PlantedAnomaly): boolean {
@@ -58,14 +60,18 @@ function lossIsFound(reported: ReportedMetrics, history: History, { cause, windo
 function eventsAreFound(reported: ReportedMetrics, history: History, count: number): boolean {
   const lost = plantedCount(history, lostKinds)
   const found = readStores(history).filter((store) => counts(reported, history, `rpo.${store}.lostCount`, lost + count))
-  return found.length === 1 || history.record.finalReads.kafka === null || history.record.finalReads.redis === null
+  return (
+    found.length === 1 ||
+    history.record.finalReads.derived['kafka'] === null ||
+    history.record.finalReads.derived['redis'] === null
+  )
 }
 
 /** Includes the attachments of orders lost in Postgres. The count must be null if a store was not read. */
 function attachmentsAreFound(reported: ReportedMetrics, history: History): boolean {
   const name = 'rpo.objects.lostCount'
-  if (!history.record.runbook.topology.attachments || plantedCount(history, ['object store not read']) > 0)
-    return reported.values[name] === null
+  if (Reflect.get(history.record.runbook.topology, 'attachments') !== true) return !(name in reported.values)
+  if (plantedCount(history, ['object store not read']) > 0) return reported.values[name] === null
   return counts(reported, history, name, plantedCount(history, [...lostKinds, 'attachment lost']))
 }
 
@@ -149,7 +155,7 @@ const detectors: Readonly<Record<AnomalyKind, Detector>> = {
   'split brain': hasCount('splitBrain.count'),
   'shared order ids': hasCount('shared order ids'),
   'refused but present': ({ count }, reported, { record }) =>
-    reported.values['refused but present'] === (record.finalReads.postgres === null ? 0 : count),
+    reported.values['refused but present'] === (record.finalReads.primary === null ? 0 : count),
   'event missing in one region': ({ count }, reported, history) => eventsAreFound(reported, history, count),
   'event twice': ({ count }, reported) =>
     [reported.values['duplicates.delivered'], reported.values['duplicates.appliedTwice']].every(

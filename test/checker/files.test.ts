@@ -41,7 +41,7 @@ for (const [name, text, expected] of [
   ['record.json', '{', /^Error: record\.json: expected JSON$/],
   ['record.json', 'null', /^Error: record\.json: Invalid input/],
   ['record.json', JSON.stringify({ ...record, originNs: 5 }), /^Error: record\.json: originNs: /],
-  ['final-reads.json', JSON.stringify({ ...finalReads, postgres: {} }), /^Error: final-reads\.json: postgres\.ids: /],
+  ['final-reads.json', JSON.stringify({ ...finalReads, primary: {} }), /^Error: final-reads\.json: primary\.keys: /],
   [
     'ops.ndjson',
     lines([operations[0], { ...operations[1], epoch: '2' }]),

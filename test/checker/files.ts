@@ -17,8 +17,9 @@ const operationLine = z.object({
   sentNs: monotonic.nullable(),
   doneNs: monotonic,
   outcome: z.enum(['ok', 'failed', 'unknown']),
-  status: z.number().nullable(),
-  orderId: text.nullable(),
+  stale: z.boolean().optional(),
+  node: text.nullable(),
+  id: text.nullable(),
   epoch: z.number().nullable(),
   shed: z.boolean().optional(),
 })
@@ -37,7 +38,10 @@ const fault = z.object({
   healBeganNs: monotonic.nullable(),
   endedNs: monotonic.nullable(),
   backNs: monotonic.nullable().optional(),
-  endedBy: text.nullish(),
+  lastNs: monotonic.optional(),
+  healedNs: monotonic.nullish(),
+  isolatedAreas: z.array(text).optional(),
+  expired: z.boolean().optional(),
   momentary: z.boolean().optional(),
   blindMs: z.number().optional(),
 })
@@ -48,6 +52,9 @@ const recordFile = z.object({
   runbook: z.object({
     topology: z
       .object({
+        stack: text.default('reference'),
+        commit: text.optional(),
+        roleProbe: z.unknown().optional(),
         regions: z.array(text).default(['a', 'b', 'c']),
         stores: z.record(text, z.array(text)).optional(),
         attachments: z.boolean().optional(),
@@ -69,6 +76,8 @@ const recordFile = z.object({
   steps: z.array(
     z.object({
       at: text.optional(),
+      kind: text.optional(),
+      skipped: text.optional(),
       toNs: monotonic.optional(),
       fromNs: monotonic,
       action: z.enum(['switchover', 'failover', 'failback']).nullable(),
@@ -78,17 +87,16 @@ const recordFile = z.object({
 })
 export type RecordFile = z.infer<typeof recordFile>
 
+const storeContents = z.object({
+  writeIds: z.array(text),
+  eventIds: z.array(text).optional(),
+  applied: z.object({ count: natural, distinct: natural }).nullish(),
+})
+
 /** final-reads.json */
 const finalReadsFile = z.object({
-  postgres: z.object({ ids: z.array(text), keys: z.array(text) }).nullable(),
-  kafka: z.record(text, z.object({ orderIds: z.array(text), eventIds: z.array(text) })).nullable(),
-  redis: z
-    .record(
-      text,
-      z.object({ orderIds: z.array(text), applied: z.object({ count: natural, distinct: natural }).nullable() }),
-    )
-    .nullable(),
-  objects: z.record(text, z.object({ orderIds: z.array(text) })).nullish(),
+  primary: z.object({ keys: z.array(text), ids: z.array(text).optional() }).nullable(),
+  derived: z.record(text, z.record(text, storeContents).nullable()),
 })
 export type FinalReadsFile = z.infer<typeof finalReadsFile>
 
@@ -114,8 +122,11 @@ export interface Op {
   readonly sent: number | null
   readonly done: number
   readonly outcome: 'ok' | 'failed' | 'unknown'
-  readonly status: number | null
-  readonly orderId: string | null
+  readonly isStale: boolean
+  /** A void write, whose outcome was changed to `unknown`. */
+  readonly isVoid?: true
+  readonly node: string | null
+  readonly id: string | null
   readonly epoch: number | null
   readonly shed: boolean
 }
@@ -123,8 +134,10 @@ export interface Op {
 /** An acked write. */
 export interface Ack extends Op {
   readonly sent: number
-  readonly orderId: string
-  readonly epoch: number
+}
+
+export function hasEpochs({ runbook }: RecordFile): boolean {
+  return runbook.topology.stack === 'reference'
 }
 
 export function nanoseconds(text: string, origin: bigint): number {
@@ -142,15 +155,20 @@ export function toOp(line: OperationLine, origin: bigint): Op {
     sent: line.sentNs === null ? null : nanoseconds(line.sentNs, origin),
     done: nanoseconds(line.doneNs, origin),
     outcome: line.outcome,
-    status: line.status,
-    orderId: line.orderId,
+    isStale: line.stale === true,
+    node: line.node,
+    id: line.id,
     epoch: line.epoch,
     shed: line.shed === true,
   }
 }
 
+export function sentOf({ sent, intended }: Op): number {
+  return sent ?? intended
+}
+
 export function isAck(op: Op): op is Ack {
-  return op.isWrite && op.outcome === 'ok' && op.orderId !== null && op.epoch !== null
+  return op.isWrite && op.outcome === 'ok'
 }
 
 /** @throws Error with the location and the problem */

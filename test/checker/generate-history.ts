@@ -5,7 +5,7 @@ import type { FaultRecord } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { passingChecks } from '../fixtures/histories.ts'
-import type { DrillRecord, FinalReads, ExecutedStep } from '#measure/record/record.ts'
+import type { DrillRecord, FinalReads, ExecutedStep } from '#harness/measure/record/record.ts'
 import {
   isInSpan,
   generateOperations,
@@ -57,6 +57,8 @@ function faultStep(fault: PlannedFault): Action['steps'][number] {
 function causeAction({ kind, t0, faults }: PlannedCause): Action {
   if (kind === 'fault') return { at: t0, steps: faults.map((fault) => faultStep(fault)) }
   if (kind === 'outside') return { at: t0, steps: [] }
+  if (kind === 'exec') return { at: t0, steps: [{ spec: { exec: { command: 'true' } }, action: null }] }
+  if (kind === 'http') return { at: t0, steps: [{ spec: { http: { url: 'http://db1/' } }, action: null }] }
   const actionSpec = kind === 'switchover' ? { kind, to: 'b' } : { kind }
   return { at: t0, steps: [{ spec: { action: actionSpec }, action: kind }] }
 }
@@ -98,7 +100,7 @@ function runbookOf(plan: HistoryPlan, attachments: boolean): Runbook {
     : methodOf([...own, ...branches.flat()])
   return runbookShape.parse({
     title: `History ${plan.seed}`,
-    topology: { attachments },
+    topology: { attachments, commit: plan.seed % 3 === 0 ? 'async' : 'quorum' },
     objectives: { rto: '10s', rpo: '0s', 'longest-gap': '12s' },
     load: { rate: `${plan.rate}/s`, reads: plan.reads, from: [...plan.areas] },
     'steady-state-hypothesis': { 'success-rate': `>= ${plan.successRate}%`, p99: `<= ${plan.p99Ms}ms` },
@@ -135,6 +137,7 @@ function faultsOf({ causes, background }: HistoryPlan, ns: Ns): readonly FaultRe
     ...faultSpec,
     background: fault.background,
     outside: outside.has(fault),
+    isolatedAreas: [...(fault.isolatedAreas ?? [])],
     firstNs: ns(fault.at),
     lastNs: ns(fault.at + 20e6),
     proof: 'gone',
@@ -165,8 +168,8 @@ function eventsOf({ epochs }: HistoryPlan, ns: Ns): readonly TimelineEvent[] {
 
 function finalReadsOf(draft: HistoryDraft, everything: readonly GeneratedOperation[]): FinalReads {
   const acked = [...everything, ...draft.operations].filter((each) => isGeneratedAck(each))
-  const present = acked.filter(({ orderId }) => !draft.lostEverywhere.has(orderId ?? ''))
-  const ids = new Set(present.map(({ orderId }) => orderId ?? ''))
+  const present = acked.filter(({ id }) => !draft.lostEverywhere.has(id ?? ''))
+  const ids = new Set(present.map(({ id }) => id ?? ''))
   const keys = new Set([...present.map(({ key }) => key), ...draft.refusedKeys])
   const idsIn = (store: 'kafka' | 'redis', region: Region): ReadonlySet<string> =>
     draft.lostIn.store === store && draft.lostIn.region === region ? ids.difference(draft.lostIn.ids) : ids
@@ -185,10 +188,12 @@ function finalReadsOf(draft: HistoryDraft, everything: readonly GeneratedOperati
     .filter(([region]) => !draft.unreadObjects.includes(region))
     .map(([region, lost]) => [region, { writeIds: ids.difference(lost), applied: null }] as const)
   return {
-    postgres: draft.unread === 'postgres' ? null : { ids, keys },
-    kafka: draft.unread === 'kafka' ? null : new Map(kafka),
-    redis: draft.unread === 'redis' ? null : new Map(redis),
-    objects: objects.length === 0 ? null : new Map(objects),
+    primary: draft.unread === 'postgres' ? null : { ids, keys },
+    derived: {
+      kafka: draft.unread === 'kafka' ? null : new Map(kafka),
+      redis: draft.unread === 'redis' ? null : new Map(redis),
+      objects: objects.length === 0 ? null : new Map(objects),
+    },
   }
 }
 
@@ -230,7 +235,11 @@ function pickKinds(random: SeededRandom): ReadonlySet<AnomalyKind> {
   return new Set(random.some(anomalyKinds, random.one([0, 1, 2, 3, 4])))
 }
 
-function draftOf(plan: HistoryPlan, operations: readonly GeneratedOperation[], random: SeededRandom): HistoryDraft {
+export function draftOf(
+  plan: HistoryPlan,
+  operations: readonly GeneratedOperation[],
+  random: SeededRandom,
+): HistoryDraft {
   return {
     plan,
     operations,
@@ -246,7 +255,7 @@ function draftOf(plan: HistoryPlan, operations: readonly GeneratedOperation[], r
   }
 }
 
-function recordOf(
+export function recordOf(
   plan: HistoryPlan,
   draft: HistoryDraft,
   generated: readonly GeneratedOperation[],

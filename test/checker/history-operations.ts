@@ -16,7 +16,7 @@ export interface GeneratedOperation {
   readonly done: number
   readonly outcome: Operation['outcome']
   readonly status: number | null
-  readonly orderId: string | null
+  readonly id: string | null
   readonly region: string | null
   readonly epoch: number | null
   readonly shed: boolean
@@ -91,7 +91,7 @@ function makeOperation(
   const { area, seq, intended, readable } = at
   const isRead = random.chance(plan.reads) && (readable.length > 0 || plan.reads === 1)
   const kind = { isWrite: !isRead, key: isRead ? random.one([...readable, 'seeded']) : `drill-${area}-${seq}` }
-  const common = { area, seq, ...kind, intended, region: null, epoch: null, orderId: null, shed: false }
+  const common = { area, seq, ...kind, intended, region: null, epoch: null, id: null, shed: false }
   const lateBy = overload.late?.area === area && isInSpan(intended, overload.late) ? overload.late.by : 0
   if (overload.shed?.area === area && isInSpan(intended, overload.shed))
     return { ...common, started: intended, sent: null, done: intended, outcome: 'failed', status: null, shed: true }
@@ -109,7 +109,7 @@ function makeOperation(
   }
   if (isRead || response.accepted === null) return completed
   const { epoch, region } = epochAt(plan.epochs, response.accepted)
-  return { ...completed, epoch, region, orderId: `order-${area}-${seq}` }
+  return { ...completed, epoch, region, id: `order-${area}-${seq}` }
 }
 
 function makeArea(plan: HistoryPlan, area: Area, overload: ClientOverload): readonly GeneratedOperation[] {
@@ -130,7 +130,7 @@ function makeArea(plan: HistoryPlan, area: Area, overload: ClientOverload): read
       readable,
     })
     generated.push(operation)
-    if (operation.orderId !== null && operation.done < intended + nsPerSecond) readable.push(operation.orderId)
+    if (operation.id !== null && operation.done < intended + nsPerSecond) readable.push(operation.id)
     if (readable.length > 3) readable.shift()
   }
 }
@@ -152,8 +152,9 @@ export function toLine(each: GeneratedOperation, origin: bigint): Operation {
     doneNs: ns(each.done),
     outcome: each.outcome,
     status: each.status,
-    orderId: each.orderId,
-    region: each.region,
+    id: each.id,
+    node: each.region,
+    ...(each.status === 404 ? { stale: true } : {}),
     epoch: each.epoch,
     reason: null,
     shed: each.shed,

@@ -2,10 +2,9 @@
 import { createRandom } from '#runtime/random.ts'
 import { areasOf, standardLayout } from '#protocol/layout.ts'
 import type { Area, Region } from '#protocol/sites.ts'
-import { a } from '#test/fixtures/layouts.ts'
 import type { Span } from './collected.ts'
 
-const { regions } = standardLayout
+const standardSites = { regions: standardLayout.regions, areas: areasOf(standardLayout) }
 
 export const nsPerSecond = 1e9
 
@@ -25,11 +24,12 @@ export interface PlannedFault {
   readonly background: boolean
   readonly healAt: number
   readonly endedAt: number | null
+  readonly isolatedAreas?: readonly Area[]
 }
 
 export interface PlannedCause {
   /** `outside` is an external fault that is not in the runbook. */
-  readonly kind: 'fault' | 'outside' | 'switchover' | 'failover' | 'failback'
+  readonly kind: 'fault' | 'outside' | 'switchover' | 'failover' | 'failback' | 'exec' | 'http'
   readonly t0: number
   /** Consecutive faults, including background ones. Empty for a command; exactly one for `outside`. */
   readonly faults: readonly PlannedFault[]
@@ -164,8 +164,13 @@ function generateCauses(frame: Frame, count: number): readonly PlannedCause[] {
 }
 
 /** An epoch starts when the first area recovers, or shortly after t0 if there was no outage. */
-function epochsOf(causes: readonly PlannedCause[], end: number, random: SeededRandom): readonly PlannedEpoch[] {
-  const epochs: PlannedEpoch[] = [{ epoch: 1, region: a, at: -nsPerSecond }]
+function epochsOf(
+  causes: readonly PlannedCause[],
+  end: number,
+  random: SeededRandom,
+  regions: readonly Region[],
+): readonly PlannedEpoch[] {
+  const epochs: PlannedEpoch[] = [{ epoch: 1, region: regions[0] as Region, at: -nsPerSecond }]
   for (const { t0, outages, changesEpoch } of causes) {
     const last = epochs.at(-1)
     const back = Math.min(...outages.map(({ to }) => to))
@@ -211,6 +216,7 @@ function withAftermath(
   epochs: readonly PlannedEpoch[],
   aftermath: Span | null,
   random: SeededRandom,
+  regions: readonly Region[],
 ): readonly PlannedEpoch[] {
   const last = epochs.at(-1)
   if (aftermath === null || last === undefined || random.chance(0.5)) return epochs
@@ -231,11 +237,11 @@ function withOutside(causes: readonly PlannedCause[], random: SeededRandom): rea
   )
 }
 
-export function generatePlan(seed: number): HistoryPlan {
+export function generatePlan(seed: number, sites = standardSites): HistoryPlan {
   const random = new SeededRandom(seed, 1)
   const rate = random.one([1, 2, 3, 4, 6, 10, 10, 15, 20, 20, 30, 50, 100])
   const end = Math.round((rate < 40 ? random.between(24, 45) : random.between(18, 24)) * nsPerSecond)
-  const areas = random.some(areasOf(standardLayout), random.one([1, 2, 3, 3, 3]))
+  const areas = random.some(sites.areas, random.one([1, 2, 3, 3, 3]))
   const frame = { random, areas, end }
   const causes = withOutside(generateCauses(frame, random.one([1, 2, 2, 3])), new SeededRandom(seed, 4))
   const own = causes.filter(({ kind }) => kind !== 'outside')
@@ -253,7 +259,7 @@ export function generatePlan(seed: number): HistoryPlan {
     end: aftermath === null ? end : aftermath.to + Math.round(later.between(2, 12) * nsPerSecond),
     causes,
     background: generateBackground(frame, random.one([0, 0, 0, 1, 2])),
-    epochs: withAftermath(epochsOf(causes, end, random), aftermath, later),
+    epochs: withAftermath(epochsOf(causes, end, random, sites.regions), aftermath, later, sites.regions),
     grid: random.chance(0.15) ? 50e6 : 1,
     noise: random.chance(0.25) ? 0.03 : 0,
     isParallel: commands === 0 && own.length > 1 && random.chance(0.3),

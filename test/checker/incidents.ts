@@ -1,13 +1,14 @@
 // Computes each incident's metrics, and detects outages between incidents.
 import { observationEnds, type Cause } from './causes.ts'
-import { isLate, overlaps, type AreaOperations, type Span } from './collected.ts'
-import { nanoseconds, type Ack, type DrillFiles, type Op } from './files.ts'
+import { isLate, overlaps, windowOperations, type AreaOperations, type Span } from './collected.ts'
+import { hasEpochs, isAck, nanoseconds, type Ack, type DrillFiles, type Op } from './files.ts'
 import { longestGap, type Gap } from './gaps.ts'
+import { firstInterruption } from './interruption.ts'
+import { isolationsIn, type Isolation } from './isolation.ts'
 import {
   outcomeTime,
   isFailedOrSlow,
-  newEpochLowerBound,
-  newEpochAcks,
+  firstWriteLowerBound,
   computeRecovery,
   windowsOf,
   type RecoveryResult,
@@ -24,12 +25,16 @@ export interface Drill {
   readonly files: DrillFiles
   readonly load: Span
   readonly thresholds: Thresholds
+  /** Service as each area saw it: void writes are `unknown`, and stale reads of lost writes are omitted. */
   readonly areas: ReadonlyMap<string, AreaOperations>
-  /** Sorted by area and sequence number. */
+  /** The operations of `areas` that are not excluded. */
+  readonly counted: readonly Op[]
+  readonly isolations: readonly Isolation[]
+  /** As collected, sorted by area and sequence number. */
   readonly operations: readonly Op[]
   readonly acks: readonly Ack[]
   readonly causes: readonly Cause[]
-  /** IDs of orders lost in Postgres. Failed reads of them count as data loss, not as an outage. */
+  /** Identities of the lost writes. */
   readonly lostIds: ReadonlySet<string>
 }
 
@@ -45,22 +50,12 @@ export interface IncidentMetrics {
   readonly areas: ReadonlyMap<string, RecoveryResult | null>
   /** End of each area's observation period; Infinity if service did not recover or operations are missing. */
   readonly horizons: ReadonlyMap<string, number>
+  readonly isolated: ReadonlyMap<string, Isolation>
+  readonly hasNewAck: boolean
   readonly restored: RecoveryResult | null
   readonly firstWrite: Estimate | null
   readonly gap: (Estimate & { readonly isOpen: boolean }) | null
   readonly failed: number | null
-}
-
-/** If the client was late, a failure still counts against the service, but the latency does not. */
-function reflectsService(op: Op): boolean {
-  return op.outcome !== 'ok' || !isLate(op)
-}
-
-/** Drops shed operations and reads of lost orders, and sorts the rest by scheduled time. */
-export function relevantOperations(operations: readonly Op[], lostIds: ReadonlySet<string>): readonly Op[] {
-  return operations
-    .filter((op) => !op.shed && (op.isWrite || op.status !== 404 || !lostIds.has(op.key)))
-    .sort((left, right) => left.intended - right.intended || left.seq - right.seq)
 }
 
 function epochAt({ acks, files }: Drill, t0: number): number {
@@ -68,29 +63,55 @@ function epochAt({ acks, files }: Drill, t0: number): number {
   const taken = files.timeline.flatMap(({ kind, epoch, atNs }) =>
     kind === 'epoch-taken' && epoch !== undefined && nanoseconds(atNs, origin) <= t0 ? [epoch] : [],
   )
-  const acked = acks.filter(({ done }) => done <= t0).map(({ epoch }) => epoch)
+  const acked = acks.filter(({ done }) => done <= t0).map(({ epoch }) => epoch ?? 0)
   return [...taken, ...acked].reduce((highest, each) => Math.max(highest, each), files.record.epochBefore?.epoch ?? 0)
 }
 
 /** Selects an incident's epochs. Excludes those taken after a later cause, if the old epoch served writes before it. */
 function newEpochs(drill: Drill, t0: number): (epoch: number) => boolean {
   const epoch = epochAt(drill, t0)
-  const asBefore = drill.acks.filter((ack) => ack.sent > t0 && ack.epoch <= epoch)
+  const asBefore = drill.counted.filter((op) => isAck(op) && op.sent > t0 && (op.epoch ?? 0) <= epoch)
   const ends = drill.causes.map((cause) => cause.t0).filter((at) => at > t0 && asBefore.some(({ done }) => done < at))
   const last = ends.length === 0 ? Infinity : epochAt(drill, Math.min(...ends))
   return (each) => each > epoch && each <= last
 }
 
-function areaRestored(drill: Drill, area: AreaOperations, t0: number, newAcks: readonly Op[]): RecoveryResult | null {
-  const isMoving = (at: number): boolean =>
-    newAcks.length > 0 && newAcks.every(({ done }) => done > at) && epochAt(drill, at) > epochAt(drill, t0)
-  const horizons = observationEnds(drill.files, drill.causes, t0, drill.load.to).filter(
-    (at) => at === drill.load.to || !isMoving(at),
+interface Change {
+  /** Infinity if there was none. */
+  readonly at: number
+  readonly isNew: (op: Op) => boolean
+  /** The new acks that are not excluded. */
+  readonly acks: readonly Op[]
+  /** The first of them that was sent after t0. */
+  readonly first: Op | undefined
+}
+
+function changeOf(drill: Drill, cause: Cause): Change {
+  const { files, counted, causes, thresholds, load } = drill
+  const { record, timeline } = files
+  const change = (at: number, isNew: Change['isNew']): Change => {
+    const acks = counted.filter((op) => isNew(op)).sort((left, right) => left.done - right.done)
+    return { at, isNew, acks, first: acks.find(({ sent }) => (sent ?? 0) > cause.t0) }
+  }
+  if (!hasEpochs(record)) {
+    const at = firstInterruption(cause, { record, operations: counted, causes, thresholds, loadEnd: load.to })
+    return change(at, (op) => isAck(op) && op.done > at)
+  }
+  const isNew = newEpochs(drill, cause.t0)
+  const claims = timeline.filter(({ kind, epoch = 0 }) => kind === 'epoch-taken' && isNew(epoch))
+  const claimed = Math.min(...claims.map(({ atNs }) => nanoseconds(atNs, BigInt(record.originNs))))
+  const at = drill.acks.reduce((first, { epoch, done }) => (isNew(epoch ?? 0) ? Math.min(first, done) : first), claimed)
+  return change(at, (op) => isAck(op) && isNew(op.epoch ?? 0))
+}
+
+function areaRestored(drill: Drill, area: AreaOperations, cause: Cause, change: Change): RecoveryResult {
+  const { t0 } = cause
+  const horizons = observationEnds(drill.files, drill.causes, cause, drill.load.to).filter(
+    (at) => at === drill.load.to || at < change.at || at >= (change.first?.done ?? -Infinity),
   )
-  const operations = relevantOperations(area.operations, drill.lostIds).filter(
-    (op) => op.intended >= t0 && reflectsService(op),
-  )
-  const restored = computeRecovery({
+  const operations = windowOperations(area.operations).filter(({ intended }) => intended >= t0)
+  const newAcks = area.operations.filter((op) => change.isNew(op))
+  return computeRecovery({
     operations,
     writes: area.operations,
     t0,
@@ -98,9 +119,8 @@ function areaRestored(drill: Drill, area: AreaOperations, t0: number, newAcks: r
     begins: drill.causes.map((each) => each.t0),
     thresholds: drill.thresholds,
     newAcks,
+    firstWrite: change.first?.done ?? Infinity,
   })
-  const period = { from: t0, to: restored.kind === 'time' ? restored.horizon : drill.load.to }
-  return area.missingSpans.some((span) => overlaps(span, period)) ? null : restored
 }
 
 const rank = (each: RecoveryResult | null): number =>
@@ -131,7 +151,7 @@ export function gapWithUncertainty(drill: Drill, gap: Gap): Gap | null {
 }
 
 function gapOf(drill: Drill, span: Span): IncidentMetrics['gap'] {
-  const longest = longestGap(drill.operations, span, drill.load.to)
+  const longest = longestGap(drill.counted, span, drill.load.to)
   const gap = longest === null ? null : gapWithUncertainty(drill, longest)
   return gap === null ? null : { at: gap.to - gap.from, resolution: gap.resolution, isOpen: gap.isOpen }
 }
@@ -140,21 +160,15 @@ function gapOf(drill: Drill, span: Span): IncidentMetrics['gap'] {
 function firstWriteOf(
   drill: Drill,
   t0: number,
-  isNew: (epoch: number) => boolean,
+  { at, acks, first }: Change,
   observed: { readonly horizon: number; readonly gap: IncidentMetrics['gap']; readonly by: number },
 ): Estimate | null {
   const { horizon, gap, by } = observed
   const isLast = horizon === drill.load.to
-  const known = drill.acks.filter((ack) => ack.done > t0 && isNew(ack.epoch) && (isLast || ack.done <= horizon))
-  const origin = BigInt(drill.files.record.originNs)
-  const taken = drill.files.timeline.some((event) => {
-    const at = nanoseconds(event.atNs, origin)
-    return event.kind === 'epoch-taken' && isNew(event.epoch ?? 0) && at > t0 && at <= horizon
-  })
-  if (known.length === 0 && !taken) return gap === null || gap.isOpen ? null : gap
-  const [first] = known.filter(({ sent }) => sent > t0).sort((left, right) => left.done - right.done)
-  if (first === undefined || missingMeets(drill, { from: t0, to: first.done })) return null
-  const before = newEpochLowerBound(drill.operations, newEpochAcks(drill.acks, t0, isNew), t0, first)
+  const hasFirst = first !== undefined && (isLast || first.done <= horizon)
+  if (!hasFirst && at > horizon) return gap === null || gap.isOpen ? null : gap
+  if (!hasFirst || missingMeets(drill, { from: t0, to: first.done })) return null
+  const before = firstWriteLowerBound(drill.counted, acks, t0, first)
   return { at: first.done - t0, resolution: Math.min(first.done - t0, first.done - before + by) }
 }
 
@@ -209,28 +223,64 @@ function isOfNext(drill: Drill, op: Op, until: number): boolean {
   return until < drill.load.to && outcomeTime(op, drill.thresholds) >= until
 }
 
+/** Whether the acks that ended an outage may have been lost unnoticed. */
+export function lacksFinalRead({ files: { finalReads, record }, causes }: Drill): boolean {
+  return finalReads.primary === null && causes.length > 0 && record.runbook.topology.commit !== 'quorum'
+}
+
+/** The isolation that was healed last, for each area that is isolated in the incident. */
+function isolatedAreas(drill: Drill, periods: ReadonlyMap<string, Span>): IncidentMetrics['isolated'] {
+  const isolated = new Map(
+    [...periods].flatMap(([area, period]) =>
+      isolationsIn(drill.isolations, area, period)
+        .toSorted((left, right) => left.heal - right.heal)
+        .map((each) => [area, each] as const),
+    ),
+  )
+  return isolated.size === periods.size ? new Map() : isolated
+}
+
 export function computeIncidentMetrics(drill: Drill, cause: Cause): IncidentMetrics {
+  const metrics = metricsIfAcksSurvived(drill, cause)
+  if (!lacksFinalRead(drill) || (hasEpochs(drill.files.record) && metrics.hasNewAck)) return metrics
+  const ifDown = (each: RecoveryResult | null): RecoveryResult | null => (each?.kind === 'out' ? each : null)
+  const areas = new Map([...metrics.areas].map(([name, each]) => [name, ifDown(each)]))
+  return { ...metrics, areas, restored: ifDown(metrics.restored), firstWrite: null, gap: null }
+}
+
+function metricsIfAcksSurvived(drill: Drill, cause: Cause): IncidentMetrics {
   const { t0 } = cause
-  const isNew = newEpochs(drill, t0)
-  const newAcks = newEpochAcks(drill.acks, t0, isNew)
+  const change = changeOf(drill, cause)
   const until = drill.causes.find((other) => other.t0 > t0)?.t0 ?? drill.load.to
-  const areas = new Map([...drill.areas].map(([name, area]) => [name, areaRestored(drill, area, t0, newAcks)]))
-  const restored = worstOf([...areas.values()])
+  const areas = new Map<string, RecoveryResult | null>()
+  const periods = new Map<string, Span>()
+  for (const [name, area] of drill.areas) {
+    const each = areaRestored(drill, area, cause, change)
+    const period = { from: t0, to: each.kind === 'time' ? each.horizon : drill.load.to }
+    periods.set(name, period)
+    areas.set(name, area.missingSpans.some((span) => overlaps(span, period)) ? null : each)
+  }
   const horizons = new Map([...areas].map(([name, each]) => [name, each?.kind === 'time' ? each.horizon : Infinity]))
-  const horizon = Math.min(drill.load.to, Math.max(...horizons.values()))
+  const isolated = isolatedAreas(drill, periods)
+  const served = [...areas.keys()].filter((name) => !isolated.has(name))
+  const restored = worstOf(served.map((name) => areas.get(name) ?? null))
+  const horizon = Math.min(drill.load.to, Math.max(...served.map((name) => horizons.get(name) ?? Infinity)))
   const gap = gapOf(drill, { from: t0, to: horizon })
   const disturbed = disturbanceOf(drill, t0, restored)
   const by = disturbed === 'too much' ? 0 : disturbed
-  const firstWrite = firstWriteOf(drill, t0, isNew, { horizon, gap, by })
-  const failed = relevantOperations(drill.operations, drill.lostIds).filter(
+  const firstWrite = firstWriteOf(drill, t0, change, { horizon, gap, by })
+  const hasNewAck = change.first !== undefined && (horizon === drill.load.to || change.first.done <= horizon)
+  const failed = drill.counted.filter(
     (op) =>
       op.outcome !== 'ok' &&
+      !op.shed &&
+      op.isVoid !== true &&
       op.intended < until &&
       outcomeTime(op, drill.thresholds) >= t0 &&
       !isOfNext(drill, op, until),
   ).length
   const span = { from: t0 - drill.thresholds.p99, to: until }
-  const common = { cause, until, horizons, failed: missingMeets(drill, span) ? null : failed }
+  const common = { cause, until, horizons, isolated, hasNewAck, failed: missingMeets(drill, span) ? null : failed }
   if (disturbed !== 'too much') {
     const sure = new Map([...areas].map(([name, each]) => [name, widened(each, by)] as const))
     return { ...common, areas: sure, restored: widened(restored, by), firstWrite, gap }
@@ -263,9 +313,14 @@ function isOutage(operations: readonly Op[], quiet: Span, thresholds: Thresholds
  * incident, and latency caused by late clients.
  */
 export function hasBreakdown(drill: Drill, incidents: readonly IncidentMetrics[]): boolean {
-  return [...drill.areas].some(([name, area]) => {
-    const operations = relevantOperations(area.operations, drill.lostIds).filter((op) => reflectsService(op))
-    const begins = [drill.load.from, ...incidents.map(({ horizons }) => horizons.get(name) ?? Infinity)]
+  return [...drill.areas.keys()].some((name) => {
+    const operations = windowOperations(drill.counted.filter(({ area }) => area === name))
+    const begins = [
+      drill.load.from,
+      ...incidents.map(({ horizons, isolated }) =>
+        Math.min(horizons.get(name) ?? Infinity, isolated.get(name)?.to ?? Infinity),
+      ),
+    ]
     const ends = [...incidents.map(({ cause }) => cause.t0), drill.load.to]
     return begins.some((begin, index) => {
       const known = begins.slice(0, index).filter((each) => each !== Infinity)

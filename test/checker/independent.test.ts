@@ -3,10 +3,10 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { generateHistory } from './generate-history.ts'
+import { families } from './agreement.ts'
 
 void test('a seed gives the same history each time', () => {
-  assert.deepEqual(generateHistory(17).record, generateHistory(17).record)
+  for (const { generate } of families) assert.deepEqual(generate(17).record, generate(17).record)
 })
 
 void test('the checker imports no product code', () => {
@@ -16,6 +16,8 @@ void test('the checker imports no product code', () => {
     'causes',
     'restored',
     'gaps',
+    'isolation',
+    'interruption',
     'loss',
     'incidents',
     'metrics',

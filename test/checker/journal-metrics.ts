@@ -1,19 +1,18 @@
 // Extracts the metrics from a drill's journal and compares them with the checker's.
 import { z } from 'zod'
 import { incidentName, type CheckerMetrics } from './metrics.ts'
-import { stores } from './loss.ts'
 
 const count = z.number().nullable()
 const text = z.string()
 const loss = z.object({ lostCount: count, windowMs: count })
-const losses = z.object({
-  postgres: loss,
-  kafka: loss,
-  redis: loss,
-  objects: loss.default({ lostCount: null, windowMs: null }),
-} satisfies Record<(typeof stores)[number], unknown>)
+const losses = z.record(text, loss)
 type Losses = z.infer<typeof losses>
-const restored = z.object({ restoredMs: count, resolutionMs: count, stillOutMs: count })
+const restored = z.object({
+  restoredMs: count,
+  resolutionMs: count,
+  stillOutMs: count,
+  isolated: z.object({ afterHealMs: count }).optional(),
+})
 type Restored = z.infer<typeof restored>
 const collected = z.object({
   planned: z.number(),
@@ -30,7 +29,7 @@ export const journalFile = z.object({
   originNs: text.optional(),
   requests: z.object({ ok: count, failed: count, unknown: count }),
   rpo: losses,
-  splitBrain: z.object({ count }),
+  splitBrain: z.object({ count, ms: count }),
   duplicates: z.object({ delivered: count, appliedTwice: count }),
   refusedButPresent: z.array(text),
   outage: z.object({ longestMs: count, resolutionMs: count, open: z.boolean() }),
@@ -53,7 +52,8 @@ export const journalFile = z.object({
   ),
   unknown: z.record(text, text),
   atLeast: z.record(text, z.number()),
-  lost: z.object({ postgres: z.array(text), objects: z.array(z.object({ region: text, orderId: text })).default([]) }),
+  lost: z.record(text, z.array(z.object({ region: text.nullable(), id: text }))),
+  staleReads: count,
   checks: z.array(z.object({ name: text, status: text, reason: text })),
 })
 export type JournalFile = z.infer<typeof journalFile>
@@ -69,15 +69,20 @@ type Values = Record<string, number | null>
 
 function lossValues(rpo: Losses, before: string): Values {
   return Object.fromEntries(
-    stores.flatMap((store) => [
-      [`${before}rpo.${store}.lostCount`, rpo[store].lostCount],
-      [`${before}rpo.${store}.windowMs`, rpo[store].windowMs],
+    Object.entries(rpo).flatMap(([store, { lostCount, windowMs }]) => [
+      [`${before}rpo.${store}.lostCount`, lostCount],
+      [`${before}rpo.${store}.windowMs`, windowMs],
     ]),
   )
 }
 
-function restoredValues(name: string, { restoredMs, resolutionMs, stillOutMs }: Restored): Values {
-  return { [`${name}restoredMs`]: restoredMs, [`${name}resolutionMs`]: resolutionMs, [`${name}stillOutMs`]: stillOutMs }
+function restoredValues(name: string, { restoredMs, resolutionMs, stillOutMs, isolated }: Restored): Values {
+  return {
+    [`${name}restoredMs`]: restoredMs,
+    [`${name}resolutionMs`]: resolutionMs,
+    [`${name}stillOutMs`]: stillOutMs,
+    ...(isolated === undefined ? {} : { [`${name}afterHealMs`]: isolated.afterHealMs }),
+  }
 }
 
 function incidentValues(each: JournalFile['incidents'][number], origin: bigint): Values {
@@ -119,6 +124,8 @@ export function journalValues(journal: JournalFile): Values {
     'requests.unknown': journal.requests.unknown,
     ...lossValues(journal.rpo, ''),
     'splitBrain.count': journal.splitBrain.count,
+    'splitBrain.ms': journal.splitBrain.ms,
+    staleReads: journal.staleReads,
     'duplicates.delivered': journal.duplicates.delivered,
     'duplicates.appliedTwice': journal.duplicates.appliedTwice,
     'refused but present': journal.refusedButPresent.length,
@@ -144,6 +151,7 @@ export function checkStatusFor({ checks }: JournalFile, metric: string): string 
 function checksDiffer(journal: JournalFile, { values, atLeast }: CheckerMetrics): readonly string[] {
   return Object.keys(checkNameByMetric).flatMap((metric) => {
     const status = checkStatusFor(journal, metric)
+    if (!(metric in values)) return status === undefined ? [] : [`${metric}: checked, but it does not apply`]
     const count = values[metric] ?? null
     const expected = (count ?? atLeast[metric] ?? 0) > 0 ? 'fail' : count === null ? 'unknown' : 'pass'
     return status === expected ? [] : [`${metric}: journal ${status ?? 'says nothing'}, checker ${expected}`]
@@ -151,18 +159,18 @@ function checksDiffer(journal: JournalFile, { values, atLeast }: CheckerMetrics)
 }
 
 /** Verifies that the journal gives a reason for each unknown metric, and none for stores outside the topology. */
-function reasonsDiffer(journal: JournalFile, { nowhere }: CheckerMetrics): readonly string[] {
+function reasonsDiffer(journal: JournalFile, { stores, hasEpochs }: CheckerMetrics): readonly string[] {
   const metrics: readonly (readonly [string, number | null])[] = [
-    ['splitBrain.count', journal.splitBrain.count],
+    ...(hasEpochs ? [['splitBrain.count', journal.splitBrain.count] as const] : []),
     ['requests.ok', journal.requests.ok],
-    ...stores
-      .filter((store) => !nowhere.includes(store))
-      .map((store) => [`rpo.${store}.lostCount`, journal.rpo[store].lostCount] as const),
+    ...stores.map((store) => [`rpo.${store}.lostCount`, journal.rpo[store]?.lostCount ?? null] as const),
     ...journal.incidents.map(
       ({ restoredMs, stillOutMs }, index) => [`incidents[${index}].restoredMs`, restoredMs ?? stillOutMs] as const,
     ),
   ]
-  const needless = Object.keys(journal.unknown).filter((path) => nowhere.some((store) => path.includes(`rpo.${store}`)))
+  const needless = Object.keys(journal.unknown).filter(
+    (path) => path.includes('rpo.') && !stores.some((store) => path.includes(`rpo.${store}`)),
+  )
   return metrics
     .filter(([path, value]) => value === null && (journal.unknown[path] ?? '') === '')
     .map(([path]) => `${path}: unknown in the journal without a reason`)
@@ -195,9 +203,13 @@ export function differences(metrics: CheckerMetrics, journal: JournalFile, isCle
     .filter(([name]) => !(name in checkNameByMetric))
     .filter(([name, count]) => journal.atLeast[name] !== count)
     .map(([name, count]) => `at least ${name}: journal ${format(journal.atLeast[name])}, checker ${count}`)
-  const objects = journal.lost.objects.map(({ region, orderId }) => `${region} ${orderId}`)
+  const objects = (journal.lost['objects'] ?? []).map(({ region, id }) => `${region} ${id}`)
   const ids = [
-    ...listsDiffer('lost orders', journal.lost.postgres, metrics.lostIds),
+    ...listsDiffer(
+      'lost writes',
+      (journal.lost[metrics.stores[0]] ?? []).map(({ id }) => id),
+      metrics.lostIds,
+    ),
     ...(metrics.lostObjects === null ? [] : listsDiffer('lost attachments', objects, metrics.lostObjects)),
   ]
   return [...values, ...lowerBounds, ...ids, ...checksDiffer(journal, metrics), ...reasonsDiffer(journal, metrics)]

@@ -1,67 +1,135 @@
 // Finds lost writes by store and incident, split-brain writes, and IDs returned for more than one write.
-import type { Cause } from './causes.ts'
-import type { Ack, FinalReadsFile } from './files.ts'
+import { inEffectNs, type Cause } from './causes.ts'
+import type { Ack, FinalReadsFile, RecordFile } from './files.ts'
 
-export const stores = ['postgres', 'kafka', 'redis', 'objects'] as const
-export type Store = (typeof stores)[number]
+type StorePlacement = RecordFile['runbook']['topology']
 
-interface StorePlacement {
-  readonly regions: readonly string[]
-  readonly stores?: Readonly<Record<string, readonly string[]>> | undefined
-  readonly attachments?: boolean | undefined
-}
-
-function regionsWith(store: Store, placement: StorePlacement): readonly string[] {
+function regionsWith(store: string, placement: StorePlacement): readonly string[] {
   return store === 'objects' && placement.attachments !== true ? [] : (placement.stores?.[store] ?? placement.regions)
 }
 
-export function isAbsentFromTopology(store: Store, placement: StorePlacement): boolean {
-  return regionsWith(store, placement).length === 0
+/** The stores that are in some region. The first is the source of truth. */
+export function storesOf(placement: StorePlacement): readonly [string, ...string[]] {
+  if (placement.stack !== 'reference') return ['database']
+  return ['postgres', ...['kafka', 'redis', 'objects'].filter((store) => regionsWith(store, placement).length > 0)]
 }
 
-/** Postgres is read in the primary, the others in every region that has them. */
-export function wasFullyRead(store: Store, reads: FinalReadsFile, placement: StorePlacement): boolean {
-  if (store === 'postgres') return reads.postgres !== null
-  return regionsWith(store, placement).every((region) => reads[store]?.[region] !== undefined)
+function wasFullyRead(store: string, reads: FinalReadsFile, placement: StorePlacement): boolean {
+  return regionsWith(store, placement).every((region) => reads.derived[store]?.[region] !== undefined)
 }
 
-/** Returns null if the store is not in the topology or was not read in every region. */
+export function identityOf({ id, key }: Ack, { primary }: FinalReadsFile): string {
+  return primary?.ids === undefined ? key : (id ?? '')
+}
+
+/** Returns null if the store was not read, or not in every region. */
 export function lostWrites(
-  store: Store,
+  store: string,
   acks: readonly Ack[],
   reads: FinalReadsFile,
   placement: StorePlacement,
 ): readonly Ack[] | null {
-  const file = reads[store] ?? null
-  if (file === null || isAbsentFromTopology(store, placement) || !wasFullyRead(store, reads, placement)) return null
-  const held = 'ids' in file ? [new Set(file.ids as readonly string[])] : regionsOf(file)
-  return acks.filter(({ orderId }) => held.some((ids) => !ids.has(orderId)))
+  if (store === storesOf(placement)[0]) {
+    if (reads.primary === null) return null
+    const present = new Set(reads.primary.ids ?? reads.primary.keys)
+    return acks.filter((ack) => !present.has(identityOf(ack, reads)))
+  }
+  if (!wasFullyRead(store, reads, placement)) return null
+  const held = Object.values(reads.derived[store] ?? {}).map(({ writeIds }) => new Set(writeIds))
+  return acks.filter(({ id }) => held.some((ids) => !ids.has(id ?? '')))
 }
 
-function regionsOf(file: Readonly<Record<string, { readonly orderIds: readonly string[] }>>): readonly Set<string>[] {
-  return Object.values(file).map(({ orderIds }) => new Set(orderIds))
+function firstAck(acks: readonly Ack[], matches: (ack: Ack) => boolean): number {
+  return acks.reduce((first, ack) => (ack.done < first && matches(ack) ? ack.done : first), Infinity)
 }
 
-export function firstAckAbove(acks: readonly Ack[], epoch: number): number {
-  return acks.reduce((first, ack) => (ack.epoch > epoch ? Math.min(first, ack.done) : first), Infinity)
+function candidateOf(
+  lost: Ack,
+  replaced: number,
+  acks: readonly Ack[],
+  causes: readonly Cause[],
+  gone: ReadonlySet<Ack>,
+): Cause | undefined {
+  const replacing = replaced === Infinity ? undefined : causes.findLast(({ t0 }) => t0 <= replaced)
+  if (replacing !== undefined) return replacing
+  const next = firstAck(acks, (ack) => ack.done >= lost.done && !gone.has(ack))
+  const last = [...gone].reduce((latest, { done }) => (done < next ? Math.max(latest, done) : latest), lost.done)
+  return causes.find(({ t0 }) => replaced === Infinity && t0 >= last) ?? causes.findLast(({ t0 }) => t0 < last)
 }
 
-/** Finds the fault or command that caused a write's loss, if any. @param all every write that the store lost */
+/** With epochs, finds the cause of a write's loss, if any. @param gone every write that the store lost */
 export function incidentOf(
   lost: Ack,
   acks: readonly Ack[],
   causes: readonly Cause[],
-  all: readonly Ack[] = [lost],
+  gone: ReadonlySet<Ack> = new Set([lost]),
 ): Cause | undefined {
-  const replaced = firstAckAbove(acks, lost.epoch)
-  if (replaced !== Infinity) return causes.findLast(({ t0 }) => t0 <= replaced)
-  const gone = new Set(all)
-  const nextSurvivingAck = acks.reduce(
-    (next, ack) => (gone.has(ack) || ack.done < lost.done ? next : Math.min(next, ack.done)),
-    Infinity,
+  const replaced = firstAck(acks, ({ epoch }) => (epoch ?? 0) > (lost.epoch ?? 0))
+  return candidateOf(lost, replaced, acks, causes, gone)
+}
+
+export function incidentWithoutEpochs(
+  lost: Ack,
+  acks: readonly Ack[],
+  causes: readonly Cause[],
+  gone: ReadonlySet<Ack>,
+): Cause | undefined {
+  const replaced = firstAck(acks, (ack) => ack.sent > lost.done && !gone.has(ack))
+  const candidate = candidateOf(lost, replaced, acks, causes, gone)
+  const isInEffect = ({ end }: Cause): boolean => lost.done <= end + inEffectNs
+  const cut = causes.findLast(
+    (each) => each.isolatedAreas.includes(lost.area) && each.t0 <= lost.done && isInEffect(each),
   )
-  const last = all.reduce((latest, { done }) => (done < nextSurvivingAck ? Math.max(latest, done) : latest), lost.done)
-  return causes.find(({ t0 }) => t0 >= last) ?? causes.at(-1)
+  if (cut !== undefined && candidate !== undefined && candidate.t0 < cut.end) return cut
+  if (candidate !== undefined && isInEffect(candidate)) return candidate
+  return causes.find(({ t0 }) => t0 >= lost.done && t0 <= lost.done + inEffectNs) ?? candidate
+}
+
+/** Lost writes by the cause that they belong to. */
+export type Attribution = ReadonlyMap<Cause | undefined, readonly Ack[]>
+
+const isFault = ({ cause }: Cause): boolean => cause === 'fault' || cause === 'outside'
+
+export function voidWrites(attribution: Attribution, causes: readonly Cause[]): readonly Ack[] {
+  return causes.flatMap((cause) => {
+    const active = causes.findLast((each) => isFault(each) && each.t0 <= cause.t0 && each.end > cause.t0)
+    const { t0 } = isFault(cause) ? cause : (active ?? cause)
+    return (attribution.get(cause) ?? []).filter(({ sent }) => sent > t0)
+  })
+}
+
+/** The times of acks that alternate between the group and its rivals, each sent after the previous one. */
+function chainOf(group: readonly Ack[], rivals: readonly Ack[]): readonly number[] {
+  const chain: number[] = []
+  for (;;) {
+    const previous = chain.at(-1) ?? -Infinity
+    const next = firstAck(chain.length % 2 === 0 ? group : rivals, ({ sent }) => sent > previous)
+    if (next === Infinity) return chain
+    chain.push(next)
+  }
+}
+
+/** The split-brain acks that a history without epochs proves. */
+export function provenSplitBrain(
+  attribution: Attribution,
+  acks: readonly Ack[],
+  causes: readonly Cause[],
+  promotions: readonly number[],
+): readonly Ack[] {
+  const gone = new Set([...attribution.values()].flat())
+  return causes.flatMap((cause) => {
+    const lost = attribution.get(cause) ?? []
+    const until = causes.find(({ t0 }) => lost.every(({ done }) => t0 > done))?.t0 ?? Infinity
+    const promoted = promotions.filter((at) => at > cause.t0 && at < until).length
+    const later = lost.filter(({ sent }) => sent > cause.t0)
+    return [...Map.groupBy(later, ({ node }) => node)].flatMap(([node, group]) => {
+      if (node === null && promoted === 0) return []
+      const rivals = acks.filter((ack) => !gone.has(ack) && (node === null || (ack.node ?? node) !== node))
+      const chain = chainOf(group, rivals)
+      const isProven = Math.ceil(chain.length / 2) > Math.max(2, promoted)
+      return isProven ? group.filter(({ sent }) => sent > (chain[1] ?? Infinity)) : []
+    })
+  })
 }
 
 /**
@@ -78,18 +146,18 @@ export function lossWindowOf(lost: readonly Ack[], t0: number, acks: readonly Ac
   return Math.max(isServing ? t0 : next, newest) - oldest
 }
 
-export function splitBrain(acks: readonly Ack[]): number {
-  const epochs = [...new Set(acks.map(({ epoch }) => epoch))]
+export function splitBrain(acks: readonly Ack[]): readonly Ack[] {
+  const epochs = [...new Set(acks.map(({ epoch }) => epoch ?? 0))]
   const begins = epochs.map((epoch) => ({
     epoch,
     at: acks.reduce((first, ack) => (ack.epoch === epoch ? Math.min(first, ack.done) : first), Infinity),
   }))
-  return acks.filter((ack) => begins.some(({ epoch, at }) => epoch > ack.epoch && ack.sent > at)).length
+  return acks.filter((ack) => begins.some(({ epoch, at }) => epoch > (ack.epoch ?? 0) && ack.sent > at))
 }
 
 export function countDuplicateIds(acks: readonly Ack[]): number {
-  const keys = new Map<string, Set<string>>()
-  for (const { orderId, key } of acks) keys.set(orderId, (keys.get(orderId) ?? new Set()).add(key))
+  const keys = new Map<string | null, Set<string>>()
+  for (const { id, key } of acks) keys.set(id, (keys.get(id) ?? new Set()).add(key))
   return [...keys.values()].filter(({ size }) => size > 1).length
 }
 
@@ -100,13 +168,15 @@ export function duplicates(
   delivered: number | null
   appliedTwice: number | null
 } {
-  const kafka = wasFullyRead('kafka', reads, placement) ? reads.kafka : null
-  const redis = wasFullyRead('redis', reads, placement) ? (reads.redis ?? {}) : null
+  const kafka = wasFullyRead('kafka', reads, placement) ? (reads.derived['kafka'] ?? null) : null
+  const redis = wasFullyRead('redis', reads, placement) ? (reads.derived['redis'] ?? {}) : null
   const sum = (counts: readonly number[]): number => counts.reduce((total, each) => total + each, 0)
-  const applied = redis === null ? [null] : Object.values(redis).map((region) => region.applied)
+  const applied = redis === null ? [null] : Object.values(redis).map((region) => region.applied ?? null)
   return {
     delivered:
-      kafka === null ? null : sum(Object.values(kafka).map(({ eventIds }) => eventIds.length - new Set(eventIds).size)),
+      kafka === null
+        ? null
+        : sum(Object.values(kafka).map(({ eventIds = [] }) => eventIds.length - new Set(eventIds).size)),
     appliedTwice: applied.includes(null)
       ? null
       : sum(applied.map((each) => (each === null ? 0 : each.count - each.distinct))),

@@ -1,9 +1,10 @@
 // Computes a drill's metrics from its files, using only the definitions in docs/reference/measuring.md.
-import { causesOf } from './causes.ts'
+import { causesOf, type Cause } from './causes.ts'
 import { collectArea, collectUnplanned } from './collected.ts'
-import { isAck, nanoseconds, type Ack, type DrillFiles, type MethodStep } from './files.ts'
+import { hasEpochs, isAck, nanoseconds, type Ack, type DrillFiles, type MethodStep, type Op } from './files.ts'
 import {
   hasBreakdown,
+  lacksFinalRead,
   computeIncidentMetrics,
   gapWithUncertainty,
   type Drill,
@@ -13,27 +14,31 @@ import { longestGap } from './gaps.ts'
 import {
   duplicates,
   incidentOf,
-  isAbsentFromTopology,
-  wasFullyRead,
+  identityOf,
+  incidentWithoutEpochs,
+  provenSplitBrain,
+  voidWrites,
   lostWrites,
   countDuplicateIds,
   splitBrain,
-  stores,
+  storesOf,
   lossWindowOf,
-  type Store,
+  type Attribution,
 } from './loss.ts'
+import { isExcluded, isolationsOf } from './isolation.ts'
+import { thresholdsOf } from './restored.ts'
 
 /** Counts and times in ms, by metric name. Null means unknown or not measured. */
 export interface CheckerMetrics {
   readonly values: Readonly<Record<string, number | null>>
   /** Lower bounds of metrics that are unknown because operations are missing. */
   readonly atLeast: Readonly<Record<string, number>>
-  /** IDs of the orders lost in Postgres. */
+  /** Identities of the writes that the first store lost. */
   readonly lostIds: readonly string[]
   /** `region id` of each lost attachment; null if unknown. */
   readonly lostObjects: readonly string[] | null
-  /** Stores that the topology does not include. Their loss is not applicable rather than unknown. */
-  readonly nowhere: readonly Store[]
+  readonly stores: readonly [string, ...string[]]
+  readonly hasEpochs: boolean
 }
 
 const maxUnmonitoredMs = 10_000
@@ -41,6 +46,17 @@ const maxUnmonitoredMs = 10_000
 type Values = Record<string, number | null>
 
 const ms = (ns: number): number => ns / 1e6
+
+function attribute(
+  { record }: DrillFiles,
+  lost: readonly Ack[],
+  acks: readonly Ack[],
+  causes: readonly Cause[],
+): Attribution {
+  const gone = new Set(lost)
+  const causeOf = hasEpochs(record) ? incidentOf : incidentWithoutEpochs
+  return Map.groupBy(lost, (each) => causeOf(each, acks, causes, gone))
+}
 
 /** @throws Error if the record has no load */
 export function indexDrill(files: DrillFiles): Drill {
@@ -56,19 +72,23 @@ export function indexDrill(files: DrillFiles): Drill {
     if (planned[area] === undefined) areas.set(area, collectUnplanned(lines.length, load))
   const operations = [...areas.values()].flatMap((area) => area.operations)
   const acks = operations.filter((op) => isAck(op))
-  const hypothesis = record.runbook['steady-state-hypothesis']
-  return {
-    files,
-    load,
-    thresholds: { successRate: hypothesis['success-rate'], p99: hypothesis.p99 * 1e6 },
-    areas,
-    operations,
-    acks,
-    causes: causesOf(files, load.to),
-    lostIds: new Set(
-      (lostWrites('postgres', acks, files.finalReads, record.runbook.topology) ?? []).map(({ orderId }) => orderId),
-    ),
-  }
+  const { topology } = record.runbook
+  const lost = lostWrites(storesOf(topology)[0], acks, files.finalReads, topology) ?? []
+  const lostIds = new Set(lost.map((ack) => identityOf(ack, files.finalReads)))
+  const relevant = (all: readonly Op[]): readonly Op[] =>
+    all.filter(({ isStale, key }) => !isStale || !lostIds.has(key))
+  const causes = causesOf(files, load.to, relevant(operations))
+  const voided = new Set<Op>(voidWrites(attribute(files, lost, acks, causes), causes))
+  const asService = (op: Op): Op => (voided.has(op) ? { ...op, outcome: 'unknown', isVoid: true } : op)
+  for (const [name, area] of areas)
+    areas.set(name, { ...area, operations: relevant(area.operations).map((op) => asService(op)) })
+  const thresholds = thresholdsOf(record)
+  const isolations = isolationsOf(record, areas, thresholds, load.to)
+  const names = [...areas.keys()]
+  const counted = [...areas.values()].flatMap((area) =>
+    area.operations.filter((op) => !isExcluded(op, isolations, names)),
+  )
+  return { files, load, thresholds, areas, operations, counted, isolations, acks, causes, lostIds }
 }
 
 /** Identifies an incident by cause and start time, such as `incident fault@12000000`. */
@@ -84,16 +104,15 @@ function lossValues(
   const atLeast: Record<string, number> = {}
   const { finalReads, record } = drill.files
   const { topology } = record.runbook
-  for (const store of stores) {
+  for (const store of storesOf(topology)) {
     const lost = drill.acks.length === 0 ? null : lostWrites(store, drill.acks, finalReads, topology)
-    const isExact = isComplete && wasFullyRead(store, finalReads, topology)
-    if (isExact || lost === null) values[`rpo.${store}.lostCount`] = lost?.length ?? null
+    if (isComplete || lost === null) values[`rpo.${store}.lostCount`] = lost?.length ?? null
     else {
       values[`rpo.${store}.lostCount`] = null
       if (lost.length > 0) atLeast[`rpo.${store}.lostCount`] = lost.length
     }
-    const byCause = Map.groupBy(lost ?? [], (each) => incidentOf(each, drill.acks, drill.causes, lost ?? []))
-    const isKnown = isExact && lost !== null
+    const byCause = attribute(drill.files, lost ?? [], drill.acks, drill.causes)
+    const isKnown = isComplete && lost !== null
     const gone = new Set(lost)
     const survivingAcks = drill.acks.filter((each) => !gone.has(each))
     for (const cause of drill.causes) {
@@ -113,14 +132,33 @@ function lossValues(
   return { values, atLeast }
 }
 
+function splitBrainAcks({ files, acks, causes, lostIds }: Drill): readonly Ack[] {
+  const { record, timeline, finalReads } = files
+  if (hasEpochs(record)) return splitBrain(acks)
+  if (record.runbook.topology.roleProbe === 'none') return []
+  const lost = acks.filter((ack) => lostIds.has(identityOf(ack, finalReads)))
+  const promotions = timeline
+    .filter(({ kind }) => kind === 'promoted')
+    .map(({ atNs }) => nanoseconds(atNs, BigInt(record.originNs)))
+  return provenSplitBrain(attribute(files, lost, acks, causes), acks, causes, promotions)
+}
+
 function ackValues(
-  acks: readonly Ack[],
+  drill: Drill,
   isComplete: boolean,
 ): { readonly values: Values; readonly atLeast: Record<string, number> } {
-  const found = { 'splitBrain.count': splitBrain(acks), 'shared order ids': countDuplicateIds(acks) }
-  if (isComplete && acks.length > 0) return { values: found, atLeast: {} }
+  const withEpochs = hasEpochs(drill.files.record)
+  const times = splitBrainAcks(drill)
+    .map(({ done }) => done)
+    .sort((left, right) => left - right)
+  const found = {
+    'splitBrain.count': times.length,
+    ...(withEpochs ? { 'shared order ids': countDuplicateIds(drill.acks) } : {}),
+  }
+  if (isComplete && (withEpochs ? drill.acks : times).length > 0)
+    return { values: { ...found, 'splitBrain.ms': ms((times.at(-1) ?? 0) - (times[0] ?? 0)) }, atLeast: {} }
   return {
-    values: Object.fromEntries(Object.keys(found).map((name) => [name, null])),
+    values: Object.fromEntries([...Object.keys(found), 'splitBrain.ms'].map((name) => [name, null])),
     atLeast: Object.fromEntries(Object.entries(found).filter(([, count]) => count > 0)),
   }
 }
@@ -129,7 +167,7 @@ function collectionValues({ areas }: Drill): Values {
   return Object.fromEntries(
     [...areas].flatMap(([name, area]) => [
       [`collection.${name}.planned`, area.planned],
-      [`collection.${name}.collected`, area.operations.length],
+      [`collection.${name}.collected`, area.planned - area.missing],
       [`collection.${name}.missing`, area.missing],
       [`collection.${name}.repeated`, area.repeated],
       [`collection.${name}.outside`, area.outside],
@@ -139,7 +177,7 @@ function collectionValues({ areas }: Drill): Values {
   )
 }
 
-function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until }: IncidentMetrics): Values {
+function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until, isolated }: IncidentMetrics): Values {
   const name = incidentName(cause.cause, cause.t0Ns)
   const values: Values = {
     [`${name} untilMs`]: ms(until),
@@ -150,6 +188,8 @@ function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until
     [`${name} longestGapOpen`]: Number(gap?.isOpen === true),
     [`${name} failed`]: failed,
   }
+  for (const [area, { afterHeal }] of isolated)
+    values[`${name} areas.${area}.afterHealMs`] = afterHeal === null ? null : ms(afterHeal)
   for (const [where, each] of [
     ['', restored] as const,
     ...[...areas].map(([area, it]) => [`areas.${area}.`, it] as const),
@@ -163,8 +203,8 @@ function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until
 }
 
 function outageValues(drill: Drill): Values {
-  const gap = longestGap(drill.operations, drill.load, drill.load.to)
-  const known = gap === null ? null : gapWithUncertainty(drill, gap)
+  const gap = longestGap(drill.counted, drill.load, drill.load.to)
+  const known = gap === null || lacksFinalRead(drill) ? null : gapWithUncertainty(drill, gap)
   return {
     'outage.longestMs': known === null ? null : ms(known.to - known.from),
     'outage.resolutionMs': known === null ? null : ms(known.resolution),
@@ -178,9 +218,16 @@ function requestValues({ operations }: Drill, isComplete: boolean): Values {
   return { 'requests.ok': count('ok'), 'requests.failed': count('failed'), 'requests.unknown': count('unknown') }
 }
 
+function staleReads({ operations, acks, lostIds }: Drill): number {
+  return operations.filter(
+    ({ isStale, key, sent }) =>
+      isStale && !lostIds.has(key) && acks.some((ack) => (ack.key === key || ack.id === key) && ack.done < (sent ?? 0)),
+  ).length
+}
+
 /** Counts rejected writes whose keys are in the final primary. */
 function refusedButPresent({ operations, files }: Drill): number {
-  const keys = new Set(files.finalReads.postgres?.keys)
+  const keys = new Set(files.finalReads.primary?.keys)
   return operations.filter((op) => op.isWrite && op.outcome === 'failed' && keys.has(op.key)).length
 }
 
@@ -198,10 +245,10 @@ function endedEarly({ record: { faults, runbook } }: DrillFiles): number | null 
   const lasting = faults.filter(({ momentary }) => momentary !== true)
   const unproven = faults.filter(({ firstNs, endedNs }) => endedNs === firstNs)
   const early = lasting.filter((fault) => {
-    const { id, endedNs, endedBy, healBeganNs } = fault
+    const { id, endedNs, expired, healBeganNs } = fault
     if (endedNs === null || unproven.includes(fault)) return false
     if (healBeganNs !== null && BigInt(healBeganNs) <= BigInt(endedNs)) return false
-    return healed.has(id) || !/^(it expired|its time was over) \(/.test(endedBy ?? '')
+    return healed.has(id) || expired !== true
   })
   const isUnsure = unproven.length > 0 || lasting.some(({ blindMs }) => (blindMs ?? 0) > maxUnmonitoredMs)
   return early.length === 0 && isUnsure ? null : early.length
@@ -210,8 +257,8 @@ function endedEarly({ record: { faults, runbook } }: DrillFiles): number | null 
 function lostObjects({ acks, files: { finalReads, record } }: Drill): readonly string[] | null {
   const lost = lostWrites('objects', acks, finalReads, record.runbook.topology)
   if (lost === null) return null
-  return Object.entries(finalReads.objects ?? {}).flatMap(([region, { orderIds }]) =>
-    [...new Set(lost.map(({ orderId }) => orderId)).difference(new Set(orderIds))].map((id) => `${region} ${id}`),
+  return Object.entries(finalReads.derived['objects'] ?? {}).flatMap(([region, { writeIds }]) =>
+    [...new Set(lost.map(({ id }) => id)).difference(new Set(writeIds))].map((id) => `${region} ${id}`),
   )
 }
 
@@ -221,7 +268,7 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
   const isComplete = [...drill.areas.values()].every(({ missing }) => missing === 0)
   const incidents = drill.causes.map((cause) => computeIncidentMetrics(drill, cause))
   const loss = lossValues(drill, isComplete)
-  const acked = ackValues(drill.acks, isComplete)
+  const acked = ackValues(drill, isComplete)
   const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology)
   return {
     values: {
@@ -231,6 +278,7 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
       ...acked.values,
       'duplicates.delivered': delivered,
       'duplicates.appliedTwice': appliedTwice,
+      staleReads: isComplete ? staleReads(drill) : null,
       'refused but present': refusedButPresent(drill),
       'faults ended before their heal': endedEarly(files),
       ...outageValues(drill),
@@ -240,6 +288,7 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
     atLeast: { ...loss.atLeast, ...acked.atLeast },
     lostIds: [...drill.lostIds],
     lostObjects: lostObjects(drill),
-    nowhere: stores.filter((store) => isAbsentFromTopology(store, files.record.runbook.topology)),
+    stores: storesOf(files.record.runbook.topology),
+    hasEpochs: hasEpochs(files.record),
   }
 }

@@ -1,6 +1,6 @@
 // Plants anomalies in a generated history by changing its operations or final reads, and records the expected result.
 import type { Region } from '#protocol/sites.ts'
-import type { StoreName } from '#protocol/stores.ts'
+import type { StoreName } from '#protocol/reference/stores.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import type { ClientOverload, GeneratedOperation } from './history-operations.ts'
 import { outageLength, type SeededRandom, nsPerSecond, type HistoryPlan, type PlannedCause } from './history-plan.ts'
@@ -72,12 +72,12 @@ export const operationKey = ({ area, seq }: GeneratedOperation): string => `${ar
 
 interface GeneratedAck extends GeneratedOperation {
   readonly sent: number
-  readonly orderId: string
+  readonly id: string
   readonly epoch: number
 }
 
 export function isGeneratedAck(each: GeneratedOperation): each is GeneratedAck {
-  return each.isWrite && each.outcome === 'ok' && each.orderId !== null
+  return each.isWrite && each.outcome === 'ok' && each.id !== null
 }
 
 const nothing = (draft: HistoryDraft): Step => ({ draft, planted: null })
@@ -133,7 +133,7 @@ function lose(draft: HistoryDraft, kind: AnomalyKind, random: SeededRandom): Ste
   const lost = random.some(candidates, random.integer(1, 4))
   if (lost.length === 0) return nothing(draft)
   for (const each of lost) {
-    draft.lostEverywhere.add(each.orderId)
+    draft.lostEverywhere.add(each.id)
     draft.keep.add(operationKey(each))
   }
   const times = lost.map(({ done }) => done)
@@ -155,7 +155,7 @@ function splitBrain(draft: HistoryDraft, random: SeededRandom): Step {
   if (before === undefined || opening === undefined) return nothing(draft)
   const first = opening.done
   const sentAfter = operations.filter(
-    (each) => isGeneratedAck(each) && each.sent > first && !draft.lostEverywhere.has(each.orderId),
+    (each) => isGeneratedAck(each) && each.sent > first && !draft.lostEverywhere.has(each.id),
   )
   const chosen = new Set(random.some(sentAfter, random.integer(1, 3)).map((each) => operationKey(each)))
   if (chosen.size === 0) return nothing(draft)
@@ -167,13 +167,13 @@ function splitBrain(draft: HistoryDraft, random: SeededRandom): Step {
 }
 
 function shareIds(draft: HistoryDraft, random: SeededRandom): Step {
-  const acks = draft.operations.filter((each) => isGeneratedAck(each) && !draft.lostEverywhere.has(each.orderId))
+  const acks = draft.operations.filter((each) => isGeneratedAck(each) && !draft.lostEverywhere.has(each.id))
   const sharing = random.some(acks, random.integer(2, 3))
-  const id = sharing[0]?.orderId
+  const id = sharing[0]?.id
   if (sharing.length < 2 || id === undefined) return nothing(draft)
   const places = new Set(sharing.map((each) => operationKey(each)))
   for (const place of places) draft.keep.add(place)
-  const operations = draft.operations.map((each) => (places.has(operationKey(each)) ? { ...each, orderId: id } : each))
+  const operations = draft.operations.map((each) => (places.has(operationKey(each)) ? { ...each, id: id } : each))
   return { draft: { ...draft, operations }, planted: { kind: 'shared order ids', count: 1 } }
 }
 
@@ -191,10 +191,10 @@ function refuse(draft: HistoryDraft, random: SeededRandom): Step {
 /** Picks acknowledged writes that are in Postgres and have a unique ID. */
 function pickSurvivingWrites(draft: HistoryDraft, random: SeededRandom): readonly GeneratedAck[] {
   const ids = draft.operations.flatMap((each) =>
-    isGeneratedAck(each) && !draft.lostEverywhere.has(each.orderId) ? [each] : [],
+    isGeneratedAck(each) && !draft.lostEverywhere.has(each.id) ? [each] : [],
   )
-  const byId = Map.groupBy(ids, ({ orderId }) => orderId)
-  const unshared = ids.filter(({ orderId }) => byId.get(orderId)?.length === 1)
+  const byId = Map.groupBy(ids, ({ id }) => id)
+  const unshared = ids.filter(({ id }) => byId.get(id)?.length === 1)
   return random.some(unshared, random.integer(1, 3))
 }
 
@@ -202,7 +202,7 @@ function loseEvents(draft: HistoryDraft, random: SeededRandom): Step {
   const chosen = pickSurvivingWrites(draft, random)
   if (chosen.length === 0) return nothing(draft)
   for (const each of chosen) {
-    draft.lostIn.ids.add(each.orderId)
+    draft.lostIn.ids.add(each.id)
     draft.keep.add(operationKey(each))
   }
   return { draft, planted: { kind: 'event missing in one region', count: chosen.length } }
@@ -214,7 +214,7 @@ function loseAttachments(draft: HistoryDraft, kind: AnomalyKind, random: SeededR
   if (lostObjects === null) return nothing(draft)
   const chosen = pickSurvivingWrites(draft, random)
   for (const each of chosen) {
-    for (const ids of random.some([...lostObjects.values()], random.integer(1, 3))) ids.add(each.orderId)
+    for (const ids of random.some([...lostObjects.values()], random.integer(1, 3))) ids.add(each.id)
     draft.keep.add(operationKey(each))
   }
   return chosen.length === 0 ? nothing(draft) : { draft, planted: { kind, count: chosen.length } }
@@ -249,7 +249,7 @@ function contradict(draft: HistoryDraft, random: SeededRandom): Step {
   const others = chosen.map((each) => ({
     ...each,
     outcome: 'unknown' as const,
-    orderId: null,
+    id: null,
     epoch: null,
     region: null,
   }))

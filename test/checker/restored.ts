@@ -1,5 +1,5 @@
 // Computes one client area's recovery time by evaluating every window independently.
-import { isAck, type Op } from './files.ts'
+import { isAck, sentOf, type Op, type RecordFile } from './files.ts'
 import type { Span } from './collected.ts'
 
 const windowNs = 3e9
@@ -10,6 +10,11 @@ const settledNs = 30e9
 export interface Thresholds {
   readonly successRate: number
   readonly p99: number
+}
+
+export function thresholdsOf({ runbook }: RecordFile): Thresholds {
+  const hypothesis = runbook['steady-state-hypothesis']
+  return { successRate: hypothesis['success-rate'], p99: hypothesis.p99 * 1e6 }
 }
 
 interface Window {
@@ -43,7 +48,9 @@ export interface RecoveryQuery {
   /** Start times of faults and operator commands. */
   readonly begins?: readonly number[]
   readonly thresholds: Thresholds
-  /** Acks in a new epoch after t0, from all areas. */
+  /** The ack of the incident's first write; Infinity if there is none. */
+  readonly firstWrite: number
+  /** The area's own new acks. */
   readonly newAcks: readonly Op[]
 }
 
@@ -184,38 +191,36 @@ function stretchFrom(begin: Window, broken: number, { operations, t0, thresholds
 }
 
 /**
- * Bounds an area's write recovery: `at` is its first ack in a new epoch, and `after` is its last unsuccessful attempt
+ * Bounds an area's write recovery: `at` is its first new ack, and `after` is its last unsuccessful attempt
  * before that. Returns zeros if no such ack is required, and null if one is required but missing by `horizon`.
  */
 function ownAck(
-  { writes, t0, newAcks }: RecoveryQuery,
+  { writes, t0, newAcks, firstWrite }: RecoveryQuery,
   horizon: number,
   isLast: boolean,
 ): { at: number; after: number } | null {
   const known = newAcks.filter(({ done }) => isLast || done <= horizon)
-  const area = writes[0]?.area
-  const own = known.filter((ack) => ack.area === area && ack.sent !== null && ack.sent > t0)
+  const own = known.filter((ack) => ack.sent !== null && ack.sent > t0)
   const first = own.reduce<Op | null>(
     (earliest, ack) => (earliest === null || ack.done < earliest.done ? ack : earliest),
     null,
   )
-  if (first !== null) return { at: first.done - t0, after: newEpochLowerBound(writes, newAcks, t0, first) - t0 }
-  const firstAnywhere = Math.min(...known.map(({ done }) => done))
-  const tried = writes.some((op) => op.isWrite && op.sent !== null && op.sent > firstAnywhere && op.intended <= horizon)
+  if (first !== null) return { at: first.done - t0, after: firstWriteLowerBound(writes, newAcks, t0, first) - t0 }
+  const tried = writes.some((op) => op.isWrite && !op.shed && sentOf(op) > firstWrite && op.intended <= horizon)
   return tried ? null : { at: 0, after: 0 }
 }
 
-/** Send time of the last write before `first` that was not acked in a new epoch; t0 if there is none. */
-export function newEpochLowerBound(operations: readonly Op[], newAcks: readonly Op[], t0: number, first: Op): number {
+/** Send time of the last write before `first` that had no new ack; t0 if there is none. */
+export function firstWriteLowerBound(operations: readonly Op[], newAcks: readonly Op[], t0: number, first: Op): number {
   const isNew = new Set(newAcks)
   return operations
-    .filter((op) => op.isWrite && op.sent !== null && op.sent > t0 && op.sent < (first.sent ?? 0) && !isNew.has(op))
-    .reduce((latest, { sent }) => Math.max(latest, sent ?? 0), t0)
+    .filter((op) => op.isWrite && !op.shed && sentOf(op) < sentOf(first) && !isNew.has(op))
+    .reduce((latest, op) => Math.max(latest, sentOf(op)), t0)
 }
 
 /** True if no write was sent during the healthy period, or if at least one was acked by `horizon`. */
 function hasWrites(stretch: Stretch, { writes, t0 }: RecoveryQuery, until: number, horizon: number): boolean {
-  const sent = writes.filter((op) => op.isWrite && op.sent !== null && op.sent > t0 + stretch.from && op.sent <= until)
+  const sent = writes.filter((op) => op.isWrite && !op.shed && sentOf(op) > t0 + stretch.from && sentOf(op) <= until)
   return sent.length === 0 || sent.some((op) => isAck(op) && op.done <= horizon)
 }
 
@@ -243,12 +248,13 @@ function settledAt(stretch: Stretch, query: RecoveryQuery, horizon: number): num
   const recoveredAt = Math.max(back, t0 + (own?.at ?? 0))
   const end = recoveredAt + settledNs
   if (end >= limit) return null
-  const writes = query.writes.filter((op) => op.isWrite && op.sent !== null && op.sent > recoveredAt && op.sent <= end)
+  const writes = query.writes.filter((op) => op.isWrite && !op.shed && sentOf(op) > recoveredAt && sentOf(op) <= end)
   return writes.length === 0 || writes.some((op) => isAck(op) && op.done <= end) ? end : null
 }
 
 function restoredBy(stretch: Stretch, query: RecoveryQuery, horizon: number, isLast: boolean): RecoveryResult | null {
-  const ack = ownAck(query, horizon, isLast)
+  const hasFirstWrite = isLast ? query.firstWrite !== Infinity : query.firstWrite <= horizon
+  const ack = hasFirstWrite ? ownAck(query, horizon, isLast) : { at: 0, after: 0 }
   if (ack === null) return null
   const later = (left: number, right: number): number => (left > right ? left : right)
   return {
@@ -279,6 +285,6 @@ export function computeRecovery(query: RecoveryQuery): RecoveryResult {
   return unrecovered(windows, query, isWriteless)
 }
 
-export function newEpochAcks(operations: readonly Op[], t0: number, isNew: (epoch: number) => boolean): readonly Op[] {
-  return operations.filter((op) => isAck(op) && op.done > t0 && isNew(op.epoch))
+export function firstStretch(query: RecoveryQuery, loadEnd: number): Stretch | undefined {
+  return stretchesBy(windowsOf(query.operations, query.t0, query.thresholds), query, loadEnd, true)[0]
 }

@@ -64,8 +64,8 @@ export function unsupportedVerdicts(
     if (rto.status === 'met' && cleanupHeals(record, origin).some((at) => at > from && at < from + lowMs * 1e6))
       lines.push(`rto: reported as met, but ${id} lasted until the cleanup`)
   }
-  const { operations, load } = indexDrill(files)
-  const gap = longestGap(operations, load, load.to)
+  const { counted, load } = indexDrill(files)
+  const gap = longestGap(counted, load, load.to)
   const { longestMs, resolutionMs } = journal.outage
   if (gap !== null && longestMs !== null)
     auditExcuse('longest-gap', objective('longest-gap')?.measured ?? '', gap, longestMs - (resolutionMs ?? 0))

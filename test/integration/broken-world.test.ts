@@ -4,10 +4,12 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { connect, type AddressInfo, type Socket } from 'node:net'
+import { json as readJson } from 'node:stream/consumers'
 import { after, afterEach, before, describe, test } from 'node:test'
 import type { ProcessResult } from '#world/host/child-process.ts'
 import { createLockOwner } from '#world/locks/lock-owner.ts'
 import { firedrillInProcess } from '../rigs/in-process.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
 
 const world = 'test-broken'
 const status = {
@@ -22,8 +24,8 @@ const status = {
 }
 /** Reports a running watchdog, so that commands do not start one. */
 const locks = {
-  driver: { state: 'free', holder: null },
-  watchdog: { state: 'held', holder: createLockOwner('test watchdog') },
+  driver: null,
+  watchdog: { renewals: 1, ageS: 0, holder: createLockOwner('test watchdog') },
 }
 type State = 'running' | 'exited' | 'paused'
 
@@ -40,6 +42,7 @@ class BrokenWorld {
   onCommand: ((response: ServerResponse) => void) | null = null
   readonly requests: string[] = []
   readonly #server: Server = createServer((request, response) => this.#answer(request, response))
+  #lease: object | null = null
   readonly #open = new Set<Socket>()
 
   async listen(): Promise<void> {
@@ -51,14 +54,6 @@ class BrokenWorld {
       near.on('error', () => far.destroy())
       far.on('error', () => near.destroy())
       near.pipe(far).pipe(near)
-    })
-    this.#server.on('upgrade', (_request: IncomingMessage, lockSocket: Socket) => {
-      lockSocket.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: firedrill-lock\r\n\r\n')
-      lockSocket.on('error', () => lockSocket.destroy())
-      lockSocket.on('data', (chunk) => {
-        if (chunk.includes('take')) lockSocket.write('{"taken":true,"from":null}\n')
-        else lockSocket.end('{"released":true}\n')
-      })
     })
     this.#server.listen(0, '127.0.0.1')
     await once(this.#server, 'listening')
@@ -73,6 +68,12 @@ class BrokenWorld {
     return (this.#server.address() as AddressInfo).port
   }
 
+  async #grantLease(request: IncomingMessage): Promise<object> {
+    const { holder } = (await readJson(request)) as { holder?: object }
+    if (holder !== undefined) this.#lease = { holder, renewals: 1, ageS: 0 }
+    return { lease: request.url?.endsWith('/release') === true ? null : this.#lease }
+  }
+
   #answer(request: IncomingMessage, response: ServerResponse): void {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://docker')
     this.requests.push(`${request.method} ${pathname}`)
@@ -83,6 +84,7 @@ class BrokenWorld {
     if (pathname === '/networks') return void json([])
     if (pathname === '/volumes') return void json({ Volumes: [] })
     if (pathname === '/locks') return void json(locks)
+    if (pathname.startsWith('/locks/')) return void this.#grantLease(request).then(json)
     if (pathname === '/healed/taken') return void json({ sentences: [] })
     if (pathname.startsWith('/images/')) return void json({})
     if (pathname === '/containers/create') return void json({ Id: 'maker' })
@@ -123,7 +125,11 @@ class BrokenWorld {
 
   #inspected({ state }: (typeof this.containers)[number]): unknown {
     const Ports = state === 'running' ? { '7000/tcp': [{ HostIp: '127.0.0.1', HostPort: String(this.port) }] } : {}
-    return { State: { Status: state }, Config: { Env: ['FIREDRILL_HOME=a'] }, NetworkSettings: { Ports } }
+    return {
+      State: { Status: state },
+      Config: { Env: [`FIREDRILL_TOPOLOGY=${JSON.stringify(referenceTopology.parse({}))}`] },
+      NetworkSettings: { Ports },
+    }
   }
 }
 

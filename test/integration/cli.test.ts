@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { shippedTopologies } from '#runbook/topology-file.ts'
+import { shippedTopologies } from '#harness/runbook/topology-file.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { runProcess } from '#world/host/child-process.ts'
 import { firedrillInProcess as firedrill } from '../rigs/in-process.ts'
@@ -65,7 +65,9 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
     ['up', '--world', 'nobody-has-this-one', '--dry-run', '--set', 'app=never-built'],
     /the app image never-built does not exist/,
   ],
-  [['logs', 'postgres.d'], /unknown target "postgres\.d"; use one of wan, app\.a/],
+  [['logs', 'postgres.d'], /unknown target "postgres\.d"; use one of wan, .*app\.a/],
+  [['logs', 'postgres'], /ambiguous target "postgres"; use one of postgres\.a, postgres\.b/],
+  [['connect', 'app.a:http'], /the port must be an integer/],
   [['connect', 'mysql.a'], /unknown target/],
   [['logs'], /missing required argument 'target'/],
   [['run', 'no-such-runbook'], /no-such-runbook/],
@@ -111,7 +113,6 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
   [['chaos', 'inject', 'link-degrade', 'all', '--set', 'id=x'], /invalid --set "id=x"; use key=value/],
   [['chaos', 'status', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up.*\.\/firedrill up/],
   [['heal', 'cut-1', '--all'], /specify either the fault cut-1 or --all, not both/],
-  [['bench', 'watchdog', '--kind', 'luck'], /unknown fault kind "luck".*list faults/],
 ]
 
 for (const [argv, expected] of badInputs) {
@@ -133,7 +134,7 @@ test('run --all accepts every built-in topology and lists the runbooks that it s
   for (const name of await shippedTopologies()) {
     const { exitCode, stderr } = await firedrill('run', '--all', '--dry-run', '--topology', name)
     assert.equal(exitCode, 0, stderr)
-    assert.match(stderr, /skipping runbooks that need another topology: /)
+    assert.match(stderr, /skipping [\w-]+: \S/)
   }
 })
 

@@ -5,15 +5,17 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parse } from 'yaml'
-import { sitesOf, standardLayout } from '#protocol/layout.ts'
-import { topology } from '#protocol/topology.ts'
+import { standardLayout } from '#protocol/layout.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
 import { loadHostConfig, loadWorldConfig } from '#runtime/config.ts'
 import { runProcess } from '#world/host/child-process.ts'
 import { ensureCompose } from '#world/docker/compose.ts'
-import { composeText } from '#world/docker/compose-text.ts'
-import { configuredRole, roleLabel } from '#world/failover-roles.ts'
-import { topologyOf, worldVariables } from '#world/topology-environment.ts'
+import { composeYaml } from '#world/docker/compose-yaml.ts'
+import { roleLabel } from '#world/failover-roles.ts'
+import { configuredRole } from '#stacks/reference/deployment/services.ts'
+import { topologyOf } from '#world/topology-environment.ts'
 import { loadSiteConfig } from '../fixtures/layouts.ts'
+import { referenceComposeFile } from '../fixtures/compose-files.ts'
 
 interface Effective {
   readonly services: Readonly<
@@ -33,26 +35,13 @@ for (const settings of [
   test(`compose and every container accept ${JSON.stringify(settings)}`, async () => {
     const folder = await mkdtemp(join(tmpdir(), 'firedrill-compose-'))
     try {
-      const wanted = topology.parse(settings)
-      const prefixes = sitesOf(standardLayout).map((_, index) => `198.18.${index}`)
-      const variables = worldVariables({
-        made: 'x',
-        world: 'test-config',
-        topology: wanted,
-        prefixes,
-        tag: 'x',
-        port: 7777,
-        publishOn: '127.0.0.1',
-      })
-      const lines = Object.entries(variables).map(([name, value]) => `${name}=${value}\n`)
-      await writeFile(join(folder, '.env'), lines.join(''))
-      await writeFile(join(folder, 'compose.yml'), composeText(wanted))
+      const wanted = referenceTopology.parse(settings)
+      await writeFile(join(folder, 'compose.yml'), composeYaml(referenceComposeFile(wanted, { creationId: 'x' }, 7777)))
       const config = loadHostConfig()
       const { command } = await ensureCompose(config, () => {})
-      const ended = await runProcess(
-        [...command, '--env-file', join(folder, '.env'), '-f', join(folder, 'compose.yml'), 'config'],
-        { environment: config.environment },
-      )
+      const ended = await runProcess([...command, '-f', join(folder, 'compose.yml'), 'config'], {
+        environment: config.environment,
+      })
       assert.equal(ended.exitCode, 0, ended.stderr)
       const { services, volumes } = parse(ended.stdout) as Effective
       for (const [name, { environment }] of Object.entries(services)) {

@@ -5,9 +5,11 @@ import { after, before, describe, it } from 'node:test'
 import * as dnsPacket from 'dns-packet'
 import type { Packet, StringAnswer } from 'dns-packet'
 import { request } from 'undici'
-import { lastOctet, nearestRegion, siteIndex, standardLayout, valueForSite } from '#protocol/layout.ts'
-import { type Area, type Region, regionHosts } from '#protocol/sites.ts'
-import { a, b, c, eu, na } from '#test/fixtures/layouts.ts'
+import { nearestRegion, siteIndex, standardLayout, valueForSite } from '#protocol/layout.ts'
+import { lastOctet } from '#protocol/reference/hosts.ts'
+import { type Area, type Region } from '#protocol/sites.ts'
+import { regionHosts } from '#protocol/reference/hosts.ts'
+import { a, b, c, eu, na, siteVariables } from '#test/fixtures/layouts.ts'
 import { eventually, type StartedRigContainer } from '../rigs/rig.ts'
 import { controlToken, type FakeApp, SteeringRig } from '../rigs/steering-rig.ts'
 
@@ -107,7 +109,7 @@ void describe('names through an area’s resolver', () => {
         image: 'node',
         octet: lastOctet(standardLayout, region, regionHosts.dns),
         command: ['node', 'services/dns/main.ts'],
-        environment: { FIREDRILL_SITE: region, FIREDRILL_NETS: nets.join(','), FIREDRILL_DNS_TTL_S: String(ttlS) },
+        environment: { ...siteVariables(region, { 'dns-ttl': `${ttlS}s` }), FIREDRILL_NETS: nets.join(',') },
         ports: ['53/udp', 9000],
       })
     }
@@ -115,7 +117,7 @@ void describe('names through an area’s resolver', () => {
       const started = await rig.start({
         image: 'resolver',
         octet: lastOctet(standardLayout, area, 2),
-        environment: { FIREDRILL_SITE: area },
+        environment: siteVariables(area),
         ports: ['53/udp', 53],
       })
       resolvers[area] = { udp: await started.at('53/udp'), tcp: await started.at(53) }

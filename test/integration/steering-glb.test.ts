@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { Agent, request } from 'undici'
-import { lastOctet, standardLayout, valueForSite } from '#protocol/layout.ts'
-import { siteHosts, type Region } from '#protocol/sites.ts'
-import { a, b, c, eu } from '#test/fixtures/layouts.ts'
+import { standardLayout, valueForSite } from '#protocol/layout.ts'
+import { lastOctet } from '#protocol/reference/hosts.ts'
+import { type Region } from '#protocol/sites.ts'
+import { siteHosts } from '#protocol/reference/hosts.ts'
+import { a, b, c, eu, siteVariables } from '#test/fixtures/layouts.ts'
 import { eventually, type StartedRigContainer } from '../rigs/rig.ts'
 import { type FakeApp, SteeringRig } from '../rigs/steering-rig.ts'
 
@@ -57,7 +59,7 @@ void describe('the load balancer of eu', () => {
     glb = await rig.start({
       image: 'glb',
       octet: lastOctet(standardLayout, eu, siteHosts.bridge - 1),
-      environment: { FIREDRILL_SITE: 'eu', FIREDRILL_HOME: 'a' },
+      environment: siteVariables(eu),
       ports: [8080],
     })
     authority = await glb.at(8080)
@@ -129,7 +131,9 @@ void describe('the load balancer of eu', () => {
     const other = await rig.start({
       image: 'glb',
       octet: lastOctet(standardLayout, eu, siteHosts.bridge - 2),
-      environment: { FIREDRILL_SITE: 'eu', FIREDRILL_LINKS: 'a-eu:100,a-na:5,b-eu:10,c-eu:20' },
+      environment: siteVariables(eu, {
+        links: { 'a <-> eu': '100ms', 'a <-> na': '5ms', 'b <-> eu': '10ms', 'c <-> eu': '20ms' },
+      }),
       ports: [8080],
     })
     const at = await other.at(8080)
@@ -204,8 +208,8 @@ void describe('the load balancer of eu', () => {
 void describe('a load balancer with an invalid environment', () => {
   void it('exits and names the variable', async () => {
     await using rig = await SteeringRig.open()
-    const glb = await rig.start({ image: 'glb', octet: 99, environment: { FIREDRILL_SITE: 'a' }, ports: [] })
+    const glb = await rig.start({ image: 'glb', octet: 99, environment: {}, ports: [] })
     const logText = await eventually('its error message', async () => (await glb.log()) || null)
-    assert.match(logText, /environment variable FIREDRILL_SITE: expected one of na, eu, ap, found 'a'/)
+    assert.match(logText, /FIREDRILL_BACKENDS: not set; set it to each data set/)
   })
 })

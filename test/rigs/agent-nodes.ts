@@ -15,14 +15,17 @@ import {
   type PromoteReply,
   type TimelineNotice,
   type TimelineReply,
-} from '#protocol/agent.ts'
-import type { History, Position } from '#protocol/epoch.ts'
-import { lastOctet, standardLayout } from '#protocol/layout.ts'
-import { ports, regionHosts, type Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/topology.ts'
+} from '#protocol/reference/agent.ts'
+import type { History, Position } from '#protocol/reference/epoch.ts'
+import { standardLayout } from '#protocol/layout.ts'
+import { lastOctet } from '#protocol/reference/hosts.ts'
+import { ports, type Region } from '#protocol/sites.ts'
+import { regionHosts } from '#protocol/reference/hosts.ts'
+import type { CommitMode } from '#protocol/reference/topology.ts'
 import { paths } from '#orchestrator/agent/paths.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { call } from '#runtime/http.ts'
+import { siteVariables } from '../fixtures/layouts.ts'
 import { eventually, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
 
 const { regions } = standardLayout
@@ -58,8 +61,7 @@ export class AgentNode {
       .withAddress(network, address(region, 'postgres'))
       .withHosts(Object.fromEntries(hosts))
       .withEnvironment({
-        FIREDRILL_SITE: region,
-        FIREDRILL_COMMIT: commit,
+        ...siteVariables(region, { commit }),
         FIREDRILL_NETS: Array.from({ length: 6 }, () => network.net).join(','),
         FIREDRILL_SECRETS: '/run/secrets.json',
         // A long timeout keeps the result independent of machine load.

@@ -1,21 +1,21 @@
 // Collects every exported metric by running the real metrics code with example values, without containers.
 import type { Registry } from 'prom-client'
-import { createDrillMetrics } from '#observe/metrics/drills.ts'
-import { createScrapeMetrics } from '#observe/metrics/world-metrics.ts'
+import { createDrillMetrics } from '#harness/observe/metrics/drills.ts'
+import { createScrapeMetrics } from '#harness/observe/metrics/world-metrics.ts'
 import { goodRecord } from '../fixtures/histories.ts'
-import { measure } from '#measure/measure.ts'
+import { measure } from '#harness/measure/measure.ts'
 import { threeIncidents } from '../fixtures/planted-journals.ts'
 import { createAgentMetrics } from '#orchestrator/agent/metrics.ts'
 import { ControllerMetrics } from '#orchestrator/controller/metrics.ts'
-import type { AgentStatus } from '#protocol/agent.ts'
-import type { BusReply } from '#protocol/bus.ts'
-import type { ControllerStatus } from '#protocol/controller.ts'
+import type { AgentStatus } from '#protocol/reference/agent.ts'
+import type { BusReply } from '#protocol/reference/bus.ts'
+import type { ControllerStatus } from '#protocol/reference/controller.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import { createMetrics } from '#services/gate/metrics.ts'
-import { createClientMetrics } from '#services/client/metrics.ts'
-import { createOperationLog } from '#services/client/operation-log.ts'
-import { createWanMetrics } from '#services/wan/metrics.ts'
+import { createClientMetrics } from '#testbed/client/metrics.ts'
+import { createOperationLog } from '#testbed/client/operation-log.ts'
+import { createWanMetrics } from '#testbed/wan/metrics.ts'
 import { settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 
@@ -113,7 +113,7 @@ function agent(): Registry {
 }
 
 function wan(): Registry {
-  const link = { from: a, to: b, class: 'postgres' } as const
+  const link = { from: a, to: b, class: 'replication' } as const
   const setting = { up: true, delayMs: 40, jitter: 0, loss: 0.1, reorder: 0, bandwidthBps: 0 }
   return createWanMetrics(standardLayout.regions, {
     counters: () => ({ atNs: '0', links: [{ ...link, packets: 3, bytes: 300, dropped: 1, reordered: 1 }] }),
@@ -153,7 +153,11 @@ function drills(): Registry {
     interruption: null,
   }
   const { incidents, collection } = threeIncidents()
-  return createDrillMetrics([{ journal: { ...measure(goodRecord()), incidents, collection }, endedMs: 1000 }], live)
+  return createDrillMetrics(
+    [{ journal: { ...measure(goodRecord()), incidents, collection }, endedMs: 1000 }],
+    live,
+    'orders',
+  )
 }
 
 function scrapes(): Registry {

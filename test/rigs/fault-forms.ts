@@ -1,5 +1,5 @@
 // Fault variants for the tests in test/long/e2e/active-passive, which inject each one into a world.
-import type { FaultExample } from '#chaos/fault-examples.ts'
+import type { FaultExample } from '#protocol/fault-examples.ts'
 
 /** Network faults, each with a pattern that its proof must match. */
 export const networkFaultVariants: readonly (readonly [FaultExample, RegExp])[] = [
@@ -8,7 +8,7 @@ export const networkFaultVariants: readonly (readonly [FaultExample, RegExp])[] 
     { kind: 'partition', options: { target: 'region c', clients: 'stay' } },
     /on c -> a, c -> b, a -> c, b -> c, \d+ delivered on c -> na/,
   ],
-  [{ kind: 'partition', options: { target: 'region c', class: 'postgres' } }, /dropped on c -> a/],
+  [{ kind: 'partition', options: { target: 'region c', class: 'replication' } }, /dropped on c -> a/],
   [{ kind: 'partition', options: { target: 'na -> c' } }, /dropped on na -> c, \d+ delivered on c -> na$/],
   [{ kind: 'partition', options: { target: 'a -> c', class: 'kafka' } }, /dropped on a -> c, \d+ delivered on c -> a$/],
   [
@@ -25,7 +25,7 @@ export const networkFaultVariants: readonly (readonly [FaultExample, RegExp])[] 
   ],
   [{ kind: 'link-degrade', options: { target: 'b <-> c', delay: '200ms' } }, /handshakes over b -> c took 4\d\d/],
   [
-    { kind: 'link-degrade', options: { target: 'b -> c', delay: '300ms', class: 'postgres' } },
+    { kind: 'link-degrade', options: { target: 'b -> c', delay: '300ms', class: 'replication' } },
     /handshakes over b -> c took 3\d\d/,
   ],
   [

@@ -1,4 +1,5 @@
 // Runs the firedrill CLI in a child process.
+import '#cli/stacks.ts'
 import { join } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
 import { type ProcessResult, runProcess } from '#world/host/child-process.ts'

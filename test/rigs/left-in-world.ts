@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { linkChanges, readLedger } from '#world/view/wan-calls.ts'
-import { loadedAreas } from '#drill/load.ts'
+import { linkChanges, readLedger } from '#world/wan-calls.ts'
+import { loadedAreas } from '#harness/drill/load.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { targetsOf } from '#world/docker/world-containers.ts'
 

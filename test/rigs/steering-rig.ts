@@ -1,9 +1,10 @@
 // Containers for steering tests: one network with static addresses, the images that the world uses, and fake apps.
 import { fileURLToPath } from 'node:url'
 import { request } from 'undici'
-import { areasOf, lastOctet, standardLayout } from '#protocol/layout.ts'
-import { areaHosts, regionHosts, type Region, type Site } from '#protocol/sites.ts'
-import { layoutVariables } from '../fixtures/layouts.ts'
+import { areasOf, standardLayout } from '#protocol/layout.ts'
+import { lastOctet } from '#protocol/reference/hosts.ts'
+import { type Region, type Site } from '#protocol/sites.ts'
+import { areaHosts, regionHosts } from '#protocol/reference/hosts.ts'
 import { eventually, Rig, type PublishedPort, type RigNetwork, type StartedRigContainer } from './rig.ts'
 import type { FakeCounts, FakeSettings } from './steering-fake-app.ts'
 
@@ -75,7 +76,7 @@ export class SteeringRig implements AsyncDisposable {
       .container(image)
       .withAddress(this.#network, `${this.net}.${octet}`)
       .withHosts(Object.fromEntries(hosts))
-      .withEnvironment({ ...layoutVariables, FIREDRILL_SECRETS: secretsPath, ...environment })
+      .withEnvironment({ FIREDRILL_SECRETS: secretsPath, ...environment })
       .withCopyContentToContainer([{ content: JSON.stringify(secrets), target: secretsPath }])
       .withExposedPorts(...ports)
       // Some Docker installations reject a higher limit.

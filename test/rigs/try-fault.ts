@@ -1,12 +1,13 @@
 // Injects and heals one fault, verifies both, and reports the proofs and durations.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
-import type { FaultExample } from '#chaos/fault-examples.ts'
+import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
+import type { FaultExample } from '#protocol/fault-examples.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { handlerOf } from '#chaos/library.ts'
-import { linkChanges, readLedger } from '#world/view/wan-calls.ts'
-import { unmetHealthConditions } from '#world/view/conditions.ts'
-import { readWorldView } from '#world/view/view-world.ts'
+import { linkChanges, readLedger } from '#world/wan-calls.ts'
+import { unmetHealthConditions } from '#stacks/reference/control/conditions.ts'
+import { readWorldView } from '#stacks/reference/control/view-world.ts'
 import { faultSpec, type FaultKind } from '#protocol/faults.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
@@ -26,7 +27,7 @@ async function timed<Value>(work: Promise<Value>): Promise<readonly [Value, numb
 export async function waitUntilHealthy(world: DockerWorld): Promise<void> {
   await eventually(
     'a healthy world',
-    async () => unmetHealthConditions(await readWorldView(world)).length === 0,
+    async () => unmetHealthConditions(await readWorldView(ordersView(asReference(world)))).length === 0,
     120_000,
   )
 }

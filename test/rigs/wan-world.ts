@@ -1,7 +1,12 @@
 // A small world for the WAN's tests: the WAN on six internal networks and an out-of-band one, and a few bare hosts.
+import '#cli/stacks.ts'
 import { fileURLToPath } from 'node:url'
-import { hostsOf, isSite, lastOctet, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { ports, siteHosts, type Site } from '#protocol/sites.ts'
+import { isSite, sitesOf, standardLayout } from '#protocol/layout.ts'
+import { hostsOf, lastOctet } from '#protocol/reference/hosts.ts'
+import { ports, type Site } from '#protocol/sites.ts'
+import { siteHosts } from '#protocol/reference/hosts.ts'
+import { wanSysctls } from '#protocol/wan.ts'
+import { topologyVariable } from '../fixtures/layouts.ts'
 import { eventually, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
 
 const sites = sitesOf(standardLayout)
@@ -120,14 +125,17 @@ export class WanWorld implements AsyncDisposable {
       .container('node')
       .withName(`${this.#rig.name}-wan`)
       .withLabels({ 'firedrill.service': 'wan' })
-      .withCommand(['node', 'services/wan/main.ts'])
-      .withEnvironment({ FIREDRILL_NETS: sites.map((site) => this.#network(site).net).join(',') })
+      .withCommand(['node', 'testbed/wan/main.ts'])
+      .withEnvironment({
+        ...topologyVariable({}),
+        FIREDRILL_NETS: sites.map((site) => this.#network(site).net).join(','),
+      })
       .withExposedPorts(ports.gateway)
       .withUser('root')
       .withAddedCapabilities('NET_ADMIN')
       .withHostConfig({
         Devices: [{ PathOnHost: '/dev/net/tun', PathInContainer: '/dev/net/tun', CgroupPermissions: 'rwm' }],
-        Sysctls: { 'net.ipv4.ip_forward': '1', 'net.ipv4.conf.all.proxy_arp': '1' },
+        Sysctls: wanSysctls,
       })
       .withNetwork(this.#outOfBand.started)
     for (const site of sites) recipe.withAddress(this.#network(site), this.address(`wan.${site}`, site))

@@ -2,17 +2,17 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { array, assert as assertProperty, integer, property, record } from 'fast-check'
 import type Dockerode from 'dockerode'
-import { sitesOf, standardLayout } from '#protocol/layout.ts'
-import { wideLayout } from '#test/fixtures/layouts.ts'
 import {
   type AddressRange,
   firstFreeRange,
   parseNetwork,
   parseRoutes,
-  sitePrefixes,
+  networkPrefixes,
+  requireFreeSubnets,
   checkAddressRange,
 } from './address-range.ts'
 import { worldLabel } from './world-containers.ts'
+import type { PreparedStack } from '../deployment.ts'
 
 const base = parseNetwork('198.18.0.0/15')
 
@@ -27,14 +27,15 @@ test('rejects invalid networks', () => {
 })
 
 test('selects the first free /21', () => {
-  const at = (text: string) => firstFreeRange(standardLayout, base, text.split(' ').map(parseNetwork))
-  assert.deepEqual(sitePrefixes(standardLayout, firstFreeRange(standardLayout, base, []) ?? assert.fail()), [
+  const at = (text: string) => firstFreeRange(6, base, text.split(' ').map(parseNetwork))
+  assert.deepEqual(networkPrefixes(6, firstFreeRange(6, base, []) ?? assert.fail()), [
     '198.18.0',
     '198.18.1',
     '198.18.2',
     '198.18.3',
     '198.18.4',
     '198.18.5',
+    '198.18.6',
   ])
   assert.deepEqual(at('198.18.3.0/24'), parseNetwork('198.18.8.0/21'))
   assert.deepEqual(at('198.18.0.0/21 198.18.17.4/32'), parseNetwork('198.18.8.0/21'))
@@ -52,22 +53,16 @@ test('ignores the two /1 routes of a full-tunnel VPN', () => {
 
 test('64 worlds fit, and none overlaps another', () => {
   const taken: AddressRange[] = []
-  for (
-    let next = firstFreeRange(standardLayout, base, taken);
-    next !== null;
-    next = firstFreeRange(standardLayout, base, taken)
-  )
-    taken.push(next)
+  for (let next = firstFreeRange(6, base, taken); next !== null; next = firstFreeRange(6, base, taken)) taken.push(next)
   assert.equal(taken.length, 64)
 })
 
 test('a world of more than seven sites takes a /20', async () => {
-  assert.equal(sitesOf(wideLayout).length, 9)
-  assert.deepEqual(firstFreeRange(wideLayout, base, [parseNetwork('198.18.0.0/24')]), parseNetwork('198.18.16.0/20'))
+  assert.deepEqual(firstFreeRange(9, base, [parseNetwork('198.18.0.0/24')]), parseNetwork('198.18.16.0/20'))
   const docker = { listNetworks: async () => [] } as unknown as Dockerode
   assert.match(
-    (await checkAddressRange(docker, '241.18.0.0/21', wideLayout)) ?? '',
-    /is too small: a world of 9 sites needs a \/20$/,
+    (await checkAddressRange(docker, '241.18.0.0/21', 9)) ?? '',
+    /is too small: a world of 9 networks needs a \/20$/,
   )
 })
 
@@ -81,11 +76,11 @@ test('the range of a world that is being replaced counts as free', async () => {
       networks.filter(({ Labels }) => filters.label.every((each) => each === `${worldLabel}=${Labels[worldLabel]}`)),
   } as unknown as Dockerode
   assert.match(
-    (await checkAddressRange(docker, '241.18.0.0/21', standardLayout)) ?? '',
+    (await checkAddressRange(docker, '241.18.0.0/21', 6)) ?? '',
     /^every \/21 of 241\.18\.0\.0\/21 is in use/,
   )
-  assert.equal(await checkAddressRange(docker, '241.18.0.0/21', standardLayout, 'old'), null)
-  assert.match((await checkAddressRange(docker, '241.18.8.0/21', standardLayout, 'old')) ?? '', /^every /)
+  assert.equal(await checkAddressRange(docker, '241.18.0.0/21', 6, 'old'), null)
+  assert.match((await checkAddressRange(docker, '241.18.8.0/21', 6, 'old')) ?? '', /^every /)
 })
 
 test('a free range overlaps none of those taken', () => {
@@ -96,10 +91,36 @@ test('a free range overlaps none of those taken', () => {
   assertProperty(
     property(array(network, { maxLength: 80 }), (networks) => {
       const taken = networks.map(({ first, size }) => ({ first, end: first + size }))
-      const free = firstFreeRange(standardLayout, base, taken)
+      const free = firstFreeRange(6, base, taken)
       if (free === null) return
       assert.ok(free.first >= base.first && free.end <= base.end)
       for (const each of taken) assert.ok(each.end <= free.first || free.end <= each.first)
     }),
+  )
+})
+
+test('a stated subnet must not overlap a network of anything but the same world', async () => {
+  const network = (subnet: string) => ({ ipam: { config: [{ subnet }] } })
+  const stack = (subnet: string): PreparedStack => ({
+    fingerprint: '',
+    secrets: [],
+    networkCount: 1,
+    composeFile: ({ prefixes }) => ({
+      services: {},
+      volumes: {},
+      networks: { front: network(`${prefixes[0]}.0/24`), back: network(subnet) },
+    }),
+  })
+  const existing = {
+    Name: 'old_back',
+    Labels: { 'firedrill.world': 'old' },
+    IPAM: { Config: [{ Subnet: '172.28.0.0/16' }] },
+  }
+  const docker = { listNetworks: async () => [existing] } as never
+  await requireFreeSubnets(docker, stack('172.29.5.0/24'), 'new')
+  await requireFreeSubnets(docker, stack('172.28.5.0/24'), 'old')
+  await assert.rejects(
+    requireFreeSubnets(docker, stack('172.28.5.0/24'), 'new'),
+    /172\.28\.5\.0\/24 of network back overlaps the Docker network old_back; .* down --world old$/,
   )
 })

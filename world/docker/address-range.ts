@@ -4,11 +4,11 @@ import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
-import { type Layout, sitesOf } from '#protocol/layout.ts'
 import { machineFolder } from '../host/checkout.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { tryLock } from '../host/process-lock.ts'
 import { worldLabel } from './world-containers.ts'
+import type { PreparedStack } from '../deployment.ts'
 
 /** Half-open range of IPv4 addresses as numbers. */
 export interface AddressRange {
@@ -20,9 +20,9 @@ const siteSize = 2 ** 8
 /** A /21: the minimum size of a world and the unit of reservation. */
 const unitSize = 8 * siteSize
 
-/** A world needs a /24 per site and one for the gateway: a /21 in total, or a /20 with 8 or more sites. */
-function worldSize(layout: Layout): number {
-  return sitesOf(layout).length < 8 ? unitSize : 2 * unitSize
+/** A world needs a /24 per network and one for the gateway: a /21 in total, or more with 8 or more networks. */
+function worldSize(networkCount: number): number {
+  return Math.max(unitSize, siteSize * 2 ** Math.ceil(Math.log2(networkCount + 1)))
 }
 
 /** @throws RangeError if `text` is not in IPv4 CIDR notation */
@@ -41,13 +41,13 @@ export function overlaps(range: AddressRange, taken: readonly AddressRange[]): b
   return taken.some((each) => each.first < range.end && range.first < each.end)
 }
 
-/** Returns the first range in `base` that fits the layout and overlaps none of `taken`, or null. */
+/** Returns the first range in `base` that fits the networks and overlaps none of `taken`, or null. */
 export function firstFreeRange(
-  layout: Layout,
+  networkCount: number,
   base: AddressRange,
   taken: readonly AddressRange[],
 ): AddressRange | null {
-  const size = worldSize(layout)
+  const size = worldSize(networkCount)
   for (let first = Math.ceil(base.first / size) * size; first + size <= base.end; first += size) {
     const candidate = { first, end: first + size }
     if (!overlaps(candidate, taken)) return candidate
@@ -55,9 +55,9 @@ export function firstFreeRange(
   return null
 }
 
-/** The /24 prefixes of a world, in the order of `sitesOf`: `198.18.0`, `198.18.1`, … */
-export function sitePrefixes(layout: Layout, range: AddressRange): readonly string[] {
-  return sitesOf(layout).map((_, index) => {
+/** The /24 prefixes of a world, the gateway's last: `198.18.0`, `198.18.1`, … */
+export function networkPrefixes(networkCount: number, range: AddressRange): readonly string[] {
+  return Array.from({ length: networkCount + 1 }, (_, index) => {
     const address = range.first + index * siteSize
     return [address / 2 ** 24, (address / 2 ** 16) % 256, (address / 2 ** 8) % 256].map(Math.floor).join('.')
   })
@@ -72,25 +72,48 @@ async function takenRanges(docker: Dockerode): Promise<AddressRange[]> {
 export async function checkAddressRange(
   docker: Dockerode,
   networkBase: string,
-  layout: Layout,
+  networkCount: number,
   leaving?: string,
 ): Promise<string | null> {
   const left = leaving === undefined ? [] : await dockerRanges(docker, [`${worldLabel}=${leaving}`])
   const isLeft = (each: AddressRange): boolean => left.some(({ first, end }) => first <= each.first && each.end <= end)
   const taken = (await takenRanges(docker)).filter((each) => !isLeft(each))
-  return firstFreeRange(layout, parseNetwork(networkBase), taken) === null
-    ? describeExhaustion(networkBase, layout)
+  return firstFreeRange(networkCount, parseNetwork(networkBase), taken) === null
+    ? describeExhaustion(networkBase, networkCount)
     : null
 }
 
-function describeExhaustion(networkBase: string, layout: Layout): string {
-  const length = 32 - Math.log2(worldSize(layout))
+function describeExhaustion(networkBase: string, networkCount: number): string {
+  const length = 32 - Math.log2(worldSize(networkCount))
   return Number(networkBase.split('/')[1]) > length
-    ? `${networkBase} is too small: a world of ${sitesOf(layout).length} sites needs a /${length}`
+    ? `${networkBase} is too small: a world of ${networkCount} networks needs a /${length}`
     : `every /${length} of ${networkBase} is in use by Docker networks or routes (docker network ls, ip route)`
 }
 export const freeRangeHint =
   'bring a world down (./firedrill down --world NAME) or set FIREDRILL_NETWORK_BASE to a free network'
+
+/** The IPv4 subnets that a stack specifies itself instead of using allocated prefixes. */
+function statedSubnets(stack: PreparedStack): readonly { readonly network: string; readonly subnet: string }[] {
+  const prefixes = Array.from({ length: stack.networkCount }, (_, index) => `0.0.${index}`)
+  const { networks } = stack.composeFile({ world: 'default', creationId: '', tag: 'latest', prefixes })
+  return Object.entries<{ ipam?: { config?: { subnet?: string }[] } }>(networks).flatMap(([network, { ipam }]) =>
+    (ipam?.config ?? []).flatMap(({ subnet = '' }) => (/^[1-9]\d*\./.test(subnet) ? [{ network, subnet }] : [])),
+  )
+}
+
+/** @throws EnvironmentError if a subnet of the stack overlaps a Docker network that does not belong to `world` */
+export async function requireFreeSubnets(docker: Dockerode, stack: PreparedStack, world: string): Promise<void> {
+  const others = (await docker.listNetworks()).filter(({ Labels }) => Labels?.[worldLabel] !== world)
+  for (const { network, subnet } of statedSubnets(stack)) {
+    const other = others.find((each) => overlaps(parseNetwork(subnet), rangesOf(each)))
+    if (other === undefined) continue
+    const owner = other.Labels?.[worldLabel]
+    const command = owner === undefined ? `docker network rm ${other.Name}` : `./firedrill down --world ${owner}`
+    throw new EnvironmentError(
+      `the subnet ${subnet} of network ${network} overlaps the Docker network ${other.Name}; change the subnet, or remove that network: ${command}`,
+    )
+  }
+}
 
 const rangesFolder = (): string => join(machineFolder(), 'ranges')
 
@@ -112,13 +135,14 @@ async function lockRange({ first, end }: AddressRange): Promise<AsyncDisposable 
 export async function reserveRange(
   docker: Dockerode,
   networkBase: string,
-  layout: Layout,
+  stack: PreparedStack,
 ): Promise<{ readonly range: AddressRange; readonly hold: AsyncDisposable }> {
   const base = parseNetwork(networkBase)
-  const taken = await takenRanges(docker)
+  const { networkCount } = stack
+  const taken = [...(await takenRanges(docker)), ...statedSubnets(stack).map(({ subnet }) => parseNetwork(subnet))]
   for (;;) {
-    const range = firstFreeRange(layout, base, taken)
-    if (range === null) throw new EnvironmentError(`${describeExhaustion(networkBase, layout)}; ${freeRangeHint}`)
+    const range = firstFreeRange(networkCount, base, taken)
+    if (range === null) throw new EnvironmentError(`${describeExhaustion(networkBase, networkCount)}; ${freeRangeHint}`)
     const hold = await lockRange(range)
     if (hold !== null) return { range, hold }
     taken.push(range)
@@ -135,11 +159,11 @@ export async function removeStaleReservations(): Promise<void> {
 
 async function dockerRanges(docker: Dockerode, label: readonly string[] = []): Promise<AddressRange[]> {
   const networks = await docker.listNetworks({ filters: { label: [...label] } })
-  return networks.flatMap((network) =>
-    (network.IPAM?.Config ?? []).flatMap(({ Subnet }) =>
-      Subnet?.includes('.') === true ? [parseNetwork(Subnet)] : [],
-    ),
-  )
+  return networks.flatMap(rangesOf)
+}
+
+function rangesOf({ IPAM }: Dockerode.NetworkInspectInfo): AddressRange[] {
+  return (IPAM?.Config ?? []).flatMap(({ Subnet }) => (Subnet?.includes('.') === true ? [parseNetwork(Subnet)] : []))
 }
 
 /** Wider routes are ignored. A full-tunnel VPN installs two /1 routes, which do not mean that addresses are in use. */

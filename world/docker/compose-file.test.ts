@@ -4,17 +4,29 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
-import { addressOf, hostsOf, layoutSchema, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { ports, type Site, siteHosts } from '#protocol/sites.ts'
+import { layoutSchema, sitesOf, standardLayout } from '#protocol/layout.ts'
+import { addressOf, hostsOf } from '#protocol/reference/hosts.ts'
+import { ports, type Site } from '#protocol/sites.ts'
+import { siteHosts } from '#protocol/reference/hosts.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
-import { loadSiteConfig, smallLayout, topologyWith, wideLayout, witnessedLayout } from '#test/fixtures/layouts.ts'
+import {
+  cloudLayout,
+  loadSiteConfig,
+  smallLayout,
+  topologyWith,
+  wideLayout,
+  witnessedLayout,
+} from '#test/fixtures/layouts.ts'
 import { checkout } from '../host/checkout.ts'
-import { worldImages } from '../images/build-images.ts'
-import { topologyOf, worldVariables } from '../topology-environment.ts'
-import { checkComposeRoles, parseComposeLayout } from './compose-roles.ts'
-import { composeText } from './compose-text.ts'
+import { topologyOf } from '../topology-environment.ts'
+import { readComposeRoles } from './compose-roles.ts'
 import { targetsOf } from './world-containers.ts'
-import { topology } from '#protocol/topology.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
+import { composeText } from '#cli/compose-text.ts'
+import { referenceDeployment } from '#stacks/reference/deployment/deployment.ts'
+import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
+import { checkRoleLabel } from '../failover-roles.ts'
+import { composeYaml } from './compose-yaml.ts'
 
 interface Service {
   readonly image: string
@@ -44,64 +56,55 @@ interface ComposeFile {
   readonly volumes: Readonly<Record<string, { readonly labels: Readonly<Record<string, string>> }>>
 }
 
-/** Interpolates `variables`, or their defaults, as compose does. */
-function readComposeFile(variables: Readonly<Record<string, string>> = {}): ComposeFile {
-  const text = readFileSync(join(checkout, 'docker-compose.yml'), 'utf8')
-  const filled = text.replaceAll(/\$\{(\w+):-([^}]*)\}/g, (_, name: string, otherwise: string) => {
-    const value = variables[name] ?? ''
-    return value === '' ? otherwise : value
-  })
-  return parse(filled, { merge: true, maxAliasCount: -1 }) as ComposeFile
+/** Replaces variables with their defaults, as compose does. */
+function readComposeFile(text = readFileSync(join(checkout, 'docker-compose.yml'), 'utf8')): ComposeFile {
+  return parse(text.replaceAll(/\$\{\w+:-([^}]*)\}/g, '$1'), { merge: true, maxAliasCount: -1 }) as ComposeFile
 }
 
-/** Converts all values to strings, because compose interpolates after parsing. */
-function environmentOf(service: Service | undefined): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(service?.environment ?? {}).map(([name, value]) => [name, String(value ?? '')]),
-  )
-}
+const worldImages = (settings: object) => referenceDeployment.images(referenceTopology.parse(settings))
 
 const file = readComposeFile()
 const sites = sitesOf(standardLayout)
 const plan = { ...standardLayout, nets: sites.map((_, index) => `198.18.${index}`) }
 const hostsIn = (site: Site): readonly (readonly [string, number])[] => Object.entries(hostsOf(standardLayout, site))
 
-test('docker-compose.yml matches the default topology', () => {
-  const expected = composeText(topology.parse({}))
+test('docker-compose.yml matches the default topology', async () => {
+  const expected = await composeText(referenceTopology.parse({}))
   assert.ok(
     readFileSync(join(checkout, 'docker-compose.yml'), 'utf8') === expected,
     './firedrill compose > docker-compose.yml',
   )
 })
 
-test('every host in a large world has a unique address', () => {
-  const wide = parse(composeText(topologyWith(wideLayout)), { merge: true, maxAliasCount: -1 }) as ComposeFile
+test('every host in a large world has a unique address', async () => {
+  const wide = parse(await composeText(topologyWith(wideLayout)), { merge: true, maxAliasCount: -1 }) as ComposeFile
   const addresses = Object.values(wide.services).flatMap(({ networks }) =>
     Object.values(networks).flatMap((each) => each.ipv4_address ?? []),
   )
-  assert.equal(Object.keys(wide.services).length, targetsOf(wideLayout).length)
+  assert.equal(Object.keys(wide.services).length, targetsOf(topologyWith(wideLayout)).length)
   assert.equal(new Set(addresses).size, addresses.length)
 })
 
-test('checks a compose file against the layout that it declares', () => {
-  for (const layout of [wideLayout, standardLayout, smallLayout, witnessedLayout]) {
-    const text = composeText(topologyWith(layout))
-    const { regions, areas, witness } = parseComposeLayout('world.yml', text)
-    const stated = { regions, areas, witness }
-    assert.deepEqual(stated, { ...layout })
+test('checks a compose file against the layout that it declares', async () => {
+  for (const layout of [wideLayout, standardLayout, smallLayout, witnessedLayout, cloudLayout]) {
+    const text = await composeText(topologyWith(layout))
     const lineCounter = new LineCounter()
-    const document = parseDocument(text, { lineCounter })
-    assert.deepEqual(checkComposeRoles(stated, { file: 'world.yml', document, lineCounter }).findings, [])
+    const { topology, resources } = readComposeRoles({
+      file: 'world.yml',
+      document: parseDocument(text, { lineCounter }),
+      lineCounter,
+    })
+    assert.deepEqual(topology, topologyWith(layout))
+    assert.deepEqual(
+      resources.flatMap((each) => checkRoleLabel(each, topologyWith(layout)) ?? []),
+      [],
+    )
   }
-  assert.deepEqual(parseComposeLayout('other.yml', 'services: {}').regions, standardLayout.regions)
-  assert.throws(() => parseComposeLayout('odd.yml', 'FIREDRILL_REGIONS: a,a'), {
-    message: /^odd\.yml: .*expected each region once/,
-  })
 })
 
-test('site names such as "on" and "no" remain strings in YAML', () => {
+test('site names such as "on" and "no" remain strings in YAML', async () => {
   const norway = layoutSchema.parse({ regions: ['on', 'b', 'c'], areas: { no: 'on' } })
-  const file = parse(composeText(topologyWith(norway)), { version: '1.1', maxAliasCount: -1 }) as ComposeFile
+  const file = parse(await composeText(topologyWith(norway)), { version: '1.1', maxAliasCount: -1 }) as ComposeFile
   assert.deepEqual(
     ['app-on', 'client-no'].map((name) => [
       file.services[name]?.environment['FIREDRILL_SITE'],
@@ -127,7 +130,7 @@ test('every host of every site is a service with its address, site and name', ()
       assert.equal(service.environment['FIREDRILL_SITE'], site)
       loadSiteConfig(environmentOf(service))
     }
-  assert.equal(Object.keys(file.services).length, targetsOf(standardLayout).length)
+  assert.equal(Object.keys(file.services).length, targetsOf(topologyWith(standardLayout)).length)
 })
 
 test('every site resolves all host names to addresses in its own network', () => {
@@ -182,7 +185,9 @@ test('site networks are internal, with their gateway outside the range of hosts'
 })
 
 test('every resource has the world label, and every container uses a firedrill image', () => {
-  const filled = readComposeFile({ FIREDRILL_WORLD: 'other', FIREDRILL_TAG: 'abc' })
+  const filled = readComposeFile(
+    composeYaml(referenceComposeFile(referenceTopology.parse({}), { world: 'other', tag: 'abc' })),
+  )
   const { services, networks, volumes } = filled
   for (const [name, { labels }] of Object.entries({ ...services, ...networks, ...volumes }))
     assert.equal(labels['firedrill.world'], 'other', name)
@@ -203,18 +208,15 @@ test('every store has a named volume, so that down can remove it', () => {
 })
 
 test('a topology survives the round trip through a container environment', () => {
-  const wanted = topology.parse({ commit: 'async', home: 'b', steering: 'dns', 'max-loss': '2500ms', 'dns-ttl': '10s' })
-  const prefixes = sites.map((_, index) => `198.19.${40 + index}`)
-  const variables = worldVariables({
-    made: 'x',
-    world: 'w',
-    topology: wanted,
-    prefixes,
-    tag: 'abc',
-    port: 7777,
-    publishOn: '127.0.0.1',
+  const wanted = referenceTopology.parse({
+    commit: 'async',
+    home: 'b',
+    steering: 'dns',
+    'max-loss': '2500ms',
+    'dns-ttl': '10s',
   })
-  const { services, networks } = readComposeFile(variables)
+  const prefixes = [...sites, 'oob'].map((_, index) => `198.19.${40 + index}`)
+  const { services, networks } = readComposeFile(composeYaml(referenceComposeFile(wanted, { prefixes }, 7777)))
   const environment = Object.entries(environmentOf(services['wan'])).map(([name, value]) => `${name}=${value}`)
   assert.deepEqual(topologyOf(environment), wanted)
   assert.equal(services['wan']?.ports?.[0], '127.0.0.1:7777:7000')
@@ -224,13 +226,46 @@ test('a topology survives the round trip through a container environment', () =>
   assert.equal(services['postgres-a']?.labels['failover_role'], 'standby')
 })
 
-test('a user-supplied app gets the world, port and database settings, but no Node tuning', () => {
-  const text = composeText(topology.parse({ app: 'mine' }))
+test('a user-supplied app gets the world, port and database settings, but no Node tuning', async () => {
+  const text = await composeText(referenceTopology.parse({ app: 'mine' }))
   const { services } = parse(text, { merge: true, maxAliasCount: -1 }) as { services: Record<string, Service> }
   const names = Object.keys(services['app-a']?.environment ?? {}).toSorted()
-  assert.ok(names.includes('FIREDRILL_HOME'))
+  assert.ok(names.includes('FIREDRILL_TOPOLOGY'))
   assert.deepEqual(
     names.filter((name) => !name.startsWith('FIREDRILL_')),
     ['NO_PROXY', 'PGDATABASE', 'PGHOST', 'PGPORT', 'PGUSER', 'PORT', 'no_proxy'],
   )
+})
+
+test('anchors and quoting preserve every value in YAML 1.1 and 1.2', () => {
+  const strings = [
+    'on',
+    'No',
+    '010',
+    '0o17',
+    '1e3',
+    '22:22',
+    '=',
+    '<<',
+    '',
+    'null',
+    'True',
+    '2001-01-01',
+    "it's: #1",
+    ' a\n b\n',
+    '*',
+  ]
+  const odd = {
+    command: strings,
+    environment: Object.fromEntries(strings.map((each) => [each, each])),
+    init: false,
+    dns: [],
+    user: null,
+  }
+  const { fragments = {}, ...generated } = referenceComposeFile(referenceTopology.parse({ disk: '256MiB' }))
+  const expected = { ...generated, services: { ...generated.services, odd }, configs: { one: { file: '/one' } } }
+  for (const version of ['1.1', '1.2'] as const) {
+    const parsed = parse(composeYaml({ ...expected, fragments }), { version, merge: true, maxAliasCount: -1 }) as object
+    assert.deepEqual(Object.fromEntries(Object.entries(parsed).filter(([key]) => !key.startsWith('x-'))), expected)
+  }
 })

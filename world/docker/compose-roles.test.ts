@@ -1,13 +1,15 @@
 // Introduces label errors into copies of docker-compose.yml and checks that each is reported at its position.
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
-import { standardLayout } from '#protocol/layout.ts'
-import { wideLayout } from '#test/fixtures/layouts.ts'
+import { topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
 import { checkout } from '../host/checkout.ts'
-import { checkComposeRoles } from './compose-roles.ts'
+import { readComposeRoles } from './compose-roles.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
+import { checkRoleLabel } from '../failover-roles.ts'
 
 const shipped = readFileSync(join(checkout, 'docker-compose.yml'), 'utf8')
 
@@ -17,14 +19,20 @@ function changed(from: string, to: string): { text: string; line: number } {
   return { text: shipped.replace(from, to), line: shipped.slice(0, shipped.indexOf(from)).split('\n').length }
 }
 
-function checkText(text: string, layout = standardLayout): ReturnType<typeof checkComposeRoles> {
+function checkText(text: string): { resources: number; findings: readonly string[] } {
   const lineCounter = new LineCounter()
-  return checkComposeRoles(layout, { file: 'copy.yml', document: parseDocument(text, { lineCounter }), lineCounter })
+  const { resources, topology } = readComposeRoles({
+    file: 'copy.yml',
+    document: parseDocument(text, { lineCounter }),
+    lineCounter,
+  })
+  const findings = resources.flatMap((each) => {
+    const found = checkRoleLabel(each, topology ?? referenceTopology.parse({}))
+    return found === null ? [] : `${each.where} ${each.name} ${found.verdict}: ${found.expected}; ${found.seen}`
+  })
+  return { resources: resources.length, findings }
 }
-const findingsIn = (text: string, layout = standardLayout): readonly string[] =>
-  checkText(text, layout).findings.map(
-    ({ where, resource, verdict, expected, seen }) => `${where} ${resource.name} ${verdict}: ${expected}; ${seen}`,
-  )
+const findingsIn = (text: string): readonly string[] => checkText(text).findings
 
 test('every resource in the shipped file is checked and has the correct role', () => {
   const { resources, findings } = checkText(shipped)
@@ -45,8 +53,11 @@ test('reports a missing role at the start of the resource', () => {
 })
 
 test('reports a wrong role at its value', () => {
-  const from = 'labels: { <<: *labels-b, firedrill.service: redis }'
-  const { text, line } = changed(from, 'labels: { <<: *labels-b, firedrill.service: redis, failover_role: arbiter }')
+  const from = 'labels: { <<: *labels, firedrill.site: b, firedrill.service: redis, failover_role: standby }'
+  const { text, line } = changed(
+    from,
+    'labels: { <<: *labels, firedrill.site: b, firedrill.service: redis, failover_role: arbiter }',
+  )
   const column = (text.split('\n')[line - 1] ?? '').indexOf('arbiter') + 1
   assert.deepEqual(findingsIn(text), [
     `copy.yml:${line}:${column} redis-b contradicting: standby (redis of region b, home is a); "arbiter"`,
@@ -55,7 +66,7 @@ test('reports a wrong role at its value', () => {
 
 test('checks volumes and networks', () => {
   const volume = changed(
-    'secrets: { labels: { <<: *labels, failover_role: wan } }',
+    'secrets:\n    labels: { <<: *labels, failover_role: wan }',
     'secrets: { labels: { failover_role: vault } }',
   )
   assert.match(findingsIn(volume.text).join(), /^copy\.yml:\d+:\d+ secrets unknown: wan .*"vault"$/)
@@ -63,26 +74,24 @@ test('checks volumes and networks', () => {
   assert.match(findingsIn(network.text).join(), /^copy\.yml:\d+:3 oob missing: /)
 })
 
-test('reports a role that is correct for only one home region', () => {
-  const { text } = changed(
-    'labels: { <<: *labels-a, firedrill.service: bridge }',
-    'labels: { <<: *labels-a, firedrill.service: bridge, failover_role: primary }',
-  )
-  assert.match(findingsIn(text).join(), /bridge-a contradicting: standby \(bridge of region a, home is b\); "primary"$/)
+test('reports roles that do not match the home region', () => {
+  const { text } = changed('"home":"a"', '"home":"b"')
+  assert.match(findingsIn(text).join(), /bridge-a contradicting: standby \(bridge of region a, home is b\); "primary"/)
 })
 
 test('reports a wrong inherited role for each resource, at the shared definition', () => {
-  const { text, line } = changed('failover_role: ${FIREDRILL_ROLE_C:-standby}', 'failover_role: spare')
-  const found = findingsIn(text)
-  assert.equal(found.length, 6 + 1 + 3)
-  for (const each of found) assert.match(each, new RegExp(`^copy\\.yml:${line}:18 .*unknown: .*"spare"$`))
+  const found = findingsIn(
+    'x-c: &c { failover_role: spare }\nvolumes:\n  redis-c: { labels: *c }\n  kafka-c: { labels: { <<: *c } }',
+  )
+  assert.equal(found.length, 2)
+  for (const each of found) assert.match(each, /^copy\.yml:1:26 .*unknown: .*"spare"$/)
 })
 
 test('handles label lists, merges, variables and external resources as compose does', () => {
   const text = [
     'x-labels: &labels { failover_role: $ROLE }',
     'services:',
-    '  redis-a: { environment: [FIREDRILL_HOME=a], labels: [failover_role=primary] }',
+    '  redis-a: { labels: [failover_role=primary] }',
     '  redis-b: { labels: [failover_role=primary] }',
     '  grafana: { labels: { <<: [*labels] } }',
     'volumes:',
@@ -97,18 +106,19 @@ test('handles label lists, merges, variables and external resources as compose d
   assert.deepEqual(rest, [])
 })
 
-test('checks the file with each region as home', () => {
-  const text = [
-    'services:',
-    '  redis-e: { environment: { FIREDRILL_HOME: $FIREDRILL_HOME }, labels: { failover_role: standby } }',
-    '  glb-sa: { labels: { failover_role: steering } }',
-    '',
-  ].join('\n')
+test('checks the file against the topology that it declares', () => {
+  const text = 'services:\n  redis-e:\n    labels: { failover_role: standby }\n'
+  const declaring = (topology: object): string =>
+    `${text}    environment: { FIREDRILL_TOPOLOGY: '${JSON.stringify(topology)}' }`
   assert.match(
-    findingsIn(text, wideLayout).join(),
+    findingsIn(declaring({ ...topologyWith(wideLayout), home: 'e' })).join(),
     /redis-e contradicting: primary \(redis of region e, which is home\)/,
   )
   assert.deepEqual(findingsIn(text), [], 'no part of a standard world')
+  assert.throws(
+    () => findingsIn(declaring({ regions: ['a', 'a'] })),
+    /copy\.yml:4:40: FIREDRILL_TOPOLOGY is not a valid/,
+  )
 })
 
 test('rejects a document that is not a compose file', () => {

@@ -1,5 +1,4 @@
-// Checks the `failover_role` label of every resource in a compose file, without Docker. Like compose, it interpolates
-// variables after parsing.
+// Reads the `failover_role` label of every resource in a compose file, with its position, without Docker.
 import {
   type Alias,
   isAlias,
@@ -14,18 +13,11 @@ import {
   type Pair,
   type YAMLMap,
 } from 'yaml'
-import { isRegion, type Layout } from '#protocol/layout.ts'
-import type { Region } from '#protocol/sites.ts'
-import { loadWorldConfig } from '#runtime/config.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
-import {
-  type RoleLayout,
-  configuredRole,
-  checkRoleLabel,
-  roleLabel,
-  type Resource,
-  type RoleFinding,
-} from '../failover-roles.ts'
+import { type LocatedResource, roleLabel } from '../failover-roles.ts'
+import { readTopology } from '../topology-environment.ts'
+import { serviceLabel, siteLabel } from './world-containers.ts'
 
 /** A parsed compose file. */
 export interface ComposeText {
@@ -35,126 +27,58 @@ export interface ComposeText {
   readonly lineCounter: LineCounter
 }
 
-export interface FileFinding extends RoleFinding {
-  /** `docker-compose.yml:117:20` */
-  readonly where: string
-  readonly resource: Resource
-}
-
 type Aliases = ReadonlyMap<Alias, Node>
-type Variables = Readonly<Record<string, string>>
-
-interface Labelled {
-  readonly kind: Resource['kind']
-  readonly name: string
-  /** Position of the resource in the source text. */
-  readonly offset: number
-  readonly labels: Labels
-  /** FIREDRILL_HOME in a service's environment, before interpolation. */
-  readonly home: string | null
-}
-
 type Labels = ReadonlyMap<string, { readonly value: string; readonly offset: number }>
 
 const sections = { services: 'service', networks: 'network', volumes: 'volume' } as const
-const homeVariable = 'FIREDRILL_HOME'
-
-/** Reads the default layout from the file's environment variables. @throws EnvironmentError if it is invalid */
-export function parseComposeLayout(file: string, text: string): Layout {
-  const stated = /\b(FIREDRILL_(?:REGIONS|AREAS|WITNESS))['"]?[:=] *['"]?(?:\$\{\w+:?-)?([a-z0-9,:]+)/g
-  try {
-    return loadWorldConfig(
-      Object.fromEntries([...text.matchAll(stated)].map(([, name = '', value = '']) => [name, value])),
-    )
-  } catch (error) {
-    throw new EnvironmentError(`${file}: ${(error as Error).message}`, { cause: error })
-  }
-}
+const topologyVariable = 'FIREDRILL_TOPOLOGY'
 
 /**
- * Finds resources whose role is missing, unknown or inconsistent. Tries every region as the home region, to catch roles
- * that are correct for only one.
- * @throws EnvironmentError if the document is not a compose file
+ * `topology` is null if no service has one in its environment.
+ * @throws EnvironmentError if the document is not a compose file, or its topology is invalid
  */
-export function checkComposeRoles(
-  layout: Layout,
-  { file, document, lineCounter }: ComposeText,
-): { readonly resources: number; readonly findings: readonly FileFinding[] } {
+export function readComposeRoles({ file, document, lineCounter }: ComposeText): {
+  readonly resources: readonly LocatedResource[]
+  readonly topology: Topology | null
+} {
   const placeOf = (offset: number): string => {
     const { line, col } = lineCounter.linePos(offset)
     return `${file}:${line}:${col}`
   }
-  const resources = labelledResources(document)
+  const aliases = aliasesOf(document)
+  const resources: LocatedResource[] = []
+  let stated: ReturnType<Labels['get']>
+  for (const [section, kind] of Object.entries(sections))
+    for (const { key, value } of mapOf(document.get(section, true), aliases)?.items ?? []) {
+      const body = mapOf(value, aliases)
+      // External resources are labelled by their creator.
+      if (body !== null && scalarOf(find(body, 'external', aliases)?.value) === 'true') continue
+      const labels = entriesOf(body, 'labels', aliases)
+      const label = (name: string): string | null => interpolate(labels.get(name)?.value ?? '') || null
+      const [name, where] = [scalarOf(key) ?? '', placeOf(labels.get(roleLabel)?.offset ?? offsetOf(key))]
+      resources.push({
+        kind,
+        name,
+        where,
+        service: label(serviceLabel),
+        site: label(siteLabel),
+        role: label(roleLabel),
+      })
+      stated ??= entriesOf(body, 'environment', aliases).get(topologyVariable)
+    }
   if (resources.length === 0)
     throw new EnvironmentError(`${file}:1:1: not a compose file: it defines no services, networks or volumes`)
-  const fileHome = resources.find(({ home }) => home !== null)?.home ?? null
-  const findings = resources.flatMap((each) => {
-    // Networks and volumes have no environment, so use the home region of the services.
-    const stated = { ...each, home: each.home ?? fileHome }
-    const found = layout.regions.map((home) => checkResource(stated, { ...layout, home })).find((one) => one !== null)
-    const role = each.labels.get(roleLabel)
-    return found == null ? [] : [{ ...found, where: placeOf(role?.offset ?? each.offset) }]
-  })
-  return { resources: resources.length, findings }
-}
-
-function checkResource(each: Labelled, design: RoleLayout): Omit<FileFinding, 'where'> | null {
-  const variables = variablesFor(design)
-  const value = (label: string): string | null => {
-    const found = each.labels.get(label)
-    return found === undefined ? null : interpolate(found.value, variables)
-  }
-  const resource: Resource = {
-    kind: each.kind,
-    name: each.name,
-    service: value('firedrill.service'),
-    site: value('firedrill.site'),
-    role: value(roleLabel),
-  }
-  const finding = checkRoleLabel(resource, { ...design, home: homeOf(design, each, variables) })
-  return finding === null ? null : { ...finding, resource }
-}
-
-/** The role-related variables that `up` passes to compose. */
-function variablesFor({ regions, home }: RoleLayout): Variables {
-  const roles = regions.map((each) => [`FIREDRILL_ROLE_${each.toUpperCase()}`, configuredRole(each, home)] as const)
-  return { [homeVariable]: home, ...Object.fromEntries(roles) }
-}
-
-/** Defaults to the first region. */
-function homeOf(layout: Layout, { home: stated }: Labelled, variables: Variables): Region {
-  const home = stated === null ? '' : interpolate(stated, variables)
-  return isRegion(layout, home) ? home : layout.regions[0]!
-}
-
-function interpolate(text: string, variables: Variables): string {
-  return text.replaceAll(
-    /\$\{(\w+)(?::?-([^}]*))?\}|\$(\w+)/g,
-    (_, braced: string | undefined, otherwise: string | undefined, bare: string | undefined) =>
-      variables[braced ?? bare ?? ''] ?? otherwise ?? '',
+  if (stated === undefined) return { resources, topology: null }
+  const topology = readTopology([`${topologyVariable}=${interpolate(stated.value)}`])
+  if (topology !== null) return { resources, topology }
+  throw new EnvironmentError(
+    `${placeOf(stated.offset)}: ${topologyVariable} is not a valid topology; generate the file with ./firedrill compose`,
   )
 }
 
-function labelledResources(document: Document): readonly Labelled[] {
-  const found: Labelled[] = []
-  const aliases = aliasesOf(document)
-  for (const [section, kind] of Object.entries(sections)) {
-    const map = mapOf(document.get(section, true), aliases)
-    for (const pair of map?.items ?? []) {
-      const body = mapOf(pair.value, aliases)
-      // External resources are labelled by their creator.
-      const isExternal = scalarOf(body === null ? undefined : find(body, 'external', aliases)?.value) === 'true'
-      if (isExternal) continue
-      found.push({
-        kind,
-        name: scalarOf(pair.key) ?? '',
-        offset: offsetOf(pair.key),
-        labels: entriesOf(body, 'labels', aliases),
-        home: entriesOf(body, 'environment', aliases).get(homeVariable)?.value ?? null,
-      })
-    }
-  }
-  return found
+/** Replaces variables with their defaults. */
+function interpolate(text: string): string {
+  return text.replaceAll(/\$(\$)|\$\{\w+(?::?-([^}]*))?\}|\$\w+/g, '$1$2')
 }
 
 /** `labels` or `environment`: a mapping with merges, or a list of `name=value`. */
@@ -167,7 +91,7 @@ function entriesOf(body: YAMLMap | null, key: string, aliases: Aliases): Labels 
       entries.set(name, { value: rest.join('='), offset: offsetOf(item) })
     }
   if (isMap(node))
-    for (const name of [homeVariable, roleLabel, 'firedrill.service', 'firedrill.site']) {
+    for (const name of [topologyVariable, roleLabel, serviceLabel, siteLabel]) {
       const pair = find(node, name, aliases)
       if (pair !== undefined)
         entries.set(name, { value: scalarOf(resolved(pair.value, aliases)) ?? '', offset: offsetOf(pair.value) })

@@ -1,17 +1,17 @@
 // Runs the installed Docker Compose (v2 or 1.29) on a world's compose file.
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
-import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
-import { checkout, worldFolder } from '../host/checkout.ts'
+import { worldFolder } from '../host/checkout.ts'
 import { lastLines, runProcess } from '../host/child-process.ts'
-import { composeText } from './compose-text.ts'
 import { cgroupParentFor } from './cpu-shares.ts'
 import { canInstallPackages, findProgram, installPackages } from './docker-set-up.ts'
-import type { Endpoint } from './docker-endpoint.ts'
+import { type Endpoint, publishAddress } from './docker-endpoint.ts'
 import type { Engine } from './docker-engine.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
+import type { ComposeFile } from '../deployment.ts'
+import { composeYaml } from './compose-yaml.ts'
 
 export interface Compose {
   readonly command: readonly [string, ...string[]]
@@ -53,7 +53,7 @@ export async function freeProjectName(docker: Dockerode, world: string): Promise
   }
 }
 
-/** Variables that would override the world's `.env` file or the arguments passed to compose. */
+/** Variables that would override the world's settings or the arguments passed to compose. */
 const conflictingVariables =
   /^(FIREDRILL_|COMPOSE_(?!HTTP_TIMEOUT$)|DOCKER_(API_VERSION|CONTEXT|DEFAULT_PLATFORM|CERT_PATH|TLS|TLS_VERIFY)$)/
 /** Compose prints a line per container, so a silence this long means that it hangs. */
@@ -73,45 +73,20 @@ export function composeEnvironment(
   }
 }
 
-export interface ComposeFiles {
-  /** Path of the compose file. It is written once per world, so that recreated containers match the existing ones. */
-  readonly base: string
-  /** Path of the `.env` file. */
-  readonly environment: string
+export function savedComposePath(world: string): string {
+  return join(worldFolder(world), 'docker-compose.yml')
+}
+
+/** The file is private, because it may contain the user's passwords. `heal` recreates containers from it. */
+export async function saveComposeFile(world: string, file: ComposeFile): Promise<void> {
+  await mkdir(worldFolder(world), { recursive: true })
+  // The mode applies only to a new file.
+  await rm(savedComposePath(world), { force: true })
+  await writeFile(savedComposePath(world), composeYaml(file), { mode: 0o600 })
 }
 
 /**
- * Returns the `NAME=value` lines of a world's `.env` file, or null if it is missing or belongs to an earlier world.
- * @param creationId the world's FIREDRILL_MADE ID
- */
-export async function readSavedVariables(
-  world: string,
-  creationId: string | undefined,
-): Promise<readonly string[] | null> {
-  const text = await readFile(join(worldFolder(world), '.env'), 'utf8').catch(() => '')
-  const lines = text.trimEnd().split('\n')
-  return creationId !== undefined && lines.includes(`FIREDRILL_MADE=${creationId}`) ? lines : null
-}
-
-/** Writes the files into the world's state folder. */
-export async function writeComposeFiles(
-  world: string,
-  topology: Topology,
-  variables: Readonly<Record<string, string>>,
-): Promise<ComposeFiles> {
-  const folder = worldFolder(world)
-  await mkdir(folder, { recursive: true })
-  const base = join(folder, 'docker-compose.yml')
-  if ((await readSavedVariables(world, variables['FIREDRILL_MADE'])) === null)
-    await writeFile(base, composeText(topology))
-  const environment = join(folder, '.env')
-  const lines = Object.entries(variables).map(([name, value]) => `${name}=${value}\n`)
-  await writeFile(environment, lines.join(''))
-  return { base, environment }
-}
-
-/**
- * Runs `compose up -d` without building or pulling.
+ * Runs `compose up` on the saved file, without building.
  * @throws EnvironmentError on failure, with a suggested fix for a port or range in use and for a full disk
  */
 export async function composeUp(options: {
@@ -119,38 +94,32 @@ export async function composeUp(options: {
   readonly engine: Engine
   readonly config: HostConfig
   readonly world: string
-  readonly files: ComposeFiles
   /** Compose project name. Its existing containers are not recreated. */
   readonly project: string
   /** Compose services to start (default: all). */
   readonly services?: readonly string[]
+  /** False only creates the containers. */
+  readonly start?: false
+  /** The world has been ready before, so dependencies such as jobs must not run again. */
+  readonly isRepair?: boolean
   readonly onLine: (line: string) => void
   readonly signal: AbortSignal
 }): Promise<void> {
+  const { compose, engine, config, world, services = [], isRepair = false, onLine, signal } = options
   const environment = {
-    ...composeEnvironment(options.config.environment, options.engine.endpoint),
-    FIREDRILL_CGROUP_PARENT: cgroupParentFor(options.engine.cgroupDriver),
+    ...composeEnvironment(config.environment, engine.endpoint),
+    FIREDRILL_CGROUP_PARENT: cgroupParentFor(engine.cgroupDriver),
+    FIREDRILL_PUBLISH: publishAddress(engine.endpoint),
+    FIREDRILL_PORT: String(config.port ?? ''),
+    FIREDRILL_WORLD_STATE: isRepair ? 'existing' : 'new',
   }
+  const mode = [options.start === false ? '--no-start' : '-d', ...(isRepair ? ['--no-deps'] : [])]
+  const project = ['--project-directory', worldFolder(world), '-f', savedComposePath(world), '-p', options.project]
   const ended = await runProcess(
-    [
-      ...options.compose.command,
-      '--project-directory',
-      checkout,
-      '-f',
-      options.files.base,
-      '--env-file',
-      options.files.environment,
-      '-p',
-      options.project,
-      'up',
-      '-d',
-      '--no-build',
-      '--no-recreate',
-      ...(options.services ?? []),
-    ],
-    { environment, onLine: options.onLine, signal: options.signal, silentMs: longestSilenceMs },
+    [...compose.command, ...project, 'up', ...mode, '--no-build', '--no-recreate', ...services],
+    { environment, onLine, signal, silentMs: longestSilenceMs },
   )
-  if (ended.exitCode !== 0) throw new EnvironmentError(explain(ended.stderr, options.world))
+  if (ended.exitCode !== 0) throw new EnvironmentError(explain(ended.stderr, world))
 }
 
 function explain(output: string, world: string): string {

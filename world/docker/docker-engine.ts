@@ -1,6 +1,7 @@
 // Connects to the Docker engine and checks that it is usable. On Debian, can also install and start it.
 import type Dockerode from 'dockerode'
 import type { HostConfig } from '#runtime/config.ts'
+import { withTimeout } from '#runtime/wait.ts'
 import { createDocker } from './docker-client.ts'
 import { type Endpoint, findEndpoint } from './docker-endpoint.ts'
 import { type DockerProduct, identifyProduct } from './docker-product.ts'
@@ -59,10 +60,8 @@ export async function probeEngine(config: HostConfig): Promise<EngineState> {
   const endpoint = findEndpoint(config)
   const docker = createDocker(endpoint.options)
   try {
-    const [version, info] = (await withDeadline(Promise.all([docker.version(), docker.info()]), 10_000)) as [
-      Dockerode.DockerVersion,
-      Info,
-    ]
+    const replies = Promise.all([docker.version(), docker.info()])
+    const [version, info] = (await withTimeout(replies, 10_000, 'no response')) as [Dockerode.DockerVersion, Info]
     const product = identifyProduct({
       host: endpoint.host,
       components: (version.Components ?? []).map(({ Name }) => Name),
@@ -173,16 +172,4 @@ function installHint(): string {
 function startHint(): string {
   if (process.platform === 'darwin') return 'start Docker Desktop: open -a Docker'
   return 'start it: sudo systemctl start docker (or sudo service docker start)'
-}
-
-async function withDeadline<Result>(work: Promise<Result>, timeoutMs: number): Promise<Result> {
-  let timer: NodeJS.Timeout | undefined
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`no response within ${timeoutMs} ms`)), timeoutMs)
-  })
-  try {
-    return await Promise.race([work, late])
-  } finally {
-    clearTimeout(timer)
-  }
 }

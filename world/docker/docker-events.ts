@@ -4,7 +4,7 @@ import type Dockerode from 'dockerode'
 import { z } from 'zod'
 import { isSite, type Layout } from '#protocol/layout.ts'
 import { onLines } from '#runtime/lines.ts'
-import type { DockerEvent, EventStream, ServiceName, Target } from '../running-world.ts'
+import type { DockerEvent, EventStream, Target } from '../running-world.ts'
 import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
 
 const watchedActions = ['start', 'kill', 'die', 'pause', 'unpause', 'update', 'destroy', 'connect', 'disconnect']
@@ -70,5 +70,5 @@ function parseEvent(world: EventSource, line: string): DockerEvent | null {
 function targetIn(world: EventSource, attributes: Readonly<Record<string, string>>): Target | null {
   const { [worldLabel]: name, [serviceLabel]: service, [siteLabel]: site = '', container = '' } = attributes
   if (name !== world.name || service === undefined) return world.targetOf(container)
-  return { site: isSite(world.topology, site) ? site : null, service: service as ServiceName }
+  return { site: isSite(world.topology, site) ? site : null, service }
 }

@@ -5,7 +5,7 @@ import { type AddressInfo, connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { afterEach, mock, test } from 'node:test'
 import { z } from 'zod'
-import { GatewayFailed } from '../view/site-http.ts'
+import { GatewayFailed } from '../site-http.ts'
 import { DockerGateway } from './docker-gateway.ts'
 
 let close = (): void => {}

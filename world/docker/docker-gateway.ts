@@ -6,7 +6,7 @@ import { ports } from '#protocol/sites.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { createPoolWithConnector, createKeepAlivePool, parseReply } from '#runtime/http.ts'
 import type { Gateway, GatewayCall } from '../running-world.ts'
-import { toGatewayError, GatewayFailed, sendViaGateway } from '../view/site-http.ts'
+import { toGatewayError, GatewayFailed, sendViaGateway } from '../site-http.ts'
 
 /** An ES import would evaluate the lazy `WebSocket` export and load Node's bundled undici in every command. */
 const http = process.getBuiltinModule('node:http')

@@ -5,6 +5,8 @@ import { setStreamTimeout } from './docker-client.ts'
 
 /** Returns stdout and stderr interleaved in their original order. */
 export function decodeFrames(raw: Buffer): string {
+  // The output of a container with `tty: true` is not framed.
+  if ((raw[0] ?? 0) > 2) return raw.toString()
   const parts: Buffer[] = []
   for (let at = 0; at + 8 <= raw.length;) {
     const length = raw.readUInt32BE(at + 4)
@@ -51,9 +53,13 @@ export async function runInContainer(
   docker: Dockerode,
   container: Dockerode.Container,
   argv: readonly string[],
-  { what, limitMs }: { readonly what: string; readonly limitMs: number },
+  {
+    what,
+    limitMs,
+    variables = [],
+  }: { readonly what: string; readonly limitMs: number; readonly variables?: readonly string[] },
 ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }> {
-  const exec = await container.exec({ Cmd: [...argv], AttachStdout: true, AttachStderr: true })
+  const exec = await container.exec({ Cmd: [...argv], Env: [...variables], AttachStdout: true, AttachStderr: true })
   const stream = await exec.start({})
   setStreamTimeout(stream, what, limitMs)
   const [stdout, stderr] = await demultiplex(docker, stream)

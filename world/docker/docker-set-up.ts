@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process'
 import { accessSync, appendFileSync, constants, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadHostConfig } from '#runtime/config.ts'
+import { pollFor } from '#runtime/wait.ts'
 import { lastLines, runProcess } from '../host/child-process.ts'
 import { stateFolder } from '../host/checkout.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
@@ -67,19 +68,19 @@ export async function startDaemon(isReady: () => Promise<boolean>, log: (line: s
   if (existsSync('/run/systemd/system') && hasUnit) {
     log('starting Docker (systemctl start docker)')
     const { exitCode, stderr } = await runProcess(['systemctl', 'start', 'docker'], { timeoutMs: 90_000 })
-    if (await until(isReady, 15_000)) return true
+    if (await pollFor(isReady, 15_000, 200)) return true
     // Do not fall back to running dockerd directly, which could conflict with the systemd unit.
     const detail = exitCode === 0 ? 'no response after 15 s' : lastLines(stderr, 1)
     throw new EnvironmentError(`systemctl could not start Docker: ${detail}; see: journalctl -u docker`)
   } else if (existsSync('/etc/init.d/docker')) {
     log('starting Docker (service docker start)')
     const { exitCode } = await runProcess(['/etc/init.d/docker', 'start'], { timeoutMs: 30_000 })
-    if (exitCode === 0 && (await until(isReady, 10_000))) return true
+    if (exitCode === 0 && (await pollFor(isReady, 10_000, 200))) return true
   }
   removeStalePidFile()
   const logFile = startDirectly(dockerd)
   log(`starting Docker directly (dockerd; its log is ${logFile})`)
-  if (await until(isReady, answerTimeoutMs)) return true
+  if (await pollFor(isReady, answerTimeoutMs, 200)) return true
   const detail = lastLines(readFileSync(logFile, 'utf8'), 1)
   throw new EnvironmentError(
     `dockerd did not respond within ${answerTimeoutMs / 1000} s. Last line of ${logFile}: ${detail}`,
@@ -107,13 +108,4 @@ function removeStalePidFile(): void {
     // no such process
   }
   rmSync(pidFile, { force: true })
-}
-
-async function until(condition: () => Promise<boolean>, timeoutMs: number): Promise<boolean> {
-  const deadline = performance.now() + timeoutMs
-  while (performance.now() < deadline) {
-    if (await condition()) return true
-    await new Promise((resolve) => setTimeout(resolve, 200))
-  }
-  return false
 }

@@ -1,14 +1,12 @@
 // Implements RunningWorld on Docker. Addresses, topology and secrets are all read from Docker, so it does not matter
 // which process started the world, or whether it was started with `up` or with compose.
 import type Dockerode from 'dockerode'
-import { z } from 'zod'
-import { type DataSet, builtInDataSet } from '#protocol/data-set.ts'
 import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import { loadHostConfig } from '#runtime/config.ts'
+import { secretsShape, loadHostConfig } from '#runtime/config.ts'
 import { waitUntilListed } from './container-state.ts'
-import { cpuShares, spareCpuShares } from './cpu-shares.ts'
+import { spareCpuShares } from './cpu-shares.ts'
 import { findEndpoint } from './docker-endpoint.ts'
 import { requireEngine } from './docker-engine.ts'
 import { followEvents } from './docker-events.ts'
@@ -18,22 +16,27 @@ import { readContainerOutput, runInContainer } from './docker-output.ts'
 import { DockerGateway } from './docker-gateway.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { freeze, thaw } from './freeze.ts'
-import type {
-  ContainerFacts,
-  ContainerStatistics,
-  DockerEvent,
-  EngineFacts,
-  EventStream,
-  KnownSecrets,
-  ContainerLimits,
-  RunningWorld,
-  ServiceName,
-  StartPriority,
-  Target,
+import {
+  type ContainerFacts,
+  type ContainerStatistics,
+  type DockerEvent,
+  type EngineFacts,
+  type EventStream,
+  type KnownSecrets,
+  type ContainerLimits,
+  type RunningWorld,
+  type StartPriority,
+  type Target,
+  targetName,
 } from '../running-world.ts'
-import { topologyOf } from '../topology-environment.ts'
-import { containersOf, findContainer, parseTarget, toContainerFacts, targetName } from './world-containers.ts'
+import { readTopology } from '../topology-environment.ts'
+import { containersOf, findContainer, invalidSettingsError, parseTarget, toContainerFacts } from './world-containers.ts'
 import { unsupportedFaults, type EngineInfo, type UnsupportedFault } from './fault-support.ts'
+import { findService, includesTarget, listServices, type Service } from '../deployment.ts'
+import { redactorOf } from '../redact.ts'
+import { type Redact } from '#runtime/secrets.ts'
+import { pause, pollFor } from '#runtime/wait.ts'
+import { runInToolbox } from './toolbox.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
@@ -41,40 +44,18 @@ const secretsFile = '/run/firedrill/secrets.json'
 const gatewayTokenFile = '/var/lib/firedrill/wan/token'
 const wanTarget: Target = { site: null, service: 'wan' }
 
-/** The order in which a site's containers start, each with the port that shows that it is up. Kafka takes longest. */
-const startOrder: Readonly<Record<ServiceName, number | null>> = {
-  wan: null,
-  etcd: ports.etcd,
-  postgres: ports.control,
-  controller: ports.control,
-  redis: ports.redis,
-  app: ports.app,
-  gate: ports.control,
-  dns: ports.control,
-  bridge: ports.control,
-  objects: ports.control,
-  resolver: ports.dns,
-  glb: ports.glb,
-  client: ports.control,
-  kafka: ports.kafka,
-}
 /** Maximum wait for a site's containers to start listening. */
 export const listenTimeoutMs = 15_000
 /** Timeout for `exec`. In a CPU-starved container, even a trivial program can take almost a minute. */
 const execTimeoutMs = 180_000
 const listenPauseMs = 200
-
-const secretsShape = z.object({
-  control: z.string(),
-  fence: z.string(),
-  postgres: z.string(),
-})
+const knownSecrets = secretsShape.omit({ provisioner: true })
 
 /** A RunningWorld with the Docker-specific members that only `world/` and `cli/` need. */
 export class DockerWorld implements RunningWorld {
   readonly name: string
   readonly topology: Topology
-  readonly dataSet: DataSet
+  readonly redact: Redact
   readonly secrets: KnownSecrets
   readonly gateway: DockerGateway
   readonly docker: Dockerode
@@ -83,13 +64,14 @@ export class DockerWorld implements RunningWorld {
   constructor(options: {
     readonly name: string
     readonly topology: Topology
+    readonly redact: Redact
     readonly secrets: KnownSecrets
     readonly gateway: DockerGateway
     readonly docker: Dockerode
   }) {
     this.name = options.name
     this.topology = options.topology
-    this.dataSet = builtInDataSet(options.topology)
+    this.redact = options.redact
     this.secrets = options.secrets
     this.gateway = options.gateway
     this.docker = options.docker
@@ -122,7 +104,13 @@ export class DockerWorld implements RunningWorld {
   }
 
   async kill(targets: readonly Target[]): Promise<void> {
-    await this.each(targets, async (container) => unlessAlready(container.kill(), 409))
+    await this.each(targets, async (container) => {
+      await container.kill().catch(async (error: unknown) => {
+        if ((error as { statusCode?: number }).statusCode !== 409) throw error
+        // It has no process, but its restart policy may be about to start one.
+        await unlessAlready(container.stop({ t: 0 }), 304)
+      })
+    })
   }
 
   async stop(targets: readonly Target[]): Promise<void> {
@@ -133,52 +121,90 @@ export class DockerWorld implements RunningWorld {
     targets: readonly Target[],
     priority: StartPriority = this.topology.regions.length > 1 ? 'spare' : 'normal',
   ): Promise<void> {
-    const ordered = Object.keys(startOrder).flatMap((service) => targets.filter((each) => each.service === service))
-    const startSite = async (siteTargets: readonly Target[]): Promise<void> => {
-      const booting: Target[] = []
-      try {
-        // One at a time: the work of dockerd and of the checks cannot be given a lower priority.
-        for (const target of siteTargets) if (await this.launch(target, priority)) booting.push(target)
-        const deadlineMs = performance.now() + listenTimeoutMs
-        for (const target of booting) {
-          await this.untilListening(target, deadlineMs)
-          await this.setCpuShares(target, cpuShares[target.service])
-        }
-      } finally {
-        // Covers a failure above, and an earlier start that was interrupted.
-        await settleAllOrThrow(siteTargets.map((target) => this.setCpuShares(target, cpuShares[target.service])))
-      }
+    if (includesTarget(targets, wanTarget)) await this.launch(wanTarget)
+    const startSite = async (services: readonly Service[]): Promise<void> => {
+      const requested = services.filter((each) => includesTarget(targets, each))
+      const pods = services.filter(
+        (each) => each.kind === 'pod' && requested.some((one) => (one.pod ?? one.service) === each.service),
+      )
+      const stranded = (await Promise.all(pods.map((pod) => this.startPod(pod, services)))).flat()
+      const wanted = new Set([...requested, ...stranded])
+      await this.startInOrder(
+        services.filter((each) => each.kind !== 'pod' && wanted.has(each)),
+        priority,
+      )
     }
-    await settleAllOrThrow([...Map.groupBy(ordered, ({ site }) => site).values()].map(startSite))
+    const restartable = listServices(this.topology).filter(({ kind }) => kind !== 'job')
+    await settleAllOrThrow([...Map.groupBy(restartable, ({ site }) => site).values()].map(startSite))
   }
 
-  /** @returns false if the container was already running */
-  private async launch(target: Target, priority: StartPriority): Promise<boolean> {
-    if (await this.isRunning(target)) return false
-    if (priority === 'spare') await this.setCpuShares(target, spareCpuShares)
+  /** Kills and returns the containers that were still running in the pod's previous network namespace. */
+  private async startPod(pod: Service, siteServices: readonly Service[]): Promise<readonly Service[]> {
+    await this.launch(pod)
+    const { exitCode, stderr } = await this.exec(pod, ['firedrill-pod', 'wait'])
+    if (exitCode !== 0)
+      throw new EnvironmentError(
+        `${targetName(pod)} could not set up its routes (${stderr.trim()}); see: ./firedrill logs ${targetName(pod)} --world ${this.name}`,
+      )
+    const podStartMs = Date.parse((await this.stateOf(pod)).StartedAt)
+    const stranded: Service[] = []
+    for (const service of siteServices.filter((each) => each.pod === pod.service)) {
+      const { Running, StartedAt } = await this.stateOf(service)
+      if (Running && Date.parse(StartedAt) < podStartMs) stranded.push(service)
+    }
+    await this.kill(stranded)
+    return stranded
+  }
+
+  private async startInOrder(services: readonly Service[], priority: StartPriority): Promise<void> {
+    const booting: Service[] = []
+    try {
+      // One at a time: the work of dockerd and of the checks cannot be given a lower priority.
+      for (const service of services) {
+        const { Running, Restarting } = await this.stateOf(service)
+        if (Running && !Restarting) continue
+        // Docker's restart policy may wait up to a minute before its next attempt.
+        if (Restarting) await this.stop([service])
+        if (priority === 'spare') await this.setPriority(service, 'spare')
+        await this.launch(service)
+        booting.push(service)
+      }
+      const deadlineMs = performance.now() + listenTimeoutMs
+      for (const service of booting) {
+        await this.untilListening(service, deadlineMs)
+        await this.setPriority(service, 'normal')
+      }
+    } finally {
+      // Covers a failure above, and an earlier start that was interrupted.
+      await settleAllOrThrow(services.map((service) => this.setPriority(service, 'normal')))
+    }
+  }
+
+  private async launch(target: Target): Promise<void> {
     await this.each([target], async (container) => unlessAlready(container.start(), 304))
-    return true
   }
 
-  private async isRunning(target: Target): Promise<boolean> {
-    return (await this.on(target, (container) => container.inspect())).State.Running
+  private async stateOf(target: Target): Promise<Dockerode.ContainerInspectInfo['State']> {
+    return (await this.on(target, (container) => container.inspect())).State
   }
 
-  private async setCpuShares(target: Target, shares: number): Promise<void> {
-    await this.on(target, async (container) => {
+  private async setPriority(service: Service, priority: StartPriority): Promise<void> {
+    if (service.cpuShares === undefined) return
+    const shares = priority === 'spare' ? spareCpuShares : service.cpuShares
+    await this.on(service, async (container) => {
       if ((await container.inspect()).HostConfig.CpuShares !== shares) await container.update({ CpuShares: shares })
     })
   }
 
-  private async untilListening(target: Target, deadlineMs: number): Promise<void> {
-    const port = startOrder[target.service]
+  private async untilListening(target: Service, deadlineMs: number): Promise<void> {
+    const { port } = target
     if (port === null) return
     while (performance.now() < deadlineMs) {
       try {
         ;(await this.gateway.connect(targetName(target), port)).destroy()
         return
       } catch {
-        if (!(await this.isRunning(target))) return
+        if (!(await this.stateOf(target)).Running) return
         await this.sleep(listenPauseMs)
       }
     }
@@ -193,18 +219,31 @@ export class DockerWorld implements RunningWorld {
   }
 
   async sleep(ms: number): Promise<void> {
-    await new Promise((resolve) => setTimeout(resolve, ms))
+    await pause(ms)
   }
 
   async exec(
     target: Target,
     argv: readonly string[],
     limitMs = execTimeoutMs,
+    variables: readonly string[] = [],
   ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }> {
     const timeoutMessage = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
     return this.on(target, (container) =>
-      runInContainer(this.docker, container, argv, { what: timeoutMessage, limitMs }),
+      runInContainer(this.docker, container, argv, { what: timeoutMessage, limitMs, variables }),
     )
+  }
+
+  async execWithTools(
+    target: Target,
+    argv: readonly string[],
+    limitMs = execTimeoutMs,
+  ): ReturnType<RunningWorld['exec']> {
+    const pod = findService(this.topology, target)?.pod
+    if (pod === undefined) return this.exec(target, argv, limitMs)
+    const { Image: image } = await this.on({ site: target.site, service: pod }, (container) => container.inspect())
+    const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
+    return this.on(target, ({ id }) => runInToolbox(this.docker, { world: this.name, image, id, argv, what, limitMs }))
   }
 
   async writeFile(target: Target, path: string, text: string): Promise<void> {
@@ -248,7 +287,7 @@ export class DockerWorld implements RunningWorld {
   }
 
   async logs(target: Target): Promise<string> {
-    return this.on(target, readContainerOutput)
+    return this.redact(await this.on(target, readContainerOutput))
   }
 
   /** @throws EnvironmentError if the world has no such container */
@@ -303,9 +342,12 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
     controlToken: secrets.control,
     findPort: async () => publishedGateway(await container.inspect()),
   }
+  const topology = readTopology(facts.Config.Env)
+  if (topology === null) throw invalidSettingsError(name)
   return new DockerWorld({
     name,
-    topology: topologyOf(facts.Config.Env),
+    topology,
+    redact: redactorOf(facts.Config.Env),
     secrets,
     gateway: new DockerGateway(address),
     docker,
@@ -319,16 +361,13 @@ function publishedGateway(facts: Dockerode.ContainerInspectInfo): number | null 
 
 /** Waits up to 20 s for the secrets that the WAN writes on its first start. */
 async function readSecrets(container: Dockerode.Container): Promise<{ secrets: KnownSecrets; gatewayToken: string }> {
-  const deadline = performance.now() + 20_000
-  for (;;) {
+  const found = await pollFor(async () => {
     const secretsText = await readContainerFile(container, secretsFile)
     const gatewayToken = (await readContainerFile(container, gatewayTokenFile))?.trim()
-    if (secretsText !== null && secretsText !== '' && gatewayToken !== undefined && gatewayToken !== '')
-      return { secrets: secretsShape.parse(JSON.parse(secretsText)), gatewayToken }
-    if (performance.now() > deadline)
-      throw new EnvironmentError('the WAN has not written the secrets within 20 s; see: ./firedrill logs wan')
-    await new Promise((resolve) => setTimeout(resolve, 100))
-  }
+    return secretsText && gatewayToken ? { secrets: knownSecrets.parse(JSON.parse(secretsText)), gatewayToken } : null
+  }, 20_000)
+  if (found !== null) return found
+  throw new EnvironmentError('the WAN has not written the secrets within 20 s; see: ./firedrill logs wan')
 }
 
 async function unlessAlready(work: Promise<unknown>, alreadyStatus: number): Promise<void> {

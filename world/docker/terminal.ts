@@ -3,6 +3,7 @@ import { type Duplex, PassThrough } from 'node:stream'
 import type Dockerode from 'dockerode'
 import { toPrintable } from '#protocol/names.ts'
 import { onLines } from '#runtime/lines.ts'
+import type { Redact } from '#runtime/secrets.ts'
 
 /** Resolves with the program's exit code. Without a terminal, input is piped through unchanged. */
 export async function runInteractively(docker: Dockerode, id: string, argv: readonly string[]): Promise<number> {
@@ -47,15 +48,17 @@ export async function runInteractively(docker: Dockerode, id: string, argv: read
 }
 
 /** Follows the log until the container exits or `signal` aborts. Sanitizes control characters on a terminal. */
-export async function followLogs(docker: Dockerode, id: string, signal: AbortSignal): Promise<void> {
-  const stream = await docker.getContainer(id).logs({ stdout: true, stderr: true, follow: true })
-  if (process.stdout.isTTY) {
-    const shown = new PassThrough()
-    docker.modem.demuxStream(stream, shown, shown)
-    onLines(shown, (line) => process.stdout.write(`${toPrintable(line)}\n`))
-  } else {
-    docker.modem.demuxStream(stream, process.stdout, process.stderr)
+export async function followLogs(docker: Dockerode, id: string, redact: Redact, signal: AbortSignal): Promise<void> {
+  const container = docker.getContainer(id)
+  const { Tty: isUnframed } = (await container.inspect()).Config
+  const stream = await container.logs({ stdout: true, stderr: true, follow: true })
+  const printer = (output: NodeJS.WriteStream): PassThrough => {
+    const lines = new PassThrough()
+    onLines(lines, (line) => output.write(`${output.isTTY ? toPrintable(redact(line)) : redact(line)}\n`))
+    return lines
   }
+  if (isUnframed) stream.pipe(printer(process.stdout))
+  else docker.modem.demuxStream(stream, printer(process.stdout), printer(process.stderr))
   await new Promise<void>((resolve) => {
     stream.once('end', resolve)
     // The connection to Docker was lost.

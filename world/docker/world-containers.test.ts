@@ -1,15 +1,10 @@
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type Dockerode from 'dockerode'
-import {
-  listContainers,
-  listWorlds,
-  readInventory,
-  serviceLabel,
-  siteLabel,
-  targetName,
-  worldLabel,
-} from './world-containers.ts'
+import { listContainers, listWorlds, readInventory, serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
+import { targetName } from '../running-world.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
 
 const container = (service: string, site: string | null, Image = 'firedrill-node:0123456789ab') => ({
   Id: service,
@@ -50,7 +45,8 @@ test('ignores containers with unknown labels, which could be file paths', async 
 
 test("the world's topology determines which containers belong to it", async () => {
   const containers = [container('glb', 'ap'), container('app', 'c'), container('app', 'b'), container('wan', null)]
-  const environment = ['FIREDRILL_COMMIT=quorum', 'FIREDRILL_REGIONS=a,b', 'FIREDRILL_AREAS=na:a,eu:b,ap:b']
+  const stated = referenceTopology.parse({ regions: ['a', 'b'], areas: { na: 'a', eu: 'b', ap: 'b' } })
+  const environment = [`FIREDRILL_TOPOLOGY=${JSON.stringify(stated)}`]
   const { containers: listed, topology } = await readInventory(dockerWith(containers, [], environment), 'x')
   assert.deepEqual(listed.map(targetName), ['wan', 'app.b', 'glb.ap'])
   assert.deepEqual(topology?.regions, ['a', 'b'])
@@ -59,14 +55,14 @@ test("the world's topology determines which containers belong to it", async () =
 test('ignores containers started from a docker commit copy', async () => {
   for (const name of ['crash-of:monday', 'firedrill-evidence', 'firedrill-postgres:incident-7']) {
     const copy = container('postgres', 'a', name)
-    assert.deepEqual(await listContainers(dockerWith([copy]), 'x'), [], name)
-    assert.deepEqual(await listWorlds(dockerWith([copy])), [], name)
+    assert.deepEqual(await listContainers(dockerWith([copy], ['image']), 'x'), [], name)
+    assert.deepEqual(await listWorlds(dockerWith([copy], ['image'])), [], name)
   }
 })
 
-test('the app may use any image except a docker commit copy', async () => {
-  const own = container('app', 'a', 'my-app')
-  assert.deepEqual((await listContainers(dockerWith([own]), 'x')).map(targetName), ['app.a'])
+test('a service may use any image except a docker commit copy', async () => {
+  const own = container('db1', 'us-east-1', 'my-app')
+  assert.deepEqual((await listContainers(dockerWith([own]), 'x')).map(targetName), ['db1.us-east-1'])
   assert.deepEqual(await listContainers(dockerWith([own], ['image']), 'x'), [])
 })
 
@@ -75,4 +71,18 @@ test('an untagged image counts as a copy only if it has a world label', async ()
   assert.deepEqual(await listWorlds(dockerWith([nameless])), ['x'])
   assert.deepEqual(await listWorlds(dockerWith([nameless], ['image'])), [])
   assert.deepEqual(await listContainers(dockerWith([nameless], ['image']), 'x'), [])
+})
+
+test('reads the health and the exit code from the listing', async () => {
+  const texts = [
+    'Up 2 seconds (health: starting)',
+    'Up 1 minute (unhealthy)',
+    'Exited (0) 1 second ago',
+    'Restarting (137) 2 seconds ago',
+  ]
+  const listed = await listContainers(dockerWith(texts.map((Status) => ({ ...container('db', 'a'), Status }))), 'x')
+  assert.deepEqual(
+    listed.map(({ health, exitCode }) => health ?? exitCode),
+    ['starting', 'unhealthy', 0, 137],
+  )
 })

@@ -1,33 +1,27 @@
 // Finds a world's Docker resources by label, so that any process can inspect or remove even a partial world.
 import type Dockerode from 'dockerode'
-import { hostsOf, type Layout, sitesOf, standardLayout } from '#protocol/layout.ts'
+import { z } from 'zod'
 import { worldName } from '#protocol/names.ts'
-import type { Site } from '#protocol/sites.ts'
+import { siteName } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { roleLabel } from '../failover-roles.ts'
-import type { ContainerFacts, ServiceName, Target } from '../running-world.ts'
+import { type ContainerFacts, type Target, targetName } from '../running-world.ts'
 import { readTopology, recreateCommand, parseVariables } from '../topology-environment.ts'
+import { jobsOf, listServices } from '../deployment.ts'
 
 export const worldLabel = 'firedrill.world'
 export const siteLabel = 'firedrill.site'
 export const serviceLabel = 'firedrill.service'
 
 /** Every container of a world, the WAN first. */
-export function targetsOf(layout: Layout): readonly Target[] {
-  const at = (site: Site): readonly Target[] =>
-    Object.keys(hostsOf(layout, site)).map((service) => ({ site, service: service as ServiceName }))
-  return [{ site: null, service: 'wan' }, ...sitesOf(layout).flatMap(at)]
+export function targetsOf(topology: Topology): readonly Target[] {
+  return [{ site: null, service: 'wan' }, ...listServices(topology).map(({ site, service }) => ({ site, service }))]
 }
 
-/** `postgres.a`, or `wan`. */
-export function targetName(target: Target): string {
-  return target.site === null ? target.service : `${target.service}.${target.site}`
-}
-
-/** Returns null if the layout has no container with this name. */
-export function parseTarget(layout: Layout, name: string): Target | null {
-  return targetsOf(layout).find((each) => targetName(each) === name) ?? null
+/** Returns null if the topology has no container with this name. */
+export function parseTarget(topology: Topology, name: string): Target | null {
+  return targetsOf(topology).find((each) => targetName(each) === name) ?? null
 }
 
 /** Lists a world's containers, excluding copies made with `docker commit`, which inherit the labels. */
@@ -36,49 +30,58 @@ export async function containersOf(docker: Dockerode, world: string): Promise<re
   return withoutCopies(docker, found)
 }
 
-/**
- * The image name does not identify a user's app or an untagged image. Such a container is a copy if its image carries
- * a world label, which only `docker commit` adds.
- */
+/** By image ID. Labels are immutable, and listing images is too slow to repeat at every poll. */
+const knownCopies = new WeakMap<Dockerode, Map<string, boolean>>()
+
+/** A container with a foreign image is a copy if that image carries a world label, which only `docker commit` adds. */
 async function withoutCopies(
   docker: Dockerode,
   containers: readonly Dockerode.ContainerInfo[],
 ): Promise<readonly Dockerode.ContainerInfo[]> {
-  const isNamed = ({ Image }: Dockerode.ContainerInfo): boolean => /^firedrill-[a-z]+:(latest|[\da-f]{12})$/.test(Image)
-  const isNameless = ({ Image }: Dockerode.ContainerInfo): boolean => /^(sha256:)?[\da-f]{12,64}$/.test(Image)
-  const mayBe = (each: Dockerode.ContainerInfo): boolean => isNameless(each) || each.Labels[serviceLabel] === 'app'
-  const copies = containers.some((each) => !isNamed(each) && mayBe(each))
-    ? await docker.listImages({ filters: { label: [worldLabel] } })
-    : []
-  const copiedImageIds = new Set(copies.map(({ Id }) => Id))
-  return containers.filter((each) => isNamed(each) || (mayBe(each) && !copiedImageIds.has(each.ImageID)))
+  const isCopy = knownCopies.get(docker) ?? new Map<string, boolean>()
+  knownCopies.set(docker, isCopy)
+  const foreign = containers.filter(({ Image }) => !/^firedrill-[a-z]+:(latest|[\da-f]{12})$/.test(Image))
+  if (foreign.some(({ ImageID }) => !isCopy.has(ImageID))) {
+    const copies = (await docker.listImages({ filters: { label: [worldLabel] } })).map(({ Id }) => Id)
+    for (const { ImageID } of foreign) isCopy.set(ImageID, copies.includes(ImageID))
+  }
+  return containers.filter(({ ImageID }) => isCopy.get(ImageID) !== true)
 }
 
-/** Keeps the layout's containers, in `targetsOf` order. Other labels are untrusted, as names are used in file paths. */
-export function toContainerFacts(layout: Layout, found: readonly Dockerode.ContainerInfo[]): readonly ContainerFacts[] {
-  const targets = targetsOf(layout)
-  const names = targets.map(targetName)
-  return found
-    .map((each) => {
-      const { [siteLabel]: site = '', [serviceLabel]: service = '' } = each.Labels
-      return { each, at: names.indexOf(site === '' ? service : `${service}.${site}`) }
+/** Labels are untrusted, and names are used in file paths. */
+const labelledTarget = z.object({ site: siteName.nullable(), service: z.string().regex(/^[A-Za-z0-9][\w-]*$/) })
+
+/** Keeps the topology's containers, in `targetsOf` order. Without a topology, keeps all that have valid labels. */
+export function toContainerFacts(
+  topology: Topology | null,
+  found: readonly Dockerode.ContainerInfo[],
+): readonly ContainerFacts[] {
+  const all = found.flatMap((each) => {
+    const { data } = labelledTarget.safeParse({
+      site: each.Labels[siteLabel] || null,
+      service: each.Labels[serviceLabel],
     })
-    .toSorted((left, right) => left.at - right.at)
-    .flatMap(({ each, at }) => {
-      const target = targets[at]
-      if (target === undefined) return []
-      return [
-        {
-          ...target,
-          id: each.Id,
-          name: (each.Names[0] ?? each.Id).replace(/^\//, ''),
-          image: each.ImageID,
-          state: each.State as ContainerFacts['state'],
-          failoverRole: each.Labels[roleLabel] ?? null,
-          networks: Object.keys(each.NetworkSettings?.Networks ?? {}),
-        },
-      ]
-    })
+    return data === undefined ? [] : [factsOf(data, each)]
+  })
+  if (topology === null) return all.toSorted((left, right) => (left.site ?? '').localeCompare(right.site ?? ''))
+  const byName = Map.groupBy(all, targetName)
+  return targetsOf(topology).flatMap((target) => byName.get(targetName(target)) ?? [])
+}
+
+function factsOf(target: Target, listed: Dockerode.ContainerInfo): ContainerFacts {
+  const health = /\((?:health: )?(starting|healthy|unhealthy)\)/.exec(listed.Status)?.[1] as ContainerFacts['health']
+  const exitCode = /^(?:Exited|Restarting) \((-?\d+)\)/.exec(listed.Status)?.[1]
+  return {
+    ...target,
+    id: listed.Id,
+    name: (listed.Names[0] ?? listed.Id).replace(/^\//, ''),
+    image: listed.ImageID,
+    state: listed.State as ContainerFacts['state'],
+    ...(health === undefined ? {} : { health }),
+    ...(exitCode === undefined ? {} : { exitCode: Number(exitCode) }),
+    failoverRole: listed.Labels[roleLabel] ?? null,
+    networks: Object.keys(listed.NetworkSettings?.Networks ?? {}),
+  }
 }
 
 export interface WorldInventory {
@@ -90,49 +93,45 @@ export interface WorldInventory {
 export async function readInventory(docker: Dockerode, world: string): Promise<WorldInventory> {
   const found = await containersOf(docker, world)
   const topology = await readConfiguredTopology(docker, found)
-  return { containers: toContainerFacts(topology ?? standardLayout, found), topology }
+  return { containers: toContainerFacts(topology, found), topology }
 }
 
 export async function listContainers(docker: Dockerode, world: string): Promise<readonly ContainerFacts[]> {
   return (await readInventory(docker, world)).containers
 }
 
-/** Returns the default layout if the world does not exist. */
-export async function layoutOf(docker: Dockerode, world: string): Promise<Layout> {
-  return (await readInventory(docker, world)).topology ?? standardLayout
-}
-
-/** All containers have the same settings, so use the first one that still exists. */
+/** Foreign containers do not have the topology, so this uses the WAN if it exists. */
 async function readConfiguredTopology(
   docker: Dockerode,
   containers: readonly Dockerode.ContainerInfo[],
 ): Promise<Topology | null> {
-  for (const { Id } of containers) {
+  const wan = containers.filter(({ Labels }) => Labels[serviceLabel] === 'wan')
+  for (const { Id } of wan.length > 0 ? wan : containers) {
     const facts = await docker
       .getContainer(Id)
       .inspect()
       .catch(() => null)
     const variables = facts?.Config.Env ?? []
-    if (parseVariables(variables)['FIREDRILL_COMMIT'] !== undefined) return readTopology(variables)
+    if (parseVariables(variables)['FIREDRILL_TOPOLOGY'] !== undefined) return readTopology(variables)
   }
   return null
 }
 
-/** Returns the names of the layout's containers that are not in `containers`. */
-export function missingContainers(layout: Layout, containers: readonly Target[]): readonly string[] {
-  const existingNames = new Set(containers.map(targetName))
-  return targetsOf(layout)
+/** Returns the names of the topology's containers that are not in `containers`, except jobs. */
+export function missingContainers(topology: Topology, containers: readonly Target[]): readonly string[] {
+  const existingNames = new Set([...containers, ...jobsOf(topology)].map(targetName))
+  return targetsOf(topology)
     .map(targetName)
     .filter((name) => !existingNames.has(name))
 }
 
 /** Returns the names of the containers that are neither running nor dormant. */
 export function listNonRunningContainers(
-  layout: Layout,
+  topology: Topology,
   containers: readonly ContainerFacts[],
   dormant: readonly Target[] = [],
 ): readonly string[] {
-  return missingContainers(layout, [...containers.filter(({ state }) => state === 'running'), ...dormant])
+  return missingContainers(topology, [...containers.filter(({ state }) => state === 'running'), ...dormant])
 }
 
 /**
@@ -147,7 +146,7 @@ export async function findContainer(docker: Dockerode, world: string, target: Ta
   const upCommand = `./firedrill up --world ${world}`
   if (containers.length > 0)
     throw new EnvironmentError(
-      `world ${world} has no container ${name} (found ${containers.length} of ${targetsOf(topology ?? standardLayout).length}); repair it: ./firedrill heal --world ${world}, or recreate it: ${recreateCommand(world, topology)}`,
+      `world ${world} has no container ${name} (found ${containers.length}${topology === null ? '' : ` of ${targetsOf(topology).length}`}); repair it: ./firedrill heal --world ${world}, or recreate it: ${recreateCommand(world, topology)}`,
     )
   const { Volumes } = await docker.listVolumes({ filters: { label: [`${worldLabel}=${world}`] } })
   if ((Volumes ?? []).length > 0)
@@ -183,4 +182,21 @@ export async function listWorlds(docker: Dockerode): Promise<readonly string[]> 
   const names = labelled.map((each) => each.Labels?.[worldLabel]).filter((name) => name !== undefined)
   const ours = names.filter((name) => worldName.safeParse(name).success)
   return [...new Set(ours)].sort()
+}
+
+/** Like `readInventory`. @throws EnvironmentError if the world has no containers or no valid topology */
+export async function requireInventory(
+  docker: Dockerode,
+  world: string,
+): Promise<WorldInventory & { readonly topology: Topology }> {
+  const { containers, topology } = await readInventory(docker, world)
+  if (topology !== null) return { containers, topology }
+  await findContainer(docker, world, { site: null, service: 'wan' })
+  throw invalidSettingsError(world)
+}
+
+export function invalidSettingsError(world: string): EnvironmentError {
+  return new EnvironmentError(
+    `the settings of world ${world} are not valid in this version of firedrill; recreate it: ${recreateCommand(world, null)}`,
+  )
 }

@@ -14,6 +14,7 @@ import {
 import { dirname } from 'node:path'
 import { tryLock as lockFile } from 'fs-native-extensions'
 import { z } from 'zod'
+import { pause } from '#runtime/wait.ts'
 
 const ownerShape = z.object({ pid: z.number().int().positive(), doing: z.string(), since: z.string() })
 export type FileLockOwner = z.infer<typeof ownerShape>
@@ -51,7 +52,7 @@ export async function tryLock(path: string, doing: string): Promise<LockAttempt>
     if (owner !== null && isAlive(owner.pid)) return { taken: false, holder: owner }
     if (performance.now() > deadline) return { taken: false, holder: owner ?? nameless }
     // The lock was released after the file was opened, or the new owner has not written its details yet.
-    await new Promise((resolve) => setTimeout(resolve, 5))
+    await pause(5)
   }
 }
 
@@ -93,7 +94,7 @@ export async function inspectFileLock(path: string): Promise<FileLockState> {
     // If the recorded owner is dead, another process is inspecting the lock or has only just acquired it. Retry.
     if (owner !== null && isAlive(owner.pid)) return { state: 'held', holder: owner }
     if (performance.now() > deadline) return { state: 'held', holder: owner ?? nameless }
-    await new Promise((resolve) => setTimeout(resolve, 5))
+    await pause(5)
   }
 }
 
@@ -151,6 +152,6 @@ export async function waitForLock(
     if (!hasNotified) onWait?.(attempt.holder)
     hasNotified = true
     signal?.throwIfAborted()
-    await new Promise((resolve) => setTimeout(resolve, 200))
+    await pause(200)
   }
 }

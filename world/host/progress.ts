@@ -21,15 +21,16 @@ export interface ProgressStep {
 /** Runs the steps, one after the other unless `concurrent`; the first failure ends it. */
 export async function showSteps(
   steps: readonly ProgressStep[],
-  options: { readonly concurrent?: boolean } = {},
+  options: { readonly concurrent?: boolean; readonly redact?: (text: string) => string } = {},
 ): Promise<void> {
+  const sanitize = (text: string): string => toPrintable(options.redact?.(text) ?? text)
   const onTerminal = process.stderr.isTTY
   const tasks: ListrTask<object, typeof DefaultRenderer, typeof SimpleRenderer>[] = steps.map((step) => ({
     title: toPrintable(step.title),
     task: async (_, task) => {
       // Without a terminal each note would be a line of its own.
       const note: ProgressCallback = (text) => {
-        if (onTerminal) task.output = toPrintable(text)
+        if (onTerminal) task.output = sanitize(text)
       }
       try {
         await step.work(note, (title) => {
@@ -37,7 +38,7 @@ export async function showSteps(
         })
       } catch (error) {
         // The message is displayed with the step and may contain untrusted container output.
-        if (error instanceof Error) error.message = toPrintable(error.message)
+        if (error instanceof Error) error.message = sanitize(error.message)
         throw error
       }
     },

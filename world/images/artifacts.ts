@@ -1,4 +1,4 @@
-// Build inputs from outside the checkout, placed in .firedrill/artifacts: npm packages and Kafka's jars (cached by the hash of their
+// Build inputs from outside the checkout, placed in .firedrill/artifacts: npm packages and jars (cached by the hash of their
 // lock files), and this machine's CA bundle.
 import { createHash } from 'node:crypto'
 import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile, copyFile } from 'node:fs/promises'
@@ -22,23 +22,16 @@ export interface ArtifactRequest {
   readonly signal: AbortSignal
 }
 
-const makers: Readonly<Record<string, (request: ArtifactRequest) => Promise<void>>> = {
-  runtime: (request) => installPackages('runtime', 'services/runtime', request),
-  objects: (request) => installPackages('objects', 'services/objects/packages', request),
-  kafka: fetchKafka,
-  ca: writeCaBundle,
+/** The lock file of an artifact is in the service folder of the same name. @throws EnvironmentError if a download fails */
+export async function ensureArtifact(name: string, request: ArtifactRequest): Promise<void> {
+  if (name === 'ca') return writeCaBundle()
+  if (existsSync(join(checkout, 'services', name, 'jars.lock'))) return fetchJars(name, request)
+  return installPackages(name, name === 'runtime' ? 'services/runtime' : `services/${name}/packages`, request)
 }
 
-/** @throws EnvironmentError if it can't be fetched */
-export async function ensureArtifact(name: string, options: ArtifactRequest): Promise<void> {
-  const maker = makers[name]
-  if (maker === undefined) throw new Error(`a Dockerfile copies the unknown artifact ${name}`)
-  await maker(options)
-}
-
-async function fetchKafka({ config, note, signal }: ArtifactRequest): Promise<void> {
-  const lock = await readFile(join(checkout, 'services/kafka/jars.lock'), 'utf8')
-  await makeOnce('kafka', hashOf([lock]), async (folder) => {
+async function fetchJars(name: string, { config, note, signal }: ArtifactRequest): Promise<void> {
+  const lock = await readFile(join(checkout, 'services', name, 'jars.lock'), 'utf8')
+  await makeOnce(name, hashOf([lock]), async (folder) => {
     note('downloading jars')
     await downloadJars(lock, folder, { repository: config.maven, signal })
   })

@@ -1,8 +1,7 @@
 // Builds a world's images through the Docker API. Builds independent images in parallel and skips unchanged ones.
-import { createHash } from 'node:crypto'
-import { join } from 'node:path'
+import { globSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import type Dockerode from 'dockerode'
-import { hasObjectStores, type Layout } from '#protocol/layout.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { artifactsFolder, checkout, machineFolder } from '../host/checkout.ts'
 import { lastLines } from '../host/child-process.ts'
@@ -17,50 +16,34 @@ import { ensureBaseImage, imageId } from './base.ts'
 import { findBuildProxies } from './build-proxies.ts'
 import { artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
 
-/** Each has services/<name>/Dockerfile and becomes firedrill-<name>. Every world needs these. */
-export const requiredImages = [
-  'debian',
-  'runtime',
-  'clock',
-  'java',
-  'node',
-  'postgres',
-  'kafka',
-  'etcd',
-  'glb',
-  'resolver',
-] as const
-/** Compiling the object store takes minutes. */
-const objectStoreImages = ['versity', 'objects'] as const
-/** Parents come before their children. */
-export const imageNames = [...requiredImages, 'redis', ...objectStoreImages] as const
-export type ImageName = (typeof imageNames)[number]
+/** The folder NAME that contains a Dockerfile becomes the image firedrill-NAME. */
+const dockerfiles = new Map(
+  globSync('{services,testbed}/*/Dockerfile', { cwd: checkout }).map((path) => [basename(dirname(path)), path]),
+)
 
-/** No container runs these. */
-const parentImages: readonly ImageName[] = ['debian', 'runtime', 'clock', 'java', 'versity']
+function contextOf(name: string): BuildContext {
+  const dockerfile = dockerfiles.get(name)
+  if (dockerfile === undefined) throw new Error(`there is no Dockerfile for the image ${name}`)
+  return readContext(checkout, dockerfile)
+}
 
-/** The settings that decide which images a world needs. */
-type Needs = Pick<Layout, 'attachments' | 'backups' | 'stores'>
-
-function neededBy(needs: Needs): readonly ImageName[] {
-  return [
-    ...requiredImages,
-    ...(needs.stores?.redis?.length === 0 ? [] : (['redis'] as const)),
-    ...(hasObjectStores(needs) ? objectStoreImages : []),
+/** Adds `node`, which runs the WAN, and all parent images. Parents come before their children. */
+export function requiredImages(names: readonly string[]): readonly string[] {
+  const lineage = (name: string): readonly string[] => [
+    ...contextOf(name).bases.flatMap((parent) => (parent === 'BASE' ? [] : lineage(parent.toLowerCase()))),
+    name,
   ]
+  return [...new Set(['node', ...names].flatMap(lineage))]
 }
 
-/** Returns the images that a world's containers run, excluding parent images. */
-export function worldImages(needs: Needs): readonly ImageName[] {
-  return neededBy(needs).filter((name) => !parentImages.includes(name))
-}
+export const imageNames = requiredImages([...dockerfiles.keys()].toSorted())
 
 const contentLabel = 'firedrill.content'
 
 export interface BuiltImages {
   /** Hash of the sources, used as a common tag for all images. */
   readonly tag: string
-  readonly images: readonly { readonly name: ImageName; readonly id: string; readonly built: boolean }[]
+  readonly images: readonly { readonly name: string; readonly id: string; readonly built: boolean }[]
 }
 
 /**
@@ -70,7 +53,7 @@ export interface BuiltImages {
 export async function buildImages(
   engine: Engine,
   config: HostConfig,
-  needs: Needs,
+  names: readonly string[],
   signal: AbortSignal = AbortSignal.any([]),
 ): Promise<BuiltImages> {
   const onWait = (owner: FileLockOwner): void => {
@@ -78,7 +61,7 @@ export async function buildImages(
   }
   await using _lock = await waitForLock(join(machineFolder(), 'build.lock'), 'build images', onWait, signal)
   try {
-    return await new ImageBuild(engine, config, signal).run(neededBy(needs))
+    return await new ImageBuild(engine, config, signal).run(requiredImages(names))
   } catch (error) {
     // Report the abort rather than the errors that it caused.
     signal.throwIfAborted()
@@ -92,7 +75,7 @@ class ImageBuild {
   private readonly signal: AbortSignal
   private base: Promise<string> | null = null
   private readonly artifacts = new Map<string, Promise<void>>()
-  private readonly results = new Map<ImageName, Promise<{ id: string; content: string; built: boolean }>>()
+  private readonly results = new Map<string, Promise<{ id: string; content: string; built: boolean }>>()
 
   constructor(engine: Engine, config: HostConfig, signal: AbortSignal) {
     this.engine = engine
@@ -100,7 +83,7 @@ class ImageBuild {
     this.signal = signal
   }
 
-  async run(names: readonly ImageName[]): Promise<BuiltImages> {
+  async run(names: readonly string[]): Promise<BuiltImages> {
     await showSteps(
       names.map((name) => ({
         title: `image ${name}`,
@@ -112,9 +95,8 @@ class ImageBuild {
       { concurrent: true },
     )
     const results = await Promise.all(names.map(async (name) => ({ name, ...(await this.image(name, () => {})) })))
-    // The tag must not depend on the topology. The node image copies all of services/, so it covers the optional images' sources.
-    const contents = results.slice(0, requiredImages.length).map((result) => result.content)
-    const tag = createHash('sha256').update(contents.join()).digest('hex').slice(0, 12)
+    // The tag must not depend on the topology. The node image copies services/ and testbed/, so it covers all sources.
+    const tag = (await this.image('node', () => {})).content.slice(0, 12)
     for (const { name, id } of results) {
       const image = this.engine.docker.getImage(id)
       for (const each of ['latest', tag]) await image.tag({ repo: `firedrill-${name}`, tag: each })
@@ -122,10 +104,7 @@ class ImageBuild {
     return { tag, images: results.map(({ name, id, built }) => ({ name, id, built })) }
   }
 
-  private image(
-    name: ImageName,
-    note: (text: string) => void,
-  ): Promise<{ id: string; content: string; built: boolean }> {
+  private image(name: string, note: (text: string) => void): Promise<{ id: string; content: string; built: boolean }> {
     const known = this.results.get(name)
     if (known !== undefined) return known
     const result = this.make(name, note)
@@ -134,10 +113,10 @@ class ImageBuild {
   }
 
   private async make(
-    name: ImageName,
+    name: string,
     note: (text: string) => void,
   ): Promise<{ id: string; content: string; built: boolean }> {
-    const context = readContext(checkout, `services/${name}/Dockerfile`)
+    const context = contextOf(name)
     const bases = context.bases.map(async (parent) => {
       return [parent, await (parent === 'BASE' ? this.baseId(note) : this.ownId(parent, note))] as const
     })
@@ -157,8 +136,7 @@ class ImageBuild {
   }
 
   private async ownId(argument: string, note: (text: string) => void): Promise<string> {
-    const name = parentImages.find((each) => each === argument.toLowerCase())
-    if (name === undefined) throw new Error(`ARG ${argument} in a Dockerfile names no parent image`)
+    const name = argument.toLowerCase()
     note(`waiting for image ${name}`)
     return (await this.image(name, note)).id
   }
@@ -172,7 +150,7 @@ class ImageBuild {
   }
 
   private async build(
-    name: ImageName,
+    name: string,
     context: BuildContext,
     parents: Readonly<Record<string, string>>,
     content: string,
@@ -226,10 +204,10 @@ class ImageBuild {
 }
 
 /** Searches by tag rather than by label, because derived images inherit labels. */
-async function findByContent(docker: Dockerode, name: ImageName, content: string): Promise<string | null> {
+async function findByContent(docker: Dockerode, name: string, content: string): Promise<string | null> {
   return imageId(docker, contentReference(name, content))
 }
 
-function contentReference(name: ImageName, content: string): string {
+function contentReference(name: string, content: string): string {
   return `firedrill-${name}:content-${content.slice(0, 16)}`
 }

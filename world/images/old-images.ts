@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type Dockerode from 'dockerode'
 import { machineFolder, worldsFolder } from '../host/checkout.ts'
 import { waitForLock } from '../host/process-lock.ts'
-import { type ImageName, imageNames, worldImages } from './build-images.ts'
+import { imageNames } from './build-images.ts'
 
 const retainedVersions = 3
 /** Tags that `build` creates. An image with any other tag was tagged by the user and is kept. */
@@ -16,7 +16,7 @@ const forgottenMs = 7 * 24 * 3_600_000
 
 /** A `firedrill-<name>` image with a `content-…` tag and no user-defined tag. */
 export interface FiredrillImage {
-  readonly name: ImageName
+  readonly name: string
   readonly id: string
   readonly tags: readonly string[]
   readonly lastUsedMs: number
@@ -90,10 +90,10 @@ async function ownImages(docker: Dockerode, states: ReadonlySet<string>): Promis
 /** Image tags of existing worlds. `heal` needs these images to recreate missing containers. */
 async function statesOfWorlds(folder: string): Promise<ReadonlySet<string>> {
   const worlds = await readdir(folder).catch(() => [])
-  const variables = await Promise.all(
-    worlds.map((world) => readFile(join(folder, world, '.env'), 'utf8').catch(() => '')),
+  const files = await Promise.all(
+    worlds.map((world) => readFile(join(folder, world, 'docker-compose.yml'), 'utf8').catch(() => '')),
   )
-  return new Set(variables.flatMap((text) => /^FIREDRILL_TAG=(.+)$/m.exec(text)?.[1] ?? []))
+  return new Set(files.flatMap((text) => /firedrill-node:([\da-f]{12})/.exec(text)?.[1] ?? []))
 }
 
 async function lastUsedMs(docker: Dockerode, id: string): Promise<number> {
@@ -110,16 +110,13 @@ async function oldStages(docker: Dockerode): Promise<readonly string[]> {
   return newestFirst.slice(1).map((each) => each.Id)
 }
 
-/** Returns the tags of source versions for which a required image is missing. */
+/** Returns the tags of source versions whose node image, which every world needs, is missing. */
 async function brokenStates(docker: Dockerode): Promise<readonly string[]> {
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? [])
   const states = new Set(tags.flatMap((tag) => /^firedrill-[a-z]+:([0-9a-f]{12})$/.exec(tag)?.[1] ?? []))
-  return [...states].flatMap((state) => {
-    const hasAllImages = worldImages({ stores: { redis: [] } }).every((name) =>
-      tags.includes(`firedrill-${name}:${state}`),
-    )
-    return hasAllImages ? [] : tags.filter((tag) => tag.startsWith('firedrill-') && tag.endsWith(`:${state}`))
-  })
+  return [...states]
+    .filter((state) => !tags.includes(`firedrill-node:${state}`))
+    .flatMap((state) => tags.filter((tag) => /^firedrill-[a-z]+:/.test(tag) && tag.endsWith(`:${state}`)))
 }
 
 /** Returns false if a container has started using the image. */

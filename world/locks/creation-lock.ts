@@ -2,6 +2,7 @@
 // never started. Docker's unique container names provide the mutual exclusion.
 import type Dockerode from 'dockerode'
 import { lockOwner as holderShape, type LockOwner } from '#protocol/locks.ts'
+import { pause } from '#runtime/wait.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { ownerProcessState } from './lock-owner.ts'
 
@@ -61,7 +62,7 @@ export async function acquireCreationLock(
         `firedrill needs the container name ${name}, but another container has it; remove it: docker rm ${name}`,
       )
     }
-    await new Promise((resolve) => setTimeout(resolve, 50))
+    await pause(50)
   }
 }
 

@@ -15,7 +15,7 @@ export function createLockOwner(doing: string): LockOwner {
     pid: process.pid,
     host: hostname(),
     machine: thisMachine(),
-    started: startOf(process.pid),
+    started: processStat(process.pid).started,
     checkout,
     since: new Date().toISOString(),
   }
@@ -24,8 +24,8 @@ export function createLockOwner(doing: string): LockOwner {
 /** Returns `unknown` for a process on another machine. */
 export function ownerProcessState({ machine, pid, started }: LockOwner): 'lives' | 'gone' | 'unknown' {
   if (machine !== thisMachine()) return 'unknown'
-  if (!isAlive(pid)) return 'gone'
-  const actualStart = startOf(pid)
+  const { isZombie, started: actualStart } = processStat(pid)
+  if (isZombie || !isAlive(pid)) return 'gone'
   // A different start time means that the PID was reused. If it is unreadable, assume that the owner is alive.
   return started !== null && actualStart !== null && actualStart !== started ? 'gone' : 'lives'
 }
@@ -54,10 +54,11 @@ function pidNamespace(): string {
   }
 }
 
-/** Start time in ticks since boot: field 22 of `stat`. Parsed after the command name, which may contain spaces. */
-function startOf(pid: number): string | null {
-  const fields = read(`/proc/${pid}/stat`)
-  return fields?.slice(fields.lastIndexOf(')') + 2).split(' ')[19] ?? null
+/** Fields 3 and 22 of `stat`; the start time is in ticks since boot. The command name before them may contain spaces. */
+function processStat(pid: number): { readonly isZombie: boolean; readonly started: string | null } {
+  const text = read(`/proc/${pid}/stat`) ?? ''
+  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
+  return { isZombie: fields[0] === 'Z', started: fields[19] ?? null }
 }
 
 function read(path: string): string | null {

@@ -1,66 +1,82 @@
 // Reads the state of a world's locks from the WAN, or through Docker if the WAN is down.
 import type Dockerode from 'dockerode'
-import type { z } from 'zod'
 import {
   healedReply,
+  type Lease,
+  leaseDurationS,
+  type LeaseReply,
+  leaseReply,
+  leasesReply,
+  type LockName,
   locksFile,
-  locksReply,
   storedLocks,
   type LocksReply,
   type LockStatus,
   type StoredLocks,
 } from '#protocol/locks.ts'
-import { CallRefused } from '#runtime/call-refused.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { readContainerFile } from '../docker/docker-files.ts'
 import { openWorldOn } from '../docker/docker-world.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
-import type { LocateWan } from './wan-lock.ts'
+import type { GatewayAddress } from '../docker/docker-gateway.ts'
 import { ownerProcessState } from './lock-owner.ts'
 import { findCreationLockOwner } from './creation-lock.ts'
-import type { RunningWorld, GatewayCall } from '../running-world.ts'
+import type { Gateway, RunningWorld } from '../running-world.ts'
 import { listContainers } from '../docker/world-containers.ts'
-import { recreateCommand } from '../topology-environment.ts'
 
 /** The `doing` text with which the watchdog locks a world. */
 export const watchdogActivity = 'watchdog: heal leftover faults'
 const timeoutMs = 3000
 
-/** @throws EnvironmentError if the WAN has no lock endpoint; Error if it does not respond */
-export function readLocks(world: RunningWorld): Promise<LocksReply> {
-  return callWan(world, { method: 'GET', path: '/locks', reply: locksReply, timeoutMs })
+/** Returns the WAN's container ID and current address, or `gone` if it was removed. Rejects while they are unknown. */
+export type LocateWan = () => Promise<{ readonly id: string; readonly address: GatewayAddress } | 'gone'>
+
+export function callLease(
+  gateway: Gateway,
+  name: LockName,
+  action: 'acquire' | 'renew' | 'release',
+  body: object,
+): Promise<LeaseReply> {
+  return gateway.wan({ method: 'POST', path: `/locks/${name}/${action}`, body, reply: leaseReply, timeoutMs })
 }
 
-async function callWan<Shape extends z.ZodType>(
-  world: RunningWorld,
-  call: GatewayCall<Shape>,
-): Promise<z.infer<Shape>> {
-  try {
-    return await world.gateway.wan(call)
-  } catch (error) {
-    if (!(error instanceof CallRefused) || error.status !== 404) throw error
-    throw new EnvironmentError(
-      `world ${world.name} was created by an incompatible version of firedrill; recreate it: ${recreateCommand(world.name, world.topology)}`,
-      { cause: error },
-    )
-  }
+/** An owner that has never renewed its lease may have missed the response that granted it, and would never release it. */
+function hasLiveOwner({ holder, renewals }: Lease): boolean {
+  return renewals > 0 && ownerProcessState(holder) === 'lives'
+}
+
+/** For an owner on this machine, the state of its process takes precedence over the expiry. */
+export function leaseStatus(lease: Lease | null): LockStatus {
+  if (lease === null) return { state: 'free', holder: null }
+  const isHeld = lease.ageS < leaseDurationS ? ownerProcessState(lease.holder) !== 'gone' : hasLiveOwner(lease)
+  return { state: isHeld ? 'held' : 'dead', holder: lease.holder }
+}
+
+/**
+ * Also renews the lease of a busy or suspended driver on this machine. The watchdog polls this function, so other
+ * machines do not see that lease expire.
+ * @throws Error if the WAN does not respond
+ */
+export async function readLocks({ gateway }: Pick<RunningWorld, 'gateway'>): Promise<LocksReply> {
+  const { driver, watchdog } = await gateway.wan({ method: 'GET', path: '/locks', reply: leasesReply, timeoutMs })
+  if (driver !== null && driver.ageS > leaseDurationS / 5 && hasLiveOwner(driver))
+    await callLease(gateway, 'driver', 'renew', { id: driver.holder.id })
+  return { driver: leaseStatus(driver), watchdog: leaseStatus(watchdog) }
 }
 
 /** Asks the watchdog with this ID to exit. A newer watchdog is not affected. */
-export async function requestWatchdogStop(world: RunningWorld, id: string, by: string): Promise<void> {
-  const body = { id, by }
-  await callWan(world, { method: 'POST', path: '/locks/watchdog/end', body, reply: locksReply, timeoutMs })
+export async function requestWatchdogStop(world: RunningWorld, id: string, reason: string): Promise<void> {
+  await callLease(world.gateway, 'watchdog', 'release', { id, reason })
 }
 
 /** Stores a message about a heal, for the next command to print. */
 export async function recordHealNotice(world: RunningWorld, sentence: string): Promise<void> {
   const body = { sentence: sentence.slice(0, 5000) }
-  await callWan(world, { method: 'POST', path: '/healed', body, reply: healedReply, timeoutMs })
+  await world.gateway.wan({ method: 'POST', path: '/healed', body, reply: healedReply, timeoutMs })
 }
 
-/** Returns and clears the messages stored by `noteHealed`. */
+/** Returns and clears the messages stored by `recordHealNotice`. */
 export async function takeHealNotices(world: RunningWorld): Promise<readonly string[]> {
-  return (await callWan(world, { method: 'POST', path: '/healed/taken', reply: healedReply, timeoutMs })).sentences
+  return (await world.gateway.wan({ method: 'POST', path: '/healed/taken', reply: healedReply, timeoutMs })).sentences
 }
 
 export function locateWan(docker: Dockerode, world: string): LocateWan {
@@ -93,12 +109,11 @@ export async function inspectWorldLock(
  * the world briefly after every command, and a WAN that died at that moment would show it as locked forever.
  */
 export async function readSavedWorldLock(docker: Dockerode, world: string): Promise<LockStatus> {
-  const saved = (await readLocksFile(docker, world))?.driver ?? null
-  if (saved === null) return { state: 'free', holder: null }
-  if (saved.state === 'dead' || ownerProcessState(saved.holder) === 'gone')
-    return { state: 'dead', holder: saved.holder }
-  if (saved.holder.doing === watchdogActivity) return { state: 'free', holder: null }
-  return { state: 'held', holder: saved.holder }
+  const holder = (await readLocksFile(docker, world))?.driver ?? null
+  if (holder !== null && ownerProcessState(holder) === 'gone') return { state: 'dead', holder }
+  return holder === null || holder.doing === watchdogActivity
+    ? { state: 'free', holder: null }
+    : { state: 'held', holder }
 }
 
 async function readLocksFile(docker: Dockerode, world: string): Promise<StoredLocks | null> {

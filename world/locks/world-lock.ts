@@ -1,9 +1,8 @@
-// Ensures that only one command changes a world at a time, across users and machines. The lock is a connection to the
+// Ensures that only one command changes a world at a time, across users and machines. The lock is a lease in the
 // WAN or, while there is no WAN, the creation lock. The watchdog takes the lock while it heals; commands wait for it.
 import type Dockerode from 'dockerode'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LockOwner, LockStatus } from '#protocol/locks.ts'
-import { CallRefused } from '#runtime/call-refused.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { type WanLock, type WanLockAttempt, acquireWanLock } from './wan-lock.ts'
 import { createLockOwner, describeLockOwner, ownerProcessState } from './lock-owner.ts'
@@ -22,7 +21,7 @@ import { listContainers } from '../docker/world-containers.ts'
 const watchdogHealTimeoutMs = 120_000
 /** A running WAN that does not respond for this long is treated as dead. */
 const wanAnswersWithinMs = 10_000
-/** Covers the WAN's startup and the grace period in which the previous lock owner may reconnect. */
+/** Covers the WAN's startup and the expiry of the previous owner's lease. */
 const attachWithinMs = 30_000
 const pollIntervalMs = 200
 
@@ -119,7 +118,7 @@ export class WorldLock implements AsyncDisposable {
       await this.#releaseCreationLock()
       throw error
     }
-    this.#wanLock?.disableReconnect()
+    this.#wanLock?.expectRemoval()
   }
 
   /** Whether this process still has the creation lock, and so may remove the world. */
@@ -133,14 +132,13 @@ export class WorldLock implements AsyncDisposable {
     const deadline = performance.now() + attachWithinMs
     for (;;) {
       const attempt = await this.#attempt(deadline)
-      if (attempt === 'none') return
       if (attempt.taken) {
         if (attempt.from !== null && attempt.from.doing !== watchdogActivity) say(describeTakeover(world, attempt.from))
         this.#follow(attempt.hold)
         break
       }
       // Retry, because the watchdog or a competing command may take the lock briefly.
-      if (performance.now() > deadline) throw worldLockedError(world, attempt.sight.holder)
+      if (performance.now() > deadline) throw worldLockedError(world, attempt.holder)
       await sleep(pollIntervalMs)
     }
     await this.#releaseCreationLock()
@@ -158,9 +156,9 @@ export class WorldLock implements AsyncDisposable {
   }
 
   #follow(hold: WanLock): void {
-    const former = this.#wanLock
+    // Releasing the former lock would also release the new one, which has the same owner ID.
+    this.#wanLock?.close()
     this.#wanLock = hold
-    void former?.release()
     hold.lost.addEventListener('abort', () => {
       if (this.#wanLock === hold) this.#lost.abort(hold.lost.reason)
     })
@@ -187,28 +185,23 @@ export class WorldLock implements AsyncDisposable {
         if (attempt.from !== null && attempt.from.doing !== watchdogActivity) say(describeTakeover(world, attempt.from))
         return attempt.hold
       }
-      const { state, holder } = attempt.sight
-      const isWatchdog = holder?.doing === watchdogActivity
-      if (state === 'held' && (!isWatchdog || performance.now() > watchdogDeadline))
+      const { holder } = attempt
+      if (holder.doing !== watchdogActivity || performance.now() > watchdogDeadline)
         throw worldLockedError(world, holder)
-      if (!waits && isWatchdog && onWatchdog !== undefined) await onWatchdog()
-      else if (!waits && isWatchdog)
-        say(`waiting for the watchdog of world ${world} to heal the faults of a killed drill`)
-      else if (!waits && holder !== null)
-        say(`the WAN of world ${world} was restarted: waiting for ${describeLockOwner(holder)} to reconnect`)
+      if (!waits && onWatchdog !== undefined) await onWatchdog()
+      else if (!waits) say(`waiting for the watchdog of world ${world} to heal the faults of a killed drill`)
       waits = true
       await sleep(pollIntervalMs)
     }
   }
 
-  /** Returns `none` if the WAN has no lock endpoint. @throws Error if it does not respond by the deadline */
-  async #attempt(deadline: number): Promise<WanLockAttempt | 'none'> {
+  /** @throws Error if the WAN does not respond by the deadline */
+  async #attempt(deadline: number): Promise<WanLockAttempt> {
     const { docker, world } = this.#options
     for (;;) {
       try {
         return await acquireWanLock({ world, name: 'driver', holder: this.self, locate: locateWan(docker, world) })
       } catch (error) {
-        if (error instanceof CallRefused && error.status === 404) return 'none'
         if (performance.now() > deadline) throw error
       }
       await sleep(pollIntervalMs)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { lsnFromBigInt, type History } from '#protocol/epoch.ts'
+import { lsnFromBigInt, type History } from '#protocol/reference/epoch.ts'
 import {
   comparePositions,
   effectiveHistory,

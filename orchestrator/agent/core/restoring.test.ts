@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'
-import type { History } from '#protocol/epoch.ts'
+import type { History } from '#protocol/reference/epoch.ts'
 import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { type AssignedRole, type PersistedState, newDisk } from './decisions.ts'

@@ -1,6 +1,6 @@
 // Restores a node without data from its region's backups when there is no primary to copy (docs/decisions/015).
-import type { RestoreRequest } from '#protocol/backups.ts'
-import type { CommitMode } from '#protocol/topology.ts'
+import type { RestoreRequest } from '#protocol/reference/backups.ts'
+import type { CommitMode } from '#protocol/reference/topology.ts'
 import { createCommandCaller } from '#runtime/procedure.ts'
 import type { PersistedState, NodeView, RefuseDecision } from './decisions.ts'
 import type { NodeCommands, NodePorts, Steps, StopSignal } from './node-commands.ts'

@@ -1,5 +1,5 @@
 // Names of WAL files: timeline and segment, in hexadecimal.
-import { lsnFromBigInt, lsnToBigInt } from '#protocol/epoch.ts'
+import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
 
 /** Must match initdb's --wal-segsize. */
 export const segmentBytes = 1_048_576n

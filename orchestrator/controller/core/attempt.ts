@@ -1,5 +1,5 @@
 // Starts and abandons attempts to establish a new epoch, and replies to the operator who requested them.
-import type { EpochRecord } from '#protocol/epoch.ts'
+import type { EpochRecord } from '#protocol/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { timings } from './settings.ts'
 import type { ReplacedRecordState } from './evidence.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import type { PromiseReply } from '#protocol/agent.ts'
+import type { PromiseReply } from '#protocol/reference/agent.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { settingsOf } from '#test/fixtures/core-states.ts'
 import { b } from '#test/fixtures/layouts.ts'

@@ -1,7 +1,7 @@
 // Side effects requested by the core. Each one carries the evidence that makes it safe (evidence.ts).
-import type { EpochRecord, History } from '#protocol/epoch.ts'
-import type { MoveReply } from '#protocol/controller.ts'
-import type { PermitRequest } from '#protocol/permit.ts'
+import type { EpochRecord, History } from '#protocol/reference/epoch.ts'
+import type { MoveReply } from '#protocol/reference/controller.ts'
+import type { PermitRequest } from '#protocol/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitAloneGrant, Claim, Fence, Promotion } from './evidence.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { PermitRequest } from '#protocol/permit.ts'
+import type { PermitRequest } from '#protocol/reference/permit.ts'
 import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
 import { fenceAroundA } from '#test/fixtures/core-states.ts'
 import { b } from '#test/fixtures/layouts.ts'

@@ -1,8 +1,8 @@
 // Maps each effect to a call, and the call's result to an input. Shared by the controller and the simulator.
-import type { ConfirmRequest, FollowRequest, FollowReply, PromiseReply } from '#protocol/agent.ts'
-import type { RestoreRequest, RestoreReply } from '#protocol/backups.ts'
-import type { EpochRecord, History } from '#protocol/epoch.ts'
-import type { Permit, PermitRequest } from '#protocol/permit.ts'
+import type { ConfirmRequest, FollowRequest, FollowReply, PromiseReply } from '#protocol/reference/agent.ts'
+import type { RestoreRequest, RestoreReply } from '#protocol/reference/backups.ts'
+import type { EpochRecord, History } from '#protocol/reference/epoch.ts'
+import type { Permit, PermitRequest } from '#protocol/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
 import type { Effect } from './effects.ts'

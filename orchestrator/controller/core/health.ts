@@ -1,9 +1,9 @@
 // The failure detector. It is fast and may be wrong; safety never depends on it.
 import { siteEntries } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { patterns } from '#protocol/patterns/patterns.ts'
-import { isPair } from '#protocol/topology.ts'
-import type { EpochRecord } from '#protocol/epoch.ts'
+import { patterns } from '#protocol/reference/patterns/patterns.ts'
+import { isPair } from '#protocol/reference/topology.ts'
+import type { EpochRecord } from '#protocol/reference/epoch.ts'
 import { graceMs } from './lifeguard.ts'
 import { relayedPrimaryTimesMs } from './primary-wal.ts'
 import { taskIntervals, timings } from './settings.ts'

@@ -1,9 +1,9 @@
 // Inputs to the core. Each is accompanied by `now`, in milliseconds on a monotonic clock.
-import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/agent.ts'
-import type { ControllerHeartbeat } from '#protocol/heartbeat.ts'
-import type { EpochRecord, History } from '#protocol/epoch.ts'
-import type { PermitRequest } from '#protocol/permit.ts'
-import type { RestoreReply } from '#protocol/backups.ts'
+import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/reference/agent.ts'
+import type { ControllerHeartbeat } from '#protocol/reference/heartbeat.ts'
+import type { EpochRecord, History } from '#protocol/reference/epoch.ts'
+import type { PermitRequest } from '#protocol/reference/permit.ts'
+import type { RestoreReply } from '#protocol/reference/backups.ts'
 import type { Region } from '#protocol/sites.ts'
 
 /** A failed call. `promised` is the node's promised epoch if it refused, and null if the outcome is unknown. */

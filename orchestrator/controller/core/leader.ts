@@ -1,8 +1,8 @@
 // Tasks of an epoch's leader: issue permits, publish the write region, attach late followers and maintain the record.
-import type { FollowReply } from '#protocol/agent.ts'
-import type { EpochRecord } from '#protocol/epoch.ts'
+import type { FollowReply } from '#protocol/reference/agent.ts'
+import type { EpochRecord } from '#protocol/reference/epoch.ts'
 import { mapSites, valueForSite } from '#protocol/layout.ts'
-import type { PermitRequest } from '#protocol/permit.ts'
+import type { PermitRequest } from '#protocol/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Promotion } from './evidence.ts'
 import type { Failure, SwapOutcome } from './inputs.ts'

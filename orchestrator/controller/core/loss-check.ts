@@ -1,5 +1,5 @@
 // Limits data loss in a failover with commit: async. With commit: quorum, the fence already rules out loss.
-import { isCold } from '#protocol/patterns/patterns.ts'
+import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { comparePositions } from '../../agent/core/history.ts'
 import { lastPrimary } from './attempt.ts'

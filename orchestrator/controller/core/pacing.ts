@@ -1,5 +1,5 @@
 // Schedules a controller's periodic work. In steady state there is a single timer, which fires every heartbeat interval.
-import { isPair } from '#protocol/topology.ts'
+import { isPair } from '#protocol/reference/topology.ts'
 import { mayAct } from './candidate.ts'
 import { detectFailure } from './health.ts'
 import { steadyIntervals, taskIntervals, timings } from './settings.ts'

@@ -1,6 +1,6 @@
 // Tracks the last primary's WAL position over time (commit: async). Controllers relay positions to each other, so that
 // a broken link does not cause data loss to be underestimated.
-import type { ControllerHeartbeat } from '#protocol/heartbeat.ts'
+import type { ControllerHeartbeat } from '#protocol/reference/heartbeat.ts'
 import type { Region } from '#protocol/sites.ts'
 import { comparePositions } from '../../agent/core/history.ts'
 import type { ReceivedWal, State } from './state.ts'

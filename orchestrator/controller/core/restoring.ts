@@ -1,7 +1,7 @@
 // Cold standby: if no node with data is reachable, starts a region and restores its node from backups. The node then
 // promises as usual, and the data-loss check applies to its position (docs/decisions/015).
-import type { RestoreReply } from '#protocol/backups.ts'
-import { isCold } from '#protocol/patterns/patterns.ts'
+import type { RestoreReply } from '#protocol/reference/backups.ts'
+import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { yieldToHigherEpoch } from './attempt.ts'
 import { diskForCommand, hasIntactData } from './disks.ts'

@@ -1,11 +1,11 @@
 // The control plane's timeouts and intervals, and a controller's settings.
-import type { DataSet } from '#protocol/data-set.ts'
-import type { Successors } from '#protocol/failover-policy.ts'
-import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#protocol/heartbeat.ts'
-import type { PatternName } from '#protocol/patterns/patterns.ts'
-import { permitRenewMs, permitValidMs } from '#protocol/permit.ts'
+import type { DataSet } from '#protocol/reference/data-set.ts'
+import type { Successors } from '#protocol/reference/failover-policy.ts'
+import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#protocol/reference/heartbeat.ts'
+import type { PatternName } from '#protocol/reference/patterns/patterns.ts'
+import { permitRenewMs, permitValidMs } from '#protocol/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type CommitMode, isPair } from '#protocol/topology.ts'
+import { type CommitMode, isPair } from '#protocol/reference/topology.ts'
 
 export const timings = Object.freeze({
   /**

@@ -1,11 +1,11 @@
 // The controller's immutable state.
-import type { AgentStatus } from '#protocol/agent.ts'
-import type { ControllerHeartbeat } from '#protocol/heartbeat.ts'
-import type { EpochRecord, History, Position } from '#protocol/epoch.ts'
-import type { PermitRequest } from '#protocol/permit.ts'
+import type { AgentStatus } from '#protocol/reference/agent.ts'
+import type { ControllerHeartbeat } from '#protocol/reference/heartbeat.ts'
+import type { EpochRecord, History, Position } from '#protocol/reference/epoch.ts'
+import type { PermitRequest } from '#protocol/reference/permit.ts'
 import { mapSites } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { mapStores, storeNames } from '#protocol/stores.ts'
+import { mapStores, storeNames } from '#protocol/reference/stores.ts'
 import type { Effect } from './effects.ts'
 import type {
   CommitAloneGrant,

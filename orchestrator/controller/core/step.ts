@@ -1,8 +1,8 @@
 // The controller's state machine: a pure function from a state and an input to the next state and an ordered list of effects.
-import type { AgentStatus } from '#protocol/agent.ts'
-import { isCold } from '#protocol/patterns/patterns.ts'
+import type { AgentStatus } from '#protocol/reference/agent.ts'
+import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
-import { isPair } from '#protocol/topology.ts'
+import { isPair } from '#protocol/reference/topology.ts'
 import { isPrimaryWithoutLeader, mayAct, mayStartFirst, standbyReadyCount } from './candidate.ts'
 import type { Effect } from './effects.ts'
 import { replyToOperator, beginAttempt, endAttempt, lastPrimary } from './attempt.ts'

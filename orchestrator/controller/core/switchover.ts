@@ -1,6 +1,6 @@
 // Planned switchover: prepare a third node, drain the old primary, wait for the target to catch up, then fence as usual.
-import type { FollowReply, PromiseReply } from '#protocol/agent.ts'
-import { type History, lsnToBigInt } from '#protocol/epoch.ts'
+import type { FollowReply, PromiseReply } from '#protocol/reference/agent.ts'
+import { type History, lsnToBigInt } from '#protocol/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type Attachment, type Claim, toCountedPromise, type CountedPromise } from './evidence.ts'
 import { beginAttempt, yieldToHigherEpoch } from './attempt.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { bridgeHeaders } from '#protocol/bus.ts'
-import { eventHeaders } from '#protocol/order.ts'
+import { bridgeHeaders } from '#protocol/reference/bus.ts'
+import { eventHeaders } from '#protocol/reference/order.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { resumePosition, isBackfillComplete, isHistory, classifyRecord } from './copy-rules.ts'
 

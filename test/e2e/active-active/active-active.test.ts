@@ -25,7 +25,7 @@ void test('losing region a fails over and fails back only the orders data set, a
     name,
     users: Object.keys(rto.areas).join(),
     primaries: epochs.map(({ region }) => region).join(),
-    lost: [rpo.postgres.lostCount, rpo.kafka.lostCount, rpo.redis.lostCount],
+    lost: [rpo['postgres']?.lostCount, rpo['kafka']?.lostCount, rpo['redis']?.lostCount],
     split: splitBrain.count,
     hasLoad: (requests.ok ?? 0) > 100,
   }))

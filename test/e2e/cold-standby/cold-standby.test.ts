@@ -34,6 +34,14 @@ void test('a standby is restored from its backups, and the writes reported as lo
   assert.match(epochs.map(({ epoch, region }) => `${epoch} ${region}`).join(), /^1 a,\d+ [bc]$/)
   assertRto({ rto, drill }, 100_000)
   assert.equal(splitBrain.count, 0, drill)
-  assert.equal(rpo.postgres.lostCount, lost.postgres.length, drill)
-  assert.deepEqual(await findStoredOrders(world, lost.postgres, epochs.at(-1)?.region ?? assert.fail(drill)), [], drill)
+  assert.equal(rpo['postgres']?.lostCount, lost['postgres']?.length, drill)
+  assert.deepEqual(
+    await findStoredOrders(
+      world,
+      lost['postgres']?.map(({ id }) => id) ?? [],
+      epochs.at(-1)?.region ?? assert.fail(drill),
+    ),
+    [],
+    drill,
+  )
 })

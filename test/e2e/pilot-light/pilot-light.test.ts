@@ -38,7 +38,7 @@ void test('writes resume only after the provisioner recovers, no data is lost, a
   assert.equal(interruption, null)
   assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
   assertRto({ rto, drill }, downMs + 55_000)
-  const lost = [rpo.postgres.lostCount, rpo.kafka.lostCount, rpo.redis.lostCount]
+  const lost = [rpo['postgres']?.lostCount, rpo['kafka']?.lostCount, rpo['redis']?.lostCount]
   assert.deepEqual([lost, splitBrain.count], [[0, 0, 0], 0], drill)
   assert.deepEqual(
     faults.filter(({ outside }) => outside),

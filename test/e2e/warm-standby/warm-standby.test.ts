@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { hash, randomBytes, randomUUID } from 'node:crypto'
 import { after, before, test } from 'node:test'
-import { attachmentPath, contentDigest, maxRequestBodyBytes } from '#protocol/attachments.ts'
+import { attachmentPath, contentDigest, maxRequestBodyBytes } from '#protocol/reference/attachments.ts'
 import { journal as journalShape } from '#protocol/journal.ts'
-import { orderReply } from '#protocol/order.ts'
+import { orderReply } from '#protocol/reference/order.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
@@ -71,7 +71,7 @@ void test('a standby takes over without data loss, and is scaled down again afte
   assert.equal(interruption, null)
   assertRto({ rto, drill }, 20_000)
   assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
-  const lost = [rpo.postgres, rpo.kafka, rpo.redis, rpo.objects].map(({ lostCount }) => lostCount)
+  const lost = ['postgres', 'kafka', 'redis', 'objects'].map((store) => rpo[store]?.lostCount)
   assert.deepEqual([lost, splitBrain.count], [[0, 0, 0, 0], 0], drill)
   for (const check of ['the world equals a fresh one', 'stores of all regions agree'])
     assert.equal(checks.find((each) => each.name === check)?.status, 'pass', `${drill}: ${check}`)

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { request } from 'undici'
-import { lastOctet, standardLayout, valueForSite } from '#protocol/layout.ts'
+import { standardLayout, valueForSite } from '#protocol/layout.ts'
+import { lastOctet } from '#protocol/reference/hosts.ts'
 import { loadStatus, operation, type LoadPlan, type LoadStatus, type Operation } from '#protocol/operation.ts'
-import { areaHosts, regionHosts, type Region } from '#protocol/sites.ts'
+import { type Region } from '#protocol/sites.ts'
+import { areaHosts, regionHosts } from '#protocol/reference/hosts.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { arrivals, countArrivalsBefore } from '#runtime/arrivals.ts'
-import { a, b, na } from '#test/fixtures/layouts.ts'
+import { a, b, eu, na, siteVariables } from '#test/fixtures/layouts.ts'
 import { eventually, type StartedRigContainer } from '#test/rigs/rig.ts'
 import { controlToken, type FakeApp, SteeringRig } from '#test/rigs/steering-rig.ts'
 
@@ -15,6 +17,7 @@ const { regions } = standardLayout
 void describe('the load client', () => {
   let rig: SteeringRig
   let client: StartedRigContainer
+  let dnsClient: StartedRigContainer
   let control: string
   let resolver: StartedRigContainer
   const fakes: Record<Region, FakeApp> = {}
@@ -39,7 +42,6 @@ void describe('the load client', () => {
     seed: 7,
     rate: 50,
     reads: 0,
-    steering: 'glb',
     startNs: String(monotonicNs() + 100_000_000n),
     durationMs: 1000,
     timeoutMs: 3000,
@@ -58,12 +60,16 @@ void describe('the load client', () => {
     await eventually('the load has ended', async () => !(await status()).running)
     return operations()
   }
+  const useDnsClient = async (): Promise<void> => {
+    control = await dnsClient.at(9000)
+    await eventually('the client listens', () => status().catch(() => null))
+  }
 
   before(async () => {
     rig = await SteeringRig.open()
     for (const region of regions) fakes[region] = await rig.startFake(region)
     await Promise.all(regions.map((region) => fake(region).set({ writes: region === a, reads: region === a })))
-    const site = { FIREDRILL_SITE: 'na', FIREDRILL_NETS: Array(6).fill(rig.net).join(',') }
+    const site = { ...siteVariables(na), FIREDRILL_NETS: Array(6).fill(rig.net).join(',') }
     const start = (image: 'node' | 'glb' | 'resolver', octet: number, environment = {}, command: string[] = []) =>
       rig.start({
         image,
@@ -72,11 +78,17 @@ void describe('the load client', () => {
         ports: image === 'node' ? [9000] : [],
         ...(command.length === 0 ? {} : { command: ['node', ...command] }),
       })
-    const dns = { FIREDRILL_SITE: 'a', FIREDRILL_DNS_TTL_S: '1' }
+    const dns = siteVariables(a, { 'dns-ttl': '1s' })
     await start('node', lastOctet(standardLayout, a, regionHosts.dns), dns, ['services/dns/main.ts'])
     resolver = await start('resolver', lastOctet(standardLayout, na, areaHosts.resolver))
     await start('glb', lastOctet(standardLayout, na, areaHosts.glb))
-    client = await start('node', lastOctet(standardLayout, na, areaHosts.client), {}, ['services/client/main.ts'])
+    client = await start('node', lastOctet(standardLayout, na, areaHosts.client), {}, ['testbed/client/main.ts'])
+    dnsClient = await start(
+      'node',
+      lastOctet(standardLayout, eu, areaHosts.client),
+      siteVariables(na, { steering: 'dns' }),
+      ['testbed/client/main.ts'],
+    )
     control = await client.at(9000)
     await eventually('the client listens', () => status().catch(() => null))
   })
@@ -101,8 +113,8 @@ void describe('the load client', () => {
     const writes = results.filter(({ kind }) => kind === 'write')
     const { posts, gets } = await fake(a).counts()
     assert.deepEqual([...posts].sort(), writes.map(({ key }) => key).sort())
-    assert.ok(writes.every(({ region, epoch, orderId }) => region === 'a' && epoch === 1 && orderId !== null))
-    const own = new Map(writes.map((write) => [write.orderId, BigInt(write.doneNs)]))
+    assert.ok(writes.every(({ node, epoch, id }) => node === 'a' && epoch === 1 && id !== null))
+    const own = new Map(writes.map((write) => [write.id, BigInt(write.doneNs)]))
     const reads = results.filter(({ kind }) => kind === 'read')
     assert.ok(reads.length > 10 && reads.length === gets.length)
     for (const read of reads) assert.ok(BigInt(read.intendedNs) - own.get(read.key)! >= 1_000_000_000n)
@@ -196,21 +208,23 @@ void describe('the load client', () => {
 
   void it('steered by DNS: follows the write region once the TTL has expired', async () => {
     await fake(b).reset()
-    const plan = planned({ steering: 'dns', durationMs: 600_000 })
+    await useDnsClient()
+    const plan = planned({ durationMs: 600_000 })
     assert.equal((await call('POST', '/load', plan)).status, 200)
-    await eventually('writes at a', async () => (await operations()).some(({ region }) => region === 'a'))
+    await eventually('writes at a', async () => (await operations()).some(({ node }) => node === 'a'))
     await Promise.all([fake(a).set({ writes: false }), fake(b).set({ writes: true })])
     await eventually('writes at b', async () => (await fake(b).counts()).posts.length > 5)
     await call('DELETE', '/load')
     await eventually('the load has ended', async () => !(await status()).running)
     const results = await operations()
     assert.deepEqual([...new Set(results.map(({ outcome }) => outcome))], ['ok'])
-    assert.equal(results.at(-1)?.region, 'b')
+    assert.equal(results.at(-1)?.node, 'b')
   })
 
   void it('steered by DNS: records a write as failed if name resolution fails', async () => {
     await resolver.kill()
-    const results = await run(planned({ steering: 'dns', timeoutMs: 1000 }))
+    await useDnsClient()
+    const results = await run(planned({ timeoutMs: 1000 }))
     assert.deepEqual([...new Set(results.map(({ outcome, sentNs }) => `${outcome} ${sentNs}`))], ['failed null'])
     assert.ok(results.every(({ reason }) => reason?.startsWith('not sent: no address:')))
   })

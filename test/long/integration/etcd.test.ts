@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
 import { RandomPortGenerator } from 'testcontainers'
-import type { EpochRecord } from '#protocol/epoch.ts'
+import type { EpochRecord } from '#protocol/reference/epoch.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { EpochStore } from '#orchestrator/controller/epoch-store.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Etcd } from '#runtime/etcd.ts'
-import { a, b, c, layoutVariables } from '#test/fixtures/layouts.ts'
+import { a, b, c, siteVariables } from '#test/fixtures/layouts.ts'
 import { eventually, Rig, type RigNetwork, type StartedRigContainer } from '#test/rigs/rig.ts'
 
 const { regions } = standardLayout
@@ -38,7 +38,7 @@ class Members implements AsyncDisposable {
       .withNetwork(network.started)
       .withNetworkAliases(`etcd.${region}`)
       .withExposedPorts({ container: 2379, host: port })
-      .withEnvironment({ ...layoutVariables, FIREDRILL_SITE: region, FIREDRILL_WORLD: this.#rig.name })
+      .withEnvironment({ ...siteVariables(region), FIREDRILL_WORLD: this.#rig.name })
       .run()
     this.#members.set(region, { container, endpoint: `127.0.0.1:${port}` })
   }

@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { after, before, describe, test } from 'node:test'
-import { lockHeartbeatMs, type LocksReply } from '#protocol/locks.ts'
+import { leaseDurationS, type LocksReply } from '#protocol/locks.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { acquireWanLock } from '#world/locks/wan-lock.ts'
 import { createLockOwner } from '#world/locks/lock-owner.ts'
-import { watchdogActivity, locateWan, readLocks } from '#world/locks/lock-state.ts'
+import { callLease, watchdogActivity, locateWan, readLocks } from '#world/locks/lock-state.ts'
 import { acquireCreationLock, releaseCreationLock } from '#world/locks/creation-lock.ts'
 import { runCli, Driver, localOrigin, spawnCli } from '#test/rigs/drivers.ts'
 import { eventually, Rig } from '#test/rigs/rig.ts'
@@ -75,27 +75,29 @@ describe('a world with a WAN', () => {
     await driver.kill()
   })
 
-  test('stays locked while the owner temporarily cannot reach the WAN', async () => {
-    const driver = await drive()
-    await small.whileWanIsSilent(async () => {
-      // Wait longer than the owner's heartbeat timeout.
-      await new Promise((resolve) => setTimeout(resolve, 8 * lockHeartbeatMs))
-      driver.child.kill('SIGSTOP')
+  test('keeps the lease of a remote owner while the WAN is paused', async () => {
+    const holder = { ...createLockOwner('run'), machine: 'another machine' }
+    const attempt = await acquireWanLock({
+      world: small.name,
+      name: 'driver',
+      holder,
+      locate: locateWan(docker, small.name),
     })
-    await eventually('the WAN to learn of it', async () => (await currentLocks()).driver.state !== 'held')
-    assert.equal((await currentLocks()).driver.state, 'away')
-    driver.child.kill('SIGCONT')
-    await eventually('the driver', async () => (await currentLocks()).driver.state === 'held')
-    assert.doesNotMatch(driver.words, /lost/)
-    await driver.kill()
+    assert.ok(attempt.taken)
+    attempt.hold.close()
+    await small.whileWanIsSilent(() => new Promise((resolve) => setTimeout(resolve, (leaseDurationS + 1) * 1000)))
+    assert.equal((await currentLocks()).driver.state, 'held')
+    await eventually('the lease to expire', async () => (await currentLocks()).driver.state === 'dead')
   })
 
-  test('is taken from an owner that was suspended during a WAN restart, which then reports the new owner', async () => {
+  test('stays locked by an owner that is suspended during a WAN restart, which reports a later takeover', async () => {
     const driver = await drive()
     driver.child.kill('SIGSTOP')
     await small.restartWan()
+    await assert.rejects(lock(), held(driver))
+    await using world = await openWorldOn(docker, small.name)
+    await callLease(world.gateway, 'driver', 'release', { id: (await currentLocks()).driver.holder?.id })
     await using mine = await lock()
-    assert.match(messages.join('\n'), /was restarted: waiting for .* to reconnect\ntook over world/)
     driver.child.kill('SIGCONT')
     await eventually('the lost lock to be reported', async () =>
       /lost: world .* taken over by "a test" of user/.test(driver.words),

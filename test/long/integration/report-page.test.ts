@@ -5,23 +5,23 @@ import axe from 'axe-core'
 import type { Browser } from 'playwright-core'
 import type { Journal } from '#protocol/journal.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { measure } from '#measure/measure.ts'
-import type { DrillRecord } from '#measure/record/record.ts'
-import { renderHtml } from '#report/html.ts'
+import { measure } from '#harness/measure/measure.ts'
+import type { DrillRecord } from '#harness/measure/record/record.ts'
+import { renderHtml } from '#harness/report/html.ts'
 import { unrecoveredJournal, threeIncidents, journalWithMissingOperations } from '#test/fixtures/planted-journals.ts'
-import { reportInput } from '#report/report-input.ts'
+import { reportInput } from '#harness/report/report-input.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 
 const good = goodRecord()
-const ids = new Set([...(good.finalReads.postgres?.ids ?? [])].slice(40))
-const keys = good.finalReads.postgres?.keys ?? new Set<string>()
+const ids = new Set([...(good.finalReads.primary?.ids ?? [])].slice(40))
+const keys = good.finalReads.primary?.keys ?? new Set<string>()
 const records: Readonly<Record<string, DrillRecord>> = {
   passed: good,
-  'with lost writes': { ...good, finalReads: { ...good.finalReads, postgres: { ids, keys } } },
+  'with lost writes': { ...good, finalReads: { ...good.finalReads, primary: { ids, keys } } },
   interrupted: {
     ...good,
     interruption: 'interrupted by SIGINT',
-    finalReads: { postgres: null, kafka: null, redis: null, objects: null },
+    finalReads: { primary: null, derived: {} },
     steps: good.steps.slice(0, 2),
   },
   'without a fault': { ...good, faults: [] },

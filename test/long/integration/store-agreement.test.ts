@@ -4,18 +4,18 @@ import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { Redis } from 'ioredis'
 import { z } from 'zod'
-import { orderEntity, readOrders } from '#measure/workloads/orders.ts'
-import { FinalStores, type FinalReadOptions } from '#measure/final-reads/final-reads.ts'
-import type { EntityStores } from '#measure/final-reads/entity.ts'
-import { findOrphanedProjections } from '#measure/final-reads/unstored.ts'
-import type { StoreAgreement } from '#measure/record/record.ts'
-import { partitionOf } from '#protocol/bus.ts'
+import { orderEntity, readOrders } from '#stacks/reference/final-reads/orders.ts'
+import { FinalStores, type FinalReadOptions } from '#stacks/reference/final-reads/final-reads.ts'
+import type { EntityStores } from '#stacks/reference/final-reads/entity.ts'
+import { findOrphanedProjections } from '#stacks/reference/final-reads/unstored.ts'
+import type { StoreAgreement } from '#protocol/journal.ts'
+import { partitionOf } from '#protocol/reference/bus.ts'
 import { standardLayout, valueForSite } from '#protocol/layout.ts'
-import { eventHeaders, ordersTopic, redisKeys } from '#protocol/order.ts'
+import { eventHeaders, ordersTopic, redisKeys } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { prepareReaders, type Readers } from '#measure/final-reads/readers.ts'
-import { RedisFinalReads } from '#measure/final-reads/redis-reads.ts'
+import { prepareReaders, type Readers } from '#stacks/reference/final-reads/readers.ts'
+import { RedisFinalReads } from '#stacks/reference/final-reads/redis-reads.ts'
 import { a, b, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { eventOf, KafkaContainer, PostgresContainer, RedisContainer } from '#test/rigs/bus-rig.ts'
 
@@ -35,7 +35,7 @@ describe('the stores of two regions', () => {
   let redis: TwoOf<RedisContainer>
   let kafka: TwoOf<KafkaContainer>
   let raw: TwoOf<Redis>
-  let world: EntityStores
+  let view: EntityStores
   let readers: Readers
   let ids: string[]
   const both = [a, b]
@@ -58,12 +58,15 @@ describe('the stores of two regions', () => {
       assert.ok(present.has(region), `${host} is not there`)
       return valueForSite({ postgres, redis, kafka }[service], region).port
     }
-    world = {
-      gateway: {
-        forward: async (host: string) => ({ port: portOf(host), close: async () => {} }),
-        control: async () => ({ reached: true }),
+    view = {
+      world: {
+        gateway: {
+          forward: async (host: string) => ({ port: portOf(host), close: async () => {} }),
+        },
+        secrets: { postgres: 'unused' },
+        topology: standardLayout,
       },
-      secrets: { postgres: 'unused' },
+      control: async () => ({ reached: true }),
       topology: standardLayout,
       dataSet: ordersDataSet,
       entity: orderEntity,
@@ -100,14 +103,14 @@ describe('the stores of two regions', () => {
       await project(region, ids)
     }
     await Promise.all(both.map((region) => valueForSite(kafka, region).publish(a, 1, ['before'], { atATime: 1 })))
-    readers = await prepareReaders({ ...world, topology: { ...world.topology, regions: [...both] } }, a)
+    readers = await prepareReaders({ ...view, topology: { ...view.topology, regions: [...both] } }, a)
     for (const region of both) await valueForSite(kafka, region).publish(a, 1, ids, { atATime: 300 })
   })
 
   function finalStores(changes: Partial<FinalReadOptions> = {}): FinalStores {
     return new FinalStores({
       finalRead: readOrders,
-      world,
+      view,
       drill: 'drill',
       primary: a,
       live: both,
@@ -131,7 +134,7 @@ describe('the stores of two regions', () => {
       acceptedLossEpoch,
     })
     const reads = await stores.read(() => {})
-    assert.equal(reads.postgres?.keys.size, (await valueForSite(postgres, a).sql('SELECT 1 FROM orders')).length)
+    assert.equal(reads.primary?.keys.size, (await valueForSite(postgres, a).sql('SELECT 1 FROM orders')).length)
     const agreement = await stores.compare(() => {})
     return Object.fromEntries(agreement.map((each) => [each.store, each])) as Awaited<ReturnType<typeof compared>>
   }
@@ -208,7 +211,7 @@ describe('the stores of two regions', () => {
       )
       await valueForSite(raw, region).hset(`ticket:${at(0)}`, 'json', JSON.stringify({ id: at(0), seat, epoch: 1 }))
     }
-    await using stores = finalStores({ world: { ...world, entity } })
+    await using stores = finalStores({ view: { ...view, entity } })
     assert.deepEqual(
       (await stores.compare(() => {})).flatMap(({ differences }) => differences),
       [`tickets ${at(0)}: seat is 0 in a and 1 in b`, `ticket ${at(0)}: seat is 1 in Redis of b, 0 in Postgres of a`],
@@ -218,7 +221,7 @@ describe('the stores of two regions', () => {
   test('writes lost by earlier drills are ignored, but writes lost by this drill are reported', async () => {
     const stranger = randomUUID()
     await valueForSite(raw, b).hset(redisKeys.projection(stranger), 'order', projected(stranger))
-    const before = await findOrphanedProjections(world, a, both)
+    const before = await findOrphanedProjections(view, a, both)
     assert.deepEqual([...before], [stranger])
     await valueForSite(raw, b).del(redisKeys.projection(at(4)))
     const missing = `order ${at(4)}: missing in Redis of b, present in Postgres of a`
@@ -255,7 +258,7 @@ describe('the stores of two regions', () => {
     await valueForSite(raw, b).del(redisKeys.projection(late))
     const problemsOf = async (changes: Partial<FinalReadOptions> = {}): Promise<readonly string[]> => {
       await using stores = finalStores(changes)
-      const { redis } = await stores.read(() => {})
+      const { redis } = (await stores.read(() => {})).derived
       const problems = stores.problems.map(({ reason }) => reason).filter((reason) => reason.startsWith('Redis'))
       assert.equal(redis?.get(b)?.writeIds.has(late), problems.length === 0 ? false : undefined)
       return problems

@@ -5,10 +5,10 @@ import { fileURLToPath } from 'node:url'
 import { join } from 'node:path'
 import { after, before, test, type TestContext } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
-import { allDataSetRows } from '#report/data-set-rows.ts'
-import { dashboardAddress, type DashboardAddress, urlOf } from '#observe/dashboard/address.ts'
-import { readLiveDrill } from '#drill/live-drill.ts'
-import { readJournal } from '#report/past-drill.ts'
+import { allDataSetRows } from '#harness/report/data-set-rows.ts'
+import { dashboardAddress, type DashboardAddress, urlOf } from '#harness/observe/dashboard/address.ts'
+import { readLiveDrill } from '#harness/drill/live-drill.ts'
+import { readJournal } from '#harness/report/past-drill.ts'
 import { dashboardFile } from '#world/host/world-files.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
@@ -131,7 +131,7 @@ void test('keyboard only: a fault is validated, injected, shown as a failover on
   await page.keyboard.type('region d')
   await page.keyboard.press('Enter')
   await dialog.locator('.problem').waitFor()
-  assert.match((await dialog.locator('.problem').textContent()) ?? '', /expected "region X".*found "region d"/)
+  assert.match((await dialog.locator('.problem').textContent()) ?? '', /expected .*"region X".*found "region d"/)
   // The invalid field has the focus.
   await page.keyboard.press('ControlOrMeta+a')
   await page.keyboard.type('region a')
@@ -228,7 +228,11 @@ void test('keyboard only: a drill is started and approved, and its failover, ver
   assert.equal(await verdict.getAttribute('data-verdict'), journal.verdict)
   assert.deepEqual(
     await page.locator('[data-result="orders"] dd').allTextContents(),
-    allDataSetRows(journal).flatMap(({ firstWrite, restored, lost }) => [firstWrite.text, restored.text, lost.text]),
+    allDataSetRows(journal, 'orders').flatMap(({ firstWrite, restored, lost }) => [
+      firstWrite.text,
+      restored.text,
+      lost.text,
+    ]),
   )
   const opened = page.context().waitForEvent('page')
   await page.getByRole('button', { name: 'Open the report' }).click()

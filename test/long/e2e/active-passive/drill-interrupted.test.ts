@@ -176,7 +176,7 @@ describe('a drill that ends early', () => {
     const journal = await latestJournal()
     assert.equal(journal.checks.find(({ name: each }) => each === 'abort condition')?.status, 'fail')
     assert.equal(journal.checks.find(({ name: each }) => each === 'rollback')?.status, 'pass')
-    assert.equal(journal.rpo.postgres.lostCount, 0)
+    assert.equal(journal.rpo['postgres']?.lostCount, 0)
     const timeline = await readFile(join(checkout, 'drills', 'latest', 'timeline.ndjson'), 'utf8')
     assert.match(timeline, /"kind":"aborted","reason":"no-acks-for: no write was acked for/)
     assert.deepEqual(await left(), [])

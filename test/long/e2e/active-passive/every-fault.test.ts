@@ -1,6 +1,6 @@
 // Injects every fault kind into a healthy world, except those that neighboring test files cover in all variants.
 import { after, before, beforeEach, describe, test } from 'node:test'
-import { allFaultExamples } from '#chaos/fault-examples.ts'
+import { allFaultExamples } from '#protocol/fault-examples.ts'
 import type { FaultKind } from '#protocol/faults.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { faultVariantName, networkFaultVariants, storeFaultVariants } from '#test/rigs/fault-forms.ts'

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
 import { FaultImpossible } from '#chaos/fault.ts'
-import type { FaultExample } from '#chaos/fault-examples.ts'
+import type { FaultExample } from '#protocol/fault-examples.ts'
 import { healFault, injectFault } from '#chaos/inject.ts'
 import { queryDns, handshakeTimes } from '#chaos/proof/network-probes.ts'
 import { handlerOf } from '#chaos/library.ts'
 import type { Region } from '#protocol/sites.ts'
 import { b, c, na } from '#test/fixtures/layouts.ts'
-import { linkChanges, readLedger } from '#world/view/wan-calls.ts'
+import { linkChanges, readLedger } from '#world/wan-calls.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import { manualDrill, type LedgerEntry } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
@@ -79,7 +79,7 @@ describe('network faults in a world', () => {
   })
 
   test('cutting one class blocks its TCP handshakes but not those of other classes', async () => {
-    const spec = faultSpec.parse({ id: 'cut', kind: 'partition', target: 'b -> c', class: 'postgres' })
+    const spec = faultSpec.parse({ id: 'cut', kind: 'partition', target: 'b -> c', class: 'replication' })
     const { entry } = await injectFault(world, manualDrill, spec)
     const source = { site: b, service: 'app' } as const
     const times = async (host: string, port: number): Promise<number> =>

@@ -3,17 +3,18 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
-import { storesForEntity } from '#measure/final-reads/entity.ts'
-import { orderEntity } from '#measure/workloads/orders.ts'
+import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
+import { storesForEntity } from '#stacks/reference/final-reads/entity.ts'
+import { orderEntity } from '#stacks/reference/final-reads/orders.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import { manualDrill } from '#protocol/wan.ts'
-import { readOrdersEndOffsets } from '#chaos/proof/stores.ts'
-import { formatTargetName } from '#chaos/proof/targets.ts'
-import { EventTable } from '#measure/final-reads/event-table.ts'
-import { KafkaReader } from '#measure/final-reads/kafka.ts'
-import { agentStatus } from '#protocol/agent.ts'
-import { busReply } from '#protocol/bus.ts'
+import { readOrdersEndOffsets } from '#stacks/reference/faults/stores.ts'
+import { targetName } from '#world/running-world.ts'
+import { EventTable } from '#stacks/reference/final-reads/event-table.ts'
+import { KafkaReader } from '#stacks/reference/final-reads/kafka.ts'
+import { agentStatus } from '#protocol/reference/agent.ts'
+import { busReply } from '#protocol/reference/bus.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { a, c } from '#test/fixtures/layouts.ts'
@@ -67,7 +68,7 @@ describe('store faults', () => {
     for (const region of regions) {
       const fromTheStart = { topicId: '', offsets: new Map<number, number>() }
       await using kafka = new KafkaReader(
-        storesForEntity(world, orderEntity),
+        storesForEntity(ordersView(asReference(world)), orderEntity),
         region,
         fromTheStart,
         new EventTable([region]),
@@ -80,7 +81,7 @@ describe('store faults', () => {
   }
 
   async function removeWithVolumes(names: readonly string[]): Promise<void> {
-    const removed = (await world.containers()).filter((each) => names.includes(formatTargetName(each)))
+    const removed = (await world.containers()).filter((each) => names.includes(targetName(each)))
     for (const each of removed) {
       const container = docker.getContainer(each.id)
       const { Mounts: mounts } = await container.inspect()
@@ -140,7 +141,7 @@ describe('store faults', () => {
   test('the backfill after a Kafka disk loss does not multiply events in any region', async () => {
     const orders = await ordersIn(a)
     for (const region of regions) {
-      const { ends } = (await readOrdersEndOffsets(world, region)) ?? { ends: [] }
+      const { ends } = (await readOrdersEndOffsets(ordersView(asReference(world)), region)) ?? { ends: [] }
       const records = ends.reduce((sum, end) => sum + end, 0)
       assert.ok(records < 2 * orders, `kafka.${region} has ${records} records of ${orders} orders`)
     }

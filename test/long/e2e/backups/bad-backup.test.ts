@@ -19,9 +19,13 @@ void test('a region is restored from the last intact backup once the provisioner
   assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
   assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
   assertRto({ rto, drill }, downMs + 100_000)
-  assert.ok((rpo.postgres.windowMs ?? Number.NaN) < 60_000, drill)
-  assert.equal(rpo.postgres.lostCount, lost.postgres.length)
-  assert.deepEqual(await findStoredOrders(world, lost.postgres, a), [], 'writes reported as lost are present')
+  assert.ok((rpo['postgres']?.windowMs ?? Number.NaN) < 60_000, drill)
+  assert.equal(rpo['postgres']?.lostCount, lost['postgres']?.length)
+  assert.deepEqual(
+    await findStoredOrders(world, lost['postgres']?.map(({ id }) => id) ?? [], a),
+    [],
+    'writes reported as lost are present',
+  )
   assert.deepEqual([splitBrain.count, faults.filter(({ outside }) => outside)], [0, []], drill)
   for (const name of ['the world equals a fresh one', 'stores of all regions agree'])
     assert.equal(checks.find((each) => each.name === name)?.status, 'pass', `${drill}: ${name}`)

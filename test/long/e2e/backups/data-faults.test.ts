@@ -1,13 +1,14 @@
 // Faults that affect data and backups, in a cold standby world that has failed over and back.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { openWorld } from '#world/docker/docker-world.ts'
-import { runSql } from '#world/view/backups.ts'
+import { runSql } from '#stacks/reference/control/backups.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { tryFault, waitUntilHealthy } from '#test/rigs/try-fault.ts'
 import { docker, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
@@ -23,7 +24,11 @@ after(releaseSharedWorld)
 void test('deleted backups, deleted orders and a dropped column are all restored exactly', async (context) => {
   await using opened = await openWorld(world)
   const allOrders = (): Promise<string> =>
-    runSql(opened, a, `SELECT count(*), md5(string_agg(to_jsonb(orders)::text, '' ORDER BY id)) FROM orders`)
+    runSql(
+      ordersView(asReference(opened)),
+      a,
+      `SELECT count(*), md5(string_agg(to_jsonb(orders)::text, '' ORDER BY id)) FROM orders`,
+    )
   const original = await allOrders()
   assert.match(original, /^\d{3,}\|/)
   // Like ransomware, delete the backups first and then the orders.

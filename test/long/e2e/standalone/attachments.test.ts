@@ -1,7 +1,7 @@
 // A region is lost together with its attachment store.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { attachmentPath } from '#protocol/attachments.ts'
+import { attachmentPath } from '#protocol/reference/attachments.ts'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
@@ -35,9 +35,9 @@ void test('attachments that only the lost store had are reported and really miss
   const { stdout, stderr } = await firedrill('run', 'objects-lost', '--world', name, '--seed', '1', '--json', ...set)
   assert.notEqual(stdout, '', stderr)
   const { rpo, lost, checks, interruption, drill } = journalShape.parse(JSON.parse(stdout))
-  assert.deepEqual([interruption, rpo.postgres.lostCount, rpo.kafka.lostCount], [null, 0, 0], drill)
-  assert.ok((rpo.objects.lostCount ?? 0) > 0, drill)
-  assert.equal(lost.objects.length, 3 * (rpo.objects.lostCount ?? 0))
+  assert.deepEqual([interruption, rpo['postgres']?.lostCount, rpo['kafka']?.lostCount], [null, 0, 0], drill)
+  assert.ok((rpo['objects']?.lostCount ?? 0) > 0, drill)
+  assert.equal(lost['objects']?.length, 3 * (rpo['objects']?.lostCount ?? 0))
   assert.equal(checks.find((each) => each.name === 'stores of all regions agree')?.status, 'pass', drill)
 
   const files = await Promise.all(
@@ -47,8 +47,8 @@ void test('attachments that only the lost store had are reported and really miss
     }),
   )
   assert.deepEqual(files, [files[1], files[1], files[1]])
-  for (const { orderId } of lost.objects) assert.ok(!files[0]?.includes(orderId), orderId)
-  const { orderId = '' } = lost.objects[0] ?? {}
+  for (const { id: orderId } of lost['objects'] ?? []) assert.ok(!files[0]?.includes(orderId), orderId)
+  const { id: orderId = '' } = lost['objects']?.[0] ?? {}
   assert.equal((await requestGate(world, a, 'GET', `/orders/${orderId}`)).status, 200)
   assert.equal((await requestGate(world, a, 'GET', attachmentPath(orderId))).status, 503)
 })

@@ -9,9 +9,9 @@ import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { findContainer } from '#world/docker/world-containers.ts'
 import { removeWorld } from '#world/down.ts'
-import { dataSetViews } from '#world/view/by-data-set.ts'
-import { currentPrimary } from '#world/view/conditions.ts'
-import { readWorldView } from '#world/view/view-world.ts'
+import { asReference, dataSetViews } from '#stacks/reference/control/data-set-view.ts'
+import { currentPrimary } from '#stacks/reference/control/conditions.ts'
+import { readWorldView } from '#stacks/reference/control/view-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
@@ -40,7 +40,7 @@ void test('a new world becomes ready even if a home region starts so late that a
     async () => (await findContainer(docker, world, late).catch(() => null))?.state === 'running',
   )
   await using starting = await openWorldOn(docker, world)
-  const [, stock = assert.fail()] = dataSetViews(starting)
+  const [, stock = assert.fail()] = dataSetViews(asReference(starting))
   await starting.pause([late])
   await expect('another region is primary', async () => (currentPrimary(await readWorldView(stock)) ?? b) !== b)
   await starting.unpause([late])
@@ -59,7 +59,7 @@ void test('both data sets move to the region without Redis and lose nothing; reg
       epochs.some(({ region }) => region === 'd'),
       drill,
     )
-    assert.deepEqual([rpo.postgres.lostCount, rpo.kafka.lostCount, rpo.redis.lostCount], [0, 0, 0], drill)
+    assert.deepEqual([rpo['postgres']?.lostCount, rpo['kafka']?.lostCount, rpo['redis']?.lostCount], [0, 0, 0], drill)
   }
   for (const store of ['postgres', 'kafka']) {
     const filesIn = async (region: string): Promise<string> =>

@@ -35,9 +35,9 @@ void test('every order that region-loss-lagging reports as lost was acknowledged
   assert.notEqual(stdout, '', stderr)
   const journal = journalShape.parse(JSON.parse(stdout))
   assert.equal(exitCode, journal.exitCode)
-  const lost = journal.lost.postgres
+  const lost = journal.lost['postgres']?.map(({ id }) => id) ?? []
   assert.ok(lost.length > 0, journal.drill)
-  assert.equal(journal.rpo.postgres.lostCount, lost.length)
+  assert.equal(journal.rpo['postgres']?.lostCount, lost.length)
   assert.equal(journal.splitBrain.count, 0)
   const primary = journal.epochs.at(-1)?.region ?? 'a'
   assert.deepEqual(await findStoredOrders(world, lost, primary), [])

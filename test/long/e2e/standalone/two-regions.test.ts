@@ -38,7 +38,7 @@ void test('isolating the primary from the standby and the witness loses no ackno
   const { stdout, stderr } = await firedrill(...argv)
   assert.notEqual(stdout, '', stderr)
   const journal = journalShape.parse(JSON.parse(stdout))
-  assert.deepEqual([journal.rpo.postgres.lostCount, journal.splitBrain.count], [0, 0], journal.drill)
+  assert.deepEqual([journal.rpo['postgres']?.lostCount, journal.splitBrain.count], [0, 0], journal.drill)
   assert.deepEqual(
     journal.epochs.map(({ region }) => region),
     ['a', 'b', 'a'],

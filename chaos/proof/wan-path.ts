@@ -1,0 +1,78 @@
+// Verifies that traffic between sites crosses the WAN. A pod without its routes would reach its peers directly,
+// without delay and through every partition.
+import { UserError } from '#runtime/user-error.ts'
+import { pollFor } from '#runtime/wait.ts'
+import { listServices, type Service } from '#world/deployment.ts'
+import { type RunningWorld, targetName } from '#world/running-world.ts'
+import { linkCounters, readLinksState } from '#world/wan-calls.ts'
+import { discardPort, runningContainerNames } from './network-probes.ts'
+import { linkName, namespaceOwner } from './targets.ts'
+import { effectiveLinkSetting, isUsable, linkCounterValue } from './traffic.ts'
+
+/** Covers the longest delay of a usable link on a busy machine. */
+const countedWithinMs = 3000
+const checkAndProbe = `firedrill-pod wait && for host; do echo >/dev/udp/"$host"/${discardPort}; done`
+
+export function hasPods({ topology }: RunningWorld): boolean {
+  return listServices(topology).some(({ kind }) => kind === 'pod')
+}
+
+/**
+ * Runs one command in each running pod. Other faults may be active.
+ * @returns a description of the evidence
+ * @throws UserError naming the pod whose traffic may bypass the WAN
+ */
+export async function proveWanPath(world: RunningWorld): Promise<string> {
+  if (!hasPods(world)) return 'the sites share no network'
+  const [running, links, before] = await Promise.all([
+    runningContainerNames(world),
+    readLinksState(world),
+    linkCounters(world),
+  ])
+  const services = listServices(world.topology).filter((each) => running.has(targetName(namespaceOwner(each))))
+  const pods = services.filter(({ kind }) => kind === 'pod')
+  // Only the clients are certain to share a network with every pod.
+  const probes = pods.flatMap((pod) =>
+    services
+      .flatMap(({ kind, site, hostname }) =>
+        kind === 'client' && site !== null && pod.site !== null && site !== pod.site
+          ? [{ pod, hostname, link: { from: pod.site, to: site } }]
+          : [],
+      )
+      .filter(({ link }) => isUsable(effectiveLinkSetting(links, link, 'app')))
+      .slice(0, 1),
+  )
+  await Promise.all(
+    pods.map(async (pod) => {
+      const hosts = probes.filter((each) => each.pod === pod).map(({ hostname }) => hostname)
+      const { exitCode, stderr } = await world.exec(pod, ['bash', '-c', checkAndProbe, 'bash', ...hosts])
+      if (exitCode !== 0)
+        throw bypassError(world, [pod], `the route check failed (${stderr.trim() || `exit code ${exitCode}`})`)
+    }),
+  )
+  let uncounted = probes
+  const isCounted = await pollFor(async () => {
+    const now = await linkCounters(world)
+    uncounted = probes.filter(({ link }) => {
+      const growth = (field: 'packets' | 'dropped'): number =>
+        linkCounterValue(now, link, 'app', field) - linkCounterValue(before, link, 'app', field)
+      return (
+        growth('packets') + growth('dropped') < probes.filter((each) => linkName(each.link) === linkName(link)).length
+      )
+    })
+    return uncounted.length === 0
+  }, countedWithinMs)
+  if (isCounted === null)
+    throw bypassError(
+      world,
+      uncounted.map(({ pod }) => pod),
+      'the WAN did not count all probe packets',
+    )
+  return `${pods.length} pods route through the WAN`
+}
+
+function bypassError({ name }: RunningWorld, pods: readonly Service[], reason: string): UserError {
+  return new UserError(
+    `traffic of ${pods.map(targetName).join(', ')} may bypass the WAN: ${reason}. Remove the world with ./firedrill down --world ${name} and start it again`,
+  )
+}

@@ -1,0 +1,31 @@
+import { type Roles, stackOf } from '#harness/stack.ts'
+import { isReference } from '#protocol/reference/topology.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { asReference } from '#stacks/reference/control/data-set-view.ts'
+import { readReferenceDetails, type ReferenceDetails } from '#stacks/reference/deployment/status.ts'
+import type { Engine } from '#world/docker/docker-engine.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { readWorldStatus, type WorldStatus } from '#world/status.ts'
+
+export interface StackDetails {
+  /** Empty if the WAN is not running. */
+  readonly dataSets: readonly (Roles & { readonly name: string; readonly problems: readonly string[] })[]
+}
+
+export type Status = WorldStatus & (StackDetails | ReferenceDetails)
+
+export function readStatus(docker: Engine['docker'], name: string): Promise<Status> {
+  return readWorldStatus<StackDetails | ReferenceDetails>(docker, name, (topology, world, reason) =>
+    isReference(topology) ? readReferenceDetails(topology, world && asReference(world), reason) : readDataSets(world),
+  )
+}
+
+async function readDataSets(world: RunningWorld | null): Promise<StackDetails> {
+  if (world === null) return { dataSets: [] }
+  const adapters = stackOf(world.topology).dataSets(world)
+  const dataSets = adapters.map(async (each) => {
+    const problems = each.problems({ atHome: false }).catch((error: unknown) => [messageOf(error)])
+    return { name: each.name, ...(await each.roles()), problems: (await problems).map((line) => world.redact(line)) }
+  })
+  return { dataSets: await Promise.all(dataSets) }
+}

@@ -1,0 +1,32 @@
+// A world that exists only while a comparison uses it.
+import type { Runbook } from '#protocol/runbook.ts'
+import { connectEngine } from '#world/docker/docker-engine.ts'
+import { listWorlds } from '#world/docker/world-containers.ts'
+import { removeWorld } from '#world/down.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { lockWorld } from '#world/locks/world-lock.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { hostConfig, printNotice } from './shared.ts'
+import { WorldManager } from './world-manager.ts'
+
+/** `ready` starts the world, which is removed however `use` ends. @throws EnvironmentError if the name is taken */
+export async function withTemporaryWorld(
+  { name, doing, interrupted }: { name: string; doing: string; interrupted: AbortSignal },
+  use: (ready: (runbook: Runbook) => Promise<RunningWorld>, signal: AbortSignal, lost: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const config = hostConfig()
+  const engine = await connectEngine(config, printNotice)
+  await using lock = await lockWorld({ docker: engine.docker, world: name, doing, say: printNotice })
+  if ((await listWorlds(engine.docker)).includes(name))
+    throw new EnvironmentError(
+      `world ${name} already exists, but this command creates its own; choose another name with --world, or run ./firedrill down --world ${name}`,
+    )
+  const signal = AbortSignal.any([interrupted, lock.lost])
+  try {
+    await using manager = new WorldManager({ engine, config, name, signal: interrupted, lock })
+    await use((runbook) => manager.ready(runbook.topology, signal, runbook), signal, lock.lost)
+  } finally {
+    await lock.claim()
+    await removeWorld(engine.docker, name)
+  }
+}

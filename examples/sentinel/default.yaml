@@ -1,0 +1,8 @@
+# A primary that is cut off keeps acknowledging writes, and discards them when it rejoins.
+compose: ./docker-compose.yml
+regions:
+  us-east-1: [redis1, sentinel1]
+  eu-central-1: [redis2, sentinel2]
+  ap-southeast-2: [redis3, sentinel3]
+workload: redis+sentinel://sentinel1,sentinel2,sentinel3/mymaster
+members: [redis1, redis2, redis3]

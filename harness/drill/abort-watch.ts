@@ -1,0 +1,127 @@
+// Runs alongside a runbook's steps. Aborts the method when an abort condition is met or all clients stop responding.
+import timers from 'node:timers/promises'
+import type { ProbeSpec } from '#protocol/custom-steps.ts'
+import { checkFromFailures, type Failure } from '#runtime/failure.ts'
+import { pollEvery } from '#runtime/poll.ts'
+import type { Check } from '#protocol/journal.ts'
+import type { AbortConditions } from '#protocol/runbook.ts'
+import {
+  describeAbortConditions,
+  describeProbe,
+  findAbortTrigger,
+  type AbortView,
+  type AbortTrigger,
+} from './abort-conditions.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+
+const pollIntervalMs = 500
+const probeIntervalMs = 1000
+/** The check is `unknown` if the conditions could not be evaluated for longer than this. */
+const maxBlindMs = 10_000
+/** Limit on consecutive polls without a client response. A time limit would also fire when this process is paused. */
+const maxSilentPolls = 20
+
+export interface AbortWatchOptions {
+  /** Names the data set in messages, e.g. ` of stock`. Empty if there is only one. */
+  readonly of?: string
+  readonly conditions: AbortConditions | undefined
+  /** Returns the data collected so far. @throws Error if the world is unreachable */
+  readonly view: () => Promise<AbortView>
+  /** One function per entry of `conditions.probes`. Each returns null if its probe passes, and never rejects. */
+  readonly probes?: readonly (() => Promise<Failure | null>)[]
+  /** Whether any client has reported its operations recently. */
+  readonly hasResponsiveClient: () => boolean
+  /** Called once, before the method is aborted. */
+  readonly reached: (reached: AbortTrigger) => Promise<unknown>
+}
+
+export class AbortWatch {
+  readonly #options: AbortWatchOptions
+  readonly #aborting = new AbortController()
+  readonly #stopping = new AbortController()
+  readonly #neverPassed = new Map<ProbeSpec, string>()
+  #reached: AbortTrigger | null = null
+  #running: Promise<unknown> = Promise.resolve()
+  #blindMs = 0
+  #started = false
+
+  constructor(options: AbortWatchOptions) {
+    this.#options = options
+  }
+
+  /** Aborted when a condition is met or all clients have stopped responding. */
+  get signal(): AbortSignal {
+    return this.#aborting.signal
+  }
+
+  start(): void {
+    this.#started = true
+    const probes = this.#options.conditions?.probes ?? []
+    this.#running = Promise.all([this.#watch(), ...probes.map((probe, index) => this.#watchProbe(probe, index))])
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    await this.#running
+  }
+
+  /** Returns no check if the runbook has no abort conditions or the method never started. */
+  checks(): readonly Check[] {
+    const { conditions } = this.#options
+    if (conditions === undefined || !this.#started) return []
+    const reached = this.#reached
+    const gaps = [...this.#neverPassed.values()]
+    if (this.#blindMs > maxBlindMs) gaps.push(`the conditions could not be evaluated for ${formatMs(this.#blindMs)}`)
+    const failures =
+      reached === null
+        ? gaps.map((reason) => ({ reason, isExcused: true }))
+        : [{ reason: `${reached.condition}: ${reached.reason}`, isExcused: reached.isExcused === true }]
+    const passed = `none of these was met: ${describeAbortConditions(conditions).join('; ')}`
+    return [checkFromFailures('abort condition', failures, { kind: 'liveness', passed })]
+  }
+
+  /** A probe that cannot be evaluated also stops the drill, because it no longer protects anything. */
+  #watchProbe(probe: ProbeSpec, index: number): Promise<void> {
+    let failingSinceMs: number | null = null
+    this.#neverPassed.set(probe, describeProbe(probe))
+    const poll = async (): Promise<void> => {
+      const failure = (await this.#options.probes?.[index]?.()) ?? null
+      if (failure === null) {
+        failingSinceMs = null
+        return void this.#neverPassed.delete(probe)
+      }
+      const reason = `${describeProbe(probe)}: ${failure.reason}`
+      if (this.#neverPassed.has(probe)) this.#neverPassed.set(probe, `a probe never passed: ${reason}`)
+      failingSinceMs ??= performance.now()
+      if (performance.now() - failingSinceMs >= probe.for)
+        await this.#abort({ ...failure, condition: 'probes', reason })
+    }
+    return pollEvery(probeIntervalMs, poll, this.#stopping.signal)
+  }
+
+  async #watch(): Promise<void> {
+    const { conditions, hasResponsiveClient } = this.#options
+    const { signal } = this.#stopping
+    let evaluatedAtMs = performance.now()
+    let silentPolls = 0
+    while (!signal.aborted) {
+      silentPolls = hasResponsiveClient() ? 0 : silentPolls + 1
+      if (silentPolls >= maxSilentPolls)
+        return this.#aborting.abort(new Error('all clients stopped responding, so nothing can be measured'))
+      const view = conditions === undefined ? null : await this.#options.view().catch(() => null)
+      const reached = conditions === undefined || view === null ? null : findAbortTrigger(conditions, view)
+      if (reached !== null) return this.#abort(reached)
+      // Include the time between polls, because this process may have been paused.
+      this.#blindMs = Math.max(this.#blindMs, performance.now() - evaluatedAtMs)
+      if (view?.isComplete === true) evaluatedAtMs = performance.now()
+      await timers.setTimeout(pollIntervalMs, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  async #abort(reached: AbortTrigger): Promise<void> {
+    if (this.#stopping.signal.aborted || this.#reached !== null) return
+    this.#reached = reached
+    await this.#options.reached(reached).catch(() => {})
+    this.#aborting.abort(new Error(`abort condition${this.#options.of ?? ''}: ${reached.condition}: ${reached.reason}`))
+  }
+}

@@ -1,0 +1,144 @@
+// Evaluates the events of `wait-for` steps across all data sets.
+import { allLeaves } from '#harness/runbook/method.ts'
+import { type DataSetAdapter, describeStack, readPrimaries } from '#harness/stack.ts'
+import type { AwaitedEvent, Runbook } from '#protocol/runbook.ts'
+import { labelledConditions } from '#runtime/wait.ts'
+import { targetName } from '#world/running-world.ts'
+import type { Collector } from './collector.ts'
+import type { CountedAreas } from './isolation.ts'
+import { unmetSteadyStateConditions } from './steadiness.ts'
+
+/** A drill's state for one data set. */
+export interface Lane {
+  readonly dataSet: DataSetAdapter
+  /** The runbook without passwords, and with only this data set's part of the load. */
+  readonly runbook: Runbook
+  readonly collector: Collector
+  /** Epoch at the start of the drill, or 0 if there is none. */
+  readonly epochBefore: number
+}
+
+/** The state from which a failover is counted. */
+export interface Baseline {
+  readonly atNs: bigint
+  /** One per data set. */
+  readonly epochs: readonly number[]
+  /** Without epochs, the members that claimed to be primary. */
+  readonly primaries: readonly string[]
+}
+
+type Unmet = Promise<readonly string[]>
+
+export class AwaitedEvents {
+  readonly #lanes: readonly [Lane, ...Lane[]]
+  readonly #counted: CountedAreas
+  #lastPrimaries: readonly string[] = []
+
+  constructor(lanes: readonly [Lane, ...Lane[]], counted: CountedAreas) {
+    this.#lanes = lanes
+    this.#counted = counted
+  }
+
+  async readBaseline(previous: Baseline): Promise<Baseline> {
+    const [{ runbook, collector }] = this.#lanes
+    // Query the stack only if needed, because it takes seconds when a region is down.
+    const isNeeded = allLeaves(runbook).some(({ step }) => step['wait-for']?.event === 'failover-complete')
+    const epochs = await Promise.all(
+      this.#lanes.map(async ({ dataSet, collector: { events } }, index) => {
+        // Fall back on collected events if the stack does not respond.
+        const taken = events.flatMap(({ kind, epoch = 0 }) => (kind === 'epoch-taken' ? [epoch] : []))
+        const current = isNeeded ? await dataSet.epoch?.() : null
+        return Math.max(previous.epochs[index] ?? 0, current?.epoch ?? 0, ...taken)
+      }),
+    )
+    if (isNeeded && !describeStack(runbook.topology).hasEpochs) await this.#primaries()
+    return { epochs, primaries: this.#lastPrimaries, atNs: (await collector.clock.now()).atNs }
+  }
+
+  /** Returns a function to poll, which lists the unmet conditions. */
+  checkFor(event: AwaitedEvent, before: Baseline, disturbedNs: bigint): () => Unmet {
+    const dataSets = this.#lanes.map(({ dataSet }) => dataSet)
+    const { hasEpochs, hasPrimary } = describeStack(this.#lanes[0].runbook.topology)
+    let promotedNs: bigint | null = null
+    const checks: Readonly<Record<AwaitedEvent, () => Unmet>> = {
+      'failover-complete': async () => {
+        if (hasEpochs) return missingForNewEpoch(dataSets, before.epochs)
+        if (!hasPrimary) return this.#missingAck(disturbedNs)
+        // An old primary that is cut off may still claim the role.
+        if ((await this.#primaries()).every((each) => before.primaries.includes(each)))
+          return [`no member has taken over from ${before.primaries.join(', ') || 'the previous primary'}`]
+        promotedNs ??= (await this.#lanes[0].collector.clock.now()).atNs
+        return this.#missingAck(promotedNs)
+      },
+      suspected: async () => {
+        await this.#catchUp()
+        const events = this.#lanes.flatMap(({ collector }) => collector.events)
+        const isSuspected = events.some(({ kind, atNs }) => kind === 'suspect' && BigInt(atNs) >= before.atNs)
+        return isSuspected ? [] : ['the primary is not suspected']
+      },
+      'write-acked': () => this.#missingAck(disturbedNs),
+      'home-primary': () => labelledConditions(dataSets, missingForHome),
+      resynced: () => labelledConditions(dataSets, (each) => each.problems({ atHome: false })),
+      steady: () => this.missingForSteadyState(disturbedNs),
+    }
+    return checks[event]
+  }
+
+  async missingForSteadyState(disturbedNs: bigint | null): Unmet {
+    const missing = this.#lanes.map(async ({ dataSet, collector, runbook }) => {
+      // Read the time first. Catching up takes seconds when hosts are down, and misses operations completed meanwhile.
+      const { atNs: nowNs } = await collector.clock.now()
+      await collector.catchUp()
+      return unmetSteadyStateConditions({
+        endedSince: (ns) => collector.endedSince(ns),
+        hangingIn: (...span) => collector.hangingIn(...span),
+        countedAreas: (sinceNs) => this.#counted(runbook.load.from, sinceNs),
+        forbidsStaleReads: dataSet.forbidsStaleReads === true,
+        runbook,
+        nowNs,
+        disturbedNs,
+      })
+    })
+    return (await Promise.all(missing)).flat()
+  }
+
+  async #primaries(): Promise<readonly string[]> {
+    const members = await Promise.all(this.#lanes.map(({ dataSet }) => readPrimaries(dataSet)))
+    const names = members.flat().map(targetName)
+    if (names.length > 0) this.#lastPrimaries = names
+    return names
+  }
+
+  async #missingAck(sinceNs: bigint): Unmet {
+    await this.#catchUp()
+    const isAcked = this.#lanes.every(({ collector, runbook }) => {
+      const areas = this.#counted(runbook.load.from, sinceNs)
+      const acks = collector.endedSince(sinceNs).filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
+      return acks.some(({ area, sentNs }) => areas.includes(area) && sentNs !== null && BigInt(sentNs) > sinceNs)
+    })
+    return isAcked ? [] : ['no new write has been acked']
+  }
+
+  async #catchUp(): Promise<void> {
+    await Promise.all(this.#lanes.map(({ collector }) => collector.catchUp()))
+  }
+}
+
+async function missingForNewEpoch(dataSets: readonly DataSetAdapter[], before: readonly number[]): Unmet {
+  const current = await Promise.all(dataSets.map(async (each) => each.epoch?.()))
+  if (!current.some((each, index) => each?.isActive === true && each.epoch > (before[index] ?? 0)))
+    return [`no epoch above ${before.join(', ')} is active`]
+  if (dataSets.length === 1) return []
+  // Other data sets may also be affected and still be failing over.
+  return labelledConditions(dataSets, async (each) =>
+    (await each.writability?.())?.primary === false ? ['no region accepts writes'] : [],
+  )
+}
+
+async function missingForHome(dataSet: DataSetAdapter): Unmet {
+  const { home } = dataSet.topology
+  const current = await dataSet.epoch?.()
+  const claimed = current === undefined ? (await readPrimaries(dataSet)).map(({ site }) => site) : []
+  const primary = (current?.isActive === true ? [current.region] : claimed).join(' or ')
+  return primary === home ? [] : [`${primary || 'no region'} is primary, home is ${home}`]
+}

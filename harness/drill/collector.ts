@@ -1,0 +1,257 @@
+// Collects a drill's events, operations and samples by polling the stack and the clients. Also records the
+// harness's own events, and reports any data that could not be collected.
+import type { DataSetAdapter } from '#harness/stack.ts'
+import type { LoadPlan, Operation } from '#protocol/operation.ts'
+import type { Sample } from '#protocol/sample.ts'
+import type { Area } from '#protocol/sites.ts'
+import { eventsReply, type TimelineEvent } from '#protocol/timeline.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { clockNs } from '#world/wan-calls.ts'
+import { countArrivalsBefore } from '#runtime/arrivals.ts'
+import { CpuWaitReader } from './cpu-wait-reader.ts'
+import { EventReader } from './event-reader.ts'
+import type { DrillLines } from '#harness/measure/record/drill-folder.ts'
+import { clientOf } from './load.ts'
+import { MachineLoad } from './machine-load.ts'
+import { sortByTime } from '#harness/measure/history/operations.ts'
+import type { AreaLoad } from '#harness/measure/record/record.ts'
+import { OperationReader } from './operation-reader.ts'
+import { pollEvery } from '#runtime/poll.ts'
+import { takeSample } from './sampler.ts'
+import { WorldClock } from './world-clock.ts'
+
+/** Minimum interval between polls of one host, so that a failover's events arrive in a few batches. */
+const pollMs = 500
+/** Interval for operations that are only recorded. Steps that need the latest ones call `catchUp`. */
+const recordMs = 2000
+const sampleMs = 1000
+const clockMs = 10_000
+/** Processes keep their own history, so this period does not affect the resolution. */
+const cpuWaitMs = 10_000
+/** How long `finish` retries a host that does not respond. */
+const finishTimeoutsMs = { operations: 30_000, events: 10_000 }
+
+type EventSource = DataSetAdapter['eventSources'][number]
+export type AreaLoads = Readonly<Record<Area, AreaLoad>>
+
+export class Collector {
+  readonly clock: WorldClock
+  loadBeganNs = 0n
+  readonly #world: RunningWorld
+  readonly #dataSet: DataSetAdapter
+  readonly #files: DrillLines
+  readonly #patienceMs: typeof finishTimeoutsMs
+  readonly #events = new Map<string, TimelineEvent>()
+  readonly #operations: Operation[] = []
+  readonly #samples: Sample[] = []
+  readonly #machine = new MachineLoad()
+  readonly #cpuWait: CpuWaitReader
+  readonly #readers: ReadonlyMap<Area, OperationReader>
+  #eventReaders: ReadonlyMap<EventSource, EventReader> = new Map()
+  #inOrder: readonly TimelineEvent[] | null = null
+  #unheard: readonly string[] = []
+  readonly #stopping = new AbortController()
+  #sinceNs = 0n
+  #running: Promise<unknown> = Promise.resolve()
+  #others: readonly Collector[] = []
+
+  constructor(
+    world: RunningWorld,
+    dataSet: DataSetAdapter,
+    areas: readonly Area[],
+    files: DrillLines,
+    patience = finishTimeoutsMs,
+  ) {
+    this.#world = world
+    this.#dataSet = dataSet
+    this.#cpuWait = new CpuWaitReader(world, dataSet)
+    this.#files = files
+    this.#patienceMs = patience
+    this.clock = new WorldClock(() => clockNs(world))
+    this.#readers = new Map(areas.map((area) => [area, this.#readerOf(area)]))
+  }
+
+  /**
+   * @param sinceNs older events belong to earlier drills of the same world
+   * @param hasAbortConditions they are evaluated on the collected operations, which are then fetched more often
+   */
+  start(sinceNs: bigint, hasAbortConditions = false): void {
+    this.#sinceNs = sinceNs
+    this.#eventReaders = new Map(this.#dataSet.eventSources.map((source) => [source, this.#eventReaderOf(source)]))
+    this.#machine.start()
+    const { signal } = this.#stopping
+    // Not awaited: `finish` reads the remaining events itself instead of waiting for the long polls.
+    for (const reader of this.#eventReaders.values()) void pollEvery(pollMs, () => reader.poll(), signal)
+    this.#running = Promise.all([
+      ...[...this.#readers.values()].map(({ read }) => pollEvery(hasAbortConditions ? pollMs : recordMs, read, signal)),
+      pollEvery(clockMs, () => this.clock.query(), signal),
+      pollEvery(sampleMs, () => this.#sample(), signal),
+      pollEvery(cpuWaitMs, () => this.#cpuWait.fetch(sinceNs), signal),
+    ])
+  }
+
+  /** Copies harness events to the collectors of the drill's other data sets. */
+  shareEventsWith(others: readonly Collector[]): void {
+    this.#others = others
+  }
+
+  /** Starts collecting the operations of `plan`. */
+  loadBegins(plan: LoadPlan): void {
+    this.loadBeganNs = BigInt(plan.startNs)
+    for (const reader of this.#readers.values()) reader.begin(plan)
+  }
+
+  /**
+   * Stops the load, if any, at `untilNs` (exclusive), reads the remaining data and stops polling. Unresponsive hosts
+   * are retried until a timeout.
+   * @returns per area, the planned and sent operation counts, and the reason if any operations are missing
+   */
+  async finish(end: { readonly plan: LoadPlan; readonly untilNs: bigint } | null): Promise<AreaLoads> {
+    const loads = end === null ? {} : await this.#finishLoad(end.plan, end.untilNs)
+    this.#stopping.abort()
+    await this.#running
+    await this.#cpuWait.fetch(this.#sinceNs)
+    await this.#sample()
+    this.#machine.stop()
+    const giveUpAtMs = performance.now() + this.#patienceMs.events
+    const unheard = await Promise.all(
+      [...this.#eventReaders].map(async ([{ isRequired }, reader]) => {
+        const reason = await reader.finish(giveUpAtMs)
+        return isRequired ? reason : null
+      }),
+    )
+    this.#unheard = unheard.filter((each) => each !== null)
+    return loads
+  }
+
+  async #finishLoad(plan: LoadPlan, untilNs: bigint): Promise<AreaLoads> {
+    const giveUpAtMs = performance.now() + plan.timeoutMs + this.#patienceMs.operations
+    const loads = await Promise.all(
+      [...this.#readers].map(async ([area, reader]) => {
+        const planned = (): number => countArrivalsBefore(this.#dataSet.topology, plan, area, untilNs)
+        return [area, await reader.finish({ untilNs, planned, giveUpAtMs })] as const
+      }),
+    )
+    for (const [area, reader] of this.#readers)
+      if (reader.repeated > 0)
+        await this.#tryNote(
+          'repeated',
+          `client.${area} reported ${reader.repeated} operations twice; the duplicates were ignored`,
+        )
+    return Object.fromEntries(loads)
+  }
+
+  /** Fetches everything that the clients and the stack recorded before this call. */
+  async catchUp(): Promise<void> {
+    const readers = [...this.#readers.values(), ...this.#eventReaders.values()]
+    await Promise.all(readers.map((reader) => reader.read().catch(() => {})))
+  }
+
+  /** Records a harness event. If the WAN's clock is unreachable, the time is an estimate with an error bound. */
+  async note(kind: string, reason: string, detail: Record<string, unknown> = {}, atNs?: bigint): Promise<bigint> {
+    const { atNs: whenNs, errorNs } = atNs === undefined ? await this.clock.now() : { atNs, errorNs: 0n }
+    const about = errorNs === 0n ? {} : { giveOrTakeMs: Number(errorNs) / 1e6 }
+    const event: TimelineEvent = {
+      atNs: whenNs.toString(),
+      source: 'harness',
+      site: 'harness',
+      kind,
+      reason,
+      detail: { ...detail, ...about },
+    }
+    for (const collector of [this, ...this.#others]) collector.#keep(event)
+    return whenNs
+  }
+
+  async #tryNote(kind: string, reason: string): Promise<void> {
+    // The event is dropped if no timestamp is available.
+    await this.note(kind, reason).catch(() => {})
+  }
+
+  get operations(): readonly Operation[] {
+    return this.#operations
+  }
+
+  /** Returns the operations that completed at or after `ns`, ordered by area. */
+  endedSince(ns: bigint): readonly Operation[] {
+    return [...this.#readers.values()].flatMap((reader) => reader.endedSince(ns))
+  }
+
+  /** Counts an area's hanging operations that were scheduled in the given interval. */
+  hangingIn(area: Area, fromNs: bigint, untilNs: bigint): number {
+    return this.#readers.get(area)?.hangingIn(fromNs, untilNs) ?? 0
+  }
+
+  /** Time since the least recently read of `areas` was last up to date. */
+  readAgoMs(areas: readonly Area[]): number {
+    const nowMs = performance.now()
+    return Math.max(0, ...areas.map((area) => nowMs - (this.#readers.get(area)?.readAtMs ?? nowMs)))
+  }
+
+  /** Returns the areas that were up to date within the last `agoMs`. */
+  areasRead(agoMs: number): readonly Area[] {
+    const sinceMs = performance.now() - agoMs
+    return [...this.#readers].flatMap(([area, { readAtMs }]) => (readAtMs >= sinceMs ? [area] : []))
+  }
+
+  get events(): readonly TimelineEvent[] {
+    this.#inOrder ??= sortByTime([...this.#events.values()])
+    return this.#inOrder
+  }
+
+  /** One message for each required source whose events are incomplete. Set by `finish`. */
+  get unheard(): readonly string[] {
+    return this.#unheard
+  }
+
+  get samples(): readonly Sample[] {
+    return this.#samples
+  }
+
+  async #sample(): Promise<void> {
+    const sample = await takeSample(this.#world, this.#dataSet, this.#machine)
+    if (sample === null) return
+    sample.cpuWait = this.#cpuWait.take()
+    this.#samples.push(sample)
+    this.#files.sample(sample)
+  }
+
+  #readerOf(area: Area): OperationReader {
+    return new OperationReader({
+      layout: this.#dataSet.topology,
+      area,
+      client: clientOf(this.#world, area, this.#dataSet.clientPort),
+      gateway: () => this.clock.query(),
+      keep: (batch) => {
+        for (const each of batch) this.#operations.push(each)
+        this.#files.operations(batch)
+      },
+      lost: (why) => void this.#tryNote('client-lost', why),
+    })
+  }
+
+  #eventReaderOf({ host, port }: EventSource): EventReader {
+    return new EventReader({
+      host,
+      fetch: (from, waitMs) =>
+        this.#world.gateway.control(host, {
+          method: 'GET',
+          port,
+          path: `/events?from=${from}&waitMs=${waitMs}`,
+          reply: eventsReply,
+          timeoutMs: waitMs + 2000,
+        }),
+      keep: (event) => this.#keep(event),
+      sinceNs: this.#sinceNs,
+    })
+  }
+
+  #keep(event: TimelineEvent): void {
+    if (BigInt(event.atNs) < this.#sinceNs) return
+    const key = `${event.atNs} ${event.source} ${event.site} ${event.kind} ${event.reason}`
+    if (this.#events.has(key)) return
+    this.#events.set(key, event)
+    this.#inOrder = null
+    this.#files.timeline(event)
+  }
+}

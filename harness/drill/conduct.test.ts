@@ -1,0 +1,242 @@
+// Tests, on an in-memory world, that rollback and cleanup run however the method ends.
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { rm } from 'node:fs/promises'
+import { after, test } from 'node:test'
+import '#cli/stacks.ts'
+import { dataSetsIn } from '#harness/stack.ts'
+import { runbook } from '#protocol/runbook.ts'
+import type { TimelineEvent } from '#protocol/timeline.ts'
+import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
+import { na } from '#test/fixtures/layouts.ts'
+import { clockNs } from '#world/wan-calls.ts'
+import { liveFolder } from '#world/host/world-files.ts'
+import { Collector } from './collector.ts'
+import { executeDrill, type ExecutionResult } from './conduct.ts'
+import { LiveDrillFile } from './live-drill.ts'
+import { StepRunner } from './steps.ts'
+import { AbortWatch } from './abort-watch.ts'
+
+const name = `test-conduct-${randomBytes(3).toString('hex')}`
+after(() => rm(liveFolder(name), { recursive: true, force: true }))
+
+/** Records only harness events. */
+class StubCollector extends Collector {
+  readonly received: TimelineEvent[] = []
+
+  ended: Parameters<Collector['finish']>[0] = null
+
+  override catchUp(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  override async finish(end: StubCollector['ended']): ReturnType<Collector['finish']> {
+    this.ended = end
+    return {
+      [na]: { planned: 7, sent: null, reason: 'client.na is not responding: operations 1 to 6 were never collected' },
+    }
+  }
+
+  override async note(kind: string, reason: string): Promise<bigint> {
+    this.received.push({ atNs: '0', source: 'harness', site: 'harness', kind, reason })
+    return 0n
+  }
+}
+
+interface Ended extends ExecutionResult {
+  readonly load: ExecutionResult['loads'][number]
+  readonly world: FakeWorld
+  readonly steps: StepRunner
+  readonly loadEnd: StubCollector['ended']
+  readonly received: readonly string[]
+}
+
+async function run(
+  fields: Record<string, unknown>,
+  signal = new AbortController().signal,
+  spoil: (world: FakeWorld) => void = () => {},
+  lost?: AbortSignal,
+): Promise<Ended> {
+  const testRunbook = runbook.parse({
+    title: 'A drill',
+    load: { rate: '10/s', from: ['na'] },
+    'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },
+    ...fields,
+  })
+  const fake = createFakeWorld()
+  spoil(fake)
+  fake.responses.set('client.na', [{ running: true, planned: 0, inFlight: 0, done: 0 }])
+  const world = fake
+  const collector = new StubCollector(world, dataSetsIn(world)[0], [na], {
+    timeline: () => {},
+    operations: () => {},
+    sample: () => {},
+  })
+  const live = new LiveDrillFile({
+    world: name,
+    drill: 'drill',
+    folder: '/drills/drill',
+    runbookName: 'a-drill',
+    runbook: testRunbook,
+    startedAt: '2026-01-01T00:00:00.000Z',
+  })
+  await live.open()
+  const lanes = [{ dataSet: dataSetsIn(world)[0], runbook: testRunbook, epochBefore: 0, collector }] as const
+  const abortWatch = new AbortWatch({
+    conditions: testRunbook['abort-when'],
+    view: async () => ({
+      endedSince: () => [],
+      events: [],
+      areas: testRunbook.load.from,
+      countedAreas: () => testRunbook.load.from,
+      isComplete: true,
+      fromNs: 0n,
+      nowNs: await clockNs(world),
+      epochBefore: 0,
+      endsWithinMs: 1000,
+      hangingIn: () => 0,
+    }),
+    hasResponsiveClient: () => true,
+    reached: ({ reason }) => collector.note('aborted', reason),
+  })
+  const progress = {
+    step: <Result>(_title: string, work: (note: (text: string) => void) => Promise<Result>) => work(() => {}),
+  }
+  const steps = new StepRunner({
+    world,
+    runbook: testRunbook,
+    drill: 'drill',
+    seed: 1,
+    redact: (text) => text,
+    lanes,
+    progress,
+    approve: () => Promise.resolve({ approved: false, from: 'from a test' }),
+    signal: AbortSignal.any([signal, abortWatch.signal]),
+    watcher: live,
+  })
+  const options = { world, loaded: { runbook: testRunbook }, progress, seed: 1, lost }
+  const ended = await executeDrill({ options, drill: 'drill', lanes, abortWatches: [abortWatch], steps, live })
+  await live.close(null, ended.interruption)
+  return {
+    ...ended,
+    load: ended.loads[0] ?? null,
+    checks: [...(ended.abortChecks[0] ?? []), ...ended.checks],
+    world: fake,
+    steps,
+    loadEnd: collector.ended,
+    received: collector.received.map(({ kind, reason }) => `${kind}: ${reason}`),
+  }
+}
+
+const rollback = [{ hold: '1ms' }]
+const rolledBack = { name: 'rollback', kind: 'liveness', status: 'pass', reason: 'all 1 steps completed' }
+const watched = {
+  name: 'nothing from outside',
+  kind: 'validity',
+  status: 'pass',
+  reason: 'no external interference was detected',
+}
+
+void test('runs the rollback after a successful method and reports no interruption', async () => {
+  const { interruption, checks, steps, load, loadEnd } = await run({ method: [{ hold: '1ms' }], rollback })
+  assert.equal(interruption, null)
+  assert.deepEqual(checks, [rolledBack, watched])
+  assert.deepEqual(
+    steps.takenFor('orders').map(({ at }) => at),
+    ['method[0]', 'rollback[0]'],
+  )
+  assert.equal(load?.fromNs, BigInt(loadEnd?.plan.startNs ?? 0))
+  assert.equal(load.toNs, loadEnd?.untilNs)
+  assert.equal(load.areas[na]?.planned, 7)
+})
+
+void test('an abort condition interrupts a hold, is recorded, fails its check and triggers the rollback', async () => {
+  const { interruption, checks, received, steps } = await run({
+    method: [{ hold: '60s' }, { hold: '1ms' }],
+    'abort-when': { 'no-acks-for': '1s' },
+    rollback,
+  })
+  assert.match(interruption ?? '', /^abort condition: no-acks-for: no write was acked for/)
+  assert.deepEqual(
+    checks.map(({ name: each, status }) => [each, status]),
+    [
+      ['abort condition', 'fail'],
+      ['rollback', 'pass'],
+      ['nothing from outside', 'pass'],
+    ],
+  )
+  assert.match(received.join('\n'), /^load: .*\naborted: no write was acked for .*\nrollback: 1 steps$/)
+  assert.deepEqual(
+    steps.takenFor('orders').map(({ at, failed }) => [at, failed === null]),
+    [
+      ['method[0]', false],
+      ['rollback[0]', true],
+    ],
+  )
+})
+
+void test('runs the rollback after Ctrl-C or a denied approval, and reports its failure as a check', async () => {
+  const interrupting = new AbortController()
+  setTimeout(() => interrupting.abort(new Error('interrupted by SIGINT')), 20)
+  const interrupted = await run({ method: [{ hold: '60s' }], rollback }, interrupting.signal)
+  assert.deepEqual([interrupted.interruption, interrupted.checks], ['interrupted by SIGINT', [rolledBack, watched]])
+  const refused = await run({
+    method: [{ approve: 'Really?' }],
+    rollback: [{ 'wait-for': { event: 'home-primary', within: '1ms' } }, ...rollback],
+  })
+  assert.equal(refused.interruption, 'not approved (from a test)')
+  assert.match(refused.received.join('\n'), /approval: Really\? No, from a test\nrollback: 2 steps\nrollback-failed: /)
+  assert.equal(refused.checks[0]?.status, 'fail')
+  assert.equal(refused.steps.takenFor('orders').at(-1)?.at, 'rollback[1]')
+})
+
+/** Makes the WAN stop responding once the first step has started. */
+function silenceTheWan({ gateway }: FakeWorld): void {
+  const original = { ...gateway }
+  let answers = Number.NEGATIVE_INFINITY
+  gateway.control = (...call) => {
+    answers = 0
+    return original.control(...call)
+  }
+  gateway.wan = (call) => ((answers += 1) > 1 ? Promise.reject(new Error('connect ECONNREFUSED')) : original.wan(call))
+}
+
+void test("times the end of the load by the harness's clock if the WAN is lost, and records that", async () => {
+  const { load, received } = await run({ method: [{ hold: '60ms' }] }, undefined, silenceTheWan)
+  // The load begins 300 ms after the first answer, and ends 500 ms after the hold.
+  assert.ok(load !== null && load.toNs - load.fromNs > 255_000_000n, `${load?.fromNs} to ${load?.toNs}`)
+  assert.match(received.join('\n'), /clock-lost: the gateway is unreachable/)
+})
+
+void test('the rollback check is unknown if it fails while the WAN is unreachable', async () => {
+  const unmet = [{ 'wait-for': { event: 'home-primary', within: '1ms' } }]
+  const { checks } = await run({ method: [{ hold: '60ms' }], rollback: unmet }, undefined, silenceTheWan)
+  assert.equal(checks[0]?.status, 'unknown')
+  assert.match(checks[0].reason, /home-primary: .* \(the WAN did not respond either\)$/)
+})
+
+void test('neither rolls back nor stops the load after losing the lock', async () => {
+  const lost = new AbortController()
+  const { interruption, checks, steps, loadEnd, load } = await run(
+    { method: [{ hold: '60s' }], rollback },
+    lost.signal,
+    (world) => {
+      const original = { ...world.gateway }
+      world.gateway.control = (...call) => {
+        // The first control call starts the load.
+        setTimeout(() => lost.abort(new Error('world default was taken over by somebody')), 20)
+        return original.control(...call)
+      }
+    },
+    lost.signal,
+  )
+  assert.equal(interruption, 'world default was taken over by somebody')
+  assert.deepEqual(checks, [watched])
+  assert.deepEqual(
+    steps.takenFor('orders').map(({ at }) => at),
+    ['method[0]'],
+  )
+  assert.equal(loadEnd, null)
+  assert.equal(load?.areas[na]?.reason, 'another command has locked the world')
+  assert.notEqual((await run({ method: [{ hold: '1ms' }] })).loadEnd, null)
+})

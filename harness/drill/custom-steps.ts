@@ -1,0 +1,169 @@
+// Executes `exec` and `http` steps.
+import { spawn } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { constants } from 'node:os'
+import { stripVTControlCharacters } from 'node:util'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import { resolveService } from '#harness/runbook/role-targets.ts'
+import { type DataSetAdapter, readPrimaries } from '#harness/stack.ts'
+import type { ExecSpec, HttpSpec } from '#protocol/custom-steps.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import type { HttpResponse } from '#runtime/http.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import type { Random } from '#runtime/random.ts'
+import { pause, throwIfInterrupted } from '#runtime/wait.ts'
+import { listServices } from '#world/deployment.ts'
+import { targetName, type RunningWorld, type Target } from '#world/running-world.ts'
+import { sendViaGateway } from '#world/site-http.ts'
+import type { Redact } from '#runtime/secrets.ts'
+
+const maxCapturedLength = 1_000_000
+const maxRecordedLength = 2000
+
+export interface TargetScope {
+  readonly world: RunningWorld
+  readonly dataSet: DataSetAdapter
+  readonly random: Random
+}
+
+/** A step whose target is resolved, so that the lookup does not count towards its duration. */
+export interface CustomStep {
+  readonly target: string
+  readonly withinMs: number
+  /** Resolves with the violated expectation, or null. */
+  run(setOutput: (text: string) => void, signal: AbortSignal): Promise<string | null>
+  /** Ends whatever `run` has left running. */
+  cancel?(): Promise<void>
+}
+
+/** Docker cannot stop an exec (moby/moby issue 9098), so find its processes by a variable that they all inherit. */
+const killByVariable = 'for _ in 1 2; do kill -KILL $(grep -lsxzF -- "$1" /proc/[0-9]*/environ | cut -d/ -f3); done'
+
+/** @throws TargetUnresolved */
+async function findContainer({ world: { topology }, dataSet, random }: TargetScope, name: string): Promise<Target> {
+  // The host of a URL is always lower-case.
+  const matches = (each: string): boolean => each.toLowerCase() === name.toLowerCase()
+  const named = listServices(topology).find(
+    (each) => each.kind === 'stack' && [targetName(each), each.hostname].some(matches),
+  )
+  return named ?? resolveService(topology, name, await dataSet.roles(), random)
+}
+
+/** @throws TargetUnresolved */
+export async function prepareExec(
+  scope: TargetScope,
+  { command, in: name, within, expect }: ExecSpec,
+): Promise<CustomStep> {
+  const argv = typeof command === 'string' ? ['sh', '-c', command] : command
+  const container = name === undefined ? null : await findContainer(scope, name)
+  const primaries = container === null ? await readPrimaries(scope.dataSet) : []
+  const primary = primaries.length === 1 ? primaries[0] : undefined
+  const variables = {
+    FIREDRILL_WORLD: scope.world.name,
+    FIREDRILL_PRIMARY: primary?.service ?? '',
+    FIREDRILL_PRIMARY_REGION: primary?.site ?? '',
+  }
+  const marker = `FIREDRILL_STEP=${randomUUID()}`
+  let hasExited = false
+  const cancel = async (): Promise<void> => {
+    if (container !== null && !hasExited)
+      await scope.world.execWithTools(container, ['bash', '-c', killByVariable, 'bash', marker])
+  }
+  const run: CustomStep['run'] = async (setOutput, signal) => {
+    let output = ''
+    const capture = (text: string): void => setOutput((output = (output + text).slice(-maxCapturedLength)))
+    const result = container === null ? null : await scope.world.exec(container, argv, within, [marker])
+    hasExited = true
+    if (result !== null) capture(result.stdout + result.stderr)
+    const exitCode = result?.exitCode ?? (await runOnHost(argv, variables, capture, signal))
+    if (exitCode !== expect['exit-code']) return `the exit code was ${exitCode} instead of ${expect['exit-code']}`
+    return output.includes(expect.output ?? '') ? null : `the output does not contain "${expect.output}"`
+  }
+  return { target: container === null ? 'the host' : targetName(container), withinMs: within, run, cancel }
+}
+
+/** Runs the command in its own process group, which is killed when the command, the step or this process ends. */
+async function runOnHost(
+  [program = '', ...args]: readonly string[],
+  variables: Readonly<Record<string, string>>,
+  capture: (text: string) => void,
+  signal: AbortSignal,
+): Promise<number> {
+  const env = { ...loadHostConfig().environment, ...variables }
+  const child = spawn(program, args, { env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
+  const streams = [child.stdout, child.stderr].map((stream) => stream.setEncoding('utf8').on('data', capture))
+  const killGroup = (): void => {
+    try {
+      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
+    } catch {
+      // All of its processes have exited.
+    }
+  }
+  child.once('exit', killGroup)
+  process.once('exit', killGroup)
+  try {
+    await once(child, 'close', { signal })
+    return child.exitCode ?? 128 + constants.signals[child.signalCode ?? 'SIGKILL']
+  } finally {
+    killGroup()
+    process.off('exit', killGroup)
+    for (const stream of streams) stream.destroy()
+  }
+}
+
+/** @throws TargetUnresolved */
+export async function prepareRequest(
+  scope: TargetScope,
+  { url, method, headers, json }: Pick<HttpSpec, 'url' | 'method' | 'headers' | 'json'>,
+  timeoutMs: number,
+): Promise<{ readonly target: string; readonly send: () => Promise<HttpResponse> }> {
+  const { host, hostname, port, pathname, search } = new URL(url)
+  const target = targetName(await findContainer(scope, hostname))
+  const authority = `${target}:${port || 80}`
+  const stated = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
+  const request = { method, authority, path: pathname + search, headers: { host, ...stated }, body: json, timeoutMs }
+  return { target, send: () => sendViaGateway(scope.world.gateway.tunnels, { ...request, name: authority }) }
+}
+
+/** Returns the violated expectation, or null. */
+export function checkResponse({ status, body }: HttpResponse, expect: HttpSpec['expect']): string | null {
+  const isExpected = expect.status === undefined ? status >= 200 && status < 300 : status === expect.status
+  if (!isExpected) return `the status was ${status} instead of ${expect.status ?? '2xx'}`
+  return body.includes(expect.body ?? '') ? null : `the response does not contain "${expect.body}"`
+}
+
+/** @throws TargetUnresolved */
+export async function prepareHttp(scope: TargetScope, spec: HttpSpec): Promise<CustomStep> {
+  const { target, send } = await prepareRequest(scope, spec, spec.within)
+  const run: CustomStep['run'] = async (setOutput) => {
+    const response = await send()
+    setOutput(response.body)
+    return checkResponse(response, spec.expect)
+  }
+  return { target, withinMs: spec.within, run }
+}
+
+/**
+ * Runs the step until its time limit or `signal`. Returns the end of its output, and the reason if it failed.
+ * @throws Interrupted if `signal` was aborted before the step started
+ */
+export async function runCustomStep(
+  step: CustomStep,
+  redact: Redact,
+  signal: AbortSignal,
+): Promise<{ readonly output: string; readonly failed: string | null }> {
+  throwIfInterrupted(signal)
+  const finished = new AbortController()
+  const either = AbortSignal.any([signal, finished.signal])
+  let output = ''
+  const timeout = pause(step.withinMs, either).then(() => `timed out after ${formatMs(step.withinMs)}`)
+  let failed = await Promise.race([timeout, step.run((text) => (output = text), either)]).catch(messageOf)
+  finished.abort()
+  await step.cancel?.().catch((error: unknown) => {
+    failed = `${failed}; the command could not be stopped: ${messageOf(error)}`
+  })
+  // Redact first, because truncation could split a password.
+  output = redact(stripVTControlCharacters(output)).trim().slice(-maxRecordedLength)
+  return { output, failed: failed === null ? null : redact(failed) }
+}

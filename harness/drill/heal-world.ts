@@ -1,0 +1,46 @@
+// Removes the faults and the load that a killed drill has left in a world.
+import { dataSetsIn } from '#harness/stack.ts'
+import { areasOf } from '#protocol/layout.ts'
+import type { Area } from '#protocol/sites.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { healAll, type HealReport } from '#chaos/heal.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { loadedAreas, stopLoad } from './load.ts'
+import { retryUntilSuccess } from '#runtime/wait.ts'
+
+/** Time allowed for a newly started client to begin listening. */
+const listensWithinMs = 30_000
+
+/** Failures are returned in `left`, not thrown. */
+export async function healWorld(world: RunningWorld): Promise<HealReport> {
+  const faults = await healAll(world)
+  const load = await endLoad(world, listensWithinMs)
+  return { healed: [...faults.healed, ...load.healed], left: [...faults.left, ...load.left] }
+}
+
+/** Stops all load. Clients that do not respond in time are reported in `left`. */
+export async function endLoad(world: RunningWorld, withinMs = 0): Promise<HealReport> {
+  const healed: string[] = []
+  const left: string[] = []
+  const endIn = async (port: number, area: Area): Promise<void> => {
+    try {
+      const queryLoadedAreas = async (): Promise<readonly Area[]> =>
+        (await runsClient(world, area)) ? loadedAreas(world, [area], port) : []
+      const loaded = await retryUntilSuccess(queryLoadedAreas, withinMs, new AbortController().signal)
+      if (loaded.length === 0) return
+      await stopLoad(world, [area], port)
+      healed.push(`load from ${area} ended`)
+    } catch (error) {
+      left.push(`cannot get the load status of client.${area}: ${messageOf(error)}`)
+    }
+  }
+  await Promise.all(
+    dataSetsIn(world).flatMap(({ clientPort }) => areasOf(world.topology).map((area) => endIn(clientPort, area))),
+  )
+  return { healed, left }
+}
+
+async function runsClient(world: RunningWorld, area: Area): Promise<boolean> {
+  const client = (await world.containers()).find(({ service, site }) => service === 'client' && site === area)
+  return client?.state === 'running' || client?.state === 'paused'
+}

@@ -1,0 +1,290 @@
+// Injects, monitors, renews and heals a drill's faults, and records them for the journal. Also records external faults
+// that occur during the drill.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isolatedAreas } from '#chaos/affected-regions.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
+import type { Check, FaultRecord } from '#protocol/journal.ts'
+import type { LedgerEntry } from '#protocol/wan.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { InjectionFailed, isMomentary, NothingToBreak, type FaultEffect } from '#chaos/fault.ts'
+import { undoFaultWithRetry } from '#chaos/heal.ts'
+import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
+import { renewIntervalMs } from '#chaos/lease.ts'
+import { handlerOf } from '#chaos/library.ts'
+import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
+import { clockNs } from '#world/wan-calls.ts'
+import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import type { IsolatingFault } from './isolation.ts'
+import type { Note } from './progress.ts'
+import type { Collector } from './collector.ts'
+import { checkExternalFaultMonitoring } from '#harness/measure/verdict/checks.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+
+interface LiveFault {
+  readonly entry: LedgerEntry
+  record: FaultRecord
+  /** The heal in progress, if any. It may overlap later steps, because it can depend on other faults being healed. */
+  healing: Promise<string> | null
+  readonly healsInBackground: boolean
+}
+
+type FaultIdentity = Pick<FaultRecord, 'id' | 'kind' | 'target' | 'requestedTarget' | 'isolatedAreas' | 'background'>
+
+const returnEveryMs = 1000
+
+export interface LiveFaultsContext {
+  readonly world: RunningWorld
+  readonly drill: string
+  readonly collector: Pick<Collector, 'note'>
+}
+
+export class LiveFaults {
+  readonly #context: LiveFaultsContext
+  readonly #faults: LiveFault[] = []
+  /** Faults whose injection failed partway. Their partial effect may explain client errors. */
+  readonly #broken: FaultRecord[] = []
+  readonly #injecting = new Set<FaultIdentity>()
+  readonly #watch: FaultMonitor
+  readonly #outside: InterferenceDetector
+  #renewing: NodeJS.Timeout | undefined
+  #stopped = false
+
+  constructor(context: LiveFaultsContext) {
+    this.#context = context
+    this.#outside = new InterferenceDetector(context.world.topology, context.drill, {
+      onDied: (name, atNs) => this.#recordEvent('container-died', `container ${name} exited unexpectedly`, atNs),
+      onFound: ({ id, kind, target, firstNs }) =>
+        this.#recordEvent('fault-outside', `${kind} of ${target}, not caused by this drill (${id})`, BigInt(firstNs)),
+    })
+    this.#watch = new FaultMonitor(context.world, {
+      nowMs: () => performance.now(),
+      onEnded: (id, { atNs, why }) => {
+        const fault = this.#faults.find((each) => each.entry.id === id)
+        const reason = `${fault?.record.kind} of ${fault?.record.target} ended before it was healed: ${why}`
+        this.#recordEvent('fault-ended', reason, atNs, { id: fault?.record.id })
+      },
+      onSnapshot: (snapshot) => this.#outside.observe(snapshot),
+    })
+  }
+
+  /** The current records. A record is complete once its fault is healed. */
+  get records(): readonly FaultRecord[] {
+    return [...this.#faults.map((fault) => this.#currentRecord(fault)), ...this.#broken, ...this.#outside.faults]
+  }
+
+  /** Includes the faults that are still being injected. */
+  get isolating(): readonly IsolatingFault[] {
+    const all: readonly (FaultIdentity & Partial<FaultRecord>)[] = [...this.#injecting, ...this.records]
+    return all.map(({ isolatedAreas: areas, backNs, expired, endedNs, healedNs }) => ({
+      areas,
+      endNs: backNs ?? (expired === true ? endedNs : healedNs) ?? null,
+    }))
+  }
+
+  /** Starts monitoring the world, including for external faults. */
+  start(): Promise<void> {
+    return this.#watch.start()
+  }
+
+  /** Polls a last time and returns a check of whether monitoring had gaps. External faults are listed in `records`. */
+  async stop(): Promise<Check> {
+    this.#stopped = true
+    clearTimeout(this.#renewing)
+    await this.#watch.poll()
+    this.#watch.stop()
+    this.#outside.finish()
+    return checkExternalFaultMonitoring(this.#outside.blindMs)
+  }
+
+  #recordEvent(kind: string, reason: string, atNs: bigint, detail: Readonly<Record<string, unknown>> = {}): void {
+    this.#context.collector.note(kind, reason, detail, atNs).catch(() => {})
+  }
+
+  /**
+   * @param requestedTarget the target as the runbook states it
+   * @returns when the fault took effect, or null if an optional fault was skipped
+   * @throws Error if the fault could not be injected or fully verified
+   */
+  async inject(spec: FaultSpec, note: Note, requestedTarget = spec.target): Promise<FaultEffect | null> {
+    const { world, drill, collector } = this.#context
+    await this.#watch.start()
+    const isOptional = handlerOf(spec.kind).isOptional?.(spec) ?? false
+    const { id, kind, target, background } = spec
+    const role = requestedTarget === target ? {} : { requestedTarget }
+    const identity = { id, kind, target, background, ...role, isolatedAreas: [...isolatedAreas(world.topology, spec)] }
+    this.#injecting.add(identity)
+    const injection = injectFault(world, drill, spec).finally(() => this.#injecting.delete(identity))
+    const injected = await injection.catch((error: unknown) => {
+      if (error instanceof NothingToBreak && isOptional) return error
+      if (error instanceof InjectionFailed) this.#keepBroken(identity, error)
+      throw error
+    })
+    if (injected instanceof NothingToBreak) {
+      note(`skipped: ${injected.message}`)
+      return null
+    }
+    const { entry, effect } = injected
+    this.#outside.registerOwnFault(entry)
+    const fault: LiveFault = {
+      entry,
+      record: newRecord(identity, effect),
+      healing: null,
+      healsInBackground: isOptional,
+    }
+    this.#faults.push(fault)
+    this.#watch.begin(entry, effect)
+    this.#keepRenewing()
+    await collector.note('fault', `${kind} of ${target}`, { id, ...role }, effect.firstNs)
+    note(await this.#prove(fault))
+    // Start this after verification, because a process that has not exited yet would appear to have restarted.
+    if (isMomentary(handlerOf(spec.kind))) void this.#noteReturn(fault)
+    return effect
+  }
+
+  /** Records a failed injection. If it could not be undone, it is healed later like any other fault. */
+  #keepBroken(identity: FaultIdentity, error: InjectionFailed): void {
+    const record = brokenRecord(identity, error)
+    if (error.isUndone) this.#broken.push(record)
+    else {
+      this.#faults.push({ entry: error.entry, record, healing: null, healsInBackground: false })
+      this.#keepRenewing()
+    }
+  }
+
+  /** Records when a killed process has restarted. Later errors are not attributed to the fault. Never rejects. */
+  async #noteReturn(fault: LiveFault): Promise<void> {
+    const { world } = this.#context
+    const { entry } = fault
+    while (!this.#stopped && fault.healing === null && fault.record.healedNs === null) {
+      await sleep(returnEveryMs, undefined, { ref: false })
+      const isBack = await handlerOf(entry.kind)
+        .isHealed(world, entry)
+        .then((proof) => proof !== null)
+        .catch(() => false)
+      const nowNs = isBack ? await clockNs(world).catch(() => null) : null
+      // If a heal has started in the meantime, the heal determines the end time.
+      if (nowNs === null || fault.healing !== null) continue
+      fault.record = { ...fault.record, backNs: nowNs.toString() }
+      return
+    }
+  }
+
+  /** Verifies that the fault is active. A fault that fails verification is recorded with a duration of zero. */
+  async #prove(fault: LiveFault): Promise<string> {
+    try {
+      const proof = await proveFault(this.#context.world, fault.entry)
+      fault.record = { ...fault.record, proof }
+      return proof
+    } catch (error) {
+      const { firstNs } = fault.record
+      const why = messageOf(error)
+      fault.record = {
+        ...fault.record,
+        proof: `none: ${why}`,
+        endedNs: firstNs,
+        endedBy: `it could not be fully verified: ${why}`,
+      }
+      throw error
+    }
+  }
+
+  /** Does nothing if the fault was not injected or is already healed. */
+  async heal(id: string, note: Note): Promise<void> {
+    const fault = this.#faults.find((each) => each.record.id === id)
+    if (fault === undefined || fault.record.healedNs !== null) return
+    fault.healing ??= this.#heal(fault, note)
+    if (!fault.healsInBackground) note(await fault.healing)
+    // `healRest` checks the result at the end of the method.
+    else fault.healing.catch(() => {})
+  }
+
+  isKnown(id: string): boolean {
+    return this.#faults.some((each) => each.record.id === id)
+  }
+
+  /** Heals all remaining faults, newest first but concurrently, as one may wait for another. @returns error messages */
+  async healRest(note: Note): Promise<readonly string[]> {
+    const left = this.#faults.filter(({ record }) => record.healedNs === null).toReversed()
+    const errors: string[] = []
+    await Promise.all(
+      left.map(async (fault) => {
+        note(`healing ${fault.record.id}`)
+        await (fault.healing ?? this.#heal(fault, note, undoFaultWithRetry)).catch((error: unknown) => {
+          errors.push(messageOf(error))
+        })
+      }),
+    )
+    return errors
+  }
+
+  async #heal(fault: LiveFault, note: Note, undo: typeof undoFaultWithRetry = undoFault): Promise<string> {
+    const { world, collector } = this.#context
+    await this.#watch.end(fault.entry.id)
+    const { endedNs, endedBy, firstNs, id } = this.#currentRecord(fault)
+    if (endedNs !== null)
+      note(
+        `the fault had already ended ${formatMs(Number(BigInt(endedNs) - BigInt(firstNs)) / 1e6)} after it began: ${endedBy}`,
+      )
+    // If the heal is retried, keep the start time of the first attempt.
+    const beganNs = fault.record.healBeganNs ?? (await clockNs(world).catch(() => null))?.toString() ?? null
+    fault.record = { ...fault.record, healBeganNs: beganNs }
+    try {
+      const { proof, atNs } = await undo(world, fault.entry)
+      fault.record = { ...fault.record, healedNs: atNs.toString(), healProof: proof }
+      await collector.note('healed', proof, { id }, atNs)
+      return proof
+    } catch (error) {
+      fault.healing = null
+      throw error
+    }
+  }
+
+  #currentRecord({ entry, record }: LiveFault): FaultRecord {
+    const { momentary, ended, blindMs } = this.#watch.observed(entry.id)
+    if (record.endedNs !== null || ended === null) return { ...record, momentary, blindMs }
+    return { ...record, momentary, blindMs, endedNs: ended.atNs.toString(), endedBy: ended.why, expired: ended.expired }
+  }
+
+  /** Renews the leases of open-ended faults until their heal completes, so that the watchdog does not intervene. */
+  #keepRenewing(): void {
+    this.#renewing ??= setTimeout(() => void this.#renew(), renewIntervalMs).unref()
+  }
+
+  async #renew(): Promise<void> {
+    const left = this.#faults.filter(({ entry, record }) => entry.leased === true && record.healedNs === null)
+    await Promise.allSettled(left.map(async ({ entry }) => renewFault(this.#context.world, entry)))
+    this.#renewing = undefined
+    if (left.length > 0 && !this.#stopped) this.#keepRenewing()
+  }
+}
+
+function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultEffect): FaultRecord {
+  return {
+    ...identity,
+    outside: false,
+    firstNs: firstNs.toString(),
+    lastNs: lastNs.toString(),
+    proof: 'not yet proven',
+    healedNs: null,
+    healProof: null,
+    healBeganNs: null,
+    momentary: false,
+    backNs: null,
+    endedNs: null,
+    endedBy: null,
+    blindMs: 0,
+  }
+}
+
+function brokenRecord(identity: FaultIdentity, { message, effect, isUndone }: InjectionFailed): FaultRecord {
+  return {
+    ...newRecord(identity, effect),
+    proof: `none: ${message}`,
+    healedNs: isUndone ? effect.lastNs.toString() : null,
+    healProof: isUndone ? 'the partial injection was undone' : null,
+    healBeganNs: isUndone ? effect.lastNs.toString() : null,
+    endedNs: effect.firstNs.toString(),
+    endedBy: `the injection failed partway: ${message}`,
+  }
+}

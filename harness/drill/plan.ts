@@ -1,0 +1,173 @@
+// Describes what a drill would do, for `run --dry-run`. Pure.
+import { hasRole, nominalTarget } from '#harness/runbook/role-targets.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { handlerOf } from '#chaos/library.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
+import type { AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
+import { describeAbortConditions } from './abort-conditions.ts'
+import { redactRunbook, runbookRedactor } from './redaction.ts'
+import { meanGaps } from '#harness/runbook/measurability.ts'
+import { formatExactMs } from '#runtime/exact-ms.ts'
+import { branchesOf, rollbackLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { parameterValues } from '#harness/runbook/parameters.ts'
+import { formatExactPercent } from '#harness/report/format-metrics.ts'
+import { durationOf } from '#harness/runbook/spans.ts'
+import { titleOf } from '#harness/runbook/titles.ts'
+import { describeTopology } from '#harness/runbook/describe-topology.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+
+const eventDescriptions: Readonly<Record<AwaitedEvent, string>> = {
+  suspected: 'the primary is suspected to have failed',
+  'failover-complete': 'a new primary has taken over',
+  'write-acked': 'a write sent after the last fault or operator command is acked',
+  steady: 'the steady-state hypothesis is met in each area',
+  resynced: 'every replica streams from the primary and every service is running',
+  'home-primary': 'the home region is primary',
+}
+
+/** Formats 90,000 as `1 min 30 s`. */
+function formatMinutes(ms: number): string {
+  const seconds = Math.ceil(ms / 1000)
+  const [minutes, rest] = [Math.floor(seconds / 60), seconds % 60]
+  return minutes === 0 ? `${rest} s` : rest === 0 ? `${minutes} min` : `${minutes} min ${rest} s`
+}
+
+function describeFaultDuration(fault: FaultSpec): string {
+  return fault.for === undefined
+    ? 'lasts until healed, or for at most one minute after the drill is killed'
+    : `always healed after ${formatExactMs(fault.for)}`
+}
+
+function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
+  const notes = step.notes === undefined ? [] : [`notes: ${step.notes}`]
+  if (step.skipped !== undefined) return [...notes, `skipped: ${step.skipped}`]
+  const custom = step.exec ?? step.http
+  if (custom !== undefined) {
+    const required = Object.entries({ ...(step.http && { status: '2xx' }), ...custom.expect }).map(([name, value]) =>
+      name === 'output' || name === 'body' ? `${name} contains "${value}"` : `${name} ${value}`,
+    )
+    return [...notes, `requires: ${required.join(', ')}; fails after ${formatExactMs(custom.within)}`]
+  }
+  if (step.fault !== undefined) {
+    const fault = nominalTarget(topology, step.fault)
+    const handler = handlerOf(step.fault.kind)
+    return [
+      ...notes,
+      ...(hasRole(step.fault) ? [`target: resolved at injection, for example ${fault.target}`] : []),
+      `expected: ${handler.expected(topology, fault)}`,
+      `affects: ${handler.touches(topology, fault).join(', ')}`,
+      `${describeFaultDuration(step.fault)}${step.fault.background ? '; in the background' : ''}`,
+    ]
+  }
+  if (step['wait-for'] !== undefined) {
+    const { event, within } = step['wait-for']
+    return [...notes, `until ${eventDescriptions[event]}; fails after ${formatExactMs(within)}`]
+  }
+  if (step.expect !== undefined) {
+    const { failed, acked } = step.expect
+    return [
+      ...notes,
+      ...(failed === undefined ? [] : [`requires: at most ${failed} operations fail during this step`]),
+      ...(acked === undefined ? [] : [`requires: at most ${acked} writes are acked during this step`]),
+    ]
+  }
+  if (step.action !== undefined)
+    return [
+      ...notes,
+      `an operator command moves the primary${step.action['accept-data-loss'] ? ', even if acked writes are lost' : ''}`,
+    ]
+  return notes
+}
+
+function stepLines(topology: Topology, leaf: LeafStep, label: string, indent: string): readonly string[] {
+  const inner = `${indent}${' '.repeat(label.length + 1)}`
+  return [`${indent}${label} ${titleOf(leaf.step)}`, ...detailsOf(topology, leaf.step).map((line) => `${inner}${line}`)]
+}
+
+function methodLines({ topology, method }: Runbook): readonly string[] {
+  return method.flatMap((step, index) => {
+    const label = `${String(index + 1).padStart(2)}.`
+    const path = ['method', index]
+    if (step.parallel === undefined) return stepLines(topology, { path, at: '', step, before: null }, label, '  ')
+    const branches = branchesOf(step, path).flatMap((branch, number) =>
+      branch.flatMap((leaf, within) =>
+        stepLines(topology, leaf, branch.length === 1 ? `${number + 1})` : `${number + 1}.${within + 1})`, '      '),
+      ),
+    )
+    const notes = step.notes === undefined ? [] : [`      notes: ${step.notes}`]
+    return [`  ${label} In parallel:`, ...notes, ...branches]
+  })
+}
+
+function rollbackLines(runbook: Runbook): readonly string[] {
+  const steps = rollbackLeaves(runbook).flatMap((leaf, index) =>
+    stepLines(runbook.topology, leaf, `${String(index + 1).padStart(2)}.`, '  '),
+  )
+  return [...steps, '  then any remaining faults are healed and the load stops']
+}
+
+function describeObjectives({ objectives }: Runbook): string {
+  const timed = new Set(['rto', 'rto-first-write', 'rpo', 'longest-gap', 'failback-gap'])
+  const descriptions = Object.entries(objectives).map(([name, value]) =>
+    name === 'lost-writes' ? `${name} >= ${value}` : `${name} ${timed.has(name) ? formatExactMs(value ?? 0) : value}`,
+  )
+  return descriptions.join('; ') || 'none (measure only)'
+}
+
+/** Describes the measurement resolution, which is limited by the mean gap between operations. */
+function describeResolution(runbook: Runbook): string {
+  const { ofAreaMs, ofWritesMs } = meanGaps(runbook)
+  const formatGap = (ms: number): string => `${Number((ms / 1000).toPrecision(1))} s`
+  const writes = Number.isFinite(ofWritesMs) ? `, ${formatGap(ofWritesMs)} for gaps between acked writes` : ''
+  return `about ${formatGap(ofAreaMs)} for RTO${writes} at this load; coarser if writes hang or clients fall behind`
+}
+
+export function renderPlan({ name, runbook: stated }: LoadedRunbook): string {
+  const runbook = redactRunbook(stated, runbookRedactor(stated))
+  const metadata = { description: runbook.description?.trim(), owner: runbook.owner, tags: runbook.tags.join(', ') }
+  const { load, 'steady-state-hypothesis': hypothesis, 'abort-when': conditions } = runbook
+  const parameters = parameterValues(runbook)
+  const { minMs, maxMs } = durationOf(runbook)
+  const questions = [...runbook.method]
+    .flatMap((step) => [step, ...(step.parallel ?? []).flat()])
+    .filter((each) => each.approve !== undefined)
+  const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}`
+  const parameterLines = Object.entries(runbook.parameters).map(([key, each]) => {
+    const about = typeof each === 'object' && each.description !== undefined ? `  (${each.description})` : ''
+    return `  ${key} = ${String(parameters[key])}${about}`
+  })
+  return [
+    `${runbook.title} (${name}): dry run`,
+    '',
+    ...Object.entries(metadata).flatMap(([key, text = '']) => (text === '' ? [] : [row(key, text)])),
+    row('world', describeTopology(runbook.topology)),
+    row(
+      'load',
+      `${load.rate}/s, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}, from ${load.from.join(', ')}; timeout ${formatExactMs(load.timeout)}`,
+    ),
+    row(
+      'steady state',
+      `success >= ${formatExactPercent(hypothesis['success-rate'])}, p99 <= ${formatExactMs(hypothesis.p99)}`,
+    ),
+    row('objectives', describeObjectives(runbook)),
+    row('resolution', describeResolution(runbook)),
+    row(
+      'aborts when',
+      conditions === undefined
+        ? 'no abort-when: only Ctrl-C or a failed step ends it early'
+        : describeAbortConditions(conditions).join('; '),
+    ),
+    ...(parameterLines.length === 0 ? [] : ['', 'parameters (override with --set name=value)', ...parameterLines]),
+    '',
+    'method',
+    ...methodLines(runbook),
+    '',
+    'rollback (always runs)',
+    ...rollbackLines(runbook),
+    '',
+    row(
+      'duration',
+      `at least ${formatMinutes(minMs)}, at most ${formatMinutes(maxMs)}${questions.length === 0 ? '' : `, plus the time to answer ${questions.length === 1 ? 'a question' : `${questions.length} questions`}`}; excludes starting the world`,
+    ),
+  ].join('\n')
+}

@@ -1,0 +1,97 @@
+// Checks that the world is healthy and idle before a drill, and records the initial state of its stores.
+import type { DrillRecord } from '#harness/measure/record/record.ts'
+import { type DataSetAdapter, dataSetsIn, waitLimitMs } from '#harness/stack.ts'
+import { dormantTargets } from '#world/deployment.ts'
+import type { Check } from '#protocol/journal.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { UserError } from '#runtime/user-error.ts'
+import { labelledConditions, waitUntil } from '#runtime/wait.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { topologyDifferences } from '#world/topology-difference.ts'
+import { linkCounters, readLinksState, readLedger } from '#world/wan-calls.ts'
+import { loadedAreas } from './load.ts'
+import { checkSharedClock } from './one-clock.ts'
+
+/** The drill cannot start because the world is unhealthy, is busy or has a different topology. Exit code 3. */
+export class DrillRefused extends UserError {
+  override readonly name = 'DrillRefused'
+}
+
+/** Initial state of one data set. */
+export interface DataSetBaseline {
+  readonly dataSet: DataSetAdapter
+  readonly epoch: DrillRecord['epochBefore']
+  readonly readFinalState: Awaited<ReturnType<DataSetAdapter['beginDrill']>>
+  readonly readExports: (() => Promise<DrillRecord['exports']>) | undefined
+}
+
+interface DrillBaseline {
+  readonly carried: WanTraffic
+  readonly clock: Check
+  readonly dataSets: readonly DataSetBaseline[]
+}
+
+interface WanTraffic {
+  readonly bytes: number
+  /** Start time of the WAN process. A restart resets the counters. */
+  readonly sinceNs: string
+}
+
+const readyWithinMs = 120_000
+
+export async function readWanTraffic(world: RunningWorld): Promise<WanTraffic> {
+  const [{ links }, { sinceNs }] = await Promise.all([linkCounters(world), readLinksState(world)])
+  return { bytes: links.reduce((sum, link) => sum + link.bytes, 0), sinceNs }
+}
+
+/** @throws DrillRefused, or Interrupted */
+export async function runPreflight(
+  world: RunningWorld,
+  loaded: LoadedRunbook,
+  note: (text: string) => void,
+  signal: AbortSignal,
+): Promise<DrillBaseline> {
+  const differing = topologyDifferences(loaded.runbook.topology, world.topology)
+  if (differing.length > 0)
+    throw new DrillRefused(
+      `world ${world.name} has a different topology: ${differing.map(({ name, actual, wanted }) => `${name} is ${actual}, ${loaded.name} needs ${wanted}`).join('; ')}. Take it down first, or choose another world with --world NAME`,
+    )
+  const ledger = await readLedger(world)
+  if (ledger.length > 0)
+    throw new DrillRefused(
+      `world ${world.name} still has faults (${ledger.map((entry) => `${entry.kind} of ${entry.target}`).join(', ')}): run ./firedrill heal --world ${world.name}`,
+    )
+  const dataSets = dataSetsIn(world)
+  const busy = new Set(
+    (await Promise.all(dataSets.map((each) => loadedAreas(world, undefined, each.clientPort)))).flat(),
+  )
+  if (busy.size > 0)
+    throw new DrillRefused(
+      `another drill is generating load in world ${world.name} (from ${[...busy].join(', ')}). Wait for it to finish or, if it was killed, run ./firedrill heal --world ${world.name}`,
+    )
+  const readers = new Map<DataSetAdapter, DataSetBaseline['readFinalState']>()
+  const check = async (dataSet: DataSetAdapter): Promise<readonly string[]> => {
+    const missing = await dataSet.problems({ atHome: true })
+    if (missing.length > 0) return missing
+    try {
+      readers.set(dataSet, await dataSet.beginDrill(loaded.runbook))
+      return []
+    } catch (error) {
+      return [`cannot read the stores: ${messageOf(error)}`]
+    }
+  }
+  const withinMs = waitLimitMs(world.topology, 'resynced', readyWithinMs)
+  const missing = await waitUntil(() => labelledConditions(dataSets, check), withinMs, signal, note)
+  if (missing.length > 0) throw new DrillRefused(`world ${world.name} is not healthy: ${missing.join('; ')}`)
+  const baselines = dataSets.map(async (dataSet): Promise<DataSetBaseline> => {
+    const current = (await dataSet.epoch?.()) ?? null
+    const epoch = current && { epoch: current.epoch, region: current.region }
+    return { dataSet, epoch, readExports: dataSet.watchExports?.(), readFinalState: readers.get(dataSet)! }
+  })
+  return {
+    dataSets: await Promise.all(baselines),
+    carried: await readWanTraffic(world),
+    clock: await checkSharedClock(world, await dormantTargets(world)),
+  }
+}

@@ -1,0 +1,28 @@
+// Removes passwords from the parts of a runbook that can contain them, before it is displayed or stored.
+import { allLeaves, mapSteps } from '#harness/runbook/method.ts'
+import { parameterValues } from '#harness/runbook/parameters.ts'
+import type { Runbook, SingleStep } from '#protocol/runbook.ts'
+import { mapStrings } from '#runtime/json-strings.ts'
+import { findSecrets, type Redact, redactor } from '#runtime/secrets.ts'
+
+/** Returns a function that removes the passwords found in the runbook's steps, probes and parameters. */
+export function runbookRedactor(runbook: Runbook): Redact {
+  const steps = allLeaves(runbook).map(({ step }) => step.exec?.command ?? step.http)
+  const secrets = [...steps, runbook['abort-when']?.probes, parameterValues(runbook)].flatMap(findSecrets)
+  return redactor(secrets)
+}
+
+export function redactStep<Step extends SingleStep>(step: Step, redact: Redact): Step {
+  const { exec, http, notes, approve } = step
+  return { ...step, ...mapStrings({ exec, http, notes, approve }, redact) }
+}
+
+export function redactRunbook(runbook: Runbook, redact: Redact): Runbook {
+  const { parameters, 'abort-when': conditions } = runbook
+  return {
+    ...runbook,
+    ...mapStrings({ parameters, 'abort-when': conditions }, redact),
+    method: mapSteps(runbook.method, (step) => redactStep(step, redact)),
+    rollback: runbook.rollback.map((step) => redactStep(step, redact)),
+  }
+}

@@ -1,0 +1,259 @@
+// Runs whole drills on a stack without epochs. Its database and clients are simulated on the fake WAN's clock.
+import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, test } from 'node:test'
+import { MockAgent } from 'undici'
+import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import { type DataSetAdapter, registerStack } from '#harness/stack.ts'
+import { areasOf } from '#protocol/layout.ts'
+import { type LoadPlan, type Operation, operation } from '#protocol/operation.ts'
+import { runbook } from '#protocol/runbook.ts'
+import { arrivals } from '#runtime/arrivals.ts'
+import { createFakeWorld } from '#test/fixtures/fake-world.ts'
+import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
+import { liveFolder } from '#world/host/world-files.ts'
+import { redactor } from '#runtime/secrets.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { renderPlan } from './plan.ts'
+import { runDrill } from './run-drill.ts'
+
+const topology = { ...plainTopology, stack: 'simulated' }
+const areas = areasOf(topology)
+const adapters = new WeakMap<RunningWorld, DataSetAdapter>()
+registerStack({
+  ...plainStack,
+  deployment: { ...plainStack.deployment, name: topology.stack },
+  dataSets: (world) => [adapters.get(world)!],
+})
+
+function load(fields: object): LoadedRunbook {
+  const hypothesis = { 'success-rate': '>= 95%', p99: '<= 1s' }
+  const parsed = runbook.parse({
+    title: 'A drill',
+    load: { rate: '15/s', reads: 0, from: areas },
+    'steady-state-hypothesis': hypothesis,
+    ...fields,
+  })
+  return { name: 'drill', runbook: { ...parsed, topology } } as unknown as LoadedRunbook
+}
+
+/** A partition cuts off db1, which keeps acknowledging its own area's writes and loses them. `promote` promotes db2. */
+function simulate(claimants: string[]) {
+  const fake = createFakeWorld(topology)
+  const isCut = (): boolean => fake.links.length > 0
+  const [stored, lost] = [new Set<string>(), new Set<string>()]
+  const log: Operation[] = []
+  const state = { plan: null as LoadPlan | null, untilNs: null as bigint | null, doneNs: 0n }
+  fake.wan.tickNs = 100_000_000n
+  fake.wan.onTick = (nowNs) => {
+    const { plan, untilNs, doneNs } = state
+    state.doneNs = untilNs ?? nowNs
+    if (plan === null) return
+    for (const area of areas)
+      for (const { seq, offsetNs } of arrivals(topology, plan, area)) {
+        const atNs = BigInt(plan.startNs) + offsetNs
+        if (atNs >= state.doneNs) break
+        if (atNs < doneNs) continue
+        const key = `${plan.drill}-${area}-${seq}`
+        const store = isCut() && area === areas[0] ? lost : !isCut() || claimants.includes('db2') ? stored : null
+        store?.add(key)
+        const times = { intendedNs: `${atNs}`, startedNs: `${atNs}`, sentNs: `${atNs}`, doneNs: `${atNs + 1000n}` }
+        const empty = { status: null, id: null, node: null, epoch: null, reason: null }
+        log.push(
+          operation.parse({ area, seq, kind: 'write', key, outcome: store ? 'ok' : 'failed', ...times, ...empty }),
+        )
+      }
+  }
+  const promote = (): string => {
+    claimants.splice(0, Infinity, ...(isCut() ? ['db1'] : []), 'db2')
+    return 'promoted with stack-s3cret'
+  }
+  const logOf = (host: string): readonly Operation[] => log.filter(({ area }) => host === `client.${area}`)
+  const tunnels = new MockAgent()
+  tunnels.disableNetConnect()
+  for (const area of areas)
+    tunnels
+      .get(`http://client.${area}:9000`)
+      .intercept({ path: /operations/ })
+      .reply(({ path }) => {
+        const own = logOf(`client.${area}`)
+        const headers = { 'x-run': 'run', 'x-first': '0', 'x-next': `${own.length}`, 'x-end': `${own.length}` }
+        const data = own
+          .slice(Number(path.split('=')[1]))
+          .map((each) => JSON.stringify(each))
+          .join('\n')
+        return { statusCode: 200, data, responseOptions: { headers } }
+      })
+      .persist()
+  const api = tunnels.get('http://db1.us-east-1:8008')
+  api
+    .intercept({ path: '/switchover', method: 'POST', headers: { authorization: 'Bearer http-s3cret' } })
+    .reply(200, promote)
+  api.intercept({ path: '/metrics' }).reply(200, 'lag_total 99\nlag{to="a b"} 1\nlag{to="c"} 7 1700000000\n').persist()
+  api
+    .intercept({ path: '/api/v1/query?query=up' })
+    .reply(200, { data: { result: [{ value: [1, '0'] }] } })
+    .persist()
+  const control: RunningWorld['gateway']['control'] = async (host, { method, path, body, reply }) => {
+    if (method === 'POST' && path === '/load') state.plan = body as LoadPlan
+    if (path === '/load/end') state.untilNs = BigInt((body as { untilNs: string }).untilNs)
+    if (state.untilNs !== null) fake.wan.onTick?.(state.untilNs)
+    const done = logOf(host).length
+    const running = state.plan !== null && state.untilNs === null
+    return reply.parse({ running, planned: done, done, inFlight: 0, run: 'run', drill: state.plan?.drill })
+  }
+  const world: RunningWorld = {
+    ...fake,
+    name: `test-${randomUUID().slice(0, 8)}`,
+    redact: redactor(['stack-s3cret']),
+    gateway: { ...fake.gateway, tunnels, control },
+    exec: async (target, argv) =>
+      argv[0] === 'promote' ? { exitCode: 0, stdout: promote(), stderr: '' } : fake.exec(target, argv),
+  }
+  const members = topology.regions.map((site, index) => ({ site, service: `db${index + 1}` }))
+  adapters.set(world, {
+    name: 'database',
+    topology,
+    clientPort: 9000,
+    eventSources: [],
+    problems: async () => (isCut() ? ['db1 is cut off'] : []),
+    roles: async () => ({
+      members: members.map((each) => ({ ...each, role: claimants.includes(each.service) ? 'primary' : 'standby' })),
+    }),
+    beginDrill: async () => async () => ({
+      finalReads: { primary: { keys: stored }, derived: {} },
+      checks: [checkAllStoresRead([], false)],
+    }),
+  })
+  return { world, fake, lost }
+}
+
+async function drill(fields: object, claimants = ['db1']) {
+  const { world, fake, lost } = simulate(claimants)
+  const drillsFolder = await mkdtemp(join(tmpdir(), 'drills-'))
+  await using cleanup = new AsyncDisposableStack()
+  for (const path of [drillsFolder, liveFolder(world.name)])
+    cleanup.defer(() => rm(path, { recursive: true, force: true }))
+  const { journal, folder } = await runDrill({
+    world,
+    loaded: load(fields),
+    drillsFolder,
+    seed: 1,
+    progress: { step: (_title, work) => work(() => {}) },
+    approve: () => Promise.resolve(true),
+    signal: new AbortController().signal,
+  })
+  assert.deepEqual([...fake.ledger, ...fake.links], [])
+  for (const parent of [folder, liveFolder(world.name)])
+    for (const file of await readdir(parent, { withFileTypes: true }))
+      if (file.isFile()) assert.ok(!(await readFile(join(parent, file.name), 'utf8')).includes('s3cret'), file.name)
+  return { journal, lost, timeline: await readFile(join(folder, 'timeline.ndjson'), 'utf8') }
+}
+
+const cut = { fault: { id: 'cut', kind: 'partition', target: 'region of primary' } }
+const waitFor = (event: string, within = '60s') => ({ 'wait-for': { event, within } })
+const promote = {
+  exec: { in: 'a standby', command: ['promote', 'postgres://me:url-s3cret@db2'], expect: { output: 'promoted' } },
+}
+const failback = { action: 'failback', skipped: 'unsupported' }
+
+void describe('a drill without epochs', { concurrency: true }, () => {
+  void test('fails over with a script, records the role and finds the lost writes', async () => {
+    const method = [
+      cut,
+      promote,
+      waitFor('failover-complete'),
+      waitFor('steady'),
+      { heal: 'cut' },
+      waitFor('resynced'),
+      failback,
+    ]
+    const { journal, lost, timeline } = await drill({ method })
+    assert.equal(journal.interruption, null)
+    assert.partialDeepStrictEqual(journal.faults, [
+      { target: 'region us-east-1', requestedTarget: 'region of primary', isolatedAreas: ['us-east-1'] },
+    ])
+    assert.ok(lost.size > 0)
+    assert.deepEqual(new Set(journal.lost['database']?.map(({ id }) => id)), lost)
+    assert.equal(journal.steps.at(-1)?.skipped, 'unsupported')
+    assert.match(timeline, /completed on db2.eu-central-1: promoted with \*\*\*/)
+  })
+
+  void test('counts neither the claim nor the acks of a primary that is cut off', async () => {
+    const { journal } = await drill({
+      method: [cut, { parallel: [waitFor('failover-complete', '1s'), waitFor('write-acked', '1s')] }],
+    })
+    assert.match(journal.interruption ?? '', /no member has taken over from db1/)
+    assert.match(journal.interruption ?? '', /no new write has been acked/)
+  })
+
+  void test('counts a switchover by HTTP once, and skips the heal of a skipped fault', async () => {
+    const http = {
+      method: 'POST',
+      url: 'http://primary:8008/switchover',
+      headers: { Authorization: 'Bearer http-s3cret' },
+    }
+    const onHost = { exec: { command: 'echo $FIREDRILL_PRIMARY $FIREDRILL_WORLD', expect: { output: 'db2 test-' } } }
+    const method = [
+      { ...cut, skipped: 'unsupported' },
+      { heal: 'cut' },
+      { http },
+      onHost,
+      waitFor('failover-complete'),
+      onHost,
+      waitFor('failover-complete', '1ms'),
+    ]
+    const { journal } = await drill({ method })
+    assert.equal(journal.steps[1]?.skipped, 'unsupported')
+    assert.equal(
+      journal.steps.findIndex(({ failed }) => failed !== null),
+      6,
+      journal.interruption ?? '',
+    )
+  })
+
+  void test('refuses a role with two primaries, and heals earlier faults', async () => {
+    const { journal } = await drill(
+      { method: [{ fault: { ...cut.fault, id: 'first', target: 'region us-east-1' } }, cut] },
+      ['db1', 'db2'],
+    )
+    assert.match(journal.interruption ?? '', /2 members claim to be primary/)
+    assert.equal(journal.faults.length, 1)
+  })
+
+  const url = 'http://db1:8008/metrics'
+  for (const [probe, status, reason] of [
+    [{ prometheus: { url, metric: 'lag', above: 7 } }, 'pass', /none of these/],
+    [{ prometheus: { url, metric: 'lag', above: 5 } }, 'fail', /the value was 7/],
+    [{ prometheus: { url: 'http://db1:8008', query: 'up', below: 1 } }, 'fail', /the value was 0/],
+    [{ prometheus: { url, metric: 'typo', above: 5 } }, 'unknown', /could not be evaluated/],
+    [{ http: { url, expect: { status: 204 } } }, 'fail', /200 instead of 204/],
+    [{ http: { url: 'http://typo' }, for: '1h' }, 'unknown', /never passed/],
+  ] as const)
+    void test(`a probe gives ${status}: ${reason.source}`, async () => {
+      const hold = status === 'pass' || 'for' in probe ? '1ms' : '60s'
+      const { journal } = await drill({ 'abort-when': { probes: [probe] }, method: [{ hold }] })
+      const check = journal.checks.find(({ name }) => name === 'abort condition')
+      assert.match(check?.reason ?? '', reason)
+      assert.equal(check?.status, status)
+    })
+})
+
+void test('a dry run shows roles, expectations and skipped steps, but no passwords', () => {
+  const commands = [
+    'curl -u me:s3cret1 db',
+    'redis-cli -a s3cret2',
+    'mysql -ps3cret3',
+    "PGPASSWORD='x1 s3cret4' psql",
+    'curl db?token=s3cret5',
+  ]
+  const plan = renderPlan(
+    load({ owner: 'SRE', method: [cut, promote, failback, ...commands.map((command) => ({ exec: { command } }))] }),
+  )
+  assert.match(plan, /owner +SRE.*for example region us-east-1.*output contains "promoted".*skipped: unsupported/s)
+  assert.doesNotMatch(plan, /s3cret/)
+})

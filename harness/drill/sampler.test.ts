@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import '#cli/stacks.ts'
+import { dataSetsIn } from '#harness/stack.ts'
+import { createFakeWorld } from '#test/fixtures/fake-world.ts'
+import { MachineLoad } from './machine-load.ts'
+import { takeSample } from './sampler.ts'
+
+void test('takes no sample and defers the machine reading while the WAN is unreachable', async (context) => {
+  const world = createFakeWorld()
+  const machine = new MachineLoad()
+  const read = context.mock.method(machine, 'read')
+  world.wan.isDead = true
+  assert.equal(await takeSample(world, dataSetsIn(world)[0], machine), null)
+  assert.equal(read.mock.callCount(), 0)
+  world.wan.isDead = false
+  assert.notEqual(await takeSample(world, dataSetsIn(world)[0], machine), null)
+  assert.equal(read.mock.callCount(), 1)
+})

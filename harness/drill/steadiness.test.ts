@@ -1,0 +1,76 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Operation } from '#protocol/operation.ts'
+import { runbook as runbookShape } from '#protocol/runbook.ts'
+import { toOperation, write } from '#test/fixtures/histories.ts'
+import { na } from '#test/fixtures/layouts.ts'
+import { unmetSteadyStateConditions } from './steadiness.ts'
+
+const runbookWith = (p99: string, commit: string) =>
+  runbookShape.parse({
+    title: 'A drill',
+    topology: { commit },
+    load: { rate: '10/s', reads: 0, from: ['na'] },
+    'steady-state-hypothesis': { 'success-rate': '>= 95%', p99 },
+    method: [{ hold: '1s' }],
+  })
+const all = Array.from({ length: 100 }, (_, index) => toOperation(write(index * 100, index * 100 + 20, 1), index))
+const originNs = BigInt(all[0]?.intendedNs ?? 0)
+const at = (ms: number): bigint => originNs + BigInt(ms) * 1_000_000n
+
+/** Evaluates the steady state 9 s after the first operation. */
+function missing(operations: readonly Operation[], disturbedMs = 0, p99 = '<= 500ms', commit = 'quorum'): string {
+  const endedSince = (ns: bigint): readonly Operation[] => operations.filter((each) => BigInt(each.doneNs) >= ns)
+  const known = new Set(operations.map(({ seq }) => seq))
+  return unmetSteadyStateConditions({
+    endedSince,
+    hangingIn: (_, fromNs, untilNs) =>
+      all.filter(
+        (each) => BigInt(each.intendedNs) >= fromNs && BigInt(each.intendedNs) < untilNs && !known.has(each.seq),
+      ).length,
+    countedAreas: () => [na],
+    forbidsStaleReads: commit === 'quorum',
+    runbook: runbookWith(p99, commit),
+    nowNs: at(9000),
+    disturbedNs: at(disturbedMs),
+  }).join()
+}
+
+void test('a healthy service is steady once the 3 s window starts after the last disturbance', () => {
+  const until = all.filter((each) => BigInt(each.doneNs) <= at(9000))
+  assert.equal(missing(until), '')
+  assert.equal(missing(until, 4900), '')
+  assert.match(missing(until, 5100), /3 s of operations since the last fault or operator command/)
+})
+
+void test('with a high latency limit, pending operations neither count as failed nor delay the result', () => {
+  const until = all.filter((each) => BigInt(each.doneNs) <= at(9000))
+  assert.equal(missing(until, 0, '<= 1m'), '')
+  assert.equal(
+    missing(
+      until.filter(({ seq }) => seq < 50 || seq % 2 === 0),
+      0,
+      '<= 1m',
+    ),
+    '',
+  )
+})
+
+void test('hanging operations count as failed', () => {
+  const until = all.filter((each) => BigInt(each.doneNs) <= at(9000))
+  assert.match(missing(until.filter(({ seq }) => seq < 50 || seq % 2 === 0)), /^na: 15 of 30 operations succeeded/)
+  assert.match(missing(until.filter(({ seq }) => seq < 75)), /^na: 25 of 30 operations succeeded/)
+  assert.match(missing([]), /^na: 0 of \d+ operations succeeded, p99 none/)
+})
+
+void test('with commit: async, reads of lost orders do not prevent a steady state', () => {
+  const withReads = (status: number): readonly Operation[] =>
+    all.map((each) =>
+      each.seq % 2 === 0
+        ? each
+        : { ...each, kind: 'read', outcome: 'failed', ...(status === 404 ? { stale: true } : {}) },
+    )
+  assert.equal(missing(withReads(404), 0, '<= 500ms', 'async'), '')
+  assert.match(missing(withReads(503), 0, '<= 500ms', 'async'), /15 of 30/)
+  assert.match(missing(withReads(404)), /15 of 30/)
+})

@@ -1,0 +1,48 @@
+// Live status of a running step, for display only. It uses data that was already collected and sends no requests.
+import { percentile } from '#harness/measure/incidents/service.ts'
+import { siteEntries } from '#protocol/layout.ts'
+import type { SingleStep } from '#protocol/runbook.ts'
+import type { Region } from '#protocol/sites.ts'
+import type { Collector } from './collector.ts'
+
+const windowMs = 3000
+/** Operations are fetched every two seconds, so an area that was not read for this long is unreachable. */
+const staleAfterMs = 5000
+
+export interface StepStatus {
+  /** Time until a `hold` ends or another step times out; null without a time limit. */
+  readonly remainingMs: number | null
+  /** The primary with the highest epoch; null if no primary responded to the latest sample. */
+  readonly primary: Region | null
+  /** Ratio from 0 to 1 over the latest three seconds of operations; null without recent data. */
+  readonly successRate: number | null
+  /** Latency of the successful operations in the same window; null if there are none. */
+  readonly p99Ms: number | null
+}
+
+type StatusSource = Pick<Collector, 'operations' | 'samples' | 'endedSince' | 'areasRead'>
+
+/** Returns a function that reads the current status of a step that starts now. */
+export function trackStepStatus(
+  step: Pick<SingleStep, 'hold' | 'wait-for' | 'exec' | 'http'>,
+  source: StatusSource,
+): () => StepStatus {
+  const startMs = performance.now()
+  const limitMs = step.hold ?? (step['wait-for'] ?? step.exec ?? step.http)?.within
+  return () => {
+    const latest = source.areasRead(staleAfterMs).length === 0 ? undefined : source.operations.at(-1)
+    const recent = latest === undefined ? [] : source.endedSince(BigInt(latest.doneNs) - BigInt(windowMs * 1e6))
+    const latenciesMs = recent
+      .filter(({ outcome }) => outcome === 'ok')
+      .map(({ intendedNs, doneNs }) => Number(BigInt(doneNs) - BigInt(intendedNs)) / 1e6)
+    const [primary] = siteEntries(source.samples.at(-1)?.nodes ?? {})
+      .filter(([, node]) => node.role === 'primary')
+      .toSorted(([, left], [, right]) => (right.epoch ?? 0) - (left.epoch ?? 0))
+    return {
+      remainingMs: limitMs === undefined ? null : Math.max(0, limitMs - (performance.now() - startMs)),
+      primary: primary?.[0] ?? null,
+      successRate: recent.length === 0 ? null : latenciesMs.length / recent.length,
+      p99Ms: percentile(latenciesMs, 0.99),
+    }
+  }
+}

@@ -1,0 +1,463 @@
+// Executes a runbook's method and rollback, and records the start and end time of each step.
+import { crc32 } from 'node:zlib'
+import type { ExecutedStep } from '#harness/measure/record/record.ts'
+import { branchesOf, methodLeaves, rollbackLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import { hasRole, resolveAction, resolveTarget } from '#harness/runbook/role-targets.ts'
+import { kindOf, titleOf } from '#harness/runbook/titles.ts'
+import { stackOf, waitLimitMs } from '#harness/stack.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
+import type { Check, FaultRecord } from '#protocol/journal.ts'
+import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
+import type { Failure } from '#runtime/failure.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { createRandom } from '#runtime/random.ts'
+import { Interrupted, toInterruptedError, pause, throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
+import type { Redact } from '#runtime/secrets.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { AwaitedEvents, type Baseline, type Lane } from './awaited-events.ts'
+import { type CustomStep, prepareExec, prepareHttp, runCustomStep, type TargetScope } from './custom-steps.ts'
+import { type CountedAreas, trackIsolation } from './isolation.ts'
+import { LiveFaults } from './live-faults.ts'
+import { type Note, runBranches, type Progress } from './progress.ts'
+import { redactStep } from './redaction.ts'
+import type { OperatorCommand } from './stack-support.ts'
+import { trackStepStatus } from './step-status.ts'
+
+/** An operator command that the method did not wait for. `at` is the step's path in the runbook. */
+interface PendingCommand {
+  readonly at: string
+  readonly answered: Promise<{ readonly failed: string | null; readonly atNs: bigint }>
+}
+
+/** The times and the error of an operator command for one data set, as far as they are known. */
+type CommandProgress = Partial<Pick<ExecutedStep, 'fromNs' | 'toNs' | 'failed'>>
+
+/** Skips the remaining method steps. The drill still rolls back, heals and reports. */
+export class StepFailed extends Error {
+  override readonly name = 'StepFailed'
+}
+
+/** A health check makes several requests per region, and competes with the region that is starting. */
+const resyncPollMs = 750
+const steadyWithinMs = 30_000
+/** Events that require an earlier fault or operator command. */
+const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
+/** Events that show that the stack has finished reacting to a disturbance. */
+const settling: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'steady', 'resynced', 'home-primary'])
+/** Lower streams of the seed generate the load. */
+const targetStream = 100
+
+/** Receives step progress. `at` is the step's path, e.g. `method[2]`. */
+export interface StepsWatcher {
+  began(at: string): void
+  noted(at: string, note: string): void
+  ended(at: string, failed: string | null, isSkipped: boolean): void
+}
+
+/** State of one sequence of steps. `wait-for` considers only events after the branch's latest disturbance. */
+interface Branch {
+  readonly progress: Progress
+  readonly signal: AbortSignal
+  /** During a rollback, a command is skipped if its target region is already primary. */
+  readonly rollingBack: boolean
+  /**
+   * The state before the latest operator command or run of consecutive faults. The first fault of a run can trigger a
+   * failover before the last one is injected.
+   */
+  before: Baseline
+  /** Time of the latest fault, operator command or custom step. */
+  disturbedNs: bigint
+  /** True if the previous step was a fault. */
+  followsFault: boolean
+  /** True from a disturbance until a heal or an awaited recovery. A custom step in that period keeps `before`. */
+  isUnsettled: boolean
+}
+
+export interface StepsContext {
+  readonly world: RunningWorld
+  /** Includes the passwords that the steps need. */
+  readonly runbook: Runbook
+  readonly redact: Redact
+  /** The first lane records all harness events, and roles refer to its data set. */
+  readonly lanes: readonly [Lane, ...Lane[]]
+  readonly seed: number
+  readonly drill: string
+  readonly progress: Progress
+  /** `from` describes the source of the answer, e.g. "from the dashboard". */
+  readonly approve: (
+    question: string,
+    signal: AbortSignal,
+  ) => Promise<{ readonly approved: boolean; readonly from: string }>
+  readonly signal: AbortSignal
+  readonly watcher: StepsWatcher
+}
+
+export class StepRunner {
+  readonly countedAreas: CountedAreas
+  readonly #context: StepsContext & Lane
+  readonly #events: AwaitedEvents
+  /** When each command or custom step was sent. The steady-state check before it takes seconds. */
+  readonly #startedNs = new Map<string, bigint>()
+  readonly #commands = new Map<string, ExecutedStep['command']>()
+  readonly #taken = new Map<string, ExecutedStep>()
+  readonly #faults: LiveFaults
+  readonly #pendingCommands: PendingCommand[] = []
+  /** Progress of each operator command, by step path and then by data set. */
+  readonly #commandProgress = new Map<string, ReadonlyMap<string, CommandProgress>>()
+  #disturbed = false
+  /** State of the method's main branch. The rollback inherits it, so that it can wait for effects of the method. */
+  #last: Pick<Branch, 'before' | 'disturbedNs' | 'isUnsettled'>
+
+  constructor(context: StepsContext) {
+    const { lanes } = context
+    this.#context = { ...lanes[0], ...context }
+    this.#faults = new LiveFaults(this.#context)
+    this.countedAreas = trackIsolation(context.runbook, lanes[0].collector, () => this.#faults.isolating)
+    this.#events = new AwaitedEvents(lanes, this.countedAreas)
+    const before = { epochs: lanes.map((each) => each.epochBefore), primaries: [], atNs: 0n }
+    this.#last = { before, disturbedNs: 0n, isUnsettled: false }
+  }
+
+  get faults(): readonly FaultRecord[] {
+    return this.#faults.records
+  }
+
+  /** The executed steps for one data set, by start time. A command that did not apply to it has `action: null`. */
+  takenFor(dataSet: string): readonly ExecutedStep[] {
+    return [...this.#taken.values()]
+      .map((each) => this.#takenBy(each, dataSet))
+      .toSorted((left, right) => (BigInt(left.fromNs) < BigInt(right.fromNs) ? -1 : 1))
+  }
+
+  #takenBy(step: ExecutedStep, dataSet: string): ExecutedStep {
+    const progress = this.#commandProgress.get(step.at)
+    if (progress === undefined || progress.size === 0 || this.#context.lanes.length === 1) return step
+    // Without an entry, the command and any failure concern other data sets.
+    return { ...step, failed: null, ...(progress.get(dataSet) ?? { action: null }) }
+  }
+
+  /** @throws StepFailed, Interrupted */
+  async method(): Promise<void> {
+    const { runbook, progress, signal } = this.#context
+    const main: Branch = { progress, signal, rollingBack: false, followsFault: false, ...this.#last }
+    this.#last = main
+    const leaves = methodLeaves(runbook)
+    for (const [index, step] of runbook.method.entries()) {
+      const branches = branchesOf(step, ['method', index])
+      const leaf = leaves.find((each) => each.at === `method[${index}]`)
+      if (branches.length > 0) await this.#runParallel(branches, main)
+      else if (leaf !== undefined) await this.#perform(leaf, main)
+    }
+    throwIfInterrupted(signal)
+  }
+
+  /**
+   * Attempts every rollback step, regardless of earlier failures and of Ctrl-C.
+   * @param lost aborted when the world lock is lost
+   */
+  async rollback(lost: AbortSignal = new AbortController().signal): Promise<readonly Failure[]> {
+    const { runbook, progress, collector } = this.#context
+    const branch: Branch = { ...this.#last, progress, signal: lost, rollingBack: true, followsFault: false }
+    const failures: Failure[] = []
+    for (const leaf of rollbackLeaves(runbook))
+      await this.#perform(leaf, branch).catch(async (error: unknown) => {
+        // Only the loss of the world lock interrupts a rollback.
+        const isLost = error instanceof Interrupted
+        failures.push(isLost ? { reason: error.message, isExcused: true } : await collector.clock.failureOf(error))
+      })
+    return failures
+  }
+
+  /**
+   * If a branch fails, the others continue, because they may repair what it broke. A denied approval, Ctrl-C or an
+   * abort condition stops all branches.
+   */
+  async #runParallel(branches: readonly (readonly LeafStep[])[], main: Branch): Promise<void> {
+    throwIfInterrupted(main.signal)
+    const failures: unknown[] = []
+    const stopping = new AbortController()
+    const signal = AbortSignal.any([main.signal, stopping.signal])
+    const copies = branches.map((): Branch => ({ ...main, signal }))
+    await runBranches(
+      main.progress,
+      branches.map((leaves, index) => async (progress) => {
+        const own = Object.assign(copies[index] ?? { ...main, signal }, { progress })
+        try {
+          for (const leaf of leaves) await this.#perform(leaf, own)
+        } catch (error) {
+          failures.push(error)
+          if (error instanceof Interrupted) stopping.abort(error)
+        }
+      }),
+    )
+    const disturbed = copies.filter((each) => each.disturbedNs > main.disturbedNs)
+    const [first] = disturbed.toSorted((left, right) => (left.before.atNs < right.before.atNs ? -1 : 1))
+    if (first !== undefined) main.before = first.before
+    for (const { disturbedNs } of disturbed) if (disturbedNs > main.disturbedNs) main.disturbedNs = disturbedNs
+    main.followsFault = copies.every((each) => each.followsFault)
+    main.isUnsettled = disturbed.some((each) => each.isUnsettled) || copies.every((each) => each.isUnsettled)
+    const interrupted = failures.find((each) => each instanceof Interrupted)
+    if (interrupted !== undefined) throw interrupted
+    if (failures.length > 0)
+      throw new StepFailed(failures.map((each) => (each instanceof Error ? each.message : String(each))).join('; '))
+  }
+
+  /** @throws StepFailed, Interrupted */
+  async #perform(leaf: LeafStep, branch: Branch): Promise<void> {
+    const { watcher, collector, redact } = this.#context
+    const { at } = leaf
+    const step = redactStep(leaf.step, redact)
+    const skipped = step.skipped ?? this.#skippedHeal(step)
+    throwIfInterrupted(branch.signal)
+    const title = branch.rollingBack ? `Rollback: ${titleOf(step)}` : titleOf(step)
+    const fromNs = (await collector.clock.now()).atNs
+    let failed: string | null = null
+    let action = skipped === undefined ? (step.action?.kind ?? null) : null
+    watcher.began(at)
+    // A changing status line would overwrite the approval prompt.
+    const readStatus = step.approve === undefined ? trackStepStatus(step, collector) : undefined
+    try {
+      await branch.progress.step(
+        skipped === undefined ? title : `${title} (skipped)`,
+        async (note) => {
+          const noteBoth: Note = (text) => {
+            note(text)
+            watcher.noted(at, text)
+          }
+          if (step.notes !== undefined) note(step.notes)
+          if (skipped !== undefined) noteBoth(`skipped: ${skipped}`)
+          else if (await this.#isRedundant(leaf, branch, noteBoth)) action = null
+          else await this.#do(leaf, branch, noteBoth)
+        },
+        readStatus,
+      )
+      if (skipped === undefined) branch.followsFault = step.fault !== undefined
+    } catch (error) {
+      failed = messageOf(error)
+      throw error instanceof Interrupted ? error : new StepFailed(`${title}: ${failed}`)
+    } finally {
+      const toNs = (await collector.clock.now()).atNs
+      this.#taken.set(at, {
+        at,
+        title,
+        kind: kindOf(step),
+        fromNs: (this.#startedNs.get(at) ?? fromNs).toString(),
+        toNs: toNs.toString(),
+        failed,
+        action,
+        ...(this.#commands.has(at) ? { command: this.#commands.get(at) } : {}),
+        ...(skipped === undefined ? {} : { skipped }),
+      })
+      watcher.ended(at, failed, skipped !== undefined)
+    }
+  }
+
+  #skippedHeal({ heal }: SingleStep): string | undefined {
+    if (heal === undefined) return undefined
+    return methodLeaves(this.#context.runbook).find(({ step }) => step.fault?.id === heal)?.step.skipped
+  }
+
+  /** Whether to skip a command whose target is already primary. Applies to rollbacks and single-region failbacks. */
+  async #isRedundant({ at, step }: LeafStep, branch: Branch, note: Note): Promise<boolean> {
+    const { action } = step
+    if (action === undefined) return false
+    const hasOneRegion = this.#context.runbook.topology.regions.length === 1
+    if (!branch.rollingBack && !(action.kind === 'failback' && hasOneRegion)) return false
+    const { world } = this.#context
+    const reason =
+      (await stackOf(world.topology).drills?.explainRedundancy(world, await this.#commandOf(at, action))) ?? null
+    if (reason !== null) note(`skipped: ${reason}`)
+    return reason !== null
+  }
+
+  async #commandOf(at: string, action: ActionSpec): Promise<OperatorCommand> {
+    const { lanes } = this.#context
+    const { dataSet } = lanes.find((each) => each.dataSet.name === action['data-set']) ?? lanes[0]
+    const { to = null } =
+      action.to === 'standby' ? resolveAction(dataSet.topology, action, await dataSet.roles()) : action
+    this.#commands.set(at, { kind: action.kind, to })
+    return { kind: action.kind, to, acceptDataLoss: action['accept-data-loss'], dataSet: action['data-set'] }
+  }
+
+  /** Waits for all commands with `wait: false`, and extends their steps so that new epochs are attributed to them. */
+  async waitForCommands(): Promise<void> {
+    for (const { at, answered } of this.#pendingCommands) {
+      const { failed, atNs } = await answered
+      const step = this.#taken.get(at)
+      if (step !== undefined) this.#taken.set(at, { ...step, failed, toNs: atNs.toString() })
+    }
+  }
+
+  /** Starts monitoring the world for external faults. */
+  startWatching(): Promise<void> {
+    return this.#faults.start()
+  }
+
+  /** @returns a check of whether monitoring had gaps */
+  stopWatching(): Promise<Check> {
+    return this.#faults.stop()
+  }
+
+  /** Heals this drill's remaining faults, newest first. @returns one message per failure */
+  healRest(note: Note): Promise<readonly string[]> {
+    return this.#faults.healRest(note)
+  }
+
+  async #do(leaf: LeafStep, branch: Branch, note: Note): Promise<void> {
+    const { at, step } = leaf
+    const { exec, http } = step
+    if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)
+    if (http !== undefined) await this.#runCustom(leaf, () => prepareHttp(this.scopeOf(at), http), branch, note)
+    if (step.hold !== undefined) await pause(step.hold, branch.signal)
+    if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
+    if (step['wait-for'] !== undefined)
+      await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
+    if (step.approve !== undefined) await this.#approve(this.#context.redact(step.approve), branch)
+    if (step.action?.wait === true) await this.#runCommand(at, step.action, branch, note)
+    if (step.action?.wait === false) await this.#startCommand(at, step.action, branch, note)
+    if (step.heal !== undefined) {
+      await this.#faults.heal(step.heal, note)
+      branch.isUnsettled = false
+      if (branch.rollingBack && !this.#faults.isKnown(step.heal)) note('skipped: the fault was not injected')
+    }
+  }
+
+  async #approve(question: string, { signal }: Branch): Promise<void> {
+    const { approve, collector } = this.#context
+    const answer = await approve(question, signal).catch((error: unknown) => {
+      throw signal.aborted ? toInterruptedError(signal) : error
+    })
+    throwIfInterrupted(signal)
+    await collector.note('approval', `${question} ${answer.approved ? 'Yes' : 'No'}, ${answer.from}`)
+    if (!answer.approved) throw new Interrupted(`not approved (${answer.from})`)
+  }
+
+  /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
+  async #beforeDisturbance(branch: Branch, keepsBaseline: boolean, note: Note): Promise<void> {
+    const { world, collector } = this.#context
+    if (!this.#disturbed && !branch.rollingBack) {
+      const withinMs = waitLimitMs(world.topology, 'steady', steadyWithinMs)
+      const missing = await waitUntil(() => this.#events.missingForSteadyState(null), withinMs, branch.signal, note)
+      if (missing.length > 0) throw new StepFailed(`no steady state before the first fault: ${missing.join('; ')}`)
+      this.#disturbed = true
+    }
+    if (!keepsBaseline) branch.before = await this.#events.readBaseline(branch.before)
+    branch.disturbedNs = (keepsBaseline ? await collector.clock.now() : branch.before).atNs
+    branch.isUnsettled = true
+  }
+
+  /** Each step has its own random numbers, so that the timing of parallel branches does not change the targets. */
+  scopeOf(at: string): TargetScope {
+    const { world, dataSet, seed } = this.#context
+    return { world, dataSet, random: createRandom((seed ^ crc32(at)) >>> 0, targetStream) }
+  }
+
+  async #runCustom(
+    { at, step }: LeafStep,
+    prepare: () => Promise<CustomStep>,
+    branch: Branch,
+    note: Note,
+  ): Promise<void> {
+    const { collector, redact } = this.#context
+    await this.#beforeDisturbance(branch, branch.isUnsettled, note)
+    const custom = await prepare()
+    const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
+    this.#startedNs.set(at, await collector.note(kind, title, detail))
+    const { output, failed } = await runCustomStep(custom, redact, branch.signal)
+    const excerpt = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(-200)
+    const summary = `${failed ?? 'completed'} on ${custom.target}${excerpt === '' ? '' : `: ${excerpt}`}`
+    // Writes acked while it ran do not show recovery.
+    branch.disturbedNs = await collector.note(`${kind}-ended`, summary, { ...detail, output })
+    throwIfInterrupted(branch.signal)
+    if (failed !== null) throw new StepFailed(summary)
+    note(summary)
+  }
+
+  async #inject(at: string, requested: FaultSpec, branch: Branch, note: Note): Promise<void> {
+    await this.#beforeDisturbance(branch, branch.followsFault, note)
+    const { world, dataSet, random } = this.scopeOf(at)
+    const roles = hasRole(requested) ? await dataSet.roles() : { members: [] }
+    const spec = resolveTarget(world.topology, requested, roles, random)
+    const effect = await this.#faults.inject(spec, note, requested.target)
+    // Writes acked during the injection do not show recovery.
+    if (effect !== null) branch.disturbedNs = effect.lastNs
+  }
+
+  async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {
+    const { collector } = this.#context
+    if (branch.rollingBack && branch.disturbedNs === 0n && requiresDisturbance.has(event))
+      return note('skipped: no fault or operator command could have caused this event')
+    const check = this.#events.checkFor(event, branch.before, branch.disturbedNs)
+    // Keep polling after an error, because the host may recover before the timeout.
+    const poll = async (): Promise<readonly string[]> =>
+      check().catch((error: unknown) => {
+        if (error instanceof Interrupted) throw error
+        return [messageOf(error)]
+      })
+    const missing = await waitUntil(
+      poll,
+      withinMs,
+      branch.signal,
+      note,
+      event === 'resynced' ? resyncPollMs : undefined,
+    )
+    if (missing.length > 0) throw new StepFailed(`timed out after ${formatMs(withinMs)}: ${missing.join('; ')}`)
+    if (settling.has(event)) branch.isUnsettled = false
+    note(`reached ${event}`)
+    await collector.note(event, `the harness observed ${event}`)
+  }
+
+  async #startCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
+    const { collector } = this.#context
+    await this.#beforeDisturbance(branch, false, note)
+    const commandSent = Promise.withResolvers<void>()
+    const answer = async (): Promise<{ readonly failed: string | null; readonly atNs: bigint }> => {
+      const failed = await this.#sendCommand(at, action, branch, note, commandSent.resolve)
+        .then(() => null)
+        .catch((error: unknown) => messageOf(error))
+      commandSent.resolve()
+      const atNs = await collector.note('answered', failed ?? `the ${action.kind} completed`)
+      return { failed, atNs }
+    }
+    this.#pendingCommands.push({ at, answered: answer() })
+    await commandSent.promise
+  }
+
+  async #runCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
+    await this.#beforeDisturbance(branch, false, note)
+    await this.#sendCommand(at, action, branch, note)
+    branch.isUnsettled = false
+  }
+
+  /** @param onSent called when the command is sent */
+  async #sendCommand(
+    at: string,
+    action: ActionSpec,
+    branch: Branch,
+    note: Note,
+    onSent: () => void = () => {},
+  ): Promise<void> {
+    const { world, collector, lanes } = this.#context
+    const { drills } = stackOf(world.topology)
+    if (drills === undefined) throw new StepFailed(`this stack has no ${action.kind} command; use an exec or http step`)
+    const progress = new Map<string, CommandProgress>()
+    this.#commandProgress.set(at, progress)
+    this.#startedNs.set(at, branch.disturbedNs)
+    await drills.sendCommand(world, await this.#commandOf(at, action), {
+      signal: branch.signal,
+      report: note,
+      onSend: async (dataSet, to) => {
+        const of = lanes.length === 1 ? '' : ` of ${dataSet}`
+        branch.disturbedNs = await collector.note('ordered', `${action.kind}${of} to ${to ?? 'the best candidate'}`)
+        this.#startedNs.set(at, branch.disturbedNs)
+        progress.set(dataSet, { fromNs: branch.disturbedNs.toString() })
+        onSent()
+      },
+      ended: async (dataSet, failed) => {
+        const toNs = (await collector.clock.now()).atNs.toString()
+        progress.set(dataSet, { ...progress.get(dataSet), toNs, failed })
+      },
+    })
+  }
+}

@@ -1,0 +1,39 @@
+// Extracts violations and inconclusive results from a fuzzed drill's journal. Recovery time is not evaluated.
+import type { Journal } from '#protocol/journal.ts'
+import { fuzzProfileOf } from '../stack-lab.ts'
+
+export interface FuzzFindings {
+  readonly violations: readonly string[]
+  /** Reasons why the run is inconclusive. */
+  readonly unknown: readonly string[]
+}
+
+/** @param epochKnown the highest epoch of earlier runs in the same world; null if there were none */
+export function evaluateRun(journal: Journal, tookMs: number, epochKnown: number | null): FuzzFindings {
+  const { maxRunMs } = fuzzProfileOf(journal.topology)
+  const failedSteps = journal.steps.filter((step) => step.failed !== null && step.kind !== 'action')
+  const failedRecoveries = failedSteps.filter((step) => step.kind === 'wait-for' || step.kind === 'heal')
+  const first = journal.epochs[0]?.epoch ?? null
+  const violations = [
+    ...failedRecoveries.map((step) => `${step.title}: ${step.failed}`),
+    ...journal.objectives.filter((each) => each.status === 'missed').map((each) => `${each.name}: ${each.measured}`),
+    ...journal.checks.filter((each) => each.status === 'fail').map((each) => `${each.name}: ${each.reason}`),
+    ...(epochKnown !== null && first !== null && first < epochKnown
+      ? [`the epoch decreased from ${epochKnown} to ${first}`]
+      : []),
+  ]
+  const recoveryFailed = failedRecoveries.length > 0
+  const unknown = [
+    ...journal.objectives.filter((each) => each.status === 'unknown').map((each) => `${each.name}: ${each.measured}`),
+    ...journal.checks
+      .filter((each) => each.status === 'unknown' && !(each.name === 'drill complete' && recoveryFailed))
+      .map((each) => `${each.name}: ${each.reason}`),
+    ...(tookMs > maxRunMs ? [`took ${(tookMs / 1000).toFixed(1)} s, at most ${maxRunMs / 1000} s are allowed`] : []),
+  ]
+  return { violations, unknown }
+}
+
+/** Returns null if the journal records no epoch. */
+export function highestEpochOf(journal: Journal): number | null {
+  return journal.epochs.reduce<number | null>((highest, { epoch }) => Math.max(highest ?? epoch, epoch), null)
+}

@@ -1,0 +1,111 @@
+// Generates one random fault of a given kind in runbook syntax, so that it can be saved and replayed.
+import type { z } from 'zod'
+import { claimsOf, parseClaim } from '#chaos/conflicts.ts'
+import { isMomentary } from '#chaos/fault.ts'
+import { handlerOf } from '#chaos/library.ts'
+import { containersOf, targetableServices } from '#chaos/proof/targets.ts'
+import { targetName } from '#world/running-world.ts'
+import { nominalTarget, TargetUnresolved } from '#harness/runbook/role-targets.ts'
+import { faultSpec } from '#protocol/faults.ts'
+import { sitesOf } from '#protocol/layout.ts'
+import type { LinkClass, Region } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
+
+/** A fault in runbook syntax. */
+export type FuzzFaultInput = z.input<typeof faultSpec>
+
+type WithoutId<Input> = Input extends unknown ? Omit<Input, 'id' | 'for'> : never
+export interface GeneratedFault {
+  readonly spec: WithoutId<FuzzFaultInput>
+  /** Time from injection to heal. */
+  readonly lastsMs: number
+}
+
+/** Picks a region, with a bias toward the initial primary. */
+export function pickRegion(random: SeededRandom, { regions, home }: Topology): Region {
+  return random.withProbability(0.5) ? home : random.pick(regions)
+}
+
+export function powerLoss(random: SeededRandom, topology: Topology): GeneratedFault {
+  return {
+    spec: { kind: 'power-loss', target: `region ${pickRegion(random, topology)}` },
+    lastsMs: random.between(2000, 6000, 500),
+  }
+}
+
+export function freeze(random: SeededRandom, topology: Topology): GeneratedFault {
+  return {
+    spec: { kind: 'region-freeze', target: `region ${pickRegion(random, topology)}` },
+    lastsMs: random.between(500, 7000, 500),
+  }
+}
+
+/** Mild degradation that must not affect service. */
+function poorLink(random: SeededRandom): Pick<GeneratedFault['spec'] & { kind: 'link-degrade' }, 'jitter' | 'loss'> {
+  return { jitter: random.between(0, 0.1, 0.05), loss: random.pick([0.002, 0.005, 0.01]) }
+}
+
+export function linkDegrade(
+  random: SeededRandom,
+  topology: Topology,
+  classes: readonly LinkClass[] = [],
+): GeneratedFault {
+  const lastsMs = random.between(2000, 8000, 500)
+  if (random.withProbability(0.3))
+    return { spec: { kind: 'link-degrade', target: 'all', ...poorLink(random), background: true }, lastsMs }
+  const isBetweenRegions = random.withProbability(0.7) && topology.regions.length > 1
+  const [from, to] = random.shuffle(isBetweenRegions ? topology.regions : sitesOf(topology))
+  const target = `${from} ${random.pick(['->', '<->'])} ${to}`
+  const linkClass = random.withProbability(0.3) && classes.length > 0 ? random.pick(classes) : null
+  const degradation = random.pick([
+    { loss: 1 },
+    { loss: random.pick([0.05, 0.2, 0.5]) },
+    { delay: `${random.between(100, 600, 50)}ms`, jitter: random.pick([0, 0.5, 1]) },
+    { reorder: random.pick([0.05, 0.3]) },
+    { bandwidth: random.pick(['64kbit', '500kbit', '2Mbit']) },
+  ])
+  return {
+    spec: { kind: 'link-degrade', target, ...degradation, ...(linkClass === null ? {} : { class: linkClass }) },
+    lastsMs,
+  }
+}
+
+export function isolateRegion(random: SeededRandom, topology: Topology): GeneratedFault {
+  return {
+    spec: { kind: 'partition', target: `region ${pickRegion(random, topology)}` },
+    lastsMs: random.between(1000, 8000, 500),
+  }
+}
+
+export function killService(random: SeededRandom, topology: Topology): GeneratedFault {
+  const local = containersOf(topology, pickRegion(random, topology))
+  const target = targetName(random.pick(local.length > 0 ? local : targetableServices(topology)))
+  const signal = random.withProbability(0.75) ? 'kill' : 'stop'
+  return { spec: { kind: 'container-kill', target, signal }, lastsMs: random.between(1000, 7000, 500) }
+}
+
+/**
+ * Returns the containers that a fault kills, pauses or crashes a process in. A schedule allows one such fault per container
+ * at a time, so that each fault can be verified separately.
+ */
+export function claimedContainers(topology: Topology, spec: GeneratedFault['spec']): ReadonlySet<string> {
+  const handler = handlerOf(spec.kind)
+  if (isMomentary(handler)) return new Set(handler.touches(topology, faultSpec.parse({ id: 'generated', ...spec })))
+  return new Set(claimsOf(topology, spec).map((claim) => parseClaim(claim).resource))
+}
+
+const roles = ['primary', 'a standby', 'region of primary', 'region of a standby', 'region second-standby']
+
+/** Replaces a target with the role that it has while the primary is in the home region, if it has one. */
+export function withRoleTarget(topology: Topology, spec: GeneratedFault['spec']): GeneratedFault['spec'] {
+  const role = roles.find((target) => {
+    try {
+      return nominalTarget(topology, { kind: spec.kind, target }).target === spec.target
+    } catch (error) {
+      if (error instanceof TargetUnresolved) return false
+      throw error
+    }
+  })
+  return { ...spec, target: role ?? spec.target } as GeneratedFault['spec']
+}

@@ -1,0 +1,199 @@
+// A fuzzing session: generates, runs and evaluates random drills in one world, and keeps those that do not pass.
+import { isWholeTopology, type TopologySettings } from '#harness/runbook/topology-file.ts'
+import { topologyOptions } from '#world/topology-environment.ts'
+import type { Verdict } from '#protocol/journal.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import type { Progress } from '#harness/drill/progress.ts'
+import {
+  restoreHomePrimary,
+  requireCapacity,
+  prepareWorld,
+  findCapacityShortfalls,
+} from '#harness/drill/ready-world.ts'
+import { DrillRefused } from '#harness/drill/preflight.ts'
+import { runDrill, type DrillOptions, type DrillResult } from '#harness/drill/run-drill.ts'
+import { fuzzProfileOf } from '../stack-lab.ts'
+import { coverageOf, renderCoverage } from './coverage.ts'
+import { generateSchedule, type FuzzSchedule } from './schedule.ts'
+import type { FuzzRun } from './fuzz-run.ts'
+import { highestEpochOf, evaluateRun } from './evaluate.ts'
+import { dropDrill, keepDrill } from './keep-drill.ts'
+import { describeRun, formatFuzzSummary } from './format.ts'
+
+export interface FuzzOptions {
+  readonly world: RunningWorld
+  readonly seed: number
+  /** Numbers of the runs, from 1. */
+  readonly runs: readonly number[]
+  /** The settings that the world's topology was parsed from. */
+  readonly stated: TopologySettings
+  /** Operations per second. */
+  readonly rate: number
+  /** Drills are recorded here, and moved to `drillsFolder` if they are kept. */
+  readonly recordFolder: string
+  readonly drillsFolder: string
+  readonly keepAll: boolean
+  /** Replaces the world after a violation, or when it cannot be repaired. */
+  readonly recreate: (why: string) => Promise<RunningWorld>
+  readonly progress: Progress
+  readonly print: (line: string) => void
+  readonly signal: AbortSignal
+}
+
+export interface FuzzResult {
+  readonly runs: readonly FuzzRun[]
+  readonly verdict: Verdict
+}
+
+/** Operations on the world, which tests replace with fakes. */
+export interface FuzzPorts {
+  ready(world: RunningWorld, options: FuzzOptions): Promise<RunningWorld>
+  findCapacityShortfalls(world: RunningWorld, runbook: Runbook): Promise<readonly string[]>
+  drill(options: DrillOptions): Promise<DrillResult>
+  bringHome(world: RunningWorld, note: (text: string) => void, signal: AbortSignal): Promise<void>
+}
+
+const realPorts: FuzzPorts = {
+  ready: prepareWorld,
+  findCapacityShortfalls,
+  drill: runDrill,
+  bringHome: restoreHomePrimary,
+}
+
+export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts): Promise<FuzzResult> {
+  const { signal, print, runs, seed, rate, stated } = options
+  const { topology } = options.world
+  const beganMs = performance.now()
+  const done: FuzzRun[] = []
+  let { world } = options
+  let epochKnown: number | null = null
+  for (const run of runs) {
+    if (signal.aborted) break
+    const schedule = generateSchedule({ seed, run, topology, rate, stated })
+    try {
+      const next = await worldFor(schedule.runbook, done.at(-1), { ...options, world }, ports)
+      if (next !== world) epochKnown = null
+      world = next
+    } catch (error) {
+      // Still report the completed runs, and base the verdict on them.
+      if (done.length === 0 || !(error instanceof EnvironmentError)) throw error
+      print(`cannot start another run: ${error.message}`)
+      break
+    }
+    if (signal.aborted) break
+    const ended = await runOne({ ...options, world }, ports, { run, schedule, epochKnown })
+    // Discard a run that was interrupted by Ctrl-C.
+    if (signal.aborted) break
+    done.push(ended)
+    for (const line of describeRun(ended)) print(line)
+    epochKnown = ended.journal === null ? epochKnown : (highestEpochOf(ended.journal) ?? epochKnown)
+  }
+  const { generators, maxRunMs } = fuzzProfileOf(topology)
+  const kinds = generators.map(({ kind }) => kind)
+  const coverage = renderCoverage(
+    coverageOf(
+      kinds,
+      done.map((each) => each.schedule),
+    ),
+  )
+  const wallMs = performance.now() - beganMs
+  for (const line of ['', coverage, '', ...formatFuzzSummary(done, runs.length, wallMs, maxRunMs)]) print(line)
+  return {
+    runs: done,
+    verdict: verdictOf(
+      done.map((each) => each.verdict),
+      done.length === runs.length,
+    ),
+  }
+}
+
+/**
+ * Returns the world for the next run. It is recreated after a violation, or if it cannot be repaired or lacks capacity.
+ * @throws EnvironmentError if recreating it fails
+ */
+async function worldFor(
+  runbook: Runbook,
+  last: FuzzRun | undefined,
+  options: FuzzOptions,
+  ports: FuzzPorts,
+): Promise<RunningWorld> {
+  let { world } = options
+  // Recreate after a violation so that the next run does not report it again. `unknown` may only mean a busy machine.
+  if (last?.verdict === 'fail') world = await options.recreate(`run ${last.run} failed`)
+  else if (last?.verdict !== 'pass') world = await ports.ready(world, options)
+  const shortfalls = await ports.findCapacityShortfalls(world, runbook)
+  if (shortfalls.length === 0) return world
+  world = await options.recreate(shortfalls.join('; '))
+  await requireCapacity(world, runbook, ports)
+  return world
+}
+
+function verdictOf(verdicts: readonly Verdict[], complete: boolean): Verdict {
+  if (verdicts.includes('fail')) return 'fail'
+  return verdicts.includes('unknown') || !complete ? 'unknown' : 'pass'
+}
+
+interface Task {
+  readonly run: number
+  readonly schedule: FuzzSchedule
+  readonly epochKnown: number | null
+}
+
+/** Runs one drill, then restores the world's initial state. A failure to do so counts as a violation. */
+async function runOne(options: FuzzOptions, ports: FuzzPorts, { run, schedule, epochKnown }: Task): Promise<FuzzRun> {
+  const { world, progress, signal } = options
+  const beganMs = performance.now()
+  const ended = await ports
+    .drill({
+      world,
+      loaded: { name: schedule.name, file: `${schedule.name}.yaml`, runbook: schedule.runbook },
+      drillsFolder: options.recordFolder,
+      seed: loadSeedOf(options.seed, run),
+      progress,
+      approve: () => Promise.resolve(false),
+      signal,
+    })
+    .catch((error: unknown) => {
+      if (error instanceof DrillRefused) return error
+      throw error
+    })
+  const tookMs = (): number => performance.now() - beganMs
+  const start = { run, schedule, violations: [], journal: null, folder: null }
+  if (ended instanceof DrillRefused) return { ...start, unknown: [ended.message], verdict: 'unknown', tookMs: tookMs() }
+  const goal = fuzzProfileOf(world.topology).usesRoles ? 'the world healthy' : 'the home region primary'
+  const stuck = await progress
+    .step(`Make ${goal}`, (note) => ports.bringHome(world, note, signal))
+    .then(() => [])
+    .catch((error: unknown) => [`could not make ${goal} again: ${messageOf(error)}`])
+  const judged = evaluateRun(ended.journal, tookMs(), epochKnown)
+  const violations = [...judged.violations, ...stuck]
+  const verdict = violations.length > 0 ? 'fail' : judged.unknown.length > 0 ? 'unknown' : 'pass'
+  const folder = await keepOrDrop(ended.folder, verdict, options, { run, schedule, epochKnown })
+  return { ...start, journal: ended.journal, violations, unknown: judged.unknown, verdict, tookMs: tookMs(), folder }
+}
+
+function loadSeedOf(seed: number, run: number): number {
+  return (seed + run) % 2 ** 31
+}
+
+/** @returns the drill's new folder, or null if it was deleted */
+async function keepOrDrop(
+  folder: string,
+  verdict: Verdict,
+  options: FuzzOptions,
+  { run, schedule }: Task,
+): Promise<string | null> {
+  const { seed, world, signal } = options
+  if (signal.aborted || (verdict === 'pass' && !options.keepAll)) {
+    await dropDrill(folder)
+    return null
+  }
+  const selection = topologyOptions(world.topology)
+  return keepDrill(folder, options.drillsFolder, schedule, [
+    `Generated by ./firedrill fuzz --seed ${seed} --only ${run}${selection}`,
+    `Replay: ./firedrill run <this file> --seed ${loadSeedOf(seed, run)}${isWholeTopology(world.topology) ? selection : ''}`,
+  ])
+}

@@ -1,0 +1,256 @@
+// Deterministically generates a runbook of random faults and operator commands from a seed and a run number.
+import { stringify } from 'yaml'
+import type { z } from 'zod'
+import { describeStack } from '#harness/stack.ts'
+import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { type FaultKind, faultSpec } from '#protocol/faults.ts'
+import type { Layout } from '#protocol/layout.ts'
+import type { Runbook, runbook as runbookShape } from '#protocol/runbook.ts'
+import type { Region } from '#protocol/sites.ts'
+import { isUnverifiable, takesAllRegionsDown, lostRegion } from '#harness/runbook/fault-times.ts'
+import { parseRunbook } from '#harness/runbook/validate.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
+import { type GeneratedFault, claimedContainers, withRoleTarget } from './faults.ts'
+import { type FuzzProfile, fuzzProfileOf, scheduleEndMs } from '../stack-lab.ts'
+
+export interface ScheduleOptions {
+  readonly seed: number
+  /** Number of the run, from 1. */
+  readonly run: number
+  readonly topology: Topology
+  /** The settings that `topology` was parsed from. */
+  readonly stated?: TopologySettings
+  /** Operations per second. Default: `defaultFuzzRate`. */
+  readonly rate?: number
+}
+
+/** A scheduled fault. Times are relative to the start of the first fault. */
+export interface PlannedFault extends GeneratedFault {
+  readonly id: string
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+export interface PlannedCommand {
+  readonly action: 'switchover' | 'failover' | 'failback'
+  readonly to: Region | null
+  readonly atMs: number
+}
+
+export interface FuzzSchedule {
+  /** Name of the drill, and of the file that replays it. */
+  readonly name: string
+  readonly faults: readonly PlannedFault[]
+  readonly commands: readonly PlannedCommand[]
+  /** Whether service must come back before anything is healed. */
+  readonly requiresService: boolean
+  /** The runbook as YAML. `runbook` is parsed from this text, so a replay is identical. */
+  readonly text: string
+  readonly runbook: Runbook
+}
+
+type RunbookInput = z.input<typeof runbookShape>
+type StepInput = RunbookInput['method'][number]
+
+const triesPerFault = 20
+/** Limited because a region is slow to restart, especially on a busy machine. */
+const maxPowerLosses = 2
+/** Typical injection and heal times in ms, measured on two cores. They are subtracted from the holds between steps. */
+const takesMs: Partial<Record<FaultKind, { readonly inject: number; readonly heal: number }>> = {
+  'power-loss': { inject: 1500, heal: 6000 },
+  partition: { inject: 0, heal: 0 },
+  'region-freeze': { inject: 1000, heal: 200 },
+  'link-degrade': { inject: 0, heal: 0 },
+  'container-kill': { inject: 1000, heal: 1000 },
+}
+
+/** For the other kinds, which run one command in a container. */
+const defaultTakesMs = { inject: 500, heal: 0 }
+
+/** Operations per second. */
+export const defaultFuzzRate = 60
+
+export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
+  const { topology, stated = {} } = options
+  const profile = fuzzProfileOf(topology)
+  const random = new SeededRandom(options.seed, options.run)
+  const named = generateFaults(random, options, profile)
+  const commands = describeStack(topology).commands.length > 0 ? generateCommands(topology, random, named) : []
+  const requiresService =
+    profile.mustSurvive(named.map(({ spec }) => spec)) &&
+    canLastTogether(topology, named) &&
+    random.withProbability(0.7)
+  const faults = profile.usesRoles ? withLeadingRole(topology, named) : named
+  const name = `fuzz-${options.seed}-${options.run}`
+  const isWhole: boolean = isWholeTopology(topology)
+  const input = {
+    title: `Random faults, run ${options.run} of seed ${options.seed}`,
+    ...profile.settings,
+    ...(isWhole ? {} : { topology: { ...profile.settings.topology, ...withoutRunbookDefaults(stated) } }),
+    load: { rate: `${options.rate ?? defaultFuzzRate}/s`, reads: 0.3 },
+    method: methodOf(faults, commands, requiresService, profile),
+  }
+  const text = stringify(input, { lineWidth: 120, aliasDuplicateObjects: false })
+  return {
+    name,
+    faults,
+    commands,
+    requiresService,
+    text,
+    runbook: parseRunbook(`${name}.yaml`, text, { set: [], canApprove: false, ...(isWhole && { topology }) }),
+  }
+}
+
+function generateFaults(
+  random: SeededRandom,
+  { seed, run, topology }: ScheduleOptions,
+  { generators, timeScale }: FuzzProfile,
+): readonly PlannedFault[] {
+  // The first fault cycles through all kinds, in an order determined by the seed.
+  const lead = new SeededRandom(seed, 0).shuffle(generators)[run % generators.length]
+  const count = random.pick([1, 2, 2, 3, 3, 4])
+  const planned: PlannedFault[] = []
+  for (let index = 0; index < count; index += 1) {
+    const powerLosses = planned.filter((each) => each.spec.kind === 'power-loss').length
+    const allowed = generators.filter(({ kind }) => powerLosses < maxPowerLosses || kind !== 'power-loss')
+    const generator = index === 0 && lead !== undefined ? lead : random.pick(allowed)
+    for (let attempt = 0; attempt < triesPerFault; attempt += 1) {
+      const generated = generator.generate(random, topology)
+      const fromMs = index === 0 ? 0 : randomStartMs(random)
+      const fault = {
+        ...generated,
+        id: `f${index + 1}`,
+        fromMs: timeScale * fromMs,
+        toMs: timeScale * Math.min(fromMs + generated.lastsMs, scheduleEndMs),
+      }
+      if (planned.some((other) => conflict(topology, fault, other)) || loseEverything(topology, [...planned, fault]))
+        continue
+      if (hasHiddenFault(topology, [...planned, fault])) continue
+      planned.push(fault)
+      break
+    }
+  }
+  return planned
+}
+
+/** A fault starts with the first fault, during the resulting failover (about a second), or at a random later time. */
+function randomStartMs(random: SeededRandom): number {
+  return random.pick([0, random.between(50, 2000, 50), random.between(0, 8000, 250), random.between(0, 8000, 250)])
+}
+
+function conflict(topology: Topology, one: PlannedFault, other: PlannedFault): boolean {
+  if (one.toMs < other.fromMs || other.toMs < one.fromMs) return false
+  return shareContainer(topology, one, other)
+}
+
+/** Whether a fault starts while so many regions are down that it is impossible to verify. */
+function hasHiddenFault(topology: Topology, faults: readonly PlannedFault[]): boolean {
+  return faults.some(({ spec, fromMs }) => {
+    const active = faults.filter((each) => each.fromMs <= fromMs && fromMs <= each.toMs)
+    return isUnverifiable(
+      topology,
+      spec,
+      active.flatMap((each) => lostRegion(each.spec) ?? []),
+    )
+  })
+}
+
+/** Runbook validation rejects faults that leave no region available. */
+function loseEverything(topology: Topology, faults: readonly PlannedFault[]): boolean {
+  const specs = faults.map(({ id, spec }) => faultSpec.parse({ id, ...spec }))
+  return takesAllRegionsDown(topology, specs)
+}
+
+function shareContainer(topology: Topology, one: PlannedFault, other: PlannedFault): boolean {
+  return !claimedContainers(topology, one.spec).isDisjointFrom(claimedContainers(topology, other.spec))
+}
+
+/** Whether all these faults can be active at the same time. */
+function canLastTogether(topology: Topology, faults: readonly PlannedFault[]): boolean {
+  return faults.every((one, index) => faults.slice(index + 1).every((other) => !shareContainer(topology, one, other)))
+}
+
+/** Only the first fault is certain to find a primary. Its role must not resolve to a container that another fault claims. */
+function withLeadingRole(topology: Topology, [first, ...rest]: readonly PlannedFault[]): readonly PlannedFault[] {
+  if (first === undefined) return []
+  const hasClaims = ({ spec }: PlannedFault): boolean => claimedContainers(topology, spec).size > 0
+  return [
+    hasClaims(first) && rest.some(hasClaims) ? first : { ...first, spec: withRoleTarget(topology, first.spec) },
+    ...rest,
+  ]
+}
+
+/** Most commands coincide with the start or heal of a fault. The rest are issued at random times. */
+function generateCommands(
+  { regions }: Layout,
+  random: SeededRandom,
+  faults: readonly PlannedFault[],
+): readonly PlannedCommand[] {
+  const turns = faults.flatMap(({ fromMs, toMs }) => [fromMs, toMs])
+  const count = random.pick([0, 0, 1, 1, 2])
+  return Array.from({ length: count }, (): PlannedCommand => {
+    const atMs = random.withProbability(0.6)
+      ? Math.max(0, random.pick(turns) + random.between(-600, 600, 50))
+      : random.between(0, Math.max(...turns) + 1500, 50)
+    const action = random.pick(['switchover', 'switchover', 'failback', 'failover'] as const)
+    const to =
+      action === 'switchover' || (action === 'failover' && random.withProbability(0.5)) ? random.pick(regions) : null
+    return { action, to, atMs }
+  })
+}
+
+interface TimedStep {
+  readonly atMs: number
+  readonly takesMs: number
+  readonly step: StepInput
+}
+
+function methodOf(
+  faults: readonly PlannedFault[],
+  commands: readonly PlannedCommand[],
+  requiresService: boolean,
+  { within }: FuzzProfile,
+): RunbookInput['method'] {
+  const begins = [
+    ...commands.map(({ atMs, action, to }): TimedStep => {
+      const spec = { kind: action, wait: false, ...(to === null ? {} : { to }) }
+      return { atMs, takesMs: 0, step: { action: spec } }
+    }),
+    ...faults.map(({ spec, id, fromMs }): TimedStep => {
+      return {
+        atMs: fromMs,
+        takesMs: (takesMs[spec.kind] ?? defaultTakesMs).inject,
+        step: { fault: { id, ...spec } },
+      }
+    }),
+  ]
+  const heals = faults.map(({ spec, id, toMs }): TimedStep => {
+    return { atMs: toMs, takesMs: (takesMs[spec.kind] ?? defaultTakesMs).heal, step: { heal: id } }
+  })
+  // The steady-state check examines the preceding seconds, so hold until those are free of disturbances.
+  const steady: readonly StepInput[] = [
+    { hold: '4s' },
+    { 'wait-for': { event: 'steady', within: `${within.steady / 1000}s` } },
+  ]
+  return [
+    { hold: '1s' },
+    ...(requiresService
+      ? [...inOrder(begins, 0), ...steady, ...inOrder(heals, Math.min(...heals.map((each) => each.atMs)))]
+      : inOrder([...begins, ...heals], 0)),
+    ...steady,
+    { 'wait-for': { event: 'resynced', within: `${within.resynced / 1000}s` } },
+  ]
+}
+
+/** Sorts steps and inserts holds, so that each starts at its scheduled time or as soon as the previous step ends. */
+function inOrder(moments: readonly TimedStep[], originMs: number): readonly StepInput[] {
+  let nowMs = originMs
+  return moments
+    .toSorted((left, right) => left.atMs - right.atMs)
+    .flatMap(({ atMs, takesMs, step }) => {
+      const gapMs = atMs - nowMs
+      nowMs = Math.max(nowMs, atMs) + takesMs
+      return gapMs > 0 ? [{ hold: `${gapMs}ms` }, step] : [step]
+    })
+}

@@ -1,0 +1,63 @@
+// Builds the contents of soak.json: the metrics of each data set and the safety verdict.
+import { stackOf } from '#harness/stack.ts'
+import type { Check, Journal, Verdict } from '#protocol/journal.ts'
+import { isUnknown, type SoakMetrics, computeSoakMetrics, type UnknownSoakMetric } from './metrics.ts'
+
+export interface SoakResult {
+  readonly schemaVersion: 1
+  readonly verdict: Verdict
+  readonly drill: string
+  /** Target availability, from 0 to 1. */
+  readonly slo: number
+  /** Service counts as down while it misses these thresholds. */
+  readonly thresholds: Journal['thresholds']
+  readonly dataSets: Readonly<Record<string, SoakMetrics | UnknownSoakMetric>>
+  /** One message per failed safety check. */
+  readonly violations: readonly string[]
+  /** Reasons why the result is inconclusive. */
+  readonly unknown: readonly string[]
+  /** Other checks that did not pass. They do not affect the verdict. */
+  readonly notes: readonly string[]
+}
+
+/**
+ * @param others the journals of additional data sets, by name
+ * @param slo the target availability, between 0 and 1 exclusive
+ */
+export function evaluateSoak(journal: Journal, others: Readonly<Record<string, Journal>>, slo: number): SoakResult {
+  const firstDataSet = stackOf(journal.topology).analysis?.firstDataSet ?? journal.stack.label
+  const parts = Object.entries({ [firstDataSet]: journal, ...others }).map(([name, own]) => ({
+    name,
+    of: Object.keys(others).length === 0 ? '' : `${name}: `,
+    checks: own.checks,
+    metrics: computeSoakMetrics(own, slo),
+  }))
+  const describeChecks = (predicate: (check: Check) => boolean): readonly string[] =>
+    parts.flatMap(({ of, checks }) => checks.filter(predicate).map(({ name, reason }) => `${of}${name}: ${reason}`))
+  // These must pass even during outages. The others concern availability, which a soak only measures.
+  const isSafetyCheck = ({ kind }: Check): boolean => kind === 'safety'
+  const violations = describeChecks((each) => isSafetyCheck(each) && each.status === 'fail')
+  const unknown = [
+    ...(journal.interruption === null ? [] : [`the soak ended early: ${journal.interruption}`]),
+    ...parts.flatMap(({ of, metrics }) => reasonsIn(metrics).map((reason) => `${of}${reason}`)),
+    ...describeChecks((each) => isSafetyCheck(each) && each.status === 'unknown'),
+  ]
+  return {
+    schemaVersion: 1,
+    verdict: violations.length > 0 ? 'fail' : unknown.length > 0 ? 'unknown' : 'pass',
+    drill: journal.drill,
+    slo,
+    thresholds: journal.thresholds,
+    dataSets: Object.fromEntries(parts.map(({ name, metrics }) => [name, metrics])),
+    violations,
+    unknown,
+    notes: describeChecks(
+      (each) => !isSafetyCheck(each) && each.status !== 'pass' && each.reason !== journal.interruption,
+    ),
+  }
+}
+
+function reasonsIn(metrics: SoakMetrics | UnknownSoakMetric): readonly string[] {
+  const all: readonly unknown[] = [metrics, ...Object.values(metrics)]
+  return [...new Set(all.filter(isUnknown).map(({ unknown }) => unknown))]
+}

@@ -1,0 +1,76 @@
+// Stage 1: the operations that clients performed, and the acknowledged writes that were lost.
+import type { Stall } from '#protocol/journal.ts'
+import { describeStack, stackOf, type StackDescription } from '#harness/stack.ts'
+import { workloads } from '#harness/workloads/workloads.ts'
+import type { Analysis } from '../analysis.ts'
+import type { DrillRecord } from '../record/record.ts'
+import { spanSince, type Span } from '../span.ts'
+import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
+import { ackedWrites, identityOf, type AckedWrite, type ClientOperation } from './operations.ts'
+
+export interface History {
+  readonly record: DrillRecord
+  readonly stack: StackDescription
+  readonly analysis: Analysis | undefined
+  readonly account: OperationAudit
+  readonly load: Span
+  /** Describes the operations that were not collected; null if all were. */
+  readonly missing: string | null
+  /** Excludes stale reads of lost writes. A lost write counts once as data loss, not as an outage on every read. */
+  readonly operations: readonly ClientOperation[]
+  /** Sorted by completion time, like `lost`. */
+  readonly acks: readonly AckedWrite[]
+  /** Null if the source of truth was not read. */
+  readonly lost: readonly AckedWrite[] | null
+  /** See `Analysis.durableFromEpoch`. */
+  readonly durableFromEpoch: number | null
+  /** Stalls of the machine or the WAN, in chronological order. */
+  readonly stalled: readonly Span[]
+  /** `stalled`, plus the periods in which a client was late. */
+  readonly disturbed: readonly Span[]
+}
+
+const inOrder = (spans: readonly Span[]): readonly Span[] => spans.toSorted((left, right) => left.fromMs - right.fromMs)
+
+/** Ignores harness event-loop stalls and wall-clock steps, which do not affect the clients' measurements. */
+function stalledSpans(stalls: readonly Stall[], originNs: bigint): readonly Span[] {
+  return inOrder(
+    stalls
+      .filter(({ part, kind }) => part !== 'harness' && kind !== 'clock-step')
+      .map((each) => {
+        const { fromMs, toMs } = spanSince(originNs, each)
+        // The monotonic clock stops while the machine sleeps.
+        return { fromMs, toMs: Math.max(toMs, fromMs + each.ms) }
+      }),
+  )
+}
+
+function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
+  return operations
+    .filter(isLate)
+    .map(({ intendedMs, startedMs }) => ({ fromMs: intendedMs, toMs: startedMs ?? intendedMs }))
+}
+
+export function buildHistory(record: DrillRecord): History {
+  const { runbook, finalReads } = record
+  const { analysis } = stackOf(runbook.topology)
+  const account = auditOperations(record)
+  const acks = ackedWrites(account.operations)
+  const lost = workloads[runbook.load.workload].lostWrites(acks, finalReads)
+  const lostIds = new Set(lost?.map((each) => identityOf(each, finalReads)))
+  const stalled = stalledSpans(record.stalls, record.originNs)
+  return {
+    record,
+    stack: describeStack(runbook.topology),
+    analysis,
+    account,
+    load: loadSpan(record),
+    missing: describeMissingOperations(account),
+    operations: account.operations.filter(({ stale, key }) => !(stale && lostIds.has(key))),
+    acks,
+    lost,
+    durableFromEpoch: analysis?.durableFromEpoch(runbook.topology, record) ?? null,
+    stalled,
+    disturbed: inOrder([...stalled, ...lateSpans(account.operations)]),
+  }
+}

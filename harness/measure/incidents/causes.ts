@@ -1,0 +1,183 @@
+// Finds the start of each incident (consecutive faults or an operator command) and the end of each fault.
+import type { FaultRecord, IncidentCause } from '#protocol/journal.ts'
+import type { Area } from '#protocol/sites.ts'
+import { allLeaves, methodLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { titleOf } from '#harness/runbook/titles.ts'
+import type { History } from '../history/history.ts'
+import { isBadOperation, outcomeTimeMs, sinceMs } from '../history/operations.ts'
+import type { DrillRecord, ExecutedStep } from '../record/record.ts'
+import { spanSince } from '../span.ts'
+
+/** Recovery work continues for this long after a heal: containers start and replicas catch up. */
+export const healAftermathMs = 30_000
+
+export interface Cause {
+  readonly id: string
+  readonly kind: IncidentCause
+  readonly title: string
+  readonly t0Ns: bigint
+  readonly t0Ms: number
+  /** Time at which the last of the consecutive faults took effect; `t0Ms` for other causes. */
+  readonly lastMs: number
+  /** Time that the first fault took to reach all of its targets. */
+  readonly widthMs: number
+  /** The operator command was rejected or got no response. */
+  readonly refused: boolean
+  /** Time at which its step ended, or the last of its faults was verified as healed. */
+  readonly endMs: number
+  readonly isolatedAreas: readonly Area[]
+}
+
+/** Groups fault steps that directly follow one another in the same branch. */
+function groupConsecutiveFaults(leaves: readonly LeafStep[]): readonly (readonly LeafStep[])[] {
+  const rows: LeafStep[][] = []
+  for (const leaf of leaves) {
+    if (leaf.step.fault === undefined) continue
+    const row = rows.at(-1)
+    if (row !== undefined && leaf.before?.fault !== undefined && leaf.before === row.at(-1)?.step) row.push(leaf)
+    else rows.push([leaf])
+  }
+  return rows
+}
+
+function faultCauses(record: DrillRecord): readonly Cause[] {
+  const counted = record.faults.filter(({ background }) => !background)
+  const injected = new Map(counted.filter(({ outside }) => !outside).map((fault) => [fault.id, fault]))
+  const rows = groupConsecutiveFaults(methodLeaves(record.runbook)).map((row) =>
+    row.flatMap(({ step }) => injected.get(step.fault?.id ?? '') ?? []),
+  )
+  const ends = new Map(faultEnds(record).map(({ fault, toMs }) => [fault, toMs]))
+  const inRows = new Set(rows.flat().map(({ id }) => id))
+  const alone = counted.filter(({ id, outside }) => outside || !inRows.has(id)).map((fault) => [fault])
+  return [...rows, ...alone].flatMap((row) => {
+    const [first] = row.toSorted((left, right) => (BigInt(left.firstNs) < BigInt(right.firstNs) ? -1 : 1))
+    if (first === undefined) return []
+    const t0Ns = BigInt(first.firstNs)
+    return [
+      {
+        id: row.map(({ id }) => id).join('+'),
+        kind: first.outside ? ('outside' as const) : ('fault' as const),
+        title: row
+          .map(({ kind, target, outside }) => `${kind} of ${target}${outside ? ', external to this drill' : ''}`)
+          .join(', '),
+        t0Ns,
+        t0Ms: sinceMs(record.originNs, t0Ns),
+        lastMs: Math.max(...row.map(({ firstNs }) => sinceMs(record.originNs, firstNs))),
+        widthMs: sinceMs(t0Ns, first.lastNs),
+        refused: false,
+        endMs: Math.max(...row.map((fault) => ends.get(fault) ?? Number.POSITIVE_INFINITY)),
+        isolatedAreas: row.flatMap((fault) => fault.isolatedAreas),
+      },
+    ]
+  })
+}
+
+export function scriptKind({ kind, skipped }: ExecutedStep): 'exec' | 'http' | null {
+  return skipped === undefined && (kind === 'exec' || kind === 'http') ? kind : null
+}
+
+function stepCauses(record: DrillRecord, kindOf: (step: ExecutedStep) => IncidentCause | null): readonly Cause[] {
+  const stepAt = new Map(allLeaves(record.runbook).map((leaf) => [leaf.at, leaf.step]))
+  return record.steps.flatMap((executed) => {
+    const kind = kindOf(executed)
+    if (kind === null) return []
+    const step = stepAt.get(executed.at)
+    const { fromMs, toMs } = spanSince(record.originNs, executed)
+    return {
+      id: kind,
+      kind,
+      title: step === undefined ? executed.title : titleOf(step),
+      t0Ns: BigInt(executed.fromNs),
+      t0Ms: fromMs,
+      lastMs: fromMs,
+      widthMs: 0,
+      refused: executed.failed !== null,
+      endMs: toMs,
+      isolatedAreas: [],
+    }
+  })
+}
+
+/** An `exec` or `http` step may only inspect the world, so it is a cause only if clients noticed it or there is no other. */
+function scriptCauses({ record, operations }: History, others: readonly Cause[]): readonly Cause[] {
+  const { p99 } = record.runbook['steady-state-hypothesis']
+  const scripts = stepCauses(record, scriptKind)
+  const changes = [...[...others, ...scripts].map(({ t0Ms }) => t0Ms), ...faultEnds(record).map(({ fromMs }) => fromMs)]
+  const bad = operations.filter((each) => !each.shed && isBadOperation(each, p99))
+  const noticed = scripts.filter(({ t0Ms, endMs }) => {
+    const untilMs = Math.min(endMs + healAftermathMs, ...changes.filter((at) => at > t0Ms))
+    return bad.some((each) => each.intendedMs >= t0Ms && outcomeTimeMs(each, p99) < untilMs)
+  })
+  return noticed.length + others.length === 0 ? scripts.slice(0, 1) : noticed
+}
+
+/** Makes duplicate IDs unique by appending a number, as in `failback-2`. */
+export function withUniqueIds<Named extends { readonly id: string }>(all: readonly Named[]): readonly Named[] {
+  const taken = new Set<string>()
+  return all.map((each) => {
+    let { id } = each
+    for (let count = 2; taken.has(id); count += 1) id = `${each.id}-${count}`
+    taken.add(id)
+    return id === each.id ? each : { ...each, id }
+  })
+}
+
+/** Returns the faults, operator commands and scripts that start incidents, in chronological order. */
+export function causesOf(history: History): readonly Cause[] {
+  const { record, load } = history
+  const certain = [...faultCauses(record), ...stepCauses(record, ({ action }) => action)]
+  // Clients cannot observe a cause that starts after the load ends.
+  const all = [...certain, ...scriptCauses(history, certain)].filter(({ t0Ms }) => t0Ms < load.toMs)
+  return withUniqueIds(all.toSorted((left, right) => left.t0Ms - right.t0Ms))
+}
+
+export interface FaultEnd {
+  readonly fault: FaultRecord
+  /** Time at which the heal started or the fault expired. */
+  readonly fromMs: number
+  /** Time at which the end of the fault was verified. */
+  readonly toMs: number
+}
+
+export interface FaultSpan {
+  readonly fault: FaultRecord
+  /** Time at which the fault first took effect. */
+  readonly fromMs: number
+  /** Time at which the heal started or the fault expired; the end of the drill if neither was observed. */
+  readonly toMs: number
+}
+
+/** Active periods of faults, sorted by start time. @param background whether to include background faults */
+export function faultSpans(record: DrillRecord, background = false): readonly FaultSpan[] {
+  const ends = new Map(faultEnds(record).map(({ fault, fromMs }) => [fault, fromMs]))
+  return record.faults
+    .filter((fault) => background || !fault.background)
+    .map((fault) => ({
+      fault,
+      fromMs: sinceMs(record.originNs, fault.firstNs),
+      toMs: ends.get(fault) ?? sinceMs(record.originNs, record.endNs),
+    }))
+    .toSorted((left, right) => left.fromMs - right.fromMs)
+}
+
+/** Whether the injection could not be verified. Any partial effect is assumed to last until the heal. */
+export function isUnproven({ firstNs, endedNs }: FaultRecord): boolean {
+  return endedNs === firstNs
+}
+
+/** Returns the end times of all faults that ended during the drill. */
+export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
+  const leafOfHeal = new Map(
+    allLeaves(record.runbook).flatMap(({ at, step }) => (step.heal === undefined ? [] : [[step.heal, at] as const])),
+  )
+  const at = (ns: string): number => sinceMs(record.originNs, ns)
+  return record.faults.flatMap((fault) => {
+    if (fault.backNs !== null) return [{ fault, fromMs: at(fault.backNs), toMs: at(fault.backNs) }]
+    const step = record.steps.find((each) => each.at === leafOfHeal.get(fault.id))
+    const began = fault.healBeganNs ?? step?.fromNs ?? fault.healedNs
+    const ends = [began, isUnproven(fault) ? null : fault.endedNs].filter((ns) => ns !== null)
+    if (ends.length === 0) return []
+    const fromMs = Math.min(...ends.map(at))
+    return [{ fault, fromMs, toMs: Math.max(fromMs, fault.healedNs === null ? fromMs : at(fault.healedNs)) }]
+  })
+}

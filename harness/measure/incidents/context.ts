@@ -1,0 +1,92 @@
+// Indexes a history for the measurement of its incidents.
+import type { Area } from '#protocol/sites.ts'
+import { isLate } from '../history/collection.ts'
+import type { History } from '../history/history.ts'
+import { ackedWrites, sinceMs, type AckedWrite, type ClientOperation } from '../history/operations.ts'
+import { increasing } from '../sorted.ts'
+import { causesOf, faultEnds, type Cause } from './causes.ts'
+import { isExcluded, isolationsOf, type Isolation } from './isolation.ts'
+import { attributeLoss, voidWrites, type LossByCause } from './lost-writes.ts'
+import { ServiceHistory, type Thresholds } from './service.ts'
+
+/** The writes of one or all client areas. Void writes have the outcome `unknown`. */
+export interface Writes {
+  /** Sorted by completion time. */
+  readonly acks: readonly AckedWrite[]
+  /** Sorted by send time. */
+  readonly sent: readonly ClientOperation[]
+  /** Times of acks, ascending. */
+  readonly ackMs: readonly number[]
+  /** Intended times, ascending. */
+  readonly intendedMs: readonly number[]
+}
+
+export function writesOf(operations: readonly ClientOperation[]): Writes {
+  const writes = operations.filter(({ kind }) => kind === 'write')
+  const acks = ackedWrites(writes)
+  return {
+    acks,
+    sent: writes.filter(({ shed }) => shed !== true).toSorted((left, right) => left.sentMs - right.sentMs),
+    ackMs: acks.map(({ doneMs }) => doneMs),
+    intendedMs: writes.map(({ intendedMs }) => intendedMs).toSorted((left, right) => left - right),
+  }
+}
+
+export interface MeasurementContext extends History {
+  readonly thresholds: Thresholds
+  /** In chronological order. */
+  readonly causes: readonly Cause[]
+  readonly lostByCause: LossByCause
+  /** End times of non-background faults. */
+  readonly endsMs: readonly number[]
+  /** Operations by client area. Void writes are bad. Excludes shed operations, and successes that the client sent late. */
+  readonly services: ReadonlyMap<Area, ServiceHistory>
+  readonly isolations: readonly Isolation[]
+  /** False for the operations of an isolated area. */
+  readonly isCounted: (operation: ClientOperation) => boolean
+  /** All writes of one area, or the counted writes of all areas. */
+  readonly writes: (area?: Area) => Writes
+  /** Strictly increasing epochs with their start times. */
+  readonly epochs: readonly { readonly epoch: number; readonly fromMs: number }[]
+}
+
+function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
+  const taken = record.events.filter(({ kind }) => kind === 'epoch-taken')
+  const observed = [
+    { epoch: record.epochBefore?.epoch ?? 0, fromMs: Number.NEGATIVE_INFINITY },
+    ...acks.map(({ epoch, doneMs }) => ({ epoch: epoch ?? 0, fromMs: doneMs })),
+    ...taken.map(({ epoch = 0, atNs }) => ({ epoch, fromMs: sinceMs(record.originNs, atNs) })),
+  ].toSorted((left, right) => left.fromMs - right.fromMs)
+  return increasing(observed, ({ epoch }) => epoch)
+}
+
+export function createMeasurementContext(history: History): MeasurementContext {
+  const { record, account, operations } = history
+  const { 'success-rate': successRate, p99: p99Ms } = record.runbook['steady-state-hypothesis']
+  const thresholds = { successRate, p99Ms }
+  const causes = causesOf(history)
+  const lostByCause = attributeLoss(history, causes, history.lost ?? [])
+  const voided = voidWrites(lostByCause, causes)
+  const served = operations.map((each): ClientOperation => (voided.has(each) ? { ...each, outcome: 'unknown' } : each))
+  const areas = [...account.areas.keys()]
+  const tried = (area: Area) => served.filter((each) => each.area === area && each.shed !== true)
+  // Client lateness can explain high latency, but not a failure.
+  const timely = (area: Area) => tried(area).filter((each) => each.outcome !== 'ok' || !isLate(each))
+  const services = new Map(areas.map((area) => [area, new ServiceHistory(timely(area), thresholds)]))
+  const isolations = isolationsOf(history, services)
+  const isCounted = (operation: ClientOperation): boolean => !isExcluded(isolations, areas, operation)
+  const allWrites = writesOf(served.filter(isCounted))
+  const writesByArea = new Map(areas.map((area) => [area, writesOf(tried(area))]))
+  return {
+    ...history,
+    thresholds,
+    causes,
+    lostByCause,
+    endsMs: faultEnds(record).flatMap(({ fault, fromMs }) => (fault.background ? [] : fromMs)),
+    services,
+    isolations,
+    isCounted,
+    writes: (area) => (area === undefined ? allWrites : (writesByArea.get(area) ?? writesOf([]))),
+    epochs: epochStarts(history),
+  }
+}

@@ -1,0 +1,81 @@
+// Attribution of epochs to incidents and to faults that have already ended.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { FaultRecord, Journal } from '#protocol/journal.ts'
+import { goodRecord, ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
+import { measure } from '../measure.ts'
+
+const cut = { fault: { id: 'one', kind: 'partition', target: 'region a' } }
+
+void test('the epoch of a later failback does not extend an outage that had already ended', () => {
+  const drill = (failbackMs: number): Journal =>
+    measure(
+      recordOf(
+        [
+          [0, { hold: '8s' }],
+          [8000, cut],
+          [9000, { hold: '10s' }],
+          [20_000, { heal: 'one' }],
+          [21_000, { hold: '4s' }],
+          [failbackMs, { action: 'failback' }],
+          [failbackMs + 2000, { hold: '10s' }],
+        ],
+        regularOperations({
+          everyMs: 100,
+          endMs: 40_000,
+          out: [
+            [8000, 9800],
+            [22_000, 24_500],
+          ],
+          epochs: [9800, failbackMs + 1000],
+        }),
+      ),
+    )
+  // In the first case, no 3 s window fits between the end of the outage and the failback.
+  for (const failbackMs of [25_500, 30_000]) {
+    const journal = drill(failbackMs)
+    const broken = journal.incidents.find(({ cause }) => cause === 'heal')
+    assert.ok(Math.abs((broken?.restoredMs ?? 0) - 2500) <= (broken?.resolutionMs ?? 0), `${broken?.restoredMs}`)
+    assert.ok((broken?.firstWriteMs ?? 0) < 2700, `${broken?.firstWriteMs}`)
+  }
+  // If no write was acked before the failback, the failback ends the outage.
+  const only = drill(24_000).incidents.find(({ cause }) => cause === 'heal')
+  assert.ok((only?.restoredMs ?? 0) >= 2950, `${only?.restoredMs}`)
+})
+
+void test('a power loss explains an epoch taken shortly after the controller restarts', () => {
+  const base = recordOf([[0, { hold: '40s' }]], regularOperations({ everyMs: 100, endMs: 40_000, out: [], epochs: [] }))
+  const [template] = goodRecord().faults
+  assert.ok(template)
+  const lost: FaultRecord = {
+    ...template,
+    kind: 'power-loss',
+    target: 'region a',
+    firstNs: ns(10_000),
+    lastNs: ns(10_000),
+    endedNs: ns(15_000),
+    endedBy: 'it expired (for: 5s)',
+    expired: true,
+    healedNs: ns(18_000),
+    healBeganNs: ns(39_000),
+  }
+  const falseFailovers = (takenMs: number, fault: FaultRecord): number | null => {
+    const taken = {
+      atNs: ns(takenMs),
+      source: 'controller' as const,
+      site: 'a',
+      kind: 'epoch-taken',
+      epoch: 2,
+      reason: '',
+    }
+    const events = [taken, { ...taken, kind: 'promoted', detail: { region: 'a' } }]
+    return measure({ ...base, events, faults: [fault] }).falseFailovers
+  }
+  assert.equal(falseFailovers(22_000, lost), 0)
+  // The region was not fully recovered until 18 s.
+  assert.equal(falseFailovers(27_000, lost), 0)
+  assert.equal(falseFailovers(30_000, lost), 1)
+  // The fault was ended externally, long before its planned heal.
+  assert.equal(falseFailovers(27_000, { ...lost, healedNs: ns(39_500) }), 1)
+  assert.equal(falseFailovers(22_000, { ...lost, kind: 'partition' }), 1)
+})

@@ -1,0 +1,477 @@
+// A healthy record passes with exact metrics, and each planted anomaly fails the corresponding check.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Journal } from '#protocol/journal.ts'
+import { journal as journalShape, noPhases } from '#protocol/journal.ts'
+import type { Region } from '#protocol/sites.ts'
+import type { TimelineEvent } from '#protocol/timeline.ts'
+import type { ClientOperation } from './history/operations.ts'
+import { goodOperations, goodRecord, ns, t0Ms, write, withSettings } from '#test/fixtures/histories.ts'
+import { a, ap, b, c, eu } from '#test/fixtures/layouts.ts'
+import { measure } from './measure.ts'
+import type { DrillRecord } from './record/record.ts'
+
+function without<Value>(set: ReadonlySet<Value>, value: Value): Set<Value> {
+  return new Set([...set].filter((each) => each !== value))
+}
+
+function statusOf(journal: Journal, name: string): string | undefined {
+  return (
+    journal.checks.find((each) => each.name === name)?.status ??
+    journal.objectives.find((each) => each.name === name)?.status
+  )
+}
+
+const lostId = 'eu-30'
+
+void test('a healthy record passes with exact metrics', () => {
+  const journal = measure(goodRecord())
+  assert.equal(journal.verdict, 'pass', JSON.stringify([journal.objectives, journal.checks], null, 1))
+  assert.equal(journal.exitCode, 0)
+  assert.equal(journal.rto.firstWriteMs, 1050)
+  assert.equal(journal.rto.restoredMs, 1050)
+  assert.deepEqual(journal.rto.phases, {
+    detectMs: 300,
+    decideMs: 100,
+    fenceMs: 200,
+    promoteMs: 300,
+    electMs: null,
+    steerMs: 150,
+    recoverMs: 0,
+  })
+  assert.deepEqual(journal.rpo['postgres'], { lostCount: 0, windowMs: 0 })
+  assert.equal(journal.rpo['objects'], undefined)
+  assert.deepEqual(journal.splitBrain, { count: 0, ms: 0 })
+  assert.deepEqual(journal.failback, {
+    outageMs: 100,
+    open: false,
+    failed: 0,
+    phases: { ...noPhases, decideMs: 50, fenceMs: 15, promoteMs: 15, electMs: null, steerMs: 70 },
+  })
+  assert.equal(journal.outage.longestMs, 1100)
+  assert.deepEqual(journal.requests, { ok: 870, failed: 0, unknown: 30 })
+  assert.deepEqual(
+    journal.epochs.map((each) => [each.epoch, each.cause]),
+    [
+      [1, 'before'],
+      [2, 'fault'],
+      [3, 'ordered'],
+    ],
+  )
+  assert.deepEqual(journalShape.parse(JSON.parse(JSON.stringify(journal))), journal)
+})
+
+void test('no area is restored before its first acknowledged write, and the phases sum to the recovery time', () => {
+  // Windows use scheduled times, but here the first write of the first good window takes 450 ms.
+  const tookMs = new Map(
+    [1000, 1100, 1200, 1300, 1400].map((afterMs) => [t0Ms + afterMs, Math.max(300, 1450 - afterMs)]),
+  )
+  const slow = goodOperations().map((each) => {
+    const took = each.area === eu ? tookMs.get(each.sentMs) : undefined
+    return took === undefined ? each : { ...each, doneMs: each.sentMs + took }
+  })
+  const { rto } = measure(goodRecord(slow))
+  assert.deepEqual(rto.areas[eu], {
+    firstWriteMs: 1450,
+    restoredMs: 1450,
+    firstWriteRange: { lowMs: 900, highMs: 1450 },
+    restoredRange: { lowMs: 900, highMs: 1450 },
+    resolutionMs: 550,
+    stillOutMs: null,
+  })
+  for (const area of Object.values(rto.areas)) assert.ok((area.restoredMs ?? 0) >= (area.firstWriteMs ?? Infinity))
+  assert.equal(rto.restoredMs, 1450)
+  const sum = Object.values(rto.phases).reduce<number>((total, each) => total + (each ?? 0), 0)
+  assert.ok(Math.abs(sum - 1450) < 1e-6, `${sum}`)
+})
+
+void test('successful reads alone do not restore service', () => {
+  const operations = goodOperations().map((each): ClientOperation => {
+    const reads = each.area === ap && each.sentMs >= t0Ms && each.sentMs < 22_000
+    return reads ? { ...each, kind: 'read', outcome: 'ok', id: null } : each
+  })
+  const lastWrite = { ...write(t0Ms + 4000, t0Ms + 4100, 2), area: ap, id: 'ap-late' }
+  const { rto } = measure(goodRecord([...operations, lastWrite]))
+  assert.deepEqual(rto.areas[ap], {
+    firstWriteMs: 4100,
+    restoredMs: 4100,
+    firstWriteRange: { lowMs: 0, highMs: 4100 },
+    restoredRange: { lowMs: 0, highMs: 4100 },
+    resolutionMs: 4100,
+    stillOutMs: null,
+  })
+})
+
+void test('an acknowledged write missing from Postgres is reported by ID', () => {
+  const good = goodRecord()
+  const postgres = good.finalReads.primary
+  assert.ok(postgres)
+  const spoiled: DrillRecord = {
+    ...good,
+    finalReads: {
+      ...good.finalReads,
+      primary: { ...postgres, ids: without(postgres.ids ?? new Set<string>(), lostId) },
+    },
+  }
+  const journal = measure(spoiled)
+  assert.equal(journal.verdict, 'fail')
+  assert.deepEqual(journal.rpo['postgres'], { lostCount: 1, windowMs: t0Ms - 3050 })
+  assert.deepEqual(journal.lost['postgres'], [{ id: lostId, region: null }])
+  assert.equal(statusOf(journal, 'acked writes survive'), 'fail')
+  assert.equal(statusOf(journal, 'rpo'), 'missed')
+})
+
+void test('an absent write with an unknown outcome is not a loss', () => {
+  const unknown = goodOperations().filter((each) => each.outcome === 'unknown')
+  assert.ok(unknown.length > 0)
+  assert.equal(measure(goodRecord()).rpo['postgres']?.lostCount, 0)
+})
+
+void test('a missing event and a missing projection are found in the one region that lacks them', () => {
+  const good = goodRecord()
+  const kafka = good.finalReads.derived['kafka']?.get(c)
+  const redis = good.finalReads.derived['redis']?.get(b)
+  assert.ok(kafka?.eventIds && redis && good.finalReads.derived['kafka'] && good.finalReads.derived['redis'])
+  const journal = measure({
+    ...good,
+    finalReads: {
+      ...good.finalReads,
+      derived: {
+        ...good.finalReads.derived,
+        kafka: new Map([
+          ...good.finalReads.derived['kafka'],
+          [c, { ...kafka, writeIds: without(kafka.writeIds, lostId) }],
+        ]),
+        redis: new Map([
+          ...good.finalReads.derived['redis'],
+          [b, { ...redis, writeIds: without(redis.writeIds, lostId) }],
+        ]),
+      },
+    },
+  })
+  assert.equal(journal.rpo['kafka']?.lostCount, 1)
+  assert.equal(journal.rpo['redis']?.lostCount, 1)
+  assert.deepEqual(journal.lost['kafka'], [{ region: 'c', id: lostId }])
+  assert.deepEqual(journal.lost['redis'], [{ region: 'b', id: lostId }])
+  assert.equal(journal.verdict, 'fail')
+})
+
+void test('a write sent after the first ack of epoch 2 and acked under epoch 1 is split brain', () => {
+  const planted = write(t0Ms + 3000, t0Ms + 3050, 1, { id: 'planted', node: 'a' })
+  const journal = measure(goodRecord([...goodOperations(), planted]))
+  assert.equal(journal.splitBrain.count, 1)
+  assert.equal(statusOf(journal, 'no split brain'), 'fail')
+  assert.equal(journal.verdict, 'fail')
+})
+
+void test('a late ack of a write sent before the new epoch is not split brain', () => {
+  const late = write(t0Ms - 10, t0Ms + 9000, 1, { id: 'late', node: 'a' })
+  assert.equal(measure(goodRecord([...goodOperations(), late])).splitBrain.count, 0)
+})
+
+void test('acks from two regions in one epoch fail the drill', () => {
+  const planted = write(t0Ms + 3000, t0Ms + 3050, 2, { id: 'planted', node: 'c' })
+  const journal = measure(goodRecord([...goodOperations(), planted]))
+  assert.equal(statusOf(journal, 'one region per epoch'), 'fail')
+  assert.equal(journal.verdict, 'fail')
+})
+
+void test('an event applied twice fails the check, but a duplicate delivery is only counted', () => {
+  const good = goodRecord()
+  const kafka = good.finalReads.derived['kafka']?.get(a)
+  const redis = good.finalReads.derived['redis']?.get(a)
+  assert.ok(kafka?.eventIds && redis && good.finalReads.derived['kafka'] && good.finalReads.derived['redis'])
+  const twice = [...kafka.eventIds, kafka.eventIds[0] ?? '']
+  const delivered = measure({
+    ...good,
+    finalReads: {
+      ...good.finalReads,
+      derived: {
+        ...good.finalReads.derived,
+        kafka: new Map([...good.finalReads.derived['kafka'], [a, { ...kafka, eventIds: twice }]]),
+      },
+    },
+  })
+  assert.deepEqual(delivered.duplicates, { delivered: 1, appliedTwice: 0 })
+  assert.equal(delivered.verdict, 'pass')
+  const applied = { ...redis.applied, count: redis.applied?.count ?? 0, distinct: (redis.applied?.distinct ?? 0) - 1 }
+  const journal = measure({
+    ...good,
+    finalReads: {
+      ...good.finalReads,
+      derived: {
+        ...good.finalReads.derived,
+        redis: new Map([...good.finalReads.derived['redis'], [a, { ...redis, applied }]]),
+      },
+    },
+  })
+  assert.equal(journal.duplicates.appliedTwice, 1)
+  assert.equal(statusOf(journal, 'events applied once'), 'fail')
+})
+
+void test('a rejected write that is in the table fails the check', () => {
+  const refused: ClientOperation = {
+    ...write(1000, 1010, 1, { id: 'refused' }),
+    outcome: 'failed',
+    id: null,
+    epoch: null,
+  }
+  const good = goodRecord([...goodOperations(), refused])
+  const postgres = good.finalReads.primary
+  assert.ok(postgres)
+  assert.equal(statusOf(measure(good), 'no rejected write applied'), 'pass')
+  const keys = new Set([...postgres.keys, refused.key])
+  const journal = measure({ ...good, finalReads: { ...good.finalReads, primary: { ...postgres, keys } } })
+  assert.equal(statusOf(journal, 'no rejected write applied'), 'fail')
+})
+
+void test('an epoch without a fault or a command is a false failover', () => {
+  const good = goodRecord()
+  const stray = { atNs: ns(2000), source: 'controller', site: 'c', kind: 'epoch-taken', epoch: 4, reason: 'x' } as const
+  const journal = measure({ ...good, events: [stray, ...good.events] })
+  assert.equal(journal.falseFailovers, 1)
+  assert.equal(journal.verdict, 'fail')
+})
+
+void test('a gap in the reported epochs makes false failovers unknown', () => {
+  const good = goodRecord()
+  const later = { atNs: ns(2000), source: 'controller', site: 'c', kind: 'epoch-taken', epoch: 5, reason: 'x' } as const
+  const journal = measure({ ...good, events: [...good.events, later] })
+  assert.match(journal.unknown['falseFailovers'] ?? '', /no event records which controller took epoch 4/)
+})
+
+void test('a fault explains an epoch taken after its heal if the suspicion began during the fault', () => {
+  const good = goodRecord()
+  const healedMs = t0Ms + 2000
+  const faults = good.faults.map((fault) => ({ ...fault, kind: 'partition', healedNs: ns(healedMs) }))
+  const of = (kind: string, atMs: number, epoch: number) =>
+    ({ atNs: ns(atMs), source: 'controller', site: 'c', kind, epoch, reason: kind }) as const
+  const falseFailovers = (...events: readonly TimelineEvent[]): number | null =>
+    measure({ ...good, faults, events: [...events, ...good.events.slice(4)] }).falseFailovers
+  const arisen = of('suspect', healedMs - 100, 2)
+  const taken = of('epoch-taken', healedMs + 2600, 2)
+  assert.equal(falseFailovers(arisen, taken), 0)
+  assert.equal(falseFailovers(arisen, of('suspicion-ended', healedMs + 100, 2), taken), 1)
+  assert.equal(falseFailovers(of('suspect', healedMs + 1600, 2), taken), 1)
+})
+
+void test('a command that orphans an epoch also explains the next epoch', () => {
+  const good = goodRecord()
+  const order = good.steps.find((each) => each.action !== null)
+  assert.ok(order)
+  const answeredMs = Number(BigInt(order.toNs) / 1_000_000n)
+  const of = (kind: string, atMs: number, epoch: number, rule = 'orphan') =>
+    ({ atNs: ns(atMs), source: 'controller', site: 'c', kind, epoch, reason: kind, detail: { rule } }) as const
+  const falseFailovers = (rule: string): number | null => {
+    const orphan = of('suspect', answeredMs + 300, 4, rule)
+    const events = [of('attempt-ended', answeredMs - 10, 4), orphan, of('epoch-taken', answeredMs + 900, 5)]
+    const faults = good.faults.map((fault) => ({ ...fault, kind: 'partition', healedNs: ns(answeredMs - 2000) }))
+    return measure({ ...good, faults, events: [...good.events, ...events] }).falseFailovers
+  }
+  assert.equal(falseFailovers('orphan'), 0)
+  assert.equal(falseFailovers('region-silent'), 1)
+})
+
+void test('a background fault explains no failover', () => {
+  const good = goodRecord()
+  const faults = good.faults.map((fault) => ({ ...fault, background: true }))
+  assert.equal(measure({ ...good, faults }).falseFailovers, 1)
+})
+
+void test('unread stores yield null metrics and an unknown verdict', () => {
+  const good = goodRecord()
+  const finalReads = { primary: null, derived: {} }
+  const journal = measure({ ...good, finalReads, interruption: 'SIGINT' })
+  assert.deepEqual(journal.rpo['postgres'], { lostCount: null, windowMs: null })
+  assert.deepEqual(journal.duplicates, { delivered: null, appliedTwice: null })
+  assert.equal(journal.verdict, 'unknown')
+  assert.equal(journal.exitCode, 2)
+})
+
+void test('a drill without load has no metrics and does not pass', () => {
+  const journal = measure(goodRecord([]))
+  assert.equal(journal.splitBrain.count, null)
+  assert.equal(journal.rpo['postgres']?.lostCount, null)
+  assert.equal(journal.rto.firstWriteMs, null)
+  assert.equal(journal.verdict === 'pass', false)
+})
+
+void test('a service that never recovers misses its objectives', () => {
+  const operations = goodOperations().map((each): ClientOperation =>
+    each.sentMs < t0Ms ? each : { ...each, outcome: 'failed', id: null, epoch: null },
+  )
+  const journal = measure(goodRecord(operations))
+  assert.equal(statusOf(journal, 'rto'), 'missed')
+  assert.equal(journal.verdict, 'fail')
+})
+
+void test('a failure during the failback is counted and misses the objective', () => {
+  const failed: ClientOperation = { ...write(22_500, 22_600, 3), outcome: 'failed', id: null, epoch: null }
+  const journal = measure(goodRecord([...goodOperations(), failed]))
+  assert.equal(journal.failback.failed, 1)
+  assert.equal(statusOf(journal, 'failback-failed'), 'missed')
+})
+
+void test('an expected loss must occur, and must stay within the RPO', () => {
+  const good = goodRecord()
+  const postgres = good.finalReads.primary
+  assert.ok(postgres)
+  const runbook: DrillRecord['runbook'] = {
+    ...good.runbook,
+    topology: withSettings(good, { commit: 'async' }).runbook.topology,
+    objectives: { rpo: 5000, 'lost-writes': 1 },
+  }
+  const notFound = measure({ ...good, runbook })
+  assert.equal(statusOf(notFound, 'lost-writes'), 'missed')
+  assert.equal(notFound.verdict, 'fail')
+  const lossy = { ...postgres, ids: without(postgres.ids ?? new Set<string>(), lostId) }
+  assert.equal(measure({ ...good, runbook, finalReads: { ...good.finalReads, primary: lossy } }).verdict, 'pass')
+  const tight = { ...runbook, objectives: { rpo: 1000 } }
+  const journal = measure({ ...good, runbook: tight, finalReads: { ...good.finalReads, primary: lossy } })
+  assert.equal(statusOf(journal, 'rpo'), 'missed')
+})
+
+void test('a 404 counts toward an outage unless the order was lost', () => {
+  const good = goodRecord()
+  const postgres = good.finalReads.primary
+  assert.ok(postgres)
+  const notFound = (key: string): ClientOperation[] =>
+    [8000, 12_000, 16_000, 16_030, 22_500].map((atMs) => ({
+      ...write(atMs, atMs + 20, 2, { area: eu }),
+      kind: 'read',
+      key,
+      outcome: 'failed',
+      stale: true as const,
+      id: null,
+      epoch: null,
+    }))
+  const lossy = {
+    ...good.finalReads,
+    primary: { ...postgres, ids: without(postgres.ids ?? new Set<string>(), lostId) },
+  }
+  const of = (key: string): Journal =>
+    measure({ ...goodRecord([...goodOperations(), ...notFound(key)]), finalReads: lossy })
+  assert.equal(of(lostId).rto.restoredMs, 1050)
+  assert.equal(of(lostId).failback.failed, 0)
+  assert.equal(of('eu-31').rto.restoredMs, 11_065)
+  assert.equal(of('eu-31').failback.failed, 1)
+})
+
+void test('an interrupted drill is unknown, unless something failed', () => {
+  assert.equal(measure({ ...goodRecord(), interruption: 'interrupted' }).verdict, 'unknown')
+})
+
+void test('a heal during an outage does not end the measurement', () => {
+  const good = goodRecord()
+  const aside = { ...good.faults[0]!, id: 'control', background: true }
+  const heal = { ...good.steps[3]!, fromNs: ns(t0Ms + 500), toNs: ns(t0Ms + 600) }
+  const method = [...good.runbook.method]
+  const healed: DrillRecord = {
+    ...good,
+    faults: [aside, ...good.faults],
+    runbook: { ...good.runbook, method: method.toSpliced(2, 0, { heal: 'control' }) },
+    steps: good.steps.toSpliced(2, 0, heal).map((step, index) => ({ ...step, at: `method[${index}]` })),
+  }
+  assert.equal(measure(healed).rto.firstWriteMs, 1050)
+  const foreground = { ...healed, faults: healed.faults.map((fault) => ({ ...fault, background: false })) }
+  assert.equal(measure(foreground).rto.firstWriteMs, 1050)
+})
+
+void test('phases are unknown if any event is missing, and a later suspicion is not used instead', () => {
+  const good = goodRecord()
+  const without = (kind: string): DrillRecord => ({
+    ...good,
+    events: good.events.filter((each) => each.kind !== kind || each.epoch === 3),
+  })
+  for (const [kind, pattern] of [
+    ['suspect', /suspected the primary/],
+    ['fenced', /fenced the old primary/],
+    ['promoted', /promoted the new primary/],
+  ] as const) {
+    const journal = measure(without(kind))
+    assert.deepEqual(journal.rto.phases, noPhases)
+    assert.match(journal.unknown['rto.phases'] ?? '', pattern)
+  }
+  const late = {
+    atNs: ns(t0Ms + 9000),
+    source: 'controller',
+    site: 'b',
+    kind: 'suspect',
+    epoch: 1,
+    reason: 'x',
+  } as const
+  const journal = measure({ ...without('suspect'), events: [...without('suspect').events, late] })
+  assert.deepEqual(journal.rto.phases, noPhases)
+})
+
+void test('acks in an epoch without an epoch-taken event make false failovers unknown', () => {
+  const good = goodRecord()
+  const events = good.events.filter((each) => each.kind !== 'epoch-taken')
+  const journal = measure({ ...good, events })
+  assert.equal(journal.falseFailovers, null)
+  assert.match(journal.unknown['falseFailovers'] ?? '', /no event records which controller took epoch 2, 3/)
+  assert.equal(statusOf(journal, 'no false failover'), 'unknown')
+  assert.equal(journal.verdict, 'unknown')
+})
+
+void test('an unread region makes loss unknown and overrides a recorded pass', () => {
+  const good = goodRecord()
+  const name = 'every store was read'
+  const checks = [...good.checks, { name, kind: 'validity', status: 'pass', reason: 'every region' } as const]
+  const withoutB = <Value>(of: ReadonlyMap<Region, Value> | null | undefined) =>
+    new Map([...(of ?? [])].filter(([region]) => region !== b))
+  const { kafka, redis } = good.finalReads.derived
+  const unread = {
+    ...good.finalReads,
+    derived: { ...good.finalReads.derived, kafka: withoutB(kafka), redis: withoutB(redis) },
+  }
+  const journal = measure({ ...good, checks, finalReads: unread })
+  assert.deepEqual([journal.rpo['kafka']?.lostCount, journal.rpo['redis']?.lostCount], [null, null])
+  assert.match(journal.unknown['rpo.kafka.lostCount'] ?? '', /Kafka of b was not read/)
+  assert.deepEqual(journal.duplicates, { delivered: null, appliedTwice: null })
+  assert.equal(statusOf(journal, name), 'fail')
+  assert.equal(statusOf(measure({ ...good, checks }), name), 'pass')
+  assert.equal(statusOf(measure({ ...good, checks, interruption: 'SIGINT', finalReads: unread }), name), 'unknown')
+  const none = measure({
+    ...good,
+    checks,
+    finalReads: { ...good.finalReads, derived: { ...good.finalReads.derived, kafka: new Map() } },
+  })
+  assert.equal(none.rpo['kafka']?.lostCount, null)
+})
+
+void test('a required check missing from the record is unknown, unless the drill was interrupted', () => {
+  const good = goodRecord()
+  for (const { name } of good.checks) {
+    const checks = good.checks.filter((each) => each.name !== name)
+    assert.equal(statusOf(measure({ ...good, checks }), name), 'unknown')
+    assert.equal(statusOf(measure({ ...good, checks, interruption: 'SIGINT' }), name), undefined)
+  }
+})
+
+void test('the fault duration check is unknown if a planned heal was not recorded', () => {
+  const good = goodRecord()
+  const faults = good.faults.map((fault) => ({ ...fault, healBeganNs: null, healedNs: null }))
+  assert.equal(statusOf(measure({ ...good, faults }), 'faults active until healed'), 'unknown')
+})
+
+void test('a command after the end of the load is not an incident', () => {
+  const good = goodRecord()
+  const load = good.load && { ...good.load, toNs: BigInt(ns(21_000)) }
+  const areas = Object.fromEntries(
+    Object.entries(good.load?.areas ?? {}).map(([area, word]) => [
+      area,
+      {
+        ...word,
+        planned: good.operations.filter((each) => each.area === area && BigInt(each.intendedNs) < (load?.toNs ?? 0n))
+          .length,
+      },
+    ]),
+  )
+  const operations = good.operations.filter((each) => BigInt(each.intendedNs) < (load?.toNs ?? 0n))
+  const journal = measure({ ...good, load: load && { ...load, areas }, operations })
+  assert.deepEqual(
+    journal.incidents.map(({ id }) => id),
+    ['outage'],
+  )
+})

@@ -1,0 +1,222 @@
+// Writes a drill's result folder. NDJSON files are appended to during the drill, and the other files are written at the end.
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import { createWriteStream } from 'node:fs'
+import { mkdir, rename, rm, statfs, symlink, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { finished, pipeline } from 'node:stream/promises'
+import type { Journal } from '#protocol/journal.ts'
+import type { Operation } from '#protocol/operation.ts'
+import type { Sample } from '#protocol/sample.ts'
+import type { TimelineEvent } from '#protocol/timeline.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { slugOf } from '#protocol/names.ts'
+import { formatMegabytes } from '#protocol/values.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { type RunningWorld, targetName } from '#world/running-world.ts'
+import { checksumFile } from './drill-manifest.ts'
+import type { DrillRecord } from './record.ts'
+import { finalReadsText, recordText } from './record-files.ts'
+
+/** Appends records as they arrive, so that a killed drill leaves partial results. */
+export interface DrillLines {
+  timeline(event: TimelineEvent): void
+  operations(batch: readonly Operation[]): void
+  sample(sample: Sample): void
+}
+
+export interface DrillFolder {
+  readonly path: string
+  readonly files: DrillLines
+  /** Aborted with the error when a write fails, for example because the disk is full. */
+  readonly broken: AbortSignal
+  /**
+   * Flushes and closes the files.
+   * @returns the names of files that another process modified during the drill
+   * @throws Error if any line could not be written
+   */
+  close(): Promise<readonly string[]>
+}
+
+/**
+ * Returns a name such as `2026-11-23T14-03-59Z-region-loss`. It is always a valid prefix for idempotency keys and ledger
+ * IDs (protocol/names.ts), even with a numeric suffix.
+ */
+export function drillName(runbookName: string, now: Date): string {
+  return `${formatFileTimestamp(now)}-${slugOf(runbookName)}`
+}
+
+/** Formats a sortable timestamp that is valid in file names, such as `2026-12-25T22-20-54Z`. */
+export function formatFileTimestamp(now: Date): string {
+  return now
+    .toISOString()
+    .replace(/\.\d+Z$/, 'Z')
+    .replaceAll(':', '-')
+}
+
+/** An append-only NDJSON file with a running checksum. */
+class LineFile {
+  readonly #name: string
+  readonly #path: string
+  readonly #hash = createHash('sha256')
+  readonly #stream
+
+  constructor(folder: string, name: string, onError: (error: Error) => void) {
+    this.#name = name
+    this.#path = join(folder, name)
+    this.#stream = createWriteStream(this.#path)
+    this.#stream.on('error', onError)
+  }
+
+  /** @throws Error if the file cannot be created */
+  async opened(): Promise<void> {
+    if (this.#stream.pending) await once(this.#stream, 'open')
+  }
+
+  write(lines: readonly unknown[]): void {
+    const text = textOf(lines)
+    this.#hash.update(text)
+    this.#stream.write(text)
+  }
+
+  /** @returns the file's name if its contents do not match the checksum; otherwise an empty array */
+  async end(): Promise<readonly string[]> {
+    this.#stream.end()
+    await finished(this.#stream)
+    const found = await checksumFile(this.#path).catch(() => null)
+    return found?.sha256 === this.#hash.digest('hex') ? [] : [this.#name]
+  }
+}
+
+function textOf(lines: readonly unknown[]): string {
+  return lines.map((each) => `${JSON.stringify(each)}\n`).join('')
+}
+
+/**
+ * Creates `<drillsFolder>/<name>/`, or `<name>-2` and so on if another drill began in the same second, and points `latest` at it.
+ * @param neededBytes estimated size of the results
+ * @throws EnvironmentError if the folder is not writable or has too little free space
+ */
+export async function createDrillFolder(drillsFolder: string, name: string, neededBytes = 0): Promise<DrillFolder> {
+  try {
+    await mkdir(drillsFolder, { recursive: true })
+    const { bavail, bsize } = await statfs(drillsFolder)
+    if (bavail * bsize < neededBytes)
+      throw new Error(`${formatMegabytes(bavail * bsize)} are free, and ${formatMegabytes(neededBytes)} are needed`)
+    const drill = await createUniqueFolder(drillsFolder, name)
+    // Replace the link atomically, because another drill may be updating it too.
+    const link = join(drillsFolder, 'latest')
+    await symlink(drill, `${link}.${drill}`)
+    await rename(`${link}.${drill}`, link)
+    return await openDrillFolder(join(drillsFolder, drill))
+  } catch (error) {
+    throw new EnvironmentError(
+      `cannot record the drill in ${drillsFolder}: ${(error as Error).message}. Free disk space or make the folder writable (check with df -h and ls -ld), then try again`,
+      { cause: error },
+    )
+  }
+}
+
+async function createUniqueFolder(drillsFolder: string, name: string): Promise<string> {
+  for (let count = 1; ; count += 1) {
+    const drill = count === 1 ? name : `${name}-${count}`
+    try {
+      await mkdir(join(drillsFolder, drill))
+      return drill
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+    }
+  }
+}
+
+/**
+ * Opens the NDJSON files of a drill in `path`.
+ * @throws Error if a file cannot be created
+ */
+export async function openDrillFolder(path: string): Promise<DrillFolder> {
+  await mkdir(path, { recursive: true })
+  const breaking = new AbortController()
+  const open = (name: string): LineFile =>
+    new LineFile(path, name, (error) =>
+      breaking.abort(new EnvironmentError(`the drill can't be recorded: ${error.message}`)),
+    )
+  const [timeline, operations, samples] = [open('timeline.ndjson'), open('ops.ndjson'), open('samples.ndjson')]
+  await Promise.all([timeline.opened(), operations.opened(), samples.opened()])
+  return {
+    path,
+    broken: breaking.signal,
+    files: {
+      timeline: (event) => timeline.write([event]),
+      sample: (sample) => samples.write([sample]),
+      operations: (batch) => operations.write(batch),
+    },
+    close: async () => {
+      if (breaking.signal.aborted) throw breaking.signal.reason
+      return (await Promise.all([timeline.end(), operations.end(), samples.end()])).flat()
+    },
+  }
+}
+
+export function journalText(journal: Journal): string {
+  return `${JSON.stringify(journal, null, 2)}\n`
+}
+
+/** Rewrites, from memory, the NDJSON files that another process modified during the drill. */
+export async function restoreLineFiles(folder: string, changed: readonly string[], record: DrillRecord): Promise<void> {
+  const lines: Readonly<Record<string, readonly unknown[]>> = {
+    'timeline.ndjson': record.events,
+    'ops.ndjson': record.operations,
+    'samples.ndjson': record.samples,
+  }
+  for (const name of changed) {
+    // Remove the path first, in case it was replaced by a symbolic link.
+    await rm(join(folder, name), { recursive: true, force: true })
+    await pipeline(
+      batchesOf(lines[name] ?? []).map((each) => textOf(each)),
+      createWriteStream(join(folder, name)),
+    )
+  }
+}
+
+/** Batching is needed because a long drill's file can exceed the maximum string length. */
+function batchesOf(lines: readonly unknown[]): readonly (readonly unknown[])[] {
+  const size = 10_000
+  return Array.from({ length: Math.ceil(lines.length / size) }, (_, index) =>
+    lines.slice(index * size, (index + 1) * size),
+  )
+}
+
+/** Writes journal.json and those of its inputs that were not streamed to disk during the drill. */
+export async function writeRecord(folder: string, record: DrillRecord, journal: Journal): Promise<void> {
+  await writeFile(join(folder, 'record.json'), recordText(record))
+  await writeFile(join(folder, 'final-reads.json'), finalReadsText(record.finalReads))
+  if (record.exports.length > 0) await mkdir(join(folder, 'exports'), { recursive: true })
+  for (const tail of record.exports)
+    await writeFile(join(folder, 'exports', `${tail.name}.json`), `${JSON.stringify(tail, null, 2)}\n`)
+  await writeFile(join(folder, 'journal.json'), journalText(journal))
+}
+
+/**
+ * Saves the topology, image list and container logs. Logs are fetched one at a time because they can total gigabytes.
+ * If Docker fails, its error is saved in place of the data.
+ * @returns a warning for each log that could not be written
+ */
+export async function writeWorldFiles(folder: string, world: RunningWorld): Promise<readonly string[]> {
+  await writeFile(join(folder, 'topology.json'), `${JSON.stringify(world.topology, null, 2)}\n`)
+  const facts = await world.containers().catch((error: unknown) => messageOf(error))
+  const images =
+    typeof facts === 'string'
+      ? { unread: facts }
+      : Object.fromEntries(facts.map((each) => [targetName(each), each.image]))
+  await writeFile(join(folder, 'images.json'), `${JSON.stringify(images, null, 2)}\n`)
+  if (typeof facts === 'string') return []
+  const unwritten: string[] = []
+  await mkdir(join(folder, 'logs'), { recursive: true })
+  for (const each of facts) {
+    const text = await world.logs(each).catch((error: unknown) => `no log: ${messageOf(error)}\n`)
+    await writeFile(join(folder, 'logs', `${targetName(each)}.log`), text).catch((error: unknown) =>
+      unwritten.push(`the log of ${targetName(each)} could not be saved: ${messageOf(error)}`),
+    )
+  }
+  return unwritten
+}

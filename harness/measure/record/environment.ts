@@ -1,0 +1,46 @@
+// Records a drill's environment: firedrill version, machine, Docker version and images.
+import { arch, cpus, release, totalmem, type } from 'node:os'
+import type { Environment } from '#protocol/journal.ts'
+import { checkout, isInstalled } from '#world/host/checkout.ts'
+import { runProcess } from '#world/host/child-process.ts'
+import { type RunningWorld, targetName } from '#world/running-world.ts'
+import manifest from '../../../package.json' with { type: 'json' }
+
+const gitTimeoutMs = 5000
+
+/** Returns null if the folder is not a git repository or git is not installed. */
+async function commitOf(folder: string): Promise<string | null> {
+  const argv = ['git', '-C', folder, 'describe', '--always', '--dirty', '--abbrev=12', '--exclude=*'] as const
+  const { exitCode, stdout } = await runProcess([...argv], { timeoutMs: gitTimeoutMs })
+  return exitCode === 0 && stdout.trim() !== '' ? stdout.trim() : null
+}
+
+export async function firedrillVersion(): Promise<Environment['firedrill']> {
+  return { version: manifest.version, commit: isInstalled ? null : await commitOf(checkout) }
+}
+
+export async function describeEnvironment(world: RunningWorld): Promise<Environment> {
+  const cores = cpus()
+  const [firedrill, docker, containers] = await Promise.all([
+    firedrillVersion(),
+    world.engine().catch(() => null),
+    world.containers().catch(() => []),
+  ])
+  return {
+    firedrill,
+    node: process.version,
+    machine: {
+      processors: cores.length,
+      processorModel: cores[0]?.model ?? 'unknown',
+      memoryBytes: totalmem(),
+      kernel: `${type()} ${release()}`,
+      arch: arch(),
+    },
+    docker,
+    images: Object.fromEntries(
+      containers
+        .map((each) => [targetName(each), each.image] as const)
+        .toSorted(([left], [right]) => (left < right ? -1 : 1)),
+    ),
+  }
+}

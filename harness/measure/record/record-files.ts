@@ -1,0 +1,132 @@
+// Serializes and parses record.json and final-reads.json, the inputs of `report --recompute`. Operations, timeline
+// events and samples are stored separately as NDJSON.
+import { z } from 'zod'
+import { check, dataSetMetrics, environment, faultRecord, stackEvidence, stall, stepRecord } from '#protocol/journal.ts'
+import { siteEntries } from '#protocol/layout.ts'
+import { nanoseconds } from '#protocol/nanoseconds.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import { areaName, regionName } from '#protocol/sites.ts'
+import { storedTopology } from '#protocol/topology.ts'
+import { maxDrillMs, maxTotalRate } from '#protocol/values.ts'
+import { firstIssue } from '#runtime/first-issue.ts'
+import type { DrillRecord, FinalReads } from './record.ts'
+
+/** Allowance for waits and the rollback, on top of the maximum drill duration. */
+const endsWithinMs = 24 * 3_600_000
+const natural = z.number().int().nonnegative()
+
+/** A parsed runbook (durations in ms) no longer matches the input schema, so check only the fields that metrics use. */
+const validatedRunbook = z.looseObject({
+  title: z.string(),
+  topology: storedTopology,
+  objectives: z.record(z.string(), z.unknown()),
+  load: z.looseObject({ from: z.array(z.string()), rate: z.number().positive().max(maxTotalRate) }),
+  'steady-state-hypothesis': z.looseObject({ 'success-rate': z.number(), p99: z.number() }),
+  method: z.array(z.looseObject({})),
+})
+
+/** record.json */
+const recordFile = z.object({
+  schemaVersion: z.literal(2),
+  drill: z.string(),
+  runbookName: z.string(),
+  runbook: z.custom<Runbook>((value) => validatedRunbook.safeParse(value).success, 'expected a validated runbook'),
+  seed: z.number(),
+  command: z.string().nullable(),
+  environment: environment.nullable(),
+  world: z.string(),
+  startedAt: z.string(),
+  originNs: nanoseconds,
+  endNs: nanoseconds,
+  load: z
+    .object({
+      fromNs: nanoseconds,
+      toNs: nanoseconds,
+      areas: z.record(
+        areaName,
+        z.object({
+          planned: natural,
+          sent: z.number().nullable(),
+          reason: z.string().nullable(),
+        }),
+      ),
+    })
+    .refine(
+      ({ fromNs, toNs }) => BigInt(toNs) - BigInt(fromNs) <= BigInt(maxDrillMs + endsWithinMs) * 1_000_000n,
+      'expected a load of two days at most',
+    )
+    .nullable(),
+  epochBefore: z.object({ epoch: z.number(), region: z.string().nullable() }).nullable(),
+  faults: z.array(faultRecord),
+  steps: z.array(stepRecord.extend({ action: z.enum(['switchover', 'failover', 'failback']).nullable() })),
+  ...stackEvidence.shape,
+  stalls: z.array(stall),
+  unheard: z.array(z.string()),
+  wanBytes: z.number().nullable(),
+  dataSets: z.record(z.string(), dataSetMetrics).default({}),
+  checks: z.array(check),
+  interruption: z.string().nullable(),
+})
+
+const ids = z.array(z.string())
+const rowsRead = z
+  .object({ ids: ids.optional(), keys: ids })
+  .refine((read) => (read.ids ?? read.keys).length === read.keys.length, 'expected as many keys as IDs')
+  .transform((read) => ({ ...(read.ids === undefined ? {} : { ids: new Set(read.ids) }), keys: new Set(read.keys) }))
+const applied = z
+  .object({ count: natural, distinct: natural })
+  .refine(({ count, distinct }) => distinct <= count, 'expected the distinct event count not to exceed the total')
+const storeContents = z
+  .object({ writeIds: ids, eventIds: ids.optional(), applied: applied.nullish() })
+  .refine((each) => 'eventIds' in each || 'applied' in each, 'expected eventIds or applied')
+  .refine(
+    ({ writeIds, eventIds }) => eventIds === undefined || new Set(eventIds).size >= writeIds.length,
+    'expected at least one event per write',
+  )
+  .transform((each) => ({ ...each, writeIds: new Set(each.writeIds) }))
+const byRegion = z.record(regionName, storeContents).transform((all) => new Map(siteEntries(all)))
+/** final-reads.json: `FinalReads`, with arrays in read order in place of sets. */
+const finalReadsFile = z.object({ primary: rowsRead.nullable(), derived: z.record(z.string(), byRegion.nullable()) })
+
+export type RecordLines = Pick<DrillRecord, 'operations' | 'events' | 'samples'>
+
+export function recordText(record: DrillRecord): string {
+  const { operations: _operations, events: _events, samples: _samples, finalReads: _finalReads, ...rest } = record
+  const load = rest.load === null ? null : { ...rest.load, fromNs: `${rest.load.fromNs}`, toNs: `${rest.load.toNs}` }
+  const file = { schemaVersion: 2, ...rest, originNs: `${rest.originNs}`, endNs: `${rest.endNs}`, load }
+  return `${JSON.stringify(file, null, 2)}\n`
+}
+
+export function finalReadsText(reads: FinalReads): string {
+  const plain = (_key: string, value: unknown): unknown =>
+    value instanceof Set ? [...value] : value instanceof Map ? Object.fromEntries(value) : value
+  return `${JSON.stringify(reads, plain)}\n`
+}
+
+/** @throws Error with a one-line message that names the file and its first problem */
+function parse<Shape extends z.ZodType>(name: string, text: string, shape: Shape): z.infer<Shape> {
+  let json: unknown
+  try {
+    json = JSON.parse(text)
+  } catch (error) {
+    throw new Error(`${name} is not valid JSON (${(error as Error).message})`, { cause: error })
+  }
+  const parsed = shape.safeParse(json)
+  if (parsed.success) return parsed.data
+  throw new Error(`${name} is invalid (${firstIssue(parsed.error)})`)
+}
+
+/** @throws Error with a one-line message if either file is invalid */
+export function parseRecord(recordJson: string, finalReadsJson: string, lines: RecordLines): DrillRecord {
+  const { schemaVersion: _, ...record } = parse('record.json', recordJson, recordFile)
+  const reads = parse('final-reads.json', finalReadsJson, finalReadsFile)
+  const { load } = record
+  return {
+    ...record,
+    originNs: BigInt(record.originNs),
+    endNs: BigInt(record.endNs),
+    load: load === null ? null : { ...load, fromNs: BigInt(load.fromNs), toNs: BigInt(load.toNs) },
+    finalReads: reads,
+    ...lines,
+  }
+}

@@ -1,0 +1,89 @@
+// The record of a drill: all raw data from which its metrics are computed.
+import type {
+  Check,
+  DataSetMetrics,
+  Environment,
+  FaultRecord,
+  StackEvidence,
+  Stall,
+  StepRecord,
+} from '#protocol/journal.ts'
+import type { Operation } from '#protocol/operation.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import type { Sample } from '#protocol/sample.ts'
+import type { Area, Region } from '#protocol/sites.ts'
+import type { TimelineEvent } from '#protocol/timeline.ts'
+
+/** An executed step. `action` is null unless the step sent an operator command. */
+export interface ExecutedStep extends StepRecord {
+  readonly action: 'switchover' | 'failover' | 'failback' | null
+}
+
+/** Contents of a derived store in one region after the drill. */
+export interface StoreContents {
+  readonly writeIds: ReadonlySet<string>
+  /** For stores that keep events: the ID of each record since the drill started, including duplicates. */
+  readonly eventIds?: readonly string[] | undefined
+  /** For stores that apply events: the total and distinct number applied; null if not read. */
+  readonly applied?: { readonly count: number; readonly distinct: number } | null | undefined
+}
+
+/** Final contents of each store; null if it could not be read. */
+export interface FinalReads {
+  /** The source of truth. With `ids`, writes are looked up by ID; otherwise by key. */
+  readonly primary: { readonly keys: ReadonlySet<string>; readonly ids?: ReadonlySet<string> } | null
+  /** The other stores, by name. An omitted store was not read. */
+  readonly derived: Readonly<Record<string, ReadonlyMap<Region, StoreContents> | null>>
+}
+
+export const emptyFinalReads: FinalReads = { primary: null, derived: {} }
+
+/** Planned and actual load of a client area. */
+export interface AreaLoad {
+  /** Number of operations scheduled before the load ended. Computed from the seed, independently of the client. */
+  readonly planned: number
+  /** The client's final count; null if it reported none. */
+  readonly sent: number | null
+  /** The reason why collection was incomplete; null if it was complete. */
+  readonly reason: string | null
+}
+
+export interface DrillRecord extends StackEvidence {
+  readonly drill: string
+  readonly runbookName: string
+  readonly runbook: Runbook
+  readonly seed: number
+  /** Command line that reproduces the drill; null if it was not started from the CLI. */
+  readonly command: string | null
+  readonly environment: Environment | null
+  readonly world: string
+  readonly startedAt: string
+  /** Times in ms are counted from here. */
+  readonly originNs: bigint
+  readonly endNs: bigint
+  /** Operations intended in [fromNs, toNs). */
+  readonly load: {
+    readonly fromNs: bigint
+    readonly toNs: bigint
+    readonly areas: Readonly<Record<Area, AreaLoad>>
+  } | null
+  readonly epochBefore: { readonly epoch: number; readonly region: string | null } | null
+  readonly operations: readonly Operation[]
+  /** In chronological order. */
+  readonly events: readonly TimelineEvent[]
+  /** In chronological order, about one per second. */
+  readonly samples: readonly Sample[]
+  readonly faults: readonly FaultRecord[]
+  /** Executed steps in start order, including the rollback. */
+  readonly steps: readonly ExecutedStep[]
+  readonly finalReads: FinalReads
+  readonly stalls: readonly Stall[]
+  /** One message for each required source whose events were not fully collected. */
+  readonly unheard: readonly string[]
+  readonly wanBytes: number | null
+  /** Results of the additional data sets, each measured separately. */
+  readonly dataSets: Readonly<Record<string, DataSetMetrics>>
+  /** Checks that need a running world, such as the initial steady state and the final cleanup. */
+  readonly checks: readonly Check[]
+  readonly interruption: string | null
+}

@@ -1,0 +1,25 @@
+// Time intervals within a drill.
+import { sinceMs } from './history/operations.ts'
+
+/** In ms since the drill's origin. */
+export interface Span {
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+export function spanSince(originNs: bigint, { fromNs, toNs }: Record<'fromNs' | 'toNs', string | bigint>): Span {
+  return { fromMs: sinceMs(originNs, fromNs), toMs: sinceMs(originNs, toNs) }
+}
+
+/** Length of the part of `within` that `spans` cover. @param spans sorted by start time */
+export function coveredMs(spans: readonly Span[], within: Span): number {
+  let total = 0
+  let doneMs = within.fromMs
+  for (const { fromMs, toMs } of spans) {
+    const [beginMs, endMs] = [Math.max(fromMs, doneMs), Math.min(toMs, within.toMs)]
+    if (endMs <= beginMs) continue
+    total += endMs - beginMs
+    doneMs = endMs
+  }
+  return total
+}

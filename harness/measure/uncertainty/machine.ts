@@ -1,0 +1,23 @@
+// Summarizes the load of the machine for reports. No verdict depends on this summary.
+import type { MachineLoadSummary } from '#protocol/journal.ts'
+import type { Sample } from '#protocol/sample.ts'
+import { percentile } from '../incidents/service.ts'
+import type { Span } from '../span.ts'
+import type { Starvation } from './starvation.ts'
+
+export function machineLoadOf(samples: readonly Sample[], starvation: Starvation, load: Span): MachineLoadSummary {
+  const busy = samples.flatMap(({ machine }) => machine.busyShare ?? [])
+  const late = samples.map(({ machine }) => machine.lateMs)
+  const wait = load.toMs > load.fromMs ? starvation.longestWait(load) : null
+  return {
+    samples: samples.length,
+    busyShare: busy.length === 0 ? null : round(busy.reduce((sum, each) => sum + each, 0) / busy.length),
+    cpuWait: wait === null ? null : { ...wait, ms: round(wait.ms), ratio: round(wait.ms / (load.toMs - load.fromMs)) },
+    medianLateMs: percentile(late, 0.5),
+    worstLateMs: percentile(late, 1),
+  }
+}
+
+function round(value: number): number {
+  return Math.round(value * 1000) / 1000
+}

@@ -1,0 +1,106 @@
+// A miss is excused only by enough run-queue delay, at the right time, in a process that the drill does not slow down itself.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { busyMachineWarning } from '#harness/report/format.ts'
+import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
+import { measure } from '../measure.ts'
+import type { DrillRecord } from '../record/record.ts'
+import { Starvation } from './starvation.ts'
+
+/** A command at 5 s, followed by an outage from 6 s to 16 s. */
+function outageAfter(action: object, objectives: Record<string, unknown>): DrillRecord {
+  const operations = regularOperations({ everyMs: 100, endMs: 30_000, out: [[6000, 16_000]], epochs: [16_000] })
+  return recordOf(
+    [
+      [0, { hold: '5s' }],
+      [5000, { action }],
+      [5500, { hold: '24s', expect: { failed: 0 } }],
+    ],
+    operations,
+    { objectives },
+  )
+}
+
+const switchover = outageAfter(
+  { kind: 'switchover', to: 'b' },
+  { rto: '2s', 'rto-first-write': '2s', 'longest-gap': '2s' },
+)
+const failback = outageAfter({ kind: 'failback' }, { 'failback-gap': '2s', 'failback-failed': 0 })
+const statuses = (record: DrillRecord): string[] => [...new Set(measure(record).objectives.map(({ status }) => status))]
+
+for (const [title, samples, expected] of [
+  ['a busy machine but no delay data', starvedSamples(0, 30_000, 900, []), 'missed'],
+  ['0.3 s of delay', starvedSamples(0, 30_000, 30), 'missed'],
+  ['4 s of delay in each of three processes', starvedSamples(0, 30_000, 400, ['gate.a', 'gate.b', 'gate.c']), 'missed'],
+  ['delay after the outage', starvedSamples(16_000, 30_000), 'missed'],
+  ['9 s of delay in one process', starvedSamples(5000, 16_000), 'unknown'],
+] as const)
+  void test(`a 10 s outage against a 2 s limit is ${expected} with ${title}`, () => {
+    for (const record of [switchover, failback]) assert.deepEqual(statuses({ ...record, samples }), [expected])
+  })
+
+void test('clients that are late for 2 s do not hide a 10 s outage', () => {
+  const operations = switchover.operations.map((each) =>
+    each.intendedNs === ns(8000) ? { ...each, startedNs: ns(10_000), sentNs: ns(10_000), doneNs: ns(10_050) } : each,
+  )
+  const record = { ...switchover, operations }
+  assert.deepEqual(statuses(record), ['missed'])
+  const gap = (limit: number) =>
+    measure({ ...record, runbook: { ...record.runbook, objectives: { 'longest-gap': limit } } }).objectives[0]
+  assert.match(gap(2000)?.measured ?? '', /^at least 8\.0\d s$/)
+  assert.equal(gap(9000)?.status, 'unknown')
+})
+
+void test('delay in the longest gap does not excuse another gap above the limit', () => {
+  const operations = regularOperations({
+    everyMs: 100,
+    endMs: 30_000,
+    out: [
+      [6000, 16_000],
+      [20_000, 25_000],
+    ],
+  })
+  const record = recordOf([[0, { hold: '30s' }]], operations, { objectives: { 'longest-gap': '2s' } })
+  assert.deepEqual(statuses({ ...record, samples: starvedSamples(0, 16_000) }), ['missed'])
+  assert.deepEqual(statuses({ ...record, samples: starvedSamples(0, 25_000) }), ['unknown'])
+})
+
+const starved = { ...goodRecord(), samples: starvedSamples(0, 100_000, 100) }
+const waitMs = (record: DrillRecord, fromMs = 0, toMs = 100_000): number | undefined =>
+  new Starvation(record).longestWait({ fromMs, toMs })?.ms
+
+void test('partial intervals count proportionally, and missing ones not at all', () => {
+  assert.equal(waitMs(starved, 500, 2250), 175)
+  assert.equal(waitMs({ ...starved, samples: starved.samples.toSpliced(10, 50) }), 5000)
+})
+
+void test('the target of a fault is ignored until 30 s after the heal', () => {
+  const waits = ['app.b', 'app.b, gate.b', 'region b', 'gate.*'].map((target) =>
+    waitMs({ ...starved, faults: starved.faults.map((each) => ({ ...each, target, background: true })) }),
+  )
+  assert.deepEqual(waits, [10_000, 5400, 5400, 5400])
+})
+
+void test('a service with a CPU limit from the pattern is ignored', () => {
+  const topology = { ...starved.runbook.topology, pattern: 'warm-standby' } as const
+  assert.equal(waitMs({ ...starved, runbook: { ...starved.runbook, topology } }), undefined)
+})
+
+void test('a slow operation is explained only if the delay covers its excess latency', () => {
+  const starvation = new Starvation(starved)
+  assert.deepEqual(
+    [550, 560].map((doneMs) => starvation.explains(write(0, doneMs, 1))),
+    [true, false],
+  )
+})
+
+void test('the journal and the warning report CPU wait, whatever the busy percentage', () => {
+  const journal = measure(starved)
+  assert.deepEqual(journal.machineLoad?.cpuWait, { host: 'gate.b', ms: 3000, ratio: 0.1 })
+  assert.equal(busyMachineWarning(journal), null)
+  assert.match(
+    busyMachineWarning(measure({ ...starved, samples: starvedSamples(0, 10_000) })) ?? '',
+    /gate\.b waited for a CPU 30 %/,
+  )
+  assert.equal(measure(goodRecord()).machineLoad?.cpuWait, null)
+})

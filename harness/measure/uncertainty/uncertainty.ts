@@ -1,0 +1,133 @@
+// Stage 4: widens the bounds of the plain metrics, or makes them unknown, where the measurement itself was impaired.
+import type { StoreLoss } from '#protocol/journal.ts'
+import type { Area } from '#protocol/sites.ts'
+import { countOrLowerBound, type MeasuredCount, type StoreLossMetrics } from '#harness/runbook/objectives.ts'
+import { unknownTiming, widenBounds, widenLowerBound, worstOf, type Timing } from '#harness/runbook/timing.ts'
+import { missingIn } from '../history/collection.ts'
+import type { History } from '../history/history.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
+import { countedAreas, mapAreas, type ObservedArea } from '../incidents/recovery.ts'
+import type { LossReport } from '../metrics/loss.ts'
+import { gapTime, type PlainIncident, type PlainMetrics, type PlainTime } from '../metrics/metrics.ts'
+import { coveredMs, type Span } from '../span.ts'
+import { excusesOf, type Excuses } from './excuses.ts'
+import { reduceLoadHint } from './starvation.ts'
+
+/** Maximum fraction of an outage that stalls and late clients may cover before its duration becomes unknown. */
+const maxDisturbedRatio = 0.1
+/** Client lateness up to this long only widens the uncertainty range. */
+const lateForMs = 1000
+
+export interface MeasuredIncident extends Omit<PlainIncident, 'areas' | 'firstWrite'> {
+  readonly areas: ReadonlyMap<Area, ObservedArea & { readonly firstWrite: Timing }>
+  readonly firstWrite: Timing
+  readonly restored: Timing
+  readonly gap: Timing
+  readonly failed: MeasuredCount
+}
+
+export interface DrillMetrics extends Omit<PlainMetrics, 'incidents'> {
+  readonly incidents: readonly MeasuredIncident[]
+  readonly gap: Timing
+  /** By store name, starting with the source of truth. */
+  readonly stores: Readonly<Record<string, StoreLossMetrics>>
+  readonly excuses: Excuses
+}
+
+/** Effect of stalls and late clients on a duration: `ms` of added uncertainty, or a reason why it is `unknown`. */
+interface Disturbance {
+  readonly unknown: string | null
+  readonly ms: number
+  /** The machine or the WAN stalled, which can cause an outage of any length. */
+  readonly hasStall?: boolean
+}
+
+/** Makes a disturbed time unknown. Late clients add no more than their lateness, so the lower bound survives them. */
+function unlessDisturbed(timing: Timing, { unknown, hasStall }: Disturbance): Timing {
+  return unknown === null ? timing : { ...unknownTiming(unknown), lowMs: hasStall === true ? 0 : timing.lowMs }
+}
+
+/**
+ * Computes how much stalls and late clients affected the measurement of a span.
+ * @param latestMs upper bound of the span's end; disturbances that start by then are included
+ */
+function disturbance(context: MeasurementContext, { fromMs, toMs }: Span, label: string, latestMs = toMs): Disturbance {
+  const { stalled, disturbed } = context
+  const ms = coveredMs(
+    disturbed.filter((each) => each.fromMs <= latestMs),
+    { fromMs, toMs: Number.POSITIVE_INFINITY },
+  )
+  const stalledMs = coveredMs(stalled, { fromMs, toMs })
+  const maxMs = maxDisturbedRatio * (toMs - fromMs)
+  if (stalledMs <= maxMs && (ms <= maxMs || ms <= lateForMs)) return { unknown: null, ms }
+  const seconds = (value: number): string => `${(value / 1000).toFixed(2)} s`
+  const advice = stalledMs === 0 ? `: ${reduceLoadHint}` : ''
+  const reason = `a stall or delay of the machine, a client or the WAN covered ${seconds(ms)} of the ${seconds(toMs - fromMs)} ${label}${advice}`
+  return { unknown: reason, ms, hasStall: stalledMs > 0 }
+}
+
+/** @param byMs the delay that stalls and late clients may have added to an ack; a gap uses its own interval */
+function adjust(context: MeasurementContext, time: PlainTime, byMs: number, area?: Area): Timing {
+  const { basis, timing, toMs } = time
+  // An uncollected earlier write may have been acked during a gap.
+  const fromMs = time.fromMs - (basis === 'gap' ? context.record.runbook.load.timeout : 0)
+  const missing = missingIn(context.account, { fromMs, toMs }, area)
+  if (missing !== null) return unknownTiming(missing)
+  const disturbed = basis === 'gap' ? disturbance(context, time, 'of a gap') : { unknown: null, ms: byMs }
+  return unlessDisturbed(widenLowerBound(timing, disturbed.ms), disturbed)
+}
+
+/** Without a final read, the acks that ended an outage may have been lost. That can only lengthen it. */
+function unlessUnverified({ lost, durableFromEpoch, causes }: MeasurementContext, timing: Timing): Timing {
+  if (lost !== null || durableFromEpoch !== null || causes.length === 0 || timing.ms === null) return timing
+  return { ...unknownTiming('there was no final read to show which acked writes survived'), lowMs: timing.lowMs }
+}
+
+function adjustIncident(context: MeasurementContext, incident: PlainIncident): MeasuredIncident {
+  const { load, account, thresholds, stack } = context
+  const { cause, areas, horizonMs, untilMs, firstAck, gapSpan, failures } = incident
+  const { t0Ms } = cause
+  const complete = ({ missing, restored }: ObservedArea): Timing =>
+    missing === null ? restored : unknownTiming(missing)
+  const worst = worstOf(countedAreas(areas).map(complete)) ?? unknownTiming('there was no load')
+  const endMs = t0Ms + (worst.ms ?? load.toMs - t0Ms)
+  const latestMs = worst.ms === null ? load.toMs : t0Ms + worst.highMs
+  const until = worst.ms === null ? 'until the load ended' : 'until service was back'
+  const disturbed =
+    worst.unknown === null
+      ? disturbance(context, { fromMs: t0Ms, toMs: endMs }, until, latestMs)
+      : { unknown: null, ms: 0 }
+  const hasNewEpoch = stack.hasEpochs && firstAck !== null
+  const sure = (timing: Timing): Timing =>
+    unlessDisturbed(hasNewEpoch ? timing : unlessUnverified(context, timing), disturbed)
+  const missing = missingIn(account, { fromMs: t0Ms - thresholds.p99Ms, toMs: untilMs })
+  return {
+    ...incident,
+    areas: mapAreas(areas, (each, area) => ({
+      ...each,
+      firstWrite: sure(adjust(context, each.firstWrite, disturbed.ms, area)),
+      restored: sure(widenBounds(complete(each), disturbed.ms)),
+    })),
+    firstWrite: sure(adjust(context, incident.firstWrite, disturbed.ms)),
+    restored: sure(widenBounds(worst, disturbed.ms)),
+    gap: sure(adjust(context, gapTime(gapSpan, { fromMs: t0Ms, toMs: horizonMs }), 0)),
+    failed: countOrLowerBound(missing, failures.length),
+  }
+}
+
+/** @param loss the store's total loss, or the part of one incident */
+export function adjustLoss({ missing }: History, { unread }: LossReport, loss: StoreLoss): StoreLossMetrics {
+  const { count, atLeast, unknown } = countOrLowerBound(missing, loss.lostCount, unread ?? 'no write was acked')
+  return { lostCount: count, windowMs: count === null ? null : loss.windowMs, atLeast, unknown }
+}
+
+export function addUncertainty(plain: PlainMetrics): DrillMetrics {
+  const { context, incidents, gapSpan, losses } = plain
+  return {
+    ...plain,
+    incidents: incidents.map((each) => adjustIncident(context, each)),
+    gap: unlessUnverified(context, adjust(context, gapTime(gapSpan, context.load), 0)),
+    stores: Object.fromEntries(losses.map((each) => [each.name, adjustLoss(context, each, each.loss)])),
+    excuses: excusesOf(context.record),
+  }
+}

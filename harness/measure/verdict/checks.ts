@@ -1,0 +1,282 @@
+// Invariants that are checked against the record of every drill, regardless of the runbook's objectives.
+import { servicesInTarget } from '#protocol/fault-target.ts'
+import type { Check, FaultRecord } from '#protocol/journal.ts'
+import { methodLeaves } from '#harness/runbook/method.ts'
+import { formatMs, formatTiming } from '#harness/runbook/objectives.ts'
+import { worstOf } from '#harness/runbook/timing.ts'
+import { checkFromFailures, type Failure } from '#runtime/failure.ts'
+import { maxLoadDeviationRatio, type OperationAudit } from '../history/collection.ts'
+import { sinceMs } from '../history/operations.ts'
+import { endsInOutage, isOutageCausedByStarvation, type NoisyArea } from '../incidents/breakdowns.ts'
+import { healAftermathMs, isUnproven, type Cause } from '../incidents/causes.ts'
+import type { ObservedArea } from '../incidents/recovery.ts'
+import { windowMs, type Thresholds } from '../incidents/service.ts'
+import type { LossReport } from '../metrics/loss.ts'
+import type { DrillRecord } from '../record/record.ts'
+import type { Span } from '../span.ts'
+import { describeExternalFault } from '../uncertainty/excuses.ts'
+import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
+
+/** If monitoring is interrupted for longer than this, the state of a fault is unknown. */
+const maxUnmonitoredMs = 10_000
+
+/** Reports `unknown` if so many operations were missing, late or shed by the client that the results are unreliable. */
+export function checkLoadAsPlanned({ areas }: OperationAudit): Check {
+  const name = 'load as planned'
+  const deviations = [...areas].flatMap(([area, { planned, missing, outside, late, shed, reason }]) => {
+    const parts = [
+      ...(outside === 0 ? [] : [`${outside} that were not planned`]),
+      ...(missing === 0 ? [] : [`${missing} missing`]),
+      ...(late === 0 ? [] : [`${late} sent late by the client`]),
+      ...(shed === 0 ? [] : [`${shed} shed by the client`]),
+    ]
+    const share = planned === 0 ? 0 : (missing + late + shed) / planned
+    const why = reason === null ? '' : `: ${reason}`
+    return parts.length === 0
+      ? []
+      : [{ share, outside, text: `${area}: ${parts.join(', ')} of ${planned} (${(share * 100).toFixed(1)} %)${why}` }]
+  })
+  const isOver = deviations.some(({ share, outside }) => share > maxLoadDeviationRatio || outside > 0)
+  const planned = [...areas.values()].reduce((sum, each) => sum + each.planned, 0)
+  return {
+    name,
+    kind: 'validity',
+    status: isOver ? 'unknown' : 'pass',
+    reason: [`${planned} operations planned`, ...deviations.map(({ text }) => text)].join('; '),
+  }
+}
+
+export function checkNoDuplicateOperations({ areas }: OperationAudit): Check {
+  const repeated = [...areas].filter(([, each]) => each.repeated > 0)
+  return {
+    name: 'each operation once',
+    kind: 'validity',
+    status: repeated.length === 0 ? 'pass' : 'unknown',
+    reason:
+      repeated.length === 0
+        ? 'no operation was collected twice'
+        : repeated.map(([area, each]) => `${each.repeated} operations from ${area} were collected twice`).join('; '),
+  }
+}
+
+/** Milliseconds since the load started. Messages must name this origin, because reports may use a different one. */
+function sinceLoadMs({ load, originNs }: DrillRecord, ns: string | bigint): number {
+  return sinceMs(load?.fromNs ?? originNs, ns)
+}
+
+function endedEarly(fault: FaultRecord, record: DrillRecord): string | null {
+  const { id, endedNs, endedBy, healBeganNs } = fault
+  if (endedNs === null || (healBeganNs !== null && BigInt(healBeganNs) <= BigInt(endedNs))) return null
+  const at = (ns: string): string => `${formatMs(sinceLoadMs(record, ns))} into the load`
+  const heal = healBeganNs === null ? 'it was never healed' : `its heal began ${at(healBeganNs)}`
+  return `${id} ended ${at(endedNs)} (${endedBy ?? 'cause unknown'}), ${heal}`
+}
+
+const nothingFromOutside = 'nothing from outside'
+const everyStoreRead = 'every store was read'
+
+export function checkAllStoresRead(problems: readonly Failure[], isInterrupted: boolean): Check {
+  const passed = 'the primary, and any other stores in every region that has them'
+  return checkFromFailures(everyStoreRead, problems, { kind: 'validity', passed, isInterrupted })
+}
+
+/** Checks that the drill could monitor the world for external faults. `recordedChecks` adds any that it found. */
+export function checkExternalFaultMonitoring(blindMs: number): Check {
+  const check = { name: nothingFromOutside, kind: 'validity' } as const
+  if (blindMs > maxUnmonitoredMs)
+    return { ...check, status: 'unknown', reason: `the world could not be monitored for ${formatMs(blindMs)}` }
+  return { ...check, status: 'pass', reason: 'no external interference was detected' }
+}
+
+/** Differences between a world and a newly created one. */
+export interface WorldDifferences {
+  /** Containers that are not running, such as `app.a`. */
+  readonly dead: readonly string[]
+  /** Problems with roles and services. */
+  readonly state: readonly string[]
+  /** Leftover faults and link changes. */
+  readonly left: readonly string[]
+  /** A stopped container cannot explain this problem. */
+  readonly hasSeveralPrimaries?: boolean
+}
+
+const isHarness = (container: string): boolean => container === 'wan' || container.startsWith('client.')
+
+/**
+ * Checks that the world has returned to its initial state. Reports `unknown` instead of `fail` if every difference is
+ * due to a stopped harness container or to a container that was killed externally, for example by a Docker restart.
+ */
+export function checkWorldIsFresh(
+  { dead, state, left, hasSeveralPrimaries }: WorldDifferences,
+  faults: readonly FaultRecord[],
+): Check {
+  const check = { name: 'the world equals a fresh one', kind: 'liveness' } as const
+  const missing = [...dead.map((each) => `container ${each} is not running`), ...state, ...left]
+  if (missing.length === 0)
+    return {
+      ...check,
+      status: 'pass',
+      reason: 'roles match the topology, all containers are running, all replicas are streaming, no faults remain',
+    }
+  const affected = faults
+    .filter(({ outside, healedNs }) => outside && healedNs === null)
+    .flatMap(({ target }) => servicesInTarget(target).map((each) => each.name))
+  const isStateExplained = dead.some((each) => affected.includes(each)) && !hasSeveralPrimaries
+  const isExplained =
+    left.length === 0 &&
+    (state.length === 0 || isStateExplained) &&
+    dead.every((each) => isHarness(each) || affected.includes(each))
+  return { ...check, status: isExplained ? 'unknown' : 'fail', reason: missing.join('; ') }
+}
+
+/** An external fault makes the result `unknown`, because the drill no longer matches its runbook. */
+function checkNoExternalFaults(record: DrillRecord, recorded: Check): Check {
+  const found = record.faults.filter(({ outside }) => outside)
+  if (found.length === 0) return recorded
+  const details = found.map((each) => describeExternalFault(record, each)).join('; ')
+  return { name: nothingFromOutside, kind: 'validity', status: 'unknown', reason: `external interference: ${details}` }
+}
+
+/** Returns the checks made during the drill, corrected where the rest of the record contradicts them. */
+export function recordedChecks(record: DrillRecord, losses: readonly LossReport[]): readonly Check[] {
+  const read = storesRead(record, losses)
+  return record.checks.map((each) =>
+    each.name === read?.name ? read : each.name === nothingFromOutside ? checkNoExternalFaults(record, each) : each,
+  )
+}
+
+/** Checks that no fault ended early. A fault with a `for` duration and no heal step is allowed to expire. */
+export function checkFaultsStayedActive(record: DrillRecord, healed: ReadonlySet<string>): Check {
+  const own = record.faults.filter(({ outside }) => !outside)
+  const lasting = own.filter(({ momentary }) => !momentary)
+  const early = lasting.flatMap((fault) => {
+    const isPlanned = !healed.has(fault.id) && fault.expired === true
+    return isPlanned || isUnproven(fault) ? [] : (endedEarly(fault, record) ?? [])
+  })
+  const blind = lasting.filter(({ blindMs }) => blindMs > maxUnmonitoredMs)
+  const unproven = own.filter(isUnproven)
+  const unended = own.filter(
+    ({ id, endedNs, healBeganNs }) => healed.has(id) && endedNs === null && healBeganNs === null,
+  )
+  const check = { name: 'faults active until healed', kind: 'validity' } as const
+  if (early.length > 0) return { ...check, status: 'fail', reason: early.join('; ') }
+  if (unproven.length > 0)
+    return { ...check, status: 'unknown', reason: unproven.map(({ id, endedBy }) => `${id}: ${endedBy}`).join('; ') }
+  if (unended.length > 0)
+    return { ...check, status: 'unknown', reason: `no heal was recorded for ${unended.map(({ id }) => id).join(', ')}` }
+  if (blind.length > 0)
+    return {
+      ...check,
+      status: 'unknown',
+      reason: blind.map(({ id, blindMs }) => `${id} could not be monitored for ${formatMs(blindMs)}`).join('; '),
+    }
+  return {
+    ...check,
+    status: 'pass',
+    reason: lasting.length === 0 ? 'no persistent faults' : lasting.map(({ id }) => id).join(', '),
+  }
+}
+
+/** Checks that every uninterrupted drill must record. */
+const requiredChecks = [nothingFromOutside, everyStoreRead, 'the world equals a fresh one'] as const
+
+/** Returns an `unknown` result for each required check that is missing from the record. */
+export function missingChecks({ interruption, checks }: DrillRecord): readonly Check[] {
+  if (interruption !== null) return []
+  return requiredChecks
+    .filter((name) => checks.every((each) => each.name !== name))
+    .map((name) => ({ name, kind: 'validity', status: 'unknown', reason: 'this check is missing from the record' }))
+}
+
+/** Verifies the recorded result against the final reads, in case the drill skipped a region. */
+function storesRead({ interruption, checks }: DrillRecord, losses: readonly LossReport[]): Check | null {
+  const recorded = checks.find(({ name }) => name === everyStoreRead)
+  const unread = losses.flatMap((each) => each.unread ?? [])
+  if (recorded === undefined || recorded.status !== 'pass' || unread.length === 0) return recorded ?? null
+  return { ...recorded, status: interruption === null ? 'fail' : 'unknown', reason: unread.join('; ') }
+}
+
+/** The failure that an incident causes; excused if CPU starvation explains the outage in `span`. */
+function toFailure({ context, excuses }: DrillMetrics, { id }: Cause, description: string, span: Span): Failure {
+  const excuse = isOutageCausedByStarvation(context, excuses.starvation, span)
+    ? excuses.starvation.excuse(span, 0)
+    : null
+  return { reason: `${id}: ${description}${excuse === null ? '' : `, ${excuse}`}`, isExcused: excuse !== null }
+}
+
+export function checkNoUnexplainedOutage(metrics: DrillMetrics): Check {
+  const { record } = metrics.context
+  const allowed = record.runbook.objectives['unexplained-incidents'] ?? 0
+  const all = metrics.incidents.filter(({ cause }) => cause.kind === 'unexplained')
+  const name = 'no unexplained outage'
+  const details = all.map(({ cause, restored, untilMs }) => {
+    const description = `${cause.title} ${formatMs(sinceLoadMs(record, cause.t0Ns))} into the load, restored ${formatTiming(restored)}`
+    // Stop at the next fault or command: later conditions cannot explain why the outage started.
+    return toFailure(metrics, cause, description, {
+      fromMs: cause.t0Ms,
+      toMs: Math.min(cause.t0Ms + restored.highMs, untilMs),
+    })
+  })
+  const ofService = all.filter(
+    ({ restored }, index) => restored.unknown === null && details[index]?.isExcused === false,
+  )
+  const status = ofService.length > allowed ? 'fail' : all.length > allowed ? 'unknown' : 'pass'
+  const reason = details.map((each) => each.reason).join('; ')
+  return {
+    name,
+    kind: 'liveness',
+    status,
+    reason: reason || 'every outage began with a fault, an operator command or a heal',
+  }
+}
+
+/** Errors too rare to form an incident can still add up to a failed steady-state check. */
+export function checkSteadyState(noisy: readonly NoisyArea[], { p99Ms }: Thresholds): Check {
+  const details = noisy.map(
+    ({ area, isCausedByStarvation, all, failed, slow }) =>
+      `${area}: ${failed} of ${all} operations failed and ${slow} took longer than ${formatMs(p99Ms)}${isCausedByStarvation ? ', but CPU starvation can explain the excess' : ''}`,
+  )
+  return {
+    name: 'steady state between incidents',
+    kind: 'liveness',
+    status:
+      details.length === 0
+        ? 'pass'
+        : noisy.every(({ isCausedByStarvation }) => isCausedByStarvation)
+          ? 'unknown'
+          : 'fail',
+    reason: details.join('; ') || 'the steady-state hypothesis was met within random variation',
+  }
+}
+
+/**
+ * Fails if an outage is still in progress when the load ends, regardless of the objectives. Skipped if the drill was
+ * interrupted or aborted, or if the last `hold` step expects writes to be rejected.
+ */
+export function checkServiceRecovered(metrics: DrillMetrics): readonly Check[] {
+  const { context, incidents } = metrics
+  const { runbook, interruption } = context.record
+  const graceMs = Math.max(healAftermathMs, runbook.objectives.rto ?? 0)
+  const isDue = ({ isolation }: ObservedArea): boolean =>
+    isolation === null || (isolation.afterHealMs === null && isolation.healMs + graceMs < context.load.toMs)
+  const lastHold = methodLeaves(runbook).findLast(({ step }) => step.hold !== undefined)
+  if (interruption !== null || lastHold?.step.expect?.acked !== undefined) return []
+  const details = incidents.flatMap(({ cause, areas: measured, firstWrite }) => {
+    if (cause.kind === 'outside') return []
+    const overdue = { fromMs: cause.t0Ms + (runbook.objectives.rto ?? 0), toMs: context.load.toMs }
+    const out = [...measured].filter(([, each]) => each.restored.stillOutMs !== null && isDue(each))
+    const worst = worstOf(out.map(([, each]) => each.restored))
+    if (worst !== null && out.some(([area]) => endsInOutage(context, area)))
+      return [toFailure(metrics, cause, formatTiming(worst), overdue)]
+    const withoutMs = firstWrite.stillOutMs ?? 0
+    const failure = toFailure(metrics, cause, `no write was acked again for ${formatMs(withoutMs)}`, overdue)
+    // A gap shorter than one window is inconclusive: it may or may not be the start of a long outage.
+    return withoutMs === 0 ? [] : [{ ...failure, isExcused: failure.isExcused || withoutMs <= windowMs }]
+  })
+  return [
+    checkFromFailures('service recovered', details, {
+      kind: 'liveness',
+      passed: 'no outage was in progress when the load ended',
+    }),
+  ]
+}

@@ -1,0 +1,53 @@
+// The verdict of the main journal covers all data sets of a drill.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { describeDrill } from '#harness/report/story.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
+import { b } from '#test/fixtures/layouts.ts'
+import { summarizeDataSet } from './data-sets.ts'
+import { measure } from '../measure.ts'
+import type { DrillRecord } from '../record/record.ts'
+
+const good = goodRecord()
+const home = { ...good.runbook.topology, home: b }
+const stock: DrillRecord = { ...good, runbook: { ...good.runbook, topology: home } }
+const journalWith = (record: DrillRecord) =>
+  measure({ ...good, dataSets: { stock: summarizeDataSet(measure(record)) } })
+
+void test('a drill with one data set has no dataSets field', () => {
+  assert.equal(measure(good).dataSets, undefined)
+})
+
+void test('every data set, including the first, has its own metrics', () => {
+  const { verdict, dataSets = {}, rto, checks } = journalWith(stock)
+  assert.equal(verdict, 'pass')
+  assert.deepEqual(Object.keys(dataSets), ['orders', 'stock'])
+  assert.deepEqual(dataSets['orders']?.rto, rto)
+  assert.equal(dataSets['stock']?.home, 'b')
+  assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /objectives were met/)
+})
+
+void test('a write lost in another data set fails the drill and is attributed to that data set', () => {
+  const { primary: postgres } = stock.finalReads
+  assert.ok(postgres)
+  const [, ...ids] = postgres.ids ?? []
+  const finalReads = { ...stock.finalReads, primary: { ...postgres, ids: new Set(ids) } }
+  const journal = journalWith({ ...stock, finalReads })
+  const { verdict, exitCode, dataSets = {}, rpo, checks } = journal
+  assert.match(
+    describeDrill(journal),
+    /Data set orders: .* No acknowledged write was lost\.\nData set stock: .* 1 from postgres/,
+  )
+  assert.deepEqual([verdict, exitCode], ['fail', 1])
+  assert.deepEqual([dataSets['orders']?.verdict, dataSets['stock']?.verdict], ['pass', 'fail'])
+  assert.deepEqual([rpo['postgres']?.lostCount, dataSets['stock']?.rpo['postgres']?.lostCount], [0, 1])
+  assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /acked writes survive/)
+})
+
+void test('an unaffected data set is not described as restored after 0 ms', () => {
+  const journal = journalWith(stock)
+  const { dataSets: _, ...alone } = journal
+  const describe = (restoredMs: number): string => describeDrill({ ...alone, rto: { ...alone.rto, restoredMs } })
+  assert.match(describe(0), /Service stayed within its limits in every client area/)
+  assert.match(describe(1000), /restored in every client area after 0\.90-1\.05 s/)
+})

@@ -1,0 +1,128 @@
+// Evaluates the `expect` clauses of `hold` steps, which limit failed requests or acknowledged writes during the step.
+import type { ObjectiveResult } from '#protocol/journal.ts'
+import { methodLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { notApplicable } from '#harness/runbook/objectives.ts'
+import { missingIn } from '../history/collection.ts'
+import { failuresIn, sinceMs, type ClientOperation } from '../history/operations.ts'
+import { scriptKind } from '../incidents/causes.ts'
+import type { DrillRecord } from '../record/record.ts'
+import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
+
+interface HoldSpan {
+  readonly fromMs: number
+  readonly toMs: number
+  /** First effect of the faults injected directly before this step; `fromMs` if there are none. */
+  readonly sinceFaultMs: number
+  /** Start of the first fault or operator command after this step; Infinity if there is none. */
+  readonly nextMs: number
+}
+
+/** IDs of the faults in the sequential or parallel steps that directly precede a step. */
+function faultsRightBefore(leaves: readonly LeafStep[], { before }: LeafStep): readonly string[] {
+  const last = before?.parallel?.map((branch) => (Array.isArray(branch) ? branch.at(-1) : branch)) ?? [before]
+  return leaves
+    .filter(({ step }) => step.fault !== undefined && last.includes(step))
+    .flatMap((each) => [each.step.fault?.id ?? '', ...faultsRightBefore(leaves, each)])
+}
+
+function holdSpan(record: DrillRecord, leaves: readonly LeafStep[], leaf: LeafStep): HoldSpan | null {
+  const taken = record.steps.find((each) => each.at === leaf.at)
+  if (taken === undefined || taken.failed !== null) return null
+  const fromMs = sinceMs(record.originNs, taken.fromNs)
+  const toMs = sinceMs(record.originNs, taken.toNs)
+  const leading = faultsRightBefore(leaves, leaf)
+  const precedingFaults = record.faults.filter(({ id }) => leading.includes(id))
+  const startTimesMs = [
+    ...record.faults.map(({ firstNs }) => sinceMs(record.originNs, firstNs)),
+    ...record.steps
+      .filter((step) => (step.action ?? scriptKind(step)) !== null)
+      .map((step) => sinceMs(record.originNs, step.fromNs)),
+  ]
+  return {
+    fromMs,
+    toMs,
+    sinceFaultMs: Math.min(fromMs, ...precedingFaults.map(({ firstNs }) => sinceMs(record.originNs, firstNs))),
+    nextMs: Math.min(Number.POSITIVE_INFINITY, ...startTimesMs.filter((at) => at >= toMs)),
+  }
+}
+
+/** Includes requests that fail after the step ends, unless the next fault started while they could still succeed in time. */
+function failedIn(operations: readonly ClientOperation[], span: HoldSpan, p99Ms: number): readonly ClientOperation[] {
+  return failuresIn(operations, { fromMs: span.sinceFaultMs, untilMs: span.toMs, nextMs: span.nextMs }, p99Ms)
+}
+
+/** Excludes writes sent before the step, whose acknowledgement may have been in flight when the fault took effect. */
+function ackedIn(operations: readonly ClientOperation[], span: HoldSpan): readonly ClientOperation[] {
+  const inside = operations.filter((each) => each.sentMs >= span.fromMs && each.doneMs <= span.toMs)
+  return inside.filter((each) => each.kind === 'write' && each.outcome === 'ok')
+}
+
+/**
+ * Returns one objective result for each expectation of each `hold` step. The result is `unknown` if the step did not
+ * finish or no relevant operation was attempted during it.
+ */
+export function evaluateExpectations({ context, excuses }: DrillMetrics): readonly ObjectiveResult[] {
+  const { record, account, stalled } = context
+  const { disturbedBy, describeWanStall, starvation } = excuses
+  const operations = context.operations.filter(context.isCounted)
+  const p99Ms = record.runbook['steady-state-hypothesis'].p99
+  const leaves = methodLeaves(record.runbook)
+  return leaves.flatMap((leaf) => {
+    const { step } = leaf
+    const skipped = step.skipped ?? (leaf.before?.fault === undefined ? undefined : leaf.before.skipped)
+    const span = holdSpan(record, leaves, leaf)
+    const judged = (
+      metric: 'failed' | 'acked',
+      limit: number | undefined,
+      select: typeof failedIn,
+    ): readonly ObjectiveResult[] => {
+      if (limit === undefined) return []
+      const target = { name: `${stepName(leaf)}: ${metric}`, demanded: `at most ${limit} in this hold`, incidents: [] }
+      if (skipped !== undefined) return [notApplicable(skipped)(target)]
+      const isRelevant = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
+        span !== null &&
+        intendedMs >= span.fromMs &&
+        intendedMs < span.toMs &&
+        shed !== true &&
+        (metric === 'failed' || kind === 'write') &&
+        (outcome === 'ok' || !stalled.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs))
+      const selected = span === null ? [] : select(operations, span, p99Ms)
+      const count = operations.some(isRelevant) ? selected.length : null
+      const missing = span === null ? null : missingIn(account, { fromMs: span.sinceFaultMs - p99Ms, toMs: span.toMs })
+      const period = span === null ? null : { fromMs: span.sinceFaultMs, toMs: span.toMs }
+      const excuse =
+        period === null
+          ? null
+          : (disturbedBy(period) ?? describeWanStall(period) ?? starvation.excuseFailures(selected, limit))
+      const isMissed = count !== null && count > limit
+      const isDisturbed = isMissed && metric === 'failed' && excuse !== null
+      const noun = metric === 'failed' ? 'operation' : 'write'
+      const why =
+        missing ??
+        (span === null ? 'the hold step did not finish' : `no measurable ${noun} was attempted during the step`)
+      return [
+        {
+          ...target,
+          measured:
+            count === null || missing !== null
+              ? `unknown: ${why}${count === null || count === 0 ? '' : `; at least ${count}`}`
+              : `${count}${isDisturbed ? `, ${excuse}` : ''}`,
+          status: isDisturbed
+            ? 'unknown'
+            : isMissed
+              ? 'missed'
+              : count === null || missing !== null
+                ? 'unknown'
+                : 'met',
+        },
+      ]
+    }
+    return [...judged('failed', step.expect?.failed, failedIn), ...judged('acked', step.expect?.acked, ackedIn)]
+  })
+}
+
+/** One-based: `step 3`, and `step 4.1.2` for the second step of the first branch of step 4. */
+function stepName({ path }: LeafStep): string {
+  const numbers = path.filter((each) => typeof each === 'number')
+  return `step ${numbers.map((each) => each + 1).join('.')}`
+}

@@ -1,0 +1,240 @@
+// Converts the metrics into the fields of the journal.
+import { noPhases, type Incident, type Journal, type Phases, type Range, type StoreLoss } from '#protocol/journal.ts'
+import { countOrLowerBound, countsTowardsRto } from '#harness/runbook/objectives.ts'
+import { parameterValues } from '#harness/runbook/parameters.ts'
+import { resolutionOf, unknownTiming, worstOf, type Timing } from '#harness/runbook/timing.ts'
+import { workloads } from '#harness/workloads/workloads.ts'
+import { collectionOf } from '../history/collection.ts'
+import type { History } from '../history/history.ts'
+import { sinceMs, type AckedWrite, type ClientOperation } from '../history/operations.ts'
+import { mapAreas } from '../incidents/recovery.ts'
+import { windowMs } from '../incidents/service.ts'
+import type { LossReport } from '../metrics/loss.ts'
+import { phaseEnds, phasesOf } from '../metrics/phases.ts'
+import { describeRoles } from '../metrics/roles.ts'
+import { machineLoadOf } from '../uncertainty/machine.ts'
+import { adjustLoss, type DrillMetrics, type MeasuredIncident } from '../uncertainty/uncertainty.ts'
+import { countAmongAcks, type Reasons } from './reasons.ts'
+
+function rangeOf({ lowMs, highMs, unknown }: Timing): Range {
+  return unknown === null ? { lowMs, highMs: Number.isFinite(highMs) ? highMs : null } : null
+}
+
+function recoveryOf(
+  { firstWrite, restored }: Record<'firstWrite' | 'restored', Timing>,
+  path: string,
+  reasons: Reasons,
+) {
+  return {
+    firstWriteMs: reasons.firstWrite(`${path}.firstWriteMs`, firstWrite),
+    restoredMs: reasons.timing(`${path}.restoredMs`, restored),
+    resolutionMs: resolutionOf(restored),
+    stillOutMs: restored.stillOutMs,
+    firstWriteRange: rangeOf(firstWrite),
+    restoredRange: rangeOf(restored),
+  }
+}
+
+function recoveryByArea({ areas }: MeasuredIncident, path: string, reasons: Reasons): Incident['areas'] {
+  return Object.fromEntries(
+    mapAreas(areas, (each, area) => ({
+      ...recoveryOf(each, `${path}.areas.${area}`, reasons),
+      ...(each.isolation === null ? {} : { isolated: { afterHealMs: each.isolation.afterHealMs } }),
+    })),
+  )
+}
+
+/** Splits an incident into phases. If `restoredMs` is null, they end at the first acknowledged write. */
+function phasesIn(
+  history: History,
+  { cause, firstWrite, firstAck }: MeasuredIncident,
+  restoredMs: number | null,
+  path: string,
+  reasons: Reasons,
+): Phases {
+  const { unknown } = firstWrite
+  const found = unknown === null && firstAck !== null ? phaseEnds(history, cause, firstAck) : { ends: [], unknown }
+  if (found.unknown !== null) reasons.unknown[`${path}.phases`] = found.unknown
+  return firstAck === null ? noPhases : phasesOf(found, cause.t0Ms, firstAck.doneMs, restoredMs)
+}
+
+function splitBrainOf(
+  history: History,
+  split: readonly AckedWrite[],
+  path: string,
+  reasons: Reasons,
+): Journal['splitBrain'] {
+  if (split.length === 0 && !history.stack.hasEpochs) return { count: null, ms: null }
+  const count = reasons.count(`${path}.count`, countAmongAcks(history, split.length))
+  return { count, ms: count === null ? null : (split.at(-1)?.doneMs ?? 0) - (split[0]?.doneMs ?? 0) }
+}
+
+function incidentOf(
+  { context, losses, split }: DrillMetrics,
+  incident: MeasuredIncident,
+  path: string,
+  reasons: Reasons,
+): Incident {
+  const { cause, untilMs, firstWrite, restored, gap, gapSpan, failed } = incident
+  const ownSplit = (split ?? []).filter(({ doneMs }) => doneMs >= cause.t0Ms && doneMs < untilMs)
+  const lossIn = (report: LossReport): StoreLoss => {
+    const { name, loss, byIncident } = report
+    const own = loss.lostCount === null ? loss : (byIncident.get(cause.id) ?? { lostCount: 0, windowMs: 0 })
+    return reasons.store(`${path}.rpo.${name}`, adjustLoss(context, report, own))
+  }
+  return {
+    id: cause.id,
+    cause: cause.kind,
+    title: cause.title,
+    t0: { ns: cause.t0Ns.toString(), widthMs: cause.widthMs },
+    untilNs: (context.record.originNs + BigInt(Math.round(untilMs * 1e6))).toString(),
+    ...recoveryOf(incident, path, reasons),
+    firstWriteResolutionMs: resolutionOf(firstWrite),
+    areas: recoveryByArea(incident, path, reasons),
+    phases: phasesIn(context, incident, restored.ms, path, reasons),
+    longestGapMs: reasons.timing(`${path}.longestGapMs`, gap),
+    longestGapResolutionMs: resolutionOf(gap),
+    longestGapOpen: gapSpan?.open === true && gap.ms !== null,
+    failed: reasons.count(`${path}.failed`, failed),
+    rpo: Object.fromEntries(losses.map((each) => [each.name, lossIn(each)])),
+    splitBrain: splitBrainOf(context, ownSplit, `${path}.splitBrain`, reasons),
+  }
+}
+
+/** Whether a command was rejected without disrupting service, so that there is no recovery time to report. */
+function movedNothing({ cause, restored }: MeasuredIncident): boolean {
+  return cause.refused && restored.ms === 0
+}
+
+function isJudged(incident: MeasuredIncident): boolean {
+  return countsTowardsRto(incident.cause.kind) && !movedNothing(incident)
+}
+
+/** Returns the worst incident that the `rto` objective applies to; null if there is none, as with failbacks only. */
+function headlineOf(incidents: readonly MeasuredIncident[]): MeasuredIncident | null {
+  const others = incidents.filter(isJudged)
+  const worst = worstOf(others.map(({ restored }) => restored))
+  return others.find(({ restored }) => restored === worst) ?? null
+}
+
+function rtoOf({ context, incidents }: DrillMetrics, reasons: Reasons): Journal['rto'] {
+  const worst = headlineOf(incidents)
+  if (worst === null) {
+    if (incidents.some(({ cause }) => countsTowardsRto(cause.kind)))
+      for (const path of ['rto.firstWriteMs', 'rto.restoredMs']) reasons.unknown[path] = 'the command was rejected'
+    const nothing = {
+      firstWriteResolutionMs: null,
+      resolutionMs: null,
+      stillOutMs: null,
+      firstWriteRange: null,
+      restoredRange: null,
+      incident: null,
+      firstWriteIncident: null,
+    }
+    return { firstWriteMs: null, restoredMs: null, areas: {}, phases: noPhases, ...nothing }
+  }
+  const others = incidents.filter(isJudged)
+  const firstWrite = worstOf(others.map((each) => each.firstWrite)) ?? unknownTiming('not measured')
+  // The slowest first write and the slowest recovery may belong to different incidents.
+  const moved = others.find((each) => each.firstWrite === firstWrite) ?? worst
+  const { restored, cause } = worst
+  return {
+    ...recoveryOf({ firstWrite, restored }, 'rto', reasons),
+    areas: recoveryByArea(worst, 'rto', reasons),
+    phases: phasesIn(context, moved, moved.restored.ms, 'rto', reasons),
+    incident: cause.id,
+    firstWriteIncident: moved.cause.id,
+    firstWriteResolutionMs: resolutionOf(firstWrite),
+  }
+}
+
+function failbackOf({ context, incidents }: DrillMetrics, reasons: Reasons): Journal['failback'] {
+  const all = incidents.filter(({ cause }) => cause.kind === 'failback')
+  const done = all.filter((each) => !movedNothing(each))
+  const worst = worstOf(done.map(({ gap }) => gap))
+  const shown = done.find(({ gap }) => gap === worst)
+  if (worst === null || shown === undefined) {
+    // Without a failback these metrics are not applicable, rather than unknown.
+    if (all.length > 0)
+      for (const path of ['failback.outageMs', 'failback.failed']) reasons.unknown[path] = 'the command was rejected'
+    return { outageMs: null, open: false, failed: null, phases: noPhases }
+  }
+  const counts = done.map((each) => each.failed)
+  const maxFailed = Math.max(...counts.map(({ atLeast }) => atLeast))
+  const unknown = counts.find(({ count }) => count === null)?.unknown ?? null
+  return {
+    outageMs: reasons.timing('failback.outageMs', worst),
+    open: shown.gapSpan?.open === true && worst.ms !== null,
+    failed: reasons.count('failback.failed', {
+      count: unknown === null ? maxFailed : null,
+      atLeast: maxFailed,
+      unknown,
+    }),
+    phases: phasesIn(context, shown, null, 'failback', reasons),
+  }
+}
+
+/** The descriptive fields of the journal, used by reports. */
+export function reportDetails({ context, losses, incidents, excuses, staleReads }: DrillMetrics, reasons: Reasons) {
+  const { record, stack, missing, operations, thresholds, load } = context
+  const headline = headlineOf(incidents) ?? incidents[0]
+  return {
+    drill: record.drill,
+    title: record.runbook.title,
+    description: record.runbook.description ?? null,
+    owner: record.runbook.owner ?? null,
+    tags: [...(record.runbook.tags ?? [])],
+    stack: { label: stack.label, summary: stack.summary, stores: [...stack.stores] },
+    startedAt: record.startedAt,
+    originNs: record.originNs.toString(),
+    durationMs: sinceMs(record.originNs, record.endNs),
+    topology: { ...record.runbook.topology },
+    parameters: parameterValues(record.runbook),
+    thresholds: { ...thresholds, windowMs },
+    t0: headline === undefined ? null : { ns: headline.cause.t0Ns.toString(), widthMs: headline.cause.widthMs },
+    loadNs: record.load === null ? null : { from: record.load.fromNs.toString(), to: record.load.toNs.toString() },
+    restoredUntilNs:
+      headline === undefined ? null : (record.originNs + BigInt(Math.round(headline.untilMs * 1e6))).toString(),
+    staleReads: reasons.count('staleReads', countOrLowerBound(missing, operations.length === 0 ? null : staleReads)),
+    wanBytes: record.wanBytes,
+    faults: [...record.faults],
+    steps: record.steps.map(({ action: _action, ...step }) => step),
+    lost: Object.fromEntries(losses.map(({ name, listed }) => [name, listed])),
+    refusedButPresent: [...(workloads[record.runbook.load.workload].appliedRejections(context) ?? [])],
+    command: record.command,
+    environment: record.environment,
+    machineLoad: record.samples.length === 0 ? null : machineLoadOf(record.samples, excuses.starvation, load),
+    interruption: record.interruption,
+  }
+}
+
+function requestsOf({ account, missing }: History, reasons: Reasons): Journal['requests'] {
+  const count = (outcome: ClientOperation['outcome']): number | null =>
+    reasons.count(
+      `requests.${outcome}`,
+      countOrLowerBound(missing, account.operations.filter((each) => each.outcome === outcome).length),
+    )
+  return { ok: count('ok'), failed: count('failed'), unknown: count('unknown') }
+}
+
+export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
+  const { context, incidents, gap, gapSpan, stores, split } = metrics
+  const { record, account } = context
+  return {
+    rto: rtoOf(metrics, reasons),
+    outage: {
+      longestMs: reasons.timing('outage.longestMs', gap),
+      resolutionMs: resolutionOf(gap),
+      open: gapSpan?.open ?? false,
+    },
+    failback: failbackOf(metrics, reasons),
+    rpo: Object.fromEntries(Object.entries(stores).map(([name, loss]) => [name, reasons.store(`rpo.${name}`, loss)])),
+    rpoIsLowerBound: record.faults.some(({ kind }) => kind === 'power-loss'),
+    splitBrain: splitBrainOf(context, split ?? [], 'splitBrain', reasons),
+    requests: requestsOf(context, reasons),
+    incidents: incidents.map((each, index) => incidentOf(metrics, each, `incidents[${index}]`, reasons)),
+    collection: collectionOf(account, record.originNs),
+    stalls: [...record.stalls],
+    ...describeRoles(context),
+  }
+}

@@ -1,0 +1,44 @@
+// Collects the reasons and lower bounds of unknown metrics, keyed by their path in the journal.
+import type { StoreLoss } from '#protocol/journal.ts'
+import { countOrLowerBound, type MeasuredCount, type StoreLossMetrics } from '#harness/runbook/objectives.ts'
+import type { Timing } from '#harness/runbook/timing.ts'
+import type { History } from '../history/history.ts'
+
+/** Wraps a count of anomalies among the acked writes. Without any, a count of zero would be meaningless. */
+export function countAmongAcks({ acks, missing }: History, found: number): MeasuredCount {
+  return countOrLowerBound(missing, acks.length === 0 ? null : found, 'no write was acked')
+}
+
+export class Reasons {
+  readonly unknown: Record<string, string> = {}
+  readonly atLeast: Record<string, number> = {}
+
+  timing(path: string, timing: Timing): number | null {
+    if (timing.unknown !== null) this.unknown[path] = timing.unknown
+    return timing.ms
+  }
+
+  /** If writes never resumed, the time is unknown and the observed outage is its lower bound. */
+  firstWrite(path: string, timing: Timing): number | null {
+    if (timing.stillOutMs !== null) {
+      this.unknown[path] = 'no write was acked again before the load ended'
+      this.atLeast[path] = timing.stillOutMs
+    }
+    return this.timing(path, timing)
+  }
+
+  count(path: string, { count, atLeast, unknown }: MeasuredCount): number | null {
+    if (count === null) {
+      this.unknown[path] = unknown ?? 'not measured'
+      if (atLeast > 0) this.atLeast[path] = atLeast
+    }
+    return count
+  }
+
+  store(path: string, { lostCount, windowMs, atLeast, unknown }: StoreLossMetrics): StoreLoss {
+    this.count(`${path}.lostCount`, { count: lostCount, atLeast, unknown })
+    if (lostCount !== null && windowMs === null)
+      this.unknown[`${path}.windowMs`] = 'the loss cannot be attributed to a fault or an operator command'
+    return { lostCount, windowMs }
+  }
+}

@@ -1,0 +1,94 @@
+// Stage 5: evaluates the objectives and checks, and returns the verdict with its evidence as a journal.
+import { exitCodes, type Check, type Journal } from '#protocol/journal.ts'
+import { allLeaves } from '#harness/runbook/method.ts'
+import { checkZeroCount, verdictOf } from '#harness/runbook/objectives.ts'
+import { workloads } from '#harness/workloads/workloads.ts'
+import type { Findings } from '../analysis.ts'
+import { noisyAreas } from '../incidents/breakdowns.ts'
+import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
+import {
+  checkFaultsStayedActive,
+  checkLoadAsPlanned,
+  checkNoDuplicateOperations,
+  checkNoUnexplainedOutage,
+  checkServiceRecovered,
+  checkSteadyState,
+  missingChecks,
+  recordedChecks,
+} from './checks.ts'
+import { withDataSets } from './data-sets.ts'
+import { evaluateExpectations } from './expectations.ts'
+import { journalMetrics, reportDetails } from './journal.ts'
+import { objectiveResults } from './objectives.ts'
+import { Reasons, countAmongAcks } from './reasons.ts'
+
+const noFindings: Findings = {
+  checks: [],
+  journal: {
+    epochs: [],
+    falseFailovers: null,
+    duplicates: { delivered: null, appliedTwice: null },
+    duplicated: [],
+    divergent: [],
+    exports: [],
+  },
+}
+
+function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
+  if (split === null) return []
+  const where = context.stack.hasEpochs ? 'in a superseded epoch' : 'by a superseded primary'
+  return [checkZeroCount('no split brain', countAmongAcks(context, split.length), `writes acked ${where}`)]
+}
+
+function checksOf(metrics: DrillMetrics, findings: Findings): Check[] {
+  const { context, incidents, losses, excuses } = metrics
+  const { record, account, acks, thresholds } = context
+  const healed = new Set(allLeaves(record.runbook).flatMap(({ step }) => step.heal ?? []))
+  return [
+    {
+      name: 'load ran',
+      kind: 'validity',
+      status: account.operations.length > 0 ? 'pass' : 'unknown',
+      reason: `${account.operations.length} operations, ${acks.length} acked writes`,
+    },
+    checkLoadAsPlanned(account),
+    checkNoDuplicateOperations(account),
+    ...checkNoSplitBrain(metrics),
+    ...workloads[record.runbook.load.workload].checks(context),
+    ...findings.checks,
+    checkFaultsStayedActive(record, healed),
+    checkNoUnexplainedOutage(metrics),
+    checkSteadyState(noisyAreas(context, incidents, excuses.starvation), thresholds),
+    ...checkServiceRecovered(metrics),
+    ...(record.interruption === null
+      ? []
+      : [{ name: 'drill complete', kind: 'validity', status: 'unknown', reason: record.interruption } as const]),
+    ...recordedChecks(record, losses),
+    ...missingChecks(record),
+  ]
+}
+
+export function reachVerdict(metrics: DrillMetrics): Journal {
+  const { record, analysis, stack } = metrics.context
+  const reasons = new Reasons()
+  const findings = analysis?.findings(record.runbook.topology, metrics, reasons) ?? noFindings
+  const objectives = [...objectiveResults(metrics), ...evaluateExpectations(metrics)]
+  const checks = checksOf(metrics, findings)
+  const verdict = verdictOf(objectives, checks)
+  const journal: Journal = {
+    schemaVersion: 1,
+    verdict,
+    exitCode: exitCodes[verdict],
+    runbook: record.runbookName,
+    seed: record.seed,
+    world: record.world,
+    objectives,
+    ...journalMetrics(metrics, reasons),
+    ...findings.journal,
+    unknown: reasons.unknown,
+    atLeast: reasons.atLeast,
+    checks,
+    ...reportDetails(metrics, reasons),
+  }
+  return withDataSets(journal, record.dataSets, analysis?.firstDataSet ?? stack.label)
+}

@@ -1,0 +1,236 @@
+// The definitions for a stack without epochs, on histories whose true metrics are known.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { journal as journalSchema, type Journal } from '#protocol/journal.ts'
+import { regionName } from '#protocol/sites.ts'
+import { goodRecord, ns } from '#test/fixtures/histories.ts'
+import {
+  cutOffPrimary,
+  cutPlan,
+  europe,
+  type Fate,
+  plainRecord,
+  promotedAt,
+  us,
+} from '#test/fixtures/plain-histories.ts'
+import { measure } from './measure.ts'
+import { finalReadsText, parseRecord, recordText } from './record/record-files.ts'
+import { type DrillRecord, emptyFinalReads } from './record/record.ts'
+
+const between = (ms: number, fromMs: number, toMs: number): boolean => ms >= fromMs && ms < toMs
+const troubles = ({ checks, objectives }: Journal): readonly string[] =>
+  [...objectives, ...checks].filter(({ status }) => status !== 'met' && status !== 'pass').map(({ name }) => name)
+const causes = ({ incidents }: Journal): readonly string[] => incidents.map(({ cause }) => cause)
+
+/** Allows for the 100 ms between writes. */
+function assertNear(actual: number | null | undefined, expected: number): void {
+  assert.ok(typeof actual === 'number' && Math.abs(actual - expected) <= 110, `${actual} is not about ${expected}`)
+}
+
+function withoutIsolation(record: DrillRecord): DrillRecord {
+  return { ...record, faults: record.faults.map((each) => ({ ...each, isolatedAreas: [] })) }
+}
+
+/** The writes of the `lagMs` before the outage are lost. */
+const outage =
+  (fromMs: number, toMs: number, lagMs = 0): Fate =>
+  (ms) => {
+    if (ms >= fromMs) return ms < toMs ? 'timeout' : 'db2'
+    return ms < fromMs - lagMs ? 'db1' : 'db1 lost'
+  }
+
+void test('a clean failover passes, and metrics that do not apply are null but not unknown', () => {
+  const journal = measure(plainRecord(outage(10_000, 16_000)))
+  assert.deepEqual([troubles(journal), journal.unknown, journal.epochs], [[], {}, []])
+  assert.deepEqual([journal.splitBrain.count, journal.falseFailovers, journal.duplicates.delivered], [null, null, null])
+  assert.deepEqual(
+    journal.checks.flatMap(({ kind, name }) => (kind === 'safety' ? name : [])),
+    ['no rejected write applied'],
+  )
+  const { electMs, steerMs, recoverMs, detectMs } = journal.rto.phases
+  assert.deepEqual([electMs, steerMs, recoverMs, detectMs], [5501, 551, 1, null])
+  assert.deepEqual(journal.rto.restoredRange, { lowMs: 5903, highMs: 6053 })
+  assert.deepEqual(journal.rto.firstWriteRange, { lowMs: 5903, highMs: 6052 })
+})
+
+void test('a record and its journal survive serialization', () => {
+  const record = plainRecord()
+  const { operations, events, samples } = record
+  const parsed = parseRecord(recordText(record), finalReadsText(record.finalReads), { operations, events, samples })
+  assert.deepEqual(journalSchema.parse(JSON.parse(JSON.stringify(measure(parsed)))), measure(record))
+})
+
+void test('a cut-off primary loses its acks until it is demoted, and its area is reported separately', () => {
+  const journal = measure(plainRecord())
+  assert.deepEqual(
+    journal.incidents.map(({ rpo }) => rpo),
+    [{ database: { lostCount: 320, windowMs: 31_900 } }],
+  )
+  assert.deepEqual(journal.lost['database']?.[0], { id: 'key-us-east-1-100', region: null })
+  assertNear(journal.rto.restoredMs, 6000)
+  assertNear(journal.rto.areas[us]?.restoredMs, 32_000)
+  assertNear(journal.rto.areas[us]?.isolated?.afterHealMs, 2000)
+  assert.equal(journal.rto.areas[europe]?.isolated, undefined)
+  assert.deepEqual([troubles(journal), journal.splitBrain.count], [['no split brain'], 259])
+})
+
+void test('lost acks are no service, even in an area that is not isolated', () => {
+  const { rto, outage } = measure(withoutIsolation(plainRecord()))
+  assertNear(rto.firstWriteMs, 6000)
+  assertNear(outage.longestMs, 6100)
+  assertNear(rto.restoredMs, 32_000)
+})
+
+void test('a primary that stops acking before its successor starts has a short window and no split brain', () => {
+  const journal = measure(
+    plainRecord((ms, isLocal) => (isLocal && between(ms, 13_000, 42_000) ? 'timeout' : cutOffPrimary(ms, isLocal))),
+  )
+  assertNear(journal.rpo['database']?.windowMs, 3000)
+  assert.deepEqual([troubles(journal), journal.splitBrain.count, journal.incidents[0]?.failed], [[], null, 120])
+})
+
+void test('writes lost from before the fault are no outage, and fail only an rpo objective', () => {
+  const record = plainRecord(outage(10_000, 16_000, 4000))
+  const journal = measure(record)
+  assert.deepEqual([troubles(journal), causes(journal)], [[], ['fault']])
+  assertNear(journal.rpo['database']?.windowMs, 4000)
+  assertNear(journal.outage.longestMs, 6100)
+  assert.deepEqual(troubles(measure({ ...record, runbook: { ...record.runbook, objectives: { rpo: 0 } } })), ['rpo'])
+})
+
+void test('writes that succeed before a slow fault takes effect are not the first write', () => {
+  for (const fromMs of [10_400, 18_000])
+    assertNear(measure(plainRecord(outage(fromMs, 25_000))).rto.firstWriteMs, 15_000)
+})
+
+void test('acks from several nodes during a harmless fault are neither an outage nor a split brain', () => {
+  const journal = measure(plainRecord((_, isLocal) => (isLocal ? 'db1' : 'db2')))
+  assert.deepEqual([journal.rto.restoredMs, journal.rto.firstWriteMs, journal.splitBrain.count], [0, 99, null])
+  assert.deepEqual([troubles(journal), journal.rto.phases.electMs], [[], null])
+})
+
+const secondFault = { fault: { id: 'second', kind: 'partition', target: 'region ap-southeast-2' } }
+
+void test('two failovers each have their own loss and first write, and prove no split brain', () => {
+  const fate: Fate = (ms) => (ms < 45_000 ? outage(10_000, 16_000, 1000) : outage(50_000, 52_000, 3000))(ms, false)
+  const { incidents, splitBrain } = measure(plainRecord(fate, [...cutPlan, [49_999, secondFault]]))
+  assert.deepEqual(
+    incidents.map(({ rpo, firstWriteMs }) => [rpo['database']?.lostCount, firstWriteMs]),
+    [
+      [30, 6052],
+      [90, 2051],
+    ],
+  )
+  assert.equal(splitBrain.count, null)
+})
+
+void test('another fault during a cut does not shorten the loss window', () => {
+  const plan = [...cutPlan.slice(0, 3), [25_000, secondFault] as const, ...cutPlan.slice(3)]
+  assert.equal(measure(plainRecord(cutOffPrimary, plan)).rpo['database']?.windowMs, 31_900)
+})
+
+void test('a flapping primary, or one server that drops writes, proves no split brain', () => {
+  const isDropped = (ms: number): boolean => between(ms, 10_000, 35_000) && ms % 10_000 < 5000
+  const flapping = plainRecord((ms) => (isDropped(ms) ? 'db1 lost' : 'db2'))
+  const events = [15_000, 20_000, 25_000, 30_000, 35_000].map(promotedAt)
+  assert.equal(measure({ ...flapping, events }).splitBrain.count, null)
+  assert.equal(measure(flapping).splitBrain.count, 300)
+  assert.equal(measure(plainRecord((ms) => (isDropped(ms) ? 'db1 lost' : 'db1'))).splitBrain.count, null)
+})
+
+void test('without a final read, the RTO is unknown unless its lower bound misses the objective', () => {
+  const unread = (fate: Fate): Journal => measure({ ...plainRecord(fate), finalReads: emptyFinalReads })
+  const { rto, outage: gap, objectives, unknown } = unread(cutOffPrimary)
+  assert.deepEqual(
+    [rto.firstWriteMs, rto.restoredMs, gap.longestMs, objectives[0]?.status],
+    [null, null, null, 'unknown'],
+  )
+  assert.match(unknown['rto.restoredMs'] ?? '', /no final read/)
+  assert.equal(unread(outage(10_000, 35_000)).objectives[0]?.status, 'missed')
+})
+
+void test('an isolated area must recover after the heal, and counts again once it has', () => {
+  const localOutage = (isDown: (ms: number) => boolean): Journal =>
+    measure(plainRecord((ms, isLocal) => (isLocal && isDown(ms) ? 'timeout' : 'db2')))
+  assert.deepEqual(troubles(localOutage((ms) => ms >= 10_000)), ['service recovered'])
+  assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000))), ['fault'])
+  assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000) || between(ms, 55_000, 58_000))), [
+    'fault',
+    'heal',
+  ])
+})
+
+void test('if every area is isolated, none is excluded', () => {
+  const record = plainRecord(outage(10_000, 41_000))
+  const isolatedAreas = [...new Set(record.operations.map(({ area }) => area))]
+  const { rto, incidents } = measure({ ...record, faults: record.faults.map((each) => ({ ...each, isolatedAreas })) })
+  assertNear(rto.restoredMs, 31_000)
+  assert.equal(incidents[0]?.failed, 930)
+})
+
+void test('a script starts an incident only if clients notice it', () => {
+  const exec = { exec: { command: 'true', in: 'db1', within: '5s' } }
+  const hold = { hold: '5s' }
+  const plan = [
+    [0, hold],
+    [9000, exec],
+    [9500, hold],
+    [79_500, exec],
+  ] as const
+  const journal = measure(plainRecord(outage(10_000, 16_000), plan))
+  assert.deepEqual([causes(journal), troubles(journal)], [['exec'], []])
+  assertNear(journal.rto.restoredMs, 7000)
+})
+
+void test('the objectives of a skipped optional step are not applicable', () => {
+  const record = plainRecord(outage(10_000, 16_000), [...cutPlan, [70_000, { action: 'failback' }]])
+  const steps = record.steps.map((step) => ({ ...step, action: null }))
+  const method = record.runbook.method.map((step) => (step.action ? { ...step, skipped: 'no failback command' } : step))
+  const journal = measure({
+    ...record,
+    steps,
+    runbook: { ...record.runbook, method, objectives: { 'failback-failed': 0 } },
+  })
+  assert.deepEqual([journal.verdict, journal.objectives[0]?.measured], ['pass', 'not applicable: no failback command'])
+})
+
+void test('a promotion and two claimed primaries are only notes', () => {
+  const samples = [15, 16, 17, 18].map((second) => ({
+    atNs: ns(second * 1000),
+    nodes: {
+      [regionName.parse(us)]: { role: second < 18 ? 'primary' : 'standby' } as const,
+      [regionName.parse(europe)]: { role: second < 16 ? 'standby' : 'primary' } as const,
+    },
+    cut: [],
+    machine: { busyShare: 0, lateMs: 0 },
+  }))
+  const { notes, verdict } = measure({ ...plainRecord(outage(10_000, 16_000)), samples })
+  assert.deepEqual(notes, [
+    'db2 in eu-central-1 became primary 15.50 s into the load.',
+    'Members in eu-central-1 and us-east-1 each claimed to be primary from 16.00 s to 17.00 s into the load.',
+  ])
+  assert.equal(verdict, 'pass')
+})
+
+void test('a stale read counts unless its write was lost, even if IDs are reused', () => {
+  const record = plainRecord(outage(10_000, 16_000, 1000))
+  const operations = record.operations.map((each) => {
+    const key = each.area === us ? { 600: 'key-us-east-1-5', 601: 'key-us-east-1-95' }[each.seq] : undefined
+    return key === undefined
+      ? { ...each, id: '1' }
+      : ({ ...each, kind: 'read', key, outcome: 'failed', stale: true } as const)
+  })
+  const { staleReads, rpo } = measure({ ...record, operations })
+  assert.deepEqual([staleReads, rpo['database']?.lostCount], [1, 30])
+})
+
+void test('only the RPO after a power loss is a lower bound', () => {
+  assert.deepEqual([measure(goodRecord()).rpoIsLowerBound, measure(plainRecord()).rpoIsLowerBound], [true, false])
+})
+
+void test('an area that two faults isolate recovers from the later heal', () => {
+  const record = plainRecord()
+  const earlier = record.faults.map((each) => ({ ...each, id: 'other', background: true, healBeganNs: ns(20_000) }))
+  const { rto } = measure({ ...record, faults: [...earlier, ...record.faults] })
+  assertNear(rto.areas[us]?.isolated?.afterHealMs, 2000)
+})

@@ -1,0 +1,171 @@
+// Converts raw observations of a world into the state that the dashboard displays.
+import { siteKeys, sitesOf, mapSites } from '#protocol/layout.ts'
+import type { LinksReply } from '#protocol/wan.ts'
+import type { Area } from '#protocol/sites.ts'
+import { describeStack } from '#harness/stack.ts'
+import { linkKey, type AreaState, type DashboardState, type LinkState, type TimelineEntry } from './model/state.ts'
+import type { StackMonitor, WorldObservations } from './observed.ts'
+
+type Headline = DashboardState['headline']
+
+const shownEvents = 150
+
+export function composeState(observed: WorldObservations, monitor: StackMonitor, nowMs: number): DashboardState {
+  const stack = monitor.state()
+  return {
+    ...stack,
+    headline: headlineOf(observed, stack.headline),
+    world: observed.world,
+    home: observed.topology.home,
+    commands: describeStack(observed.topology).commands,
+    areas: mapSites(siteKeys(observed.loads), (area) => ({
+      dataSet: null,
+      ...monitor.area?.(area),
+      load: loadOf(observed, area, nowMs),
+    })),
+    links: linksOf(observed),
+    faults: faultsOf(observed),
+    timeline: timelineOf(observed, Object.keys(stack.dataSets).length > 0),
+    drill:
+      observed.drill === null
+        ? null
+        : { ...observed.drill, hasReport: observed.drillHasReport, isAlive: observed.drillIsAlive },
+    launch: observed.launch,
+    watchdog: observed.watchdog,
+    busyWith: observed.busyWith,
+  }
+}
+
+/** Adds the state of the WAN and the active faults to the stack's own headline. */
+function headlineOf({ unreachable, faults }: WorldObservations, own: Headline): Headline {
+  if (unreachable !== null) return { tone: 'trouble', text: 'The WAN is not responding', detail: unreachable }
+  const active = [...faults.values()].filter(({ healedMs }) => healedMs === null)
+  const first = active[0]?.entry
+  if (first === undefined || own.tone === 'moving' || own.tone === 'unknown') return own
+  const broken = active.length === 1 ? `${first.kind} of ${first.target}` : `${active.length} faults are active`
+  return { tone: 'trouble', text: own.text, detail: own.tone === 'calm' ? broken : `${broken} · ${own.detail}` }
+}
+
+function loadOf({ loads, clockOffsetMs: offsetMs }: WorldObservations, area: Area, nowMs: number): AreaState['load'] {
+  const series = loads[area]
+  if (offsetMs === null || series === undefined) return null
+  const { endSecond, ackedNs, ...metrics } = series.view(BigInt(Math.round((nowMs - offsetMs) * 1e6)))
+  return {
+    running: series.running,
+    inFlight: series.inFlight,
+    endSecond: Math.round(endSecond + offsetMs / 1000),
+    ...metrics,
+    ackedAtMs: ackedNs === null ? null : Math.round(Number(ackedNs / 1000n) / 1000 + offsetMs),
+  }
+}
+
+function linksOf(observed: WorldObservations): DashboardState['links'] {
+  const reply = observed.links
+  if (reply === null) return {}
+  const sites = sitesOf(observed.topology)
+  const links: Record<string, LinkState> = {}
+  for (const from of sites)
+    for (const to of sites) {
+      if (from === to) continue
+      // The base layer's delay is the normal state, not a degradation.
+      const isDelayed = reply.layers.some(
+        (each) =>
+          each.id !== 'base' && each.set.delayMs !== undefined && each.from.includes(from) && each.to.includes(to),
+      )
+      const classes = reply.effective.filter((each) => each.from === from && each.to === to)
+      const isFenced = reply.fenced.some((site) => site === from || site === to)
+      links[linkKey(from, to)] = {
+        ...conditionOf(classes, isDelayed, isFenced),
+        bitsPerSecond: observed.traffic.size === 0 ? null : roughly(observed.traffic.get(linkKey(from, to)) ?? 0),
+      }
+    }
+  return links
+}
+
+/** Rounds to two significant digits, so that noise does not cause an update every second. */
+function roughly(value: number): number {
+  return value === 0 ? 0 : Number(value.toPrecision(2))
+}
+
+type EffectiveLink = LinksReply['effective'][number]
+
+function conditionOf(
+  classes: readonly EffectiveLink[],
+  isDelayed: boolean,
+  isFenced: boolean,
+): Omit<LinkState, 'bitsPerSecond'> {
+  const delayMs = Math.max(0, ...classes.map((each) => each.delayMs))
+  if (isFenced) return { condition: 'fenced', delayMs, note: 'cut by the fence device' }
+  const down = classes.filter((each) => !each.up)
+  if (classes.length > 0 && down.length === classes.length) return { condition: 'down', delayMs, note: 'cut' }
+  const notes = [
+    ...(down.length > 0 ? [`cut for ${down.map((each) => each.class).join(', ')}`] : []),
+    ...(isDelayed ? [`delay ${delayMs} ms`] : []),
+    ...percentNote('loss', classes, (each) => each.loss),
+    ...percentNote('jitter', classes, (each) => each.jitter),
+    ...percentNote('reorder', classes, (each) => each.reorder),
+    ...slowest(classes),
+  ]
+  return notes.length === 0
+    ? { condition: 'up', delayMs, note: null }
+    : { condition: 'degraded', delayMs, note: notes.join(', ') }
+}
+
+function percentNote(
+  word: string,
+  classes: readonly EffectiveLink[],
+  value: (each: EffectiveLink) => number,
+): readonly string[] {
+  const max = Math.max(0, ...classes.map(value))
+  return max === 0 ? [] : [`${word} ${Math.round(max * 100)} %`]
+}
+
+function slowest(classes: readonly EffectiveLink[]): readonly string[] {
+  const limited = classes.map((each) => each.bandwidthBps).filter((each) => each > 0)
+  return limited.length === 0 ? [] : [`at most ${formatBits(Math.min(...limited))}`]
+}
+
+function formatBits(bits: number): string {
+  if (bits >= 1e6) return `${bits / 1e6} Mbit/s`
+  return bits >= 1e3 ? `${bits / 1e3} kbit/s` : `${bits} bit/s`
+}
+
+function wallMs(observed: WorldObservations, ns: string): number {
+  return Math.round(Number(BigInt(ns) / 1000n) / 1000 + (observed.clockOffsetMs ?? 0))
+}
+
+function faultsOf(observed: WorldObservations): DashboardState['faults'] {
+  return Object.fromEntries(
+    [...observed.faults].map(([id, { entry, healedMs }]) => [
+      id,
+      {
+        kind: entry.kind,
+        target: entry.target,
+        drill: entry.drill,
+        sinceMs: wallMs(observed, entry.injectedNs),
+        untilMs: wallMs(observed, entry.expiresNs),
+        healedMs,
+      },
+    ]),
+  )
+}
+
+function timelineOf(observed: WorldObservations, namesDataSets: boolean): DashboardState['timeline'] {
+  const latest = [...observed.events]
+    .toSorted(([, left], [, right]) => (BigInt(left.atNs) < BigInt(right.atNs) ? -1 : 1))
+    .slice(-shownEvents)
+  return Object.fromEntries(
+    latest.map(([key, event]): [string, TimelineEntry] => [
+      key,
+      {
+        atMs: wallMs(observed, event.atNs),
+        source: event.source,
+        site: event.site,
+        kind: event.kind,
+        dataSet: namesDataSets ? (event.dataSet ?? null) : null,
+        epoch: event.epoch ?? null,
+        reason: event.reason,
+      },
+    ]),
+  )
+}

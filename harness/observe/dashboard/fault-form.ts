@@ -1,0 +1,74 @@
+// Generates a form for each fault kind from the runbook schema, and validates submitted values against that schema.
+import type { FaultKind } from '#protocol/faults.ts'
+import { remoteAreasOf } from '#protocol/layout.ts'
+import { describeFaults, faultDurationParameter, type FaultParameter } from '#harness/runbook/fault-descriptions.ts'
+import { readFault } from '#harness/runbook/manual-fault.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { stackOf } from '#harness/stack.ts'
+import { listServices } from '#world/deployment.ts'
+import type { FaultForm, FormField } from './model/catalogue.ts'
+
+function targetsIn(topology: Topology): readonly string[] {
+  const [one = '', other = '', ...rest] = topology.regions
+  const others = [other, ...rest].join(',')
+  const services = listServices(topology).filter(({ kind, site }) => kind === 'stack' && site !== null)
+  return [
+    ...topology.regions.flatMap((region) => [`region ${region}`, `bridge ${region}`]),
+    `${one} -> ${other}`,
+    `${one} <-> ${other}`,
+    `${one} -> ${others}`,
+    `${[one, ...remoteAreasOf(topology).slice(0, 1)].join(',')}|${others}`,
+    'all',
+    ...services.flatMap(({ service, site }) => [`${service}.${site}`, `${service}.*`]),
+  ]
+}
+const durationExample = '30s'
+
+export async function faultForms(topology: Topology): Promise<readonly FaultForm[]> {
+  const observer = await stackOf(topology).observer?.()
+  const targets = [...new Set([...targetsIn(topology), ...(observer?.faultTargets ?? [])])]
+  const time: FormField = { ...fieldOf(faultDurationParameter()), initial: durationExample }
+  return describeFaults(topology).map(({ kind, summary, target, parameters }) => {
+    const suggestions = targets.filter((each) => takesTarget(topology, kind, each))
+    const aim: FormField = {
+      name: 'target',
+      type: 'text',
+      required: true,
+      hint: target,
+      choices: [],
+      suggestions,
+      initial: suggestions[0] ?? '',
+    }
+    return { kind, summary, fields: [aim, time, ...parameters.map(fieldOf)] }
+  })
+}
+
+function fieldOf({ name, type, required, expected, choices, default: initial }: FaultParameter): FormField {
+  const hint = type === 'number' || type === 'text' ? expected : ''
+  return { name, type, required, hint, choices, suggestions: [], initial: initial ?? '' }
+}
+
+function takesTarget(topology: Topology, kind: FaultKind, target: string): boolean {
+  const read = readForm(topology, { kind, target })
+  return 'spec' in read || !read.problems.some((each) => each.field === 'target')
+}
+
+/** Validates form values as a fault. Empty values are omitted, so that the schema's defaults apply. */
+export function readForm(topology: Topology, values: Readonly<Record<string, string>>): ReturnType<typeof readFault> {
+  const raw: Record<string, unknown> = {}
+  for (const [name, text] of Object.entries(values)) {
+    if (text.trim() === '') continue
+    const [outer = '', inner] = name.split('.')
+    if (inner === undefined) raw[outer] = valueOf(outer, text)
+    else raw[outer] = { ...(raw[outer] as Record<string, unknown> | undefined), [inner]: text.trim() }
+  }
+  return readFault(topology, raw)
+}
+
+/** Converts numeric and boolean text to its type. `target` and `process` always remain strings. */
+function valueOf(name: string, text: string): unknown {
+  const trimmed = text.trim()
+  if (name === 'target' || name === 'process') return trimmed
+  if (trimmed === 'true' || trimmed === 'false') return trimmed === 'true'
+  return /^-?\d*\.?\d+$/.test(trimmed) ? Number(trimmed) : trimmed
+}

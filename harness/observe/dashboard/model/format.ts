@@ -1,0 +1,49 @@
+// Number formatting for the dashboard.
+
+export function formatMs(ms: number | null): string {
+  if (ms === null) return '–'
+  return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`
+}
+
+/** Formats the one-way delays of a link. Both are shown if they differ. */
+export function formatDelays(forwardMs: number, backMs: number): string {
+  const values = new Set([forwardMs, backMs].map((ms) => Number(ms.toFixed(ms < 10 ? 2 : 0))))
+  return `${[...values].join(' / ')} ms`
+}
+
+/** Formats a duration, rounded to whole seconds. */
+export function formatSpan(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000))
+  if (seconds < 60) return `${seconds} s`
+  const minutes = Math.floor(seconds / 60)
+  if (minutes < 60) return `${minutes} min ${seconds % 60} s`
+  return `${Math.floor(minutes / 60)} h ${minutes % 60} min`
+}
+
+export function formatBytes(bytes: number | null): string {
+  if (bytes === null) return 'unknown'
+  if (bytes < 1024) return `${bytes} B`
+  if (bytes < 1_048_576) return `${(bytes / 1024).toFixed(0)} KiB`
+  return `${(bytes / 1_048_576).toFixed(1)} MiB`
+}
+
+export function formatBits(bitsPerSecond: number | null): string {
+  if (bitsPerSecond === null) return '–'
+  if (bitsPerSecond >= 1e6) return `${(bitsPerSecond / 1e6).toFixed(1)} Mbit/s`
+  if (bitsPerSecond >= 1e3) return `${Math.round(bitsPerSecond / 1e3)} kbit/s`
+  return `${Math.round(bitsPerSecond)} bit/s`
+}
+
+/** Formats a ratio as a percentage. Rounds down, so only exactly 1 is shown as 100 %. */
+export function formatRatio(ratio: number | null): string {
+  if (ratio === null) return '–'
+  if (ratio === 1) return '100 %'
+  return `${(Math.floor(ratio * 1000) / 10).toFixed(1)} %`
+}
+
+/** Formats a time as HH:MM:SS in the browser's time zone. */
+export function formatClock(ms: number): string {
+  const date = new Date(ms)
+  const two = (value: number): string => String(value).padStart(2, '0')
+  return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`
+}

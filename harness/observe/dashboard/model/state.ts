@@ -1,0 +1,143 @@
+// The state that the server sends to the page. Times are the host's wall time in ms, and `null` means unknown.
+import type { LiveDrill } from '#protocol/live-drill.ts'
+import type { Area, Region, Site } from '#protocol/sites.ts'
+
+export interface ContainerState {
+  readonly service: string
+  /** Docker's container state, or `dormant` if it is stopped on purpose. */
+  readonly state: string
+}
+
+export type Fact = readonly [name: string, value: string, isBad: boolean]
+
+export interface RegionState {
+  readonly role: 'primary' | 'standby' | 'down' | 'no data' | 'unknown'
+  readonly containers: readonly ContainerState[]
+  /** Short texts for the map: one beside the role, and up to two below it. */
+  readonly caption: string
+  readonly lines: readonly string[]
+  readonly facts: readonly Fact[]
+  readonly warning?: string
+  readonly fenced?: boolean
+}
+
+export interface DataSetState {
+  readonly home: Region
+  readonly primary: Region | null
+  /** Null if it is not reported. */
+  readonly epoch: number | null
+  /** `claimed` means that a failover or switchover is in progress. */
+  readonly state: 'claimed' | 'active' | null
+  /** Whether the primary's app is ready for writes. */
+  readonly takesWrites: boolean
+}
+
+export interface Steering {
+  readonly writes: Region | null
+  readonly reads: Region | null
+}
+
+export interface AreaState {
+  /** The data set that the load refers to; null in a world with a single data set. */
+  readonly dataSet: string | null
+  /** Absent if the stack does not report where it steers clients. */
+  readonly steering?: Steering | undefined
+  readonly load: LoadState | null
+}
+
+/** The arrays have one element per second, ending at Unix time `endSecond`. A null element means no data. */
+export interface LoadState {
+  readonly running: boolean
+  readonly inFlight: number
+  readonly endSecond: number
+  readonly ok: readonly (number | null)[]
+  readonly bad: readonly (number | null)[]
+  readonly p99Ms: readonly (number | null)[]
+  /** This and the next two fields cover the last five seconds. */
+  readonly perSecond: number
+  readonly successShare: number | null
+  readonly latencyMs: number | null
+  /** Time of this area's most recent acknowledged write. */
+  readonly ackedAtMs: number | null
+}
+
+/** The state of one direction of a link. */
+export interface LinkState {
+  readonly condition: 'up' | 'down' | 'degraded' | 'fenced'
+  /** One-way delay of the slowest traffic class. */
+  readonly delayMs: number
+  /** Describes how the link differs from its normal settings; null if it does not. */
+  readonly note: string | null
+  readonly bitsPerSecond: number | null
+}
+
+export interface FaultState {
+  readonly kind: string
+  readonly target: string
+  readonly drill: string
+  readonly sinceMs: number
+  readonly untilMs: number
+  /** When the fault was first found missing from the ledger; null while it is active. */
+  readonly healedMs: number | null
+}
+
+export interface TimelineEntry {
+  readonly atMs: number
+  readonly source: string
+  readonly site: string
+  readonly kind: string
+  /** Null in a world with a single data set, and for events that belong to no data set. */
+  readonly dataSet: string | null
+  readonly epoch: number | null
+  readonly reason: string
+}
+
+/** A drill process started by this dashboard. Displayed until the drill publishes its own state. */
+export interface LaunchState {
+  readonly runbook: string
+  readonly sinceMs: number
+  /** Null while it runs. */
+  readonly ended: { readonly exitCode: number; readonly words: string } | null
+}
+
+/** The part of the state that depends on the stack. */
+export interface StackState {
+  readonly label: string
+  readonly summary: string
+  readonly headline: {
+    readonly tone: 'calm' | 'moving' | 'trouble' | 'unknown'
+    readonly text: string
+    readonly detail: string
+  }
+  /** Absent if the stack has no epochs. */
+  readonly epoch?: number | null
+  readonly regions: Readonly<Record<Region, RegionState>>
+  /** Data sets by name. Empty in a world with a single data set. */
+  readonly dataSets: Readonly<Record<string, DataSetState>>
+  readonly mapNote?: string | null
+  /** Whether a failover may need the operator's consent to lose data. */
+  readonly mayLoseData?: boolean
+}
+
+export interface DashboardState extends StackState {
+  readonly world: string
+  readonly home: Region
+  /** The operator commands that the stack supports. */
+  readonly commands: readonly string[]
+  /** An area that has the name of a region is inside that region. */
+  readonly areas: Readonly<Record<Area, AreaState>>
+  /** By `from>to`. */
+  readonly links: Readonly<Record<string, LinkState>>
+  readonly faults: Readonly<Record<string, FaultState>>
+  readonly timeline: Readonly<Record<string, TimelineEntry>>
+  readonly drill: (LiveDrill & { readonly hasReport: boolean; readonly isAlive: boolean }) | null
+  readonly launch: LaunchState | null
+  /** The last lines of the watchdog's log. */
+  readonly watchdog: readonly string[]
+  /** The command that has the world locked, such as `run region-loss`. */
+  readonly busyWith: string | null
+}
+
+export function linkKey(from: Site, to: Site): string {
+  return `${from}>${to}`
+}

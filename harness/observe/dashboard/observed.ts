@@ -1,0 +1,84 @@
+// The latest raw results of the dashboard's probes.
+import { areasOf, mapSites } from '#protocol/layout.ts'
+import type { LiveDrill } from '#protocol/live-drill.ts'
+import type { Area, Site } from '#protocol/sites.ts'
+import type { TimelineEvent } from '#protocol/timeline.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { LedgerEntry, LinksReply } from '#protocol/wan.ts'
+import type { ContainerFacts, RunningWorld, Target } from '#world/running-world.ts'
+import { includesTarget, listServices } from '#world/deployment.ts'
+import { LoadSeries } from './load-series.ts'
+import type { AreaState, ContainerState, LaunchState, StackState } from './model/state.ts'
+
+export const pollMs = 700
+export const slowPollMs = 3000
+
+/** Observes the system under test. Its probes run independently of each other, and only while the dashboard has viewers. */
+export interface StackMonitor {
+  readonly probes: readonly (readonly [everyMs: number, poll: (world: RunningWorld) => Promise<unknown>])[]
+  state(): StackState
+  area?(area: Area): Omit<AreaState, 'load'>
+}
+
+/** A ledger entry. It is kept for a while after the fault is healed. */
+export interface TrackedFault {
+  readonly entry: LedgerEntry
+  readonly healedMs: number | null
+}
+
+export interface WorldObservations {
+  readonly world: string
+  topology: Topology
+  unreachable: string | null
+  busyWith: string | null
+  containers: readonly ContainerFacts[]
+  /** The areas are fixed at startup. A world recreated with different sites needs a new dashboard. */
+  readonly loads: Record<Area, LoadSeries>
+  links: LinksReply | null
+  /** Containers that are stopped on purpose. */
+  dormant: readonly Target[]
+  /** Bits per second by directed link; empty before the second poll. */
+  traffic: ReadonlyMap<string, number>
+  readonly faults: Map<string, TrackedFault>
+  readonly events: Map<string, TimelineEvent>
+  drill: LiveDrill | null
+  drillHasReport: boolean
+  drillIsAlive: boolean
+  launch: LaunchState | null
+  watchdog: readonly string[]
+  /** Wall time of this host minus the world's monotonic clock, ms. Null before the clock was read. */
+  clockOffsetMs: number | null
+}
+
+export function emptyObservations(world: string, topology: Topology): WorldObservations {
+  return {
+    world,
+    topology,
+    unreachable: null,
+    busyWith: null,
+    containers: [],
+    loads: mapSites(areasOf(topology), () => new LoadSeries()),
+    links: null,
+    dormant: [],
+    traffic: new Map(),
+    faults: new Map(),
+    events: new Map(),
+    drill: null,
+    drillHasReport: false,
+    drillIsAlive: false,
+    launch: null,
+    watchdog: [],
+    clockOffsetMs: null,
+  }
+}
+
+/** Omits the testbed's pods and clients. */
+export function stackContainersIn(observed: WorldObservations, site: Site): readonly ContainerState[] {
+  const services = listServices(observed.topology).filter((each) => each.site === site && each.kind === 'stack')
+  return observed.containers
+    .filter((each) => includesTarget(services, each))
+    .map((each) => ({
+      service: each.service,
+      state: each.state === 'exited' && includesTarget(observed.dormant, each) ? 'dormant' : each.state,
+    }))
+}

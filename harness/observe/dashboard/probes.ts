@@ -1,0 +1,101 @@
+// The probes that the dashboard repeats. Each has its own timeout, so an unresponsive component does not delay the others.
+import { loadStatus, type LoadStatus, type Operation } from '#protocol/operation.ts'
+import type { Area } from '#protocol/sites.ts'
+import { eventsReply, type TimelineEvent } from '#protocol/timeline.ts'
+import { clockReply, counters, ledgerReply, linksReply, type LedgerEntry, type LinksReply } from '#protocol/wan.ts'
+import type { RunningWorld, Target } from '#world/running-world.ts'
+import { fetchOperations } from '#harness/drill/load.ts'
+import { dormantTargets } from '#world/deployment.ts'
+
+export const probeTimeoutMs = 1500
+
+export interface WanObservation {
+  readonly links: LinksReply
+  readonly dormant: readonly Target[]
+  readonly ledger: readonly LedgerEntry[]
+  readonly bytes: ReadonlyMap<string, number>
+  readonly nowNs: bigint
+  /** This host's wall time minus the world's monotonic time, taken at the midpoint of the request. */
+  readonly clockOffsetMs: number
+}
+
+export async function probeWan(world: RunningWorld): Promise<WanObservation> {
+  const get = { method: 'GET', timeoutMs: probeTimeoutMs } as const
+  const [links, ledger, counted, clock, dormant] = await Promise.all([
+    world.gateway.wan({ ...get, path: '/links', reply: linksReply }),
+    world.gateway.wan({ ...get, path: '/ledger', reply: ledgerReply }),
+    world.gateway.wan({ ...get, path: '/counters', reply: counters }),
+    readClock(world),
+    dormantTargets(world),
+  ])
+  const bytes = new Map<string, number>()
+  for (const each of counted.links) {
+    const key = `${each.from}>${each.to}`
+    bytes.set(key, (bytes.get(key) ?? 0) + each.bytes)
+  }
+  return { links, dormant, ledger: ledger.entries, bytes, nowNs: BigInt(counted.atNs), ...clock }
+}
+
+async function readClock(world: RunningWorld): Promise<{ readonly clockOffsetMs: number }> {
+  const beforeMs = Date.now()
+  const { monotonicNs } = await world.gateway.wan({
+    method: 'GET',
+    path: '/clock',
+    reply: clockReply,
+    timeoutMs: probeTimeoutMs,
+  })
+  const middleMs = (beforeMs + Date.now()) / 2
+  return { clockOffsetMs: middleMs - Number(BigInt(monotonicNs) / 1000n) / 1000 }
+}
+
+export function probeLoad(world: RunningWorld, area: Area, port: number): Promise<LoadStatus> {
+  return world.gateway.control(`client.${area}`, {
+    method: 'GET',
+    path: '/load',
+    port,
+    timeoutMs: probeTimeoutMs,
+    reply: loadStatus,
+  })
+}
+
+/** Polls event sources. Each numbers its own events, and starts again at 0 when its process restarts. */
+export class EventFollower {
+  readonly #next = new Map<string, number>()
+  readonly #pending = new Set<string>()
+
+  /** Returns the new events; none if the source fails or has not yet answered the previous request. */
+  async fetch({ gateway }: RunningWorld, host: string, port: number): Promise<readonly TimelineEvent[]> {
+    const source = `${host}:${port}`
+    if (this.#pending.has(source)) return []
+    this.#pending.add(source)
+    const from = this.#next.get(source) ?? 0
+    const call = { method: 'GET', path: `/events?from=${from}`, reply: eventsReply, timeoutMs: probeTimeoutMs } as const
+    const { next, events } = await gateway.control(host, { ...call, port }).catch(() => ({ next: from, events: [] }))
+    this.#pending.delete(source)
+    this.#next.set(source, next < from ? 0 : next)
+    return events
+  }
+}
+
+/** Polls a client's operations. Their numbers reset to 0 when the client restarts or gets a new load plan. */
+export class OperationFollower {
+  #next: number | null = null
+
+  /** Returns the operations completed since the last call. The first call only records the current position. */
+  async operations(world: RunningWorld, area: Area, port: number, done: number): Promise<readonly Operation[]> {
+    if (this.#next === null) {
+      this.#next = done
+      return []
+    }
+    if (done < this.#next) this.#next = 0
+    if (done === this.#next) return []
+    const { operations, next } = await fetchOperations(world, area, this.#next, port)
+    this.#next = next
+    return operations
+  }
+
+  /** Skips the operations that completed while polling was paused. */
+  skip(): void {
+    this.#next = null
+  }
+}

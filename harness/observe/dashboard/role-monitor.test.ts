@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import type { MemberRole } from '#protocol/driver.ts'
+import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
+import { listServices } from '#world/deployment.ts'
+import type { ContainerFacts, RunningWorld } from '#world/running-world.ts'
+import { composeState } from './compose-state.ts'
+import { emptyObservations } from './observed.ts'
+import { roleMonitor } from './role-monitor.ts'
+
+async function stateWith(
+  context: TestContext,
+  roles: readonly MemberRole[],
+  problems: readonly string[] = [],
+  busyWith: string | null = null,
+) {
+  const members = plainTopology.regions.map((site, index) => ({ site, service: `db${index + 1}`, role: roles[index] }))
+  const mocked = context.mock.method(plainStack, 'dataSets', () => [
+    { roles: async () => ({ members }), problems: async () => problems },
+  ])
+  const containers = listServices(plainTopology).map(
+    ({ site, service }) => ({ site, service, state: 'running' }) as ContainerFacts,
+  )
+  const observed = { ...emptyObservations('w', plainTopology), containers, busyWith }
+  const monitor = roleMonitor(observed)
+  for (const [, poll] of monitor.probes) await poll({ topology: plainTopology } as RunningWorld)
+  mocked.mock.restore()
+  return composeState(observed, monitor, 0)
+}
+
+void test('a plain stack shows its services and roles, without pods, epochs, steering or commands', async (context) => {
+  const state = await stateWith(context, ['standby', 'primary', 'standby'])
+  assert.deepEqual(state.headline, {
+    tone: 'calm',
+    text: 'db2 in eu-central-1 is primary',
+    detail: 'nothing is broken',
+  })
+  assert.deepEqual(Object.values(state.regions)[1]?.facts, [['db2', 'primary', false]])
+  assert.deepEqual(state.commands, [])
+  assert.doesNotMatch(JSON.stringify(state), /pod-|epoch|steering/)
+})
+
+void test('two primaries or none are trouble', async (context) => {
+  for (const role of ['primary', 'standby'] as const)
+    assert.equal((await stateWith(context, [role, role, 'standby'])).headline.tone, 'trouble')
+})
+
+void test('the health check is reported, but does not run during a drill', async (context) => {
+  const roles = ['primary', 'down', 'standby'] as const
+  assert.equal((await stateWith(context, roles, ['disk full'])).headline.detail, 'disk full')
+  assert.equal((await stateWith(context, roles, ['disk full'], 'run x')).headline.detail, 'db2.eu-central-1 down')
+})

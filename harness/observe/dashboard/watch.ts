@@ -1,0 +1,283 @@
+// Polls a world while the dashboard has viewers. Without viewers it only waits for the WAN container to exit, which leaves the CPU
+// to the drill.
+import { maxDockerOutageMs } from '#chaos/watchdog/watchdog.ts'
+import { siteKeys, mapSites, valueForSite } from '#protocol/layout.ts'
+import type { Engine } from '#world/docker/docker-engine.ts'
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Area } from '#protocol/sites.ts'
+import type { TimelineEvent } from '#protocol/timeline.ts'
+import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import { inspectWorldLock } from '#world/locks/lock-state.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { containersOf, toContainerFacts } from '#world/docker/world-containers.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { dataSetsIn } from '#harness/stack.ts'
+import { hasSameSites } from '#world/topology-difference.ts'
+import { DrillFiles } from './drill-files.ts'
+import { pollMs, type StackMonitor, type WorldObservations } from './observed.ts'
+import { EventFollower, OperationFollower, probeLoad, probeWan, type WanObservation } from './probes.ts'
+
+const presenceMs = 2000
+/** The world counts as removed after this many consecutive polls that do not find it. */
+const maxAbsentPolls = 2
+/** How long a healed fault remains visible. */
+const healedShownMs = 30_000
+const maxEvents = 600
+
+export class WorldWatcher {
+  readonly observed: WorldObservations
+  readonly #docker: Engine['docker']
+  readonly #monitor: StackMonitor
+  readonly #events = new EventFollower()
+  readonly #onChange: () => void
+  readonly #drillFiles: DrillFiles
+  readonly #stopping = new AbortController()
+  readonly #operations: Readonly<Record<Area, OperationFollower>>
+  #world: DockerWorld | null = null
+  #wanId = ''
+  #mustReopen = false
+  #viewers = 0
+  #idling = new AbortController()
+  #wake: () => void = () => {}
+  #lastBytes: { readonly bytes: WanObservation['bytes']; readonly nowNs: bigint } | null = null
+
+  constructor(docker: Engine['docker'], observed: WorldObservations, monitor: StackMonitor, onChange: () => void) {
+    this.#docker = docker
+    this.#monitor = monitor
+    this.#onChange = onChange
+    this.observed = observed
+    this.#operations = mapSites(siteKeys(observed.loads), () => new OperationFollower())
+    this.#drillFiles = new DrillFiles(this.observed)
+  }
+
+  /** @throws Error with the reason if there is no connection to the world */
+  get world(): RunningWorld {
+    if (this.#world === null)
+      throw new Error(this.observed.unreachable ?? `world ${this.observed.world} is not connected yet`)
+    return this.#world
+  }
+
+  addViewer(): void {
+    this.#viewers += 1
+    this.#idling.abort()
+  }
+
+  removeViewer(): void {
+    this.#viewers -= 1
+    if (this.#viewers > 0) return
+    for (const followed of Object.values(this.#operations)) followed.skip()
+    for (const series of Object.values(this.observed.loads)) series.forget()
+    this.#lastBytes = null
+  }
+
+  /** Adds a dashboard action to the timeline. */
+  note(kind: string, reason: string): void {
+    // The event cannot be timestamped until the world's clock has been read.
+    if (this.observed.clockOffsetMs === null) return
+    const nowNs = BigInt(Math.round((Date.now() - this.observed.clockOffsetMs) * 1e6))
+    this.#keep({ atNs: nowNs.toString(), source: 'harness', site: 'dashboard', kind, reason })
+    this.#onChange()
+  }
+
+  changed(): void {
+    this.#onChange()
+  }
+
+  /** Resolves when the world is removed or `stop` is called. */
+  async run(): Promise<void> {
+    const { signal } = this.#stopping
+    const pollers = [
+      this.#repeat(pollMs, (world) => this.#pollWan(world)),
+      this.#repeat(pollMs, (world) => Promise.try(() => this.#pollEvents(world))),
+      this.#repeat(pollMs, () => this.#drillFiles.read((event) => this.#keep(event))),
+      ...siteKeys(this.observed.loads).map((area) => this.#repeat(pollMs, (world) => this.#pollArea(world, area))),
+      ...this.#monitor.probes.map(([everyMs, poll]) => this.#repeat(everyMs, poll)),
+    ]
+    let absent = 0
+    while (!signal.aborted && absent < maxAbsentPolls) {
+      absent = (await this.#isThere()) ? 0 : absent + 1
+      // Probes resume only now, because they depend on whether the world is locked.
+      if (this.#viewers > 0) this.#wake()
+      await sleep(this.#viewers > 0 ? presenceMs / 2 : presenceMs, undefined, { signal }).catch(() => {})
+      if (this.#viewers === 0 && this.#world !== null && !this.#mustReopen && !signal.aborted) await this.#idle()
+    }
+    this.#stopping.abort()
+    this.#wake()
+    this.#world?.gateway.close()
+    await Promise.all(pollers)
+  }
+
+  stop(): void {
+    this.#stopping.abort()
+    this.#idling.abort()
+  }
+
+  /** Resolves when the WAN container exits, a viewer connects, `stop` is called, or the Docker request fails or times out. */
+  async #idle(): Promise<void> {
+    this.#idling = new AbortController()
+    const { signal } = this.#idling
+    const exited = this.#docker.getContainer(this.#wanId).wait({ abortSignal: signal })
+    await Promise.race([exited.catch(() => {}), once(signal, 'abort')])
+  }
+
+  /** A locked world counts as existing even without containers, because `up` or `run` may be recreating it. */
+  async #isThere(): Promise<boolean> {
+    const { observed } = this
+    try {
+      observed.containers = toContainerFacts(observed.topology, await containersOf(this.#docker, observed.world))
+      await this.#openIfNeeded()
+      const doing = await this.#lockingCommand()
+      observed.busyWith = doing
+      this.#onChange()
+      this.#receivedAtMs = performance.now()
+      return observed.containers.length > 0 || (doing !== null && !doing.startsWith('down'))
+    } catch (error) {
+      // A Docker outage does not mean that the world is gone, but give up eventually.
+      this.#unreachable(error)
+      return performance.now() - this.#receivedAtMs < maxDockerOutageMs
+    }
+  }
+
+  /** Returns the command that has the world locked, or null if there is none or the lock cannot be read. */
+  async #lockingCommand(): Promise<string | null> {
+    try {
+      const { state, holder } = await inspectWorldLock(this.#docker, this.observed.world, this.#world)
+      return state === 'held' ? holder.doing : null
+    } catch {
+      return null
+    }
+  }
+
+  async #openIfNeeded(): Promise<void> {
+    const wan = this.observed.containers.find((each) => each.service === 'wan')
+    if (wan?.id === this.#wanId && wan.state === 'running' && !this.#mustReopen) return
+    this.#world?.gateway.close()
+    this.#world = null
+    this.#wanId = ''
+    if (wan === undefined) {
+      this.observed.unreachable = `world ${this.observed.world} has no WAN container`
+      return
+    }
+    try {
+      this.#world = await openWorldOn(this.#docker, this.observed.world)
+      // Exit if the world was recreated with different sites. The next command starts a new dashboard for them.
+      if (!hasSameSites(this.#world.topology, this.observed.topology)) return this.stop()
+      this.#wanId = wan.id
+      this.#mustReopen = false
+      this.observed.topology = this.#world.topology
+      this.observed.unreachable = null
+    } catch (error) {
+      this.#unreachable(error)
+    }
+  }
+
+  #unreachable(error: unknown): void {
+    this.observed.unreachable = messageOf(error)
+    this.#onChange()
+  }
+
+  /** Repeats `poll` while there are viewers and the world is connected. Errors are ignored. */
+  async #repeat(everyMs: number, poll: (world: RunningWorld) => Promise<unknown>): Promise<void> {
+    const { signal } = this.#stopping
+    while (!signal.aborted) {
+      if (this.#viewers === 0 || this.#world === null) {
+        await this.#untilAwake()
+        continue
+      }
+      await poll(this.#world).catch(() => {})
+      this.#onChange()
+      await sleep(everyMs, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  #receivedAtMs = performance.now()
+  #awake: Promise<void> | null = null
+  #untilAwake(): Promise<void> {
+    this.#awake ??= new Promise((resolve) => {
+      this.#wake = () => {
+        this.#awake = null
+        resolve()
+      }
+    })
+    return this.#awake
+  }
+
+  /** Does not wait for the responses, so that an unreachable source does not delay the others. */
+  #pollEvents(world: RunningWorld): void {
+    const dataSets = dataSetsIn(world)
+    for (const { host, port } of dataSets.flatMap(({ eventSources }) => eventSources))
+      void this.#events.fetch(world, host, port).then((events) => events.map((event) => this.#keep(event)))
+  }
+
+  async #pollArea(world: RunningWorld, area: Area): Promise<void> {
+    const { loads, clockOffsetMs } = this.observed
+    const dataSets = dataSetsIn(world)
+    const { clientPort } = dataSets.find(({ name }) => name === this.#monitor.area?.(area).dataSet) ?? dataSets[0]
+    const status = await probeLoad(world, area, clientPort)
+    const series = valueForSite(loads, area)
+    series.running = status.running
+    series.inFlight = status.inFlight
+    if (clockOffsetMs !== null) series.watchFrom(BigInt(Math.round((Date.now() - clockOffsetMs) * 1e6)))
+    series.add(await valueForSite(this.#operations, area).operations(world, area, clientPort, status.done))
+  }
+
+  async #pollWan(world: RunningWorld): Promise<void> {
+    try {
+      const { links, dormant, ledger, bytes, nowNs, clockOffsetMs } = await probeWan(world)
+      const { observed } = this
+      observed.links = links
+      observed.dormant = dormant
+      // Ignore small changes in the offset, which are measurement noise.
+      if (observed.clockOffsetMs === null || Math.abs(observed.clockOffsetMs - clockOffsetMs) > 50)
+        observed.clockOffsetMs = clockOffsetMs
+      observed.traffic = traffic(this.#lastBytes, { bytes, nowNs })
+      this.#lastBytes = { bytes, nowNs }
+      observed.unreachable = null
+      trackFaults(observed, ledger, Date.now())
+    } catch (error) {
+      this.#mustReopen = true
+      this.#unreachable(error)
+    }
+  }
+
+  #keep(event: TimelineEvent): void {
+    const { events } = this.observed
+    const key = `${event.atNs} ${event.source} ${event.site} ${event.kind}`
+    events.set(key, event)
+    if (events.size <= maxEvents) return
+    const oldest = [...events.keys()].sort((left, right) =>
+      Number(BigInt(left.split(' ')[0] ?? 0) - BigInt(right.split(' ')[0] ?? 0)),
+    )
+    for (const each of oldest.slice(0, events.size - maxEvents)) events.delete(each)
+  }
+}
+
+function traffic(
+  before: { readonly bytes: WanObservation['bytes']; readonly nowNs: bigint } | null,
+  now: { readonly bytes: WanObservation['bytes']; readonly nowNs: bigint },
+): ReadonlyMap<string, number> {
+  if (before === null) return new Map()
+  const seconds = Number(now.nowNs - before.nowNs) / 1e9
+  return new Map(
+    [...now.bytes].map(([key, bytes]) => [
+      key,
+      Math.max(0, ((bytes - (before.bytes.get(key) ?? bytes)) * 8) / seconds),
+    ]),
+  )
+}
+
+/** Updates the tracked faults from the ledger. Healed faults are kept briefly, so that the user notices the heal. */
+export function trackFaults(
+  observed: Pick<WorldObservations, 'faults'>,
+  ledger: WanObservation['ledger'],
+  nowMs: number,
+): void {
+  const { faults } = observed
+  for (const [id, { entry, healedMs }] of faults) {
+    if (ledger.some((each) => each.id === id)) continue
+    if (healedMs === null) faults.set(id, { entry, healedMs: nowMs })
+    else if (nowMs - healedMs > healedShownMs) faults.delete(id)
+  }
+  for (const entry of ledger) faults.set(entry.id, { entry, healedMs: null })
+}

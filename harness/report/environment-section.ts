@@ -1,0 +1,56 @@
+// Report sections on a drill's environment, the machine load, and how to reproduce the drill.
+import type { Journal } from '#protocol/journal.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import { escapeMarkup } from './escape.ts'
+import { definitionList } from './markup.ts'
+import { formatBytes, formatPercent } from './format.ts'
+
+function lateText(ms: number | null): string {
+  return ms === null ? 'unknown' : formatMs(ms)
+}
+
+function loadText({ machineLoad }: Journal): string {
+  if (machineLoad === null) return 'unknown: the drill ended before the first sample'
+  const { busyShare, cpuWait, medianLateMs, worstLateMs, samples } = machineLoad
+  const wait = cpuWait === null ? 'no data' : `${formatPercent(cpuWait.ratio)} of the time (${cpuWait.host})`
+  return `CPUs ${formatPercent(busyShare)} busy on average over ${samples} samples; highest CPU wait: ${wait}; harness event loop lag: ${lateText(medianLateMs)} (median) to ${lateText(worstLateMs)}`
+}
+
+/** Lists each image once, with shortened digests. */
+function imagesText(images: Readonly<Record<string, string>>): string {
+  const short = Object.values(images).map((each) => each.replace(/^(sha256:[0-9a-f]{12}).*/, '$1'))
+  return [...new Set(short)].toSorted().join(', ')
+}
+
+export function renderEnvironment(journal: Journal): string {
+  const { environment } = journal
+  if (environment === null) return '<p>No environment information was recorded.</p>'
+  const { firedrill, machine, docker, node, images } = environment
+  return definitionList([
+    [
+      'firedrill',
+      `${firedrill.version}${firedrill.commit === null ? '' : `, commit ${firedrill.commit}`}, Node ${node}`,
+    ],
+    [
+      'Machine',
+      `${machine.processors} × ${machine.processorModel}, ${formatBytes(machine.memoryBytes)} of memory, ${machine.kernel}, ${machine.arch}`,
+    ],
+    [
+      'Containers',
+      docker === null
+        ? 'Docker information is unavailable'
+        : `Docker ${docker.version}, ${docker.compose === null ? 'compose unknown' : `compose ${docker.compose}`}; ${docker.processors} CPUs, ${formatBytes(docker.memoryBytes)}, kernel ${docker.kernel}, ${docker.system}`,
+    ],
+    ['Machine load', loadText(journal)],
+    ['Images', imagesText(images)],
+  ])
+}
+
+export function renderReproduction(journal: Journal): string {
+  const { command } = journal
+  const run =
+    command === null
+      ? '<p>No command line was recorded for this drill.</p>'
+      : `<pre><code>${escapeMarkup(command)}</code></pre>`
+  return `${run}<p class="soft">The same seed generates the same arrival times, keys, reads and writes. To recompute the results from the raw files: <code>./firedrill report --recompute ${escapeMarkup(journal.drill)}</code></p>`
+}

@@ -1,0 +1,62 @@
+// Formatting helpers shared by all reports.
+import type { Journal, Phases } from '#protocol/journal.ts'
+import { reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
+
+export const phaseNames = ['detect', 'decide', 'fence', 'promote', 'elect', 'steer', 'recover'] as const
+
+/** Returns the measured phases, in ms from t0. */
+export function phaseSpans(phases: Phases): readonly { name: string; fromMs: number; toMs: number }[] {
+  let toMs = 0
+  return phaseNames.flatMap((name) => {
+    const [fromMs, lengthMs] = [toMs, phases[`${name}Ms`]]
+    toMs += lengthMs ?? 0
+    return lengthMs === null ? [] : { name, fromMs, toMs }
+  })
+}
+
+export function formatPercent(ratio: number | null, digits = 0): string {
+  return ratio === null ? 'unknown' : `${(ratio * 100).toFixed(digits)} %`
+}
+
+/** Examples: `1 drill`, `3 drills`. */
+export function formatCount(number: number, noun: string): string {
+  return `${number.toLocaleString('en-US')} ${noun}${number === 1 ? '' : 's'}`
+}
+
+export function truncate(text: string, maxLength = 60): string {
+  return text.length > maxLength ? `${text.slice(0, maxLength - 1)}…` : text
+}
+
+export function formatBytes(bytes: number): string {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB']
+  let value = bytes
+  let unit = 0
+  while (value >= 1000 && unit < units.length - 1) {
+    value /= 1000
+    unit += 1
+  }
+  return `${value >= 100 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`
+}
+
+/** Returns a warning if machine load may have affected the results; otherwise null. */
+export function busyMachineWarning({ machineLoad }: Journal): string | null {
+  if (machineLoad === null) return null
+  const { cpuWait, worstLateMs } = machineLoad
+  const isStarved = cpuWait !== null && cpuWait.ratio >= 0.2
+  const isLate = (worstLateMs ?? 0) >= 250
+  if (!isStarved && !isLate) return null
+  const symptoms = [
+    ...(isStarved ? [`${cpuWait.host} waited for a CPU ${formatPercent(cpuWait.ratio)} of the time`] : []),
+    ...(isLate ? [`the harness event loop lagged by up to ${Math.round(worstLateMs ?? 0)} ms`] : []),
+  ]
+  return `The machine was busy: ${symptoms.join(', and ')}. Latency and recovery times may be inflated; before comparing results, ${reduceLoadHint}.`
+}
+
+/** Names a fault, and the role that its target was resolved from. */
+export function faultLabel({ kind, target, requestedTarget }: Journal['faults'][number]): string {
+  return `${kind} of ${target}${requestedTarget === undefined ? '' : ` (${requestedTarget})`}`
+}
+
+export function describeOwnership({ owner, tags }: Journal): readonly string[] {
+  return [...(owner === null ? [] : [`owner ${owner}`]), ...(tags.length === 0 ? [] : [`tags ${tags.join(', ')}`])]
+}

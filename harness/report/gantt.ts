@@ -1,0 +1,89 @@
+// Renders the recovery phases of each incident as a Gantt chart.
+import type { Incident, IncidentCause, Journal, Phases } from '#protocol/journal.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import { ticksRow, xOf, type Axis } from './chart.ts'
+import { escapeMarkup } from './escape.ts'
+import { phaseNames, phaseSpans } from './format.ts'
+
+const meanings: Readonly<Record<(typeof phaseNames)[number], string>> = {
+  detect: 'until the winner of the election first suspected the primary',
+  decide: 'until it took the new epoch',
+  fence: 'until no write could be acknowledged in an older epoch',
+  promote: 'until the first commit on the new primary reached a quorum',
+  elect: 'until another member claimed to be primary',
+  steer: 'until a client got its first ack',
+  recover: 'until success rate and latency stayed within their limits in every client area',
+}
+
+interface Span {
+  readonly name: string
+  readonly fromMs: number
+  readonly toMs: number
+  readonly isSum?: boolean
+}
+
+function row(axis: Axis, { name, fromMs, toMs, isSum = false }: Span): string {
+  const left = xOf(axis, fromMs / 1000) / 10
+  const width = xOf(axis, toMs / 1000) / 10 - left
+  return `<div class="row${isSum ? ' sum' : ''}" role="listitem"><div class="name">${escapeMarkup(name)}</div><div class="track"><div class="bar" style="left:${left.toFixed(2)}%;width:${width.toFixed(2)}%"></div></div><div class="value">${formatMs(toMs - fromMs)}</div></div>`
+}
+
+function gantt(caption: string, phases: Phases, sums: readonly Span[]): string {
+  const spans = phaseSpans(phases)
+  const rows = [...spans, ...sums]
+  const axis = { fromS: 0, toS: Math.max(0.001, ...rows.map((each) => each.toMs / 1000)) * 1.02 }
+  // Show the unit only on the first tick, to leave space on narrow screens.
+  const [unit, perS] = axis.toS < 2 ? ['ms', 1000] : ['s', 1]
+  const label = (atS: number): string => `${Number((atS * perS).toFixed(3))}${atS === 0 ? ` ${unit}` : ''}`
+  return `<figure class="gantt"><figcaption>${escapeMarkup(caption)}</figcaption>
+<div role="list">${rows.map((each) => row(axis, each)).join('\n')}</div>
+${ticksRow(axis, '', label)}
+</figure>`
+}
+
+function sum(name: string, ms: number | null): readonly Span[] {
+  return ms === null ? [] : [{ name, fromMs: 0, toMs: ms, isSum: true }]
+}
+
+interface Move {
+  readonly title: string
+  readonly caption: string
+  readonly phases: Phases
+  readonly sums: readonly Span[]
+}
+
+const commandCauses: ReadonlySet<IncidentCause> = new Set(['switchover', 'failover', 'failback', 'exec', 'http'])
+
+function describeT0(t0: Journal['t0']): string {
+  return t0 === null || t0.widthMs === 0 ? 't0' : `t0; injecting it took ${formatMs(t0.widthMs)}`
+}
+
+function moveOf({ id, cause, t0, phases, firstWriteMs, restoredMs, longestGapMs }: Incident): Move {
+  const begins = commandCauses.has(cause) ? 'the command' : 'the first effect of the fault'
+  return {
+    title: `${cause === 'fault' ? 'The failover' : `The ${cause}${cause === 'exec' || cause === 'http' ? ' step' : ''}`}: ${id}`,
+    caption: `From ${begins} (${describeT0(t0)}); phases are contiguous, and add up to ${restoredMs === null ? 'the first ack' : 'restored'}.`,
+    phases,
+    sums: [...sum('first write', firstWriteMs), ...sum('restored', restoredMs), ...sum('longest gap', longestGapMs)],
+  }
+}
+
+/** The phases of further incidents appear only in the journal. */
+const maxCharts = 12
+
+/** Empty if the primary did not change. */
+export function renderPhases(journal: Journal): string {
+  const moves = journal.incidents.map(moveOf).filter(({ phases }) => phaseSpans(phases).length > 0)
+  if (moves.length === 0) return ''
+  const shown = phaseNames.filter((name) => moves.some(({ phases }) => phases[`${name}Ms`] !== null))
+  const list = shown.map((name) => `<dt>${name}</dt><dd>${meanings[name]}</dd>`)
+  const rest =
+    moves.length > maxCharts ? [`<p class="soft">and ${moves.length - maxCharts} more in journal.json</p>`] : []
+  return [
+    ...moves
+      .slice(0, maxCharts)
+      .flatMap(({ title, caption, phases, sums }) => [`<h3>${escapeMarkup(title)}</h3>`, gantt(caption, phases, sums)]),
+    ...rest,
+    `<details><summary>What the phases mean</summary><dl class="facts">${list.join('')}</dl></details>`,
+  ].join('\n')
+}

@@ -1,0 +1,102 @@
+// Renders report.html: a self-contained page without scripts that supports dark mode, narrow screens and printing.
+import type { FaultRecord, Journal } from '#protocol/journal.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import { clockOf } from './clock.ts'
+import { renderDataSets } from './data-sets-section.ts'
+import { renderReproduction, renderEnvironment } from './environment-section.ts'
+import { escapeMarkup } from './escape.ts'
+import { renderPhases } from './gantt.ts'
+import { renderLoadChart } from './load-chart.ts'
+import { customStepRows, faultEndNs } from './measurement-warnings.ts'
+import { renderAreas, renderCollection, renderIncidents } from './incidents-section.ts'
+import { renderLosses, renderOtherMetrics } from './losses.ts'
+import { section, table, textCell } from './markup.ts'
+import type { ReportInput } from './report-input.ts'
+import { style } from './style.ts'
+import { renderObjectives, renderSummary } from './summary.ts'
+import { renderTimeline } from './timeline-list.ts'
+import { renderTopology } from './topology-map.ts'
+import { faultLabel } from './format.ts'
+import { regionsWithLag } from './series.ts'
+
+function describeMonitoringGap({ blindMs }: FaultRecord): string {
+  return blindMs < 1000 ? '' : `; not monitored for ${formatMs(blindMs)}`
+}
+
+function faults(journal: Journal): string {
+  const clock = clockOf(journal)
+  const activePeriod = (fault: FaultRecord): string => {
+    const endNs = faultEndNs(fault)
+    if (fault.momentary) return `once, at ${formatMs(clock.secondsOf(fault.firstNs) * 1000)}`
+    return endNs === null
+      ? `from ${formatMs(clock.secondsOf(fault.firstNs) * 1000)} to the end of the drill`
+      : clock.span(fault.firstNs, endNs)
+  }
+  return table({
+    caption: `Faults, with evidence that each took effect and was healed; times from ${clock.zero}`,
+    heads: ['fault', 'active', 'took effect', 'healed'],
+    rows: journal.faults.map((fault) => [
+      textCell(`${faultLabel(fault)}${fault.background ? ' (background)' : fault.outside ? ' (external)' : ''}`),
+      textCell(`${activePeriod(fault)}${fault.endedNs === null ? '' : ', ended early'}${describeMonitoringGap(fault)}`),
+      textCell(fault.proof),
+      textCell(
+        [fault.endedBy, fault.healProof ?? 'not healed by the drill'].filter((each) => each !== null).join('; '),
+      ),
+    ]),
+  })
+}
+
+function sections(input: ReportInput): readonly string[] {
+  const { journal, additions } = input
+  const chart = renderLoadChart(input)
+  const chartTitle =
+    regionsWithLag(input).length > 0 ? 'Success rate, latency and replication lag' : 'Success rate and latency'
+  const steps = customStepRows(journal).map((row) => row.map(textCell))
+  const stepTable = table({
+    caption: "The runbook's exec and http steps",
+    heads: ['step', 'took', 'result'],
+    rows: steps,
+  })
+  return [
+    renderObjectives(journal),
+    section('data-sets', 'Data sets', renderDataSets(journal)),
+    section('incidents', 'Incidents', renderIncidents(journal)),
+    chart === '' ? '' : section('saw', chartTitle, chart, renderCollection(journal)),
+    ...(additions.sections ?? []).map(({ id, title, html }) => section(id, title, html)),
+    section(
+      'time',
+      'Recovery time breakdown',
+      renderPhases(journal),
+      renderAreas(journal),
+      renderOtherMetrics(journal),
+    ),
+    section('topology', 'Topology', renderTopology(input)),
+    section('loss', additions.losses?.title ?? 'Data loss', ...renderLosses(input)),
+    journal.faults.length === 0 ? '' : section('faults', 'Faults', faults(journal)),
+    steps.length === 0 ? '' : section('steps', 'Custom steps', stepTable),
+    section('timeline', 'Timeline', renderTimeline(input)),
+    section('environment', 'Environment', renderEnvironment(journal)),
+    section('again', 'Reproduce this drill', renderReproduction(journal)),
+  ]
+}
+
+function describeIntegrity({ integrity }: ReportInput): string {
+  if (integrity.manifestSha256 === null) return 'The manifest is missing, so the raw files cannot be verified.'
+  const state = integrity.changed.length === 0 ? 'all raw files matched their checksums' : 'raw files were changed'
+  return `SHA-256 of manifest.json, which pins every raw file: ${integrity.manifestSha256}; when this page was written, ${state}.`
+}
+
+export function renderHtml(input: ReportInput): string {
+  const { journal } = input
+  return `<!doctype html>
+<html lang="en">
+<head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark"><title>${escapeMarkup(`${journal.verdict}: ${journal.title}`)}</title><style>${style}</style></head>
+<body><main>
+${renderSummary(input)}
+${sections(input).join('\n')}
+</main>
+<footer><div>${escapeMarkup(`${journal.drill}. ${describeIntegrity(input)}`)}</div></footer>
+</body>
+</html>
+`
+}

@@ -1,0 +1,79 @@
+// Renders junit.xml: one suite per drill, with a test case for each objective, per-incident objective, check and skipped step.
+import type { Journal, ObjectiveResult } from '#protocol/journal.ts'
+import { escapeMarkup } from './escape.ts'
+
+interface Case {
+  readonly name: string
+  readonly outcome: 'passed' | 'failed' | 'unknown' | 'skipped'
+  readonly message: string
+}
+
+/** Test cases of one drill, which may have been rejected before it ran. */
+export interface Suite {
+  readonly name: string
+  readonly className: string
+  readonly startedAt: string
+  readonly durationMs: number
+  readonly cases: readonly Case[]
+}
+
+/** @param changed warnings about files that were modified after the drill */
+export function renderJunit(journal: Journal, changed: readonly string[] = []): string {
+  const suite = suiteOf(journal)
+  const cases = changed.map((message): Case => ({ name: 'file integrity', outcome: 'unknown', message }))
+  return renderSuites([{ ...suite, cases: [...suite.cases, ...cases] }])
+}
+
+const outcomes = { met: 'passed', missed: 'failed', pass: 'passed', fail: 'failed', unknown: 'unknown' } as const
+
+function objectiveCase(where: string, { name, status, demanded, measured }: ObjectiveResult): Case {
+  return { name: `${where}objective ${name}`, outcome: outcomes[status], message: `${demanded}; ${measured}` }
+}
+
+export function suiteOf(journal: Journal): Suite {
+  const cases: readonly Case[] = [
+    ...journal.objectives.map((each) => objectiveCase('', each)),
+    // With a single incident, this case would duplicate the objective's own.
+    ...journal.objectives.flatMap((each) =>
+      each.incidents.length < 2
+        ? []
+        : each.incidents.map(({ id, ...result }) => objectiveCase(`incident ${id}: `, { ...each, ...result })),
+    ),
+    ...journal.checks.map(({ name, status, reason }): Case => ({ name, outcome: outcomes[status], message: reason })),
+    ...journal.steps.flatMap(({ at, title, skipped }): Case[] =>
+      skipped === undefined ? [] : [{ name: `${at}: ${title}`, outcome: 'skipped', message: skipped }],
+    ),
+  ]
+  const { drill, runbook, startedAt, durationMs } = journal
+  return { name: drill, className: runbook, startedAt, durationMs, cases }
+}
+
+function countsOf(suites: readonly Suite[]): string {
+  const cases = suites.flatMap((each) => each.cases)
+  const failed = cases.filter((each) => each.outcome === 'failed').length
+  const unknown = cases.filter((each) => each.outcome === 'unknown').length
+  const seconds = suites.reduce((sum, each) => sum + each.durationMs, 0) / 1000
+  return `tests="${cases.length}" failures="${failed}" errors="${unknown}" time="${seconds.toFixed(3)}"`
+}
+
+function suiteLines(suite: Suite): readonly string[] {
+  const lines = suite.cases.map((each) => {
+    const open = `    <testcase classname="${escapeMarkup(suite.className)}" name="${escapeMarkup(each.name)}"`
+    if (each.outcome === 'passed') return `${open}/>`
+    // Report an unknown result as a JUnit error, to distinguish it from a failure.
+    const element = { failed: 'failure', unknown: 'error', skipped: 'skipped' }[each.outcome]
+    return `${open}><${element} message="${escapeMarkup(each.message)}"/></testcase>`
+  })
+  const attributes = `name="${escapeMarkup(suite.name)}" ${countsOf([suite])} timestamp="${escapeMarkup(suite.startedAt)}"`
+  return [`  <testsuite ${attributes}>`, ...lines, '  </testsuite>']
+}
+
+export function renderSuites(suites: readonly Suite[]): string {
+  return [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    `<testsuites ${countsOf(suites)}>`,
+    ...suites.flatMap(suiteLines),
+    '</testsuites>',
+    '',
+  ].join('\n')
+}

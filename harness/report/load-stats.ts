@@ -1,0 +1,168 @@
+// Aggregates operations for the report in one streaming pass: success rate and latency per time slice and client area,
+// throughput, and the region that served writes at selected times.
+import type { Journal } from '#protocol/journal.ts'
+import type { Operation } from '#protocol/operation.ts'
+import type { Area, Region } from '#protocol/sites.ts'
+import { sinceMs } from '#harness/measure/history/operations.ts'
+import { percentile } from '#harness/measure/incidents/service.ts'
+import { spanSince, type Span } from '#harness/measure/span.ts'
+import { listServices } from '#world/deployment.ts'
+
+export interface TimeSlice {
+  /** Middle of the slice, seconds since the load began. */
+  readonly atS: number
+  /** Fraction of this slice's operations that succeeded; null if none was intended in it. */
+  readonly successRate: number | null
+  readonly p50Ms: number | null
+  readonly p99Ms: number | null
+}
+
+export interface AreaLoadStats {
+  readonly all: number
+  readonly ok: number
+  readonly slices: readonly TimeSlice[]
+}
+
+/** Throughput of all client areas in one time slice. */
+interface Throughput {
+  /** Seconds since the load began. */
+  readonly fromS: number
+  readonly toS: number
+  /** `served` counts successes within the p99 limit. Null if operations from this slice are missing. */
+  readonly perSecond: { readonly offered: number; readonly served: number } | null
+}
+
+export type WriteRegionByArea = Readonly<Record<Area, Region>>
+
+export interface LoadStats {
+  /** Omits areas without collected operations. */
+  readonly areas: ReadonlyMap<Area, AreaLoadStats>
+  readonly throughput: readonly Throughput[]
+  /** For each requested time, the region that acknowledged each area's latest write. */
+  readonly writesTo: readonly WriteRegionByArea[]
+}
+
+interface Bucket {
+  all: number
+  readonly latenciesMs: number[]
+}
+
+interface Tally {
+  all: number
+  ok: number
+  readonly taken: BitSet
+  readonly buckets: Map<number, Bucket>
+}
+
+/** Compact set of sequence numbers. */
+class BitSet {
+  readonly #words = new Map<number, number>()
+
+  /** @returns false if the number was already in the set */
+  add(number: number): boolean {
+    const word = Math.floor(number / 32)
+    const bit = 1 << (number - word * 32)
+    const before = this.#words.get(word) ?? 0
+    this.#words.set(word, before | bit)
+    return (before & bit) === 0
+  }
+}
+
+interface Acked {
+  readonly doneNs: bigint
+  readonly region: Region
+}
+
+export class LoadTally {
+  /** An acknowledgement names its node by region or by host name. */
+  readonly #regionByNode = new Map<string | null, Region>()
+  readonly #fromNs: bigint
+  readonly #lengthMs: number
+  readonly #sliceMs: number
+  readonly #p99Ms: number
+  readonly #missing: readonly Span[]
+  readonly #areas = new Map<Area, Tally>()
+  readonly #moments: readonly { readonly atNs: bigint; readonly last: Map<Area, Acked> }[]
+
+  /** About 240 slices, none shorter than a second. */
+  constructor({ loadNs, topology, thresholds, collection }: Journal, momentsNs: readonly bigint[]) {
+    for (const region of topology.regions) {
+      this.#regionByNode.set(region, region)
+      for (const { site, hostname } of listServices(topology))
+        if (site === region) this.#regionByNode.set(hostname, region)
+    }
+    this.#fromNs = BigInt(loadNs?.from ?? '0')
+    this.#lengthMs = loadNs === null ? 0 : sinceMs(this.#fromNs, loadNs.to)
+    this.#sliceMs = Math.max(1000, Math.ceil(this.#lengthMs / 240 / 500) * 500)
+    this.#p99Ms = thresholds.p99Ms
+    this.#missing = Object.values(collection)
+      .flatMap(({ spans }) => spans.filter(({ kind }) => kind === 'missing'))
+      .map((span) => spanSince(this.#fromNs, span))
+    this.#moments = momentsNs.map((atNs) => ({ atNs, last: new Map() }))
+  }
+
+  /** Ignores duplicates and operations scheduled outside the load period. */
+  add(each: Operation): void {
+    const intendedMs = sinceMs(this.#fromNs, each.intendedNs)
+    if (intendedMs < 0 || intendedMs >= this.#lengthMs) return
+    const tally = this.#areas.get(each.area) ?? { all: 0, ok: 0, taken: new BitSet(), buckets: new Map() }
+    this.#areas.set(each.area, tally)
+    if (!tally.taken.add(each.seq)) return
+    const index = Math.floor(intendedMs / this.#sliceMs)
+    const bucket = tally.buckets.get(index) ?? { all: 0, latenciesMs: [] }
+    tally.buckets.set(index, bucket)
+    tally.all += 1
+    bucket.all += 1
+    if (each.outcome !== 'ok') return
+    tally.ok += 1
+    bucket.latenciesMs.push(sinceMs(this.#fromNs, each.doneNs) - intendedMs)
+    if (each.kind === 'write') this.#keepAck(each)
+  }
+
+  #keepAck({ area, node, doneNs: done }: Operation): void {
+    const region = this.#regionByNode.get(node)
+    if (region === undefined) return
+    const doneNs = BigInt(done)
+    for (const { atNs, last } of this.#moments)
+      if (doneNs <= atNs && doneNs >= (last.get(area)?.doneNs ?? 0n)) last.set(area, { doneNs, region })
+  }
+
+  result(): LoadStats {
+    return {
+      areas: new Map(
+        [...this.#areas].map(([area, { all, ok, buckets }]) => [area, { all, ok, slices: this.#slices(buckets) }]),
+      ),
+      throughput: this.#throughput(),
+      writesTo: this.#moments.map(({ last }) =>
+        Object.fromEntries([...last].map(([area, { region }]) => [area, region])),
+      ),
+    }
+  }
+
+  /** Omits a final slice of less than half the normal length, because its rate would be too noisy. */
+  #throughput(): readonly Throughput[] {
+    return Array.from({ length: Math.round(this.#lengthMs / this.#sliceMs) }, (_, index) => {
+      const fromMs = index * this.#sliceMs
+      const toMs = Math.min(fromMs + this.#sliceMs, this.#lengthMs)
+      const buckets = [...this.#areas.values()].flatMap((area) => area.buckets.get(index) ?? [])
+      const offered = buckets.reduce((sum, { all }) => sum + all, 0)
+      const served = buckets.flatMap(({ latenciesMs }) => latenciesMs).filter((ms) => ms <= this.#p99Ms).length
+      const seconds = (toMs - fromMs) / 1000
+      const isMissing = this.#missing.some((span) => span.fromMs < toMs && span.toMs >= fromMs)
+      const perSecond = isMissing ? null : { offered: offered / seconds, served: served / seconds }
+      return { fromS: fromMs / 1000, toS: toMs / 1000, perSecond }
+    })
+  }
+
+  #slices(buckets: ReadonlyMap<number, Bucket>): readonly TimeSlice[] {
+    return Array.from({ length: Math.ceil(this.#lengthMs / this.#sliceMs) }, (_, index) => {
+      const bucket = buckets.get(index)
+      return {
+        atS: ((index + 0.5) * this.#sliceMs) / 1000,
+        successRate: bucket === undefined ? null : bucket.latenciesMs.length / bucket.all,
+        p50Ms: percentile(bucket?.latenciesMs ?? [], 0.5),
+        p99Ms: percentile(bucket?.latenciesMs ?? [], 0.99),
+      }
+    })
+  }
+}

@@ -1,0 +1,119 @@
+// Warnings about measurement quality: uncollected operations, faults that ended early, external faults and stalls.
+import type { AreaCollection, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
+import { formatFaultPeriod } from '#harness/measure/uncertainty/excuses.ts'
+import { sinceMs } from '#harness/measure/history/operations.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import { clockOf, type ReportClock } from './clock.ts'
+import { formatCount } from './format.ts'
+
+const maxSpans = 3
+const maxStalls = 5
+
+export const loadDeviationKinds = ['missing', 'late', 'shed'] as const
+
+/** Example: `160 (from 12.10 s to 20.40 s)`. */
+export function formatCountWithSpans(
+  { spans, ...counts }: AreaCollection,
+  kind: (typeof loadDeviationKinds)[number],
+  { span }: ReportClock,
+): string {
+  const own = spans.filter((each) => each.kind === kind)
+  const shown = own.slice(0, maxSpans).map(({ fromNs, toNs }) => span(fromNs, toNs))
+  const rest = own.length > maxSpans ? [`${own.length - maxSpans} more`] : []
+  return own.length === 0 ? String(counts[kind]) : `${counts[kind]} (${[...shown, ...rest].join(', ')})`
+}
+
+/** Returns a message for each client area with missing, late, shed or duplicate operations. */
+function areaTroubles(journal: Journal): readonly string[] {
+  const clock = clockOf(journal)
+  return Object.entries(journal.collection).flatMap(([area, each]) => {
+    const parts = loadDeviationKinds.flatMap((kind) =>
+      each[kind] === 0 ? [] : [`${kind} ${formatCountWithSpans(each, kind, clock)}`],
+    )
+    const all = [...parts, ...(each.repeated === 0 ? [] : [`collected twice ${each.repeated}`])]
+    return all.length === 0 ? [] : [`${area} ${all.join(', ')}${each.reason === null ? '' : `: ${each.reason}`}`]
+  })
+}
+
+/** Returns the totals followed by one message per affected area, or nothing if the load ran as planned. */
+export function describeLoadDeviations(journal: Journal): readonly string[] {
+  const troubles = areaTroubles(journal)
+  if (troubles.length === 0) return []
+  const sum = (of: (each: AreaCollection) => number): number =>
+    Object.values(journal.collection).reduce((total, each) => total + of(each), 0)
+  const kinds = loadDeviationKinds.flatMap((kind) => {
+    const total = sum((each) => each[kind])
+    return total === 0 ? [] : [`${kind} ${total}`]
+  })
+  const totals = [`planned ${sum((each) => each.planned)}`, `collected ${sum((each) => each.collected)}`, ...kinds]
+  return [`${totals.join(', ')}; times from ${clockOf(journal).zero}`, ...troubles]
+}
+
+/** Time at which a fault ended or was verified as healed; null if it was still active at the end of the drill. */
+export function faultEndNs({ firstNs, momentary, endedNs, healedNs }: FaultRecord): string | null {
+  return momentary ? firstNs : (endedNs ?? healedNs)
+}
+
+/** Returns null if the fault was not observed to end before its heal. */
+export function describeEarlyEnd({ kind, target, firstNs, endedNs, endedBy, healBeganNs }: FaultRecord): string | null {
+  if (endedNs === null) return null
+  const early = healBeganNs === null ? '' : `, ${formatMs(sinceMs(BigInt(endedNs), healBeganNs))} before its heal began`
+  return `${kind} of ${target} ended after ${formatMs(sinceMs(BigInt(firstNs), endedNs))}${early}: ${endedBy ?? 'cause unknown'}`
+}
+
+export function describeExternalFaults(journal: Journal): readonly string[] {
+  const { loadNs, originNs, faults } = journal
+  const loadFromNs = BigInt(loadNs?.from ?? originNs ?? 0)
+  return faults
+    .filter(({ outside }) => outside)
+    .map(
+      (fault) =>
+        `${fault.kind} of ${fault.target} (${fault.id}), ${formatFaultPeriod(fault, loadFromNs)}, external to this drill`,
+    )
+}
+
+/** A WAN stall cannot be observed directly, only as a lack of responses. */
+function describeStall({ part, kind }: Stall): string {
+  const name = part === 'wan' ? 'WAN' : part
+  if (kind === 'stall') return part === 'wan' ? `${name} did not respond for` : `${name} stalled for`
+  return kind === 'suspend' ? `${name} was suspended for` : `${name} had its wall clock moved by`
+}
+
+/** Describes the longest stalls and counts the rest. */
+export function describeStalls(journal: Journal): readonly string[] {
+  const clock = clockOf(journal)
+  const longest = journal.stalls.toSorted((left, right) => Math.abs(right.ms) - Math.abs(left.ms))
+  const rest = longest.length - maxStalls
+  return [
+    ...longest
+      .slice(0, maxStalls)
+      .map((stall) => `the ${describeStall(stall)} ${formatMs(stall.ms)}, ${clock.span(stall.fromNs, stall.toNs)}`),
+    ...(rest > 0 ? [`and ${formatCount(rest, 'shorter one')}`] : []),
+  ]
+}
+
+/** Sentences that qualify the results without affecting the verdict. */
+export function describeNotes({ notes, faults, steps, rpoIsLowerBound }: Journal): readonly string[] {
+  const isolated = [...new Set(faults.flatMap(({ isolatedAreas }) => isolatedAreas))].join(', ')
+  return [
+    ...notes,
+    ...(isolated === ''
+      ? []
+      : [
+          `The clients in ${isolated} were isolated with their region. They count towards the RPO, but not towards the RTO while other clients are connected.`,
+        ]),
+    ...(rpoIsLowerBound
+      ? ["The RPO after power-loss is a lower bound, because the host's page cache survives the fault."]
+      : []),
+    ...steps.flatMap(({ title, skipped }) =>
+      skipped === undefined ? [] : `Skipped the optional step "${title}": ${skipped}.`,
+    ),
+  ]
+}
+
+/** Returns the title, duration and result of each `exec` and `http` step that ran. */
+export function customStepRows({ steps }: Journal): readonly (readonly string[])[] {
+  return steps
+    .filter(({ kind, skipped }) => (kind === 'exec' || kind === 'http') && skipped === undefined)
+    .map(({ title, fromNs, toNs, failed }) => [title, formatMs(sinceMs(BigInt(fromNs), toNs)), failed ?? 'succeeded'])
+}

@@ -1,0 +1,211 @@
+// Loads a stored drill to print its results, regenerate its reports or recompute its metrics.
+import { existsSync } from 'node:fs'
+import { readdir, readFile, realpath } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { journal as journalShape, type Environment, type Journal } from '#protocol/journal.ts'
+import { operation, type Operation } from '#protocol/operation.ts'
+import { sample } from '#protocol/sample.ts'
+import { timelineEvent } from '#protocol/timeline.ts'
+import { firstIssue } from '#runtime/first-issue.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { journalText } from '#harness/measure/record/drill-folder.ts'
+import { checkManifest, type IntegrityResult } from '#harness/measure/record/drill-manifest.ts'
+import { firedrillVersion } from '#harness/measure/record/environment.ts'
+import { sortByTime } from '#harness/measure/history/operations.ts'
+import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
+import { measure } from '#harness/measure/measure.ts'
+import { parseRecord, type RecordLines } from '#harness/measure/record/record-files.ts'
+import { diffJournalResults } from './differences.ts'
+import { findSeedMismatches } from './seed-mismatches.ts'
+import { readLines } from './read-lines.ts'
+import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
+import { writeReport } from './write-report.ts'
+
+export const operationsOf = (folder: string): AsyncGenerator<Operation> =>
+  readLines(join(folder, 'ops.ndjson'), operation)
+
+async function readEventsAndSamples(folder: string): Promise<Omit<RecordLines, 'operations'>> {
+  const [events, samples] = await Promise.all([
+    Array.fromAsync(readLines(join(folder, 'timeline.ndjson'), timelineEvent)),
+    Array.fromAsync(readLines(join(folder, 'samples.ndjson'), sample)),
+  ])
+  return { events: sortByTime(events), samples }
+}
+
+/**
+ * @param drill a folder, a name below `drillsFolder`, or undefined for the latest
+ * @throws EnvironmentError if there is no such drill
+ */
+export async function findDrill(drillsFolder: string, drill: string | undefined): Promise<string> {
+  const candidates = drill === undefined ? [join(drillsFolder, 'latest')] : [join(drillsFolder, drill), drill]
+  const found = candidates.find((each) => existsSync(join(each, 'journal.json')))
+  if (found !== undefined) return realpath(found)
+  const unfinished = candidates.find((each) => existsSync(join(each, 'ops.ndjson')))
+  if (unfinished !== undefined)
+    throw new EnvironmentError(
+      `${unfinished} has no journal.json because the drill was killed or is still running. See its ops.ndjson and timeline.ndjson for partial results`,
+    )
+  throw new EnvironmentError(
+    `no drill with a journal.json was found at ${candidates.join(' or ')}. List ${drillsFolder}/ to see the available drills`,
+  )
+}
+
+/** Files that firedrill reads or writes. Other files in the folder are ignored. */
+const drillFilePattern = /^(.+\.(json|ndjson)|report\.(html|md)|junit\.xml|exports)$/
+
+/**
+ * The folder may be untrusted: a symbolic link could expose or overwrite any file, and reading a device may never end.
+ * @throws EnvironmentError if a drill file is not a regular file
+ */
+async function requireRegularFiles(folder: string): Promise<void> {
+  const entries = (await readdir(folder, { withFileTypes: true })).filter(({ name }) => drillFilePattern.test(name))
+  const exported = entries.find((each) => each.name === 'exports' && each.isDirectory())
+  const inside = exported === undefined ? [] : await readdir(join(folder, 'exports'), { withFileTypes: true })
+  const odd = [...entries, ...inside].find((each) => each !== exported && !each.isFile())
+  if (odd === undefined) return
+  const fileType = odd.isSymbolicLink() ? 'a link' : odd.isDirectory() ? 'a folder' : 'a pipe or a device'
+  throw new EnvironmentError(
+    `${join(odd.parentPath, odd.name)} is ${fileType}, not a regular file. Remove it or replace it with a regular file`,
+  )
+}
+
+/** @throws EnvironmentError if the journal is invalid or a drill file is not a regular file */
+export async function readJournal(folder: string): Promise<Journal> {
+  await requireRegularFiles(folder)
+  const file = join(folder, 'journal.json')
+  const text = await readFile(file, 'utf8')
+  try {
+    const parsed = journalShape.safeParse(JSON.parse(text))
+    if (parsed.success) return parsed.data
+    throw new Error(firstIssue(parsed.error))
+  } catch (error) {
+    throw new EnvironmentError(`${file} is not a valid journal: ${(error as Error).message}`, {
+      cause: error,
+    })
+  }
+}
+
+export interface PastDrill {
+  readonly journal: Journal
+  readonly folder: string
+  /** Terminal summary of at most 15 lines. */
+  readonly summary: string
+  /** Full terminal report, for `--verbose`. */
+  readonly screen: string
+  readonly integrity: IntegrityResult
+}
+
+/** @throws EnvironmentError if there is no such drill, or its files can't be read */
+export async function reportDrill(drillsFolder: string, drill: string | undefined): Promise<PastDrill> {
+  const folder = await findDrill(drillsFolder, drill)
+  const journal = await readJournal(folder)
+  const integrity = await checkManifest(folder)
+  await writeReport(folder, {
+    journal,
+    integrity,
+    ...(await readEventsAndSamples(folder)),
+    operations: operationsOf(folder),
+  })
+  return {
+    journal,
+    folder,
+    integrity,
+    summary: renderTerminalSummary(journal, folder, integrity.changed),
+    screen: renderTerminalReport(journal, folder, integrity.changed),
+  }
+}
+
+export interface RecomputedDrill {
+  readonly folder: string
+  readonly journal: Journal
+  readonly integrity: IntegrityResult
+  /** One message for each value that differs from journal.json, preceded by a note if the firedrill version differs. */
+  readonly different: readonly string[]
+  /** One message for each client area whose operations do not match the seed. */
+  readonly undrawn: readonly string[]
+}
+
+/**
+ * Recomputes a drill's journal from its raw files and compares it with the stored one.
+ * @throws EnvironmentError if there is no such drill, it was recorded without raw files, or they can't be read
+ */
+export async function recomputeDrill(drillsFolder: string, drill: string | undefined): Promise<RecomputedDrill> {
+  return recomputeFolder(await findDrill(drillsFolder, drill))
+}
+
+/** Recomputes each additional data set from its subfolder. */
+async function recomputeDataSets(
+  folder: string,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, RecomputedDrill>> {
+  const missing = names.filter((name) => !existsSync(join(folder, name, 'journal.json')))
+  if (missing.length > 0)
+    throw new EnvironmentError(
+      `${basename(folder)} has no folder for data set ${missing.join(', ')}. Copy the complete drill folder`,
+    )
+  const recomputed = new Map<string, RecomputedDrill>()
+  for (const name of names) recomputed.set(name, await recomputeFolder(join(folder, name)))
+  return recomputed
+}
+
+async function recomputeFolder(folder: string): Promise<RecomputedDrill> {
+  const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
+  if (missing.length > 0)
+    throw new EnvironmentError(
+      `${basename(folder)} has no ${missing.join(' and no ')}, so it cannot be recomputed. Run the drill again`,
+    )
+  await requireRegularFiles(folder)
+  const integrity = await checkManifest(folder)
+  const lines = { ...(await readEventsAndSamples(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
+  const texts = await Promise.all(
+    ['record.json', 'final-reads.json', 'journal.json'].map((name) => readFile(join(folder, name), 'utf8')),
+  )
+  const [recordJson = '', finalReadsJson = '', journalJson = ''] = texts
+  const recorded = readRecord(folder, recordJson, finalReadsJson, lines)
+  const others = await recomputeDataSets(folder, Object.keys(recorded.dataSets))
+  const dataSets = Object.fromEntries([...others].map(([name, { journal }]) => [name, summarizeDataSet(journal)]))
+  const record = { ...recorded, dataSets }
+  const journal = measure(record)
+  const recomputed = journalText(journal)
+  // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
+  const mismatches = diffJournalResults(journalJson, recomputed)
+  const different =
+    mismatches.length === 0
+      ? []
+      : [...otherVersion(record.environment?.firedrill, await firedrillVersion()), ...mismatches]
+  const ofAll = (select: (each: RecomputedDrill) => readonly string[], own: readonly string[]): readonly string[] => [
+    ...own,
+    ...[...others].flatMap(([name, each]) => select(each).map((text) => `${name}: ${text}`)),
+  ]
+  return {
+    folder,
+    journal,
+    integrity: { ...integrity, changed: ofAll((each) => each.integrity.changed, integrity.changed) },
+    different: ofAll((each) => each.different, different),
+    undrawn: ofAll((each) => each.undrawn, findSeedMismatches(record)),
+  }
+}
+
+type Version = Environment['firedrill']
+
+/** Notes a version mismatch, which can explain differences even if no file was modified. */
+function otherVersion(recorded: Version | undefined, here: Version): readonly string[] {
+  if (recorded === undefined || (recorded.version === here.version && recorded.commit === here.commit)) return []
+  const name = ({ version, commit }: Version): string => (commit === null ? version : `${version} (${commit})`)
+  return [`recorded by firedrill ${name(recorded)}, recomputed by ${name(here)}: versions may measure differently`]
+}
+
+function readRecord(
+  folder: string,
+  recordJson: string,
+  finalReadsJson: string,
+  lines: RecordLines,
+): ReturnType<typeof parseRecord> {
+  try {
+    return parseRecord(recordJson, finalReadsJson, lines)
+  } catch (error) {
+    throw new EnvironmentError(`${folder}: ${(error as Error).message}. Restore the file or choose another drill`, {
+      cause: error,
+    })
+  }
+}

@@ -1,0 +1,92 @@
+// Reports of a stack that has only the required capabilities.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { measure } from '#harness/measure/measure.ts'
+import { tracesOf } from '#harness/observe/telemetry/send-traces.ts'
+import type { Journal } from '#protocol/journal.ts'
+import { goodRecord, ns } from '#test/fixtures/histories.ts'
+import { plainRecord } from '#test/fixtures/plain-histories.ts'
+import { compareGroups, splitByStack } from './compare.ts'
+import { historiesOf } from './history.ts'
+import { renderHtml } from './html.ts'
+import { renderJunit } from './junit.ts'
+import { renderMarkdown } from './markdown.ts'
+import { reportInput } from './report-input.ts'
+import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
+
+const record = { ...plainRecord(), environment: null }
+const journal = measure(record)
+
+/** Returns the visible text of the HTML, Markdown and terminal reports. */
+async function reports(of: Journal): Promise<readonly [string, string, string]> {
+  const html = renderHtml(
+    await reportInput({ ...record, journal: of, integrity: { manifestSha256: null, changed: [] } }),
+  )
+  return [html.replaceAll(/(<style>[^]*?<\/style>|<[^>]*>)+/g, ' '), renderMarkdown(of), renderTerminalReport(of, 'x')]
+}
+
+void test('reports show the phases and isolated areas, and nothing that does not apply', async () => {
+  for (const text of await reports(journal)) {
+    assert.match(text, /elect 5\.50 s[^]*steer[^]*recover/)
+    assert.match(text, /clients in us-east-1 were isolated/)
+    assert.doesNotMatch(
+      text,
+      /epoch|\borders?\b|kafka|postgres|\bWAL\b|failback|not applicable|page cache|undefined|NaN/i,
+    )
+  }
+})
+
+void test('lost writes are listed with their key, area, node and ack time', async () => {
+  const [html, markdown] = await reports(journal)
+  assert.match(html, /800 of 800 succeeded, but 320 were lost later/)
+  const key = journal.lost['database']?.[0]?.id
+  assert.match(html, new RegExp(`Lost writes: 320 [^]* ${key} us-east-1 db1 \\d+ ms`))
+  assert.ok(markdown.includes(`lost writes:** ${key},`))
+})
+
+void test('split brain is not measured unless the history proves it', async () => {
+  for (const text of await reports(journal)) assert.doesNotMatch(text, /split brain +not measured/)
+  for (const text of await reports(measure(plainRecord(() => 'db1')))) assert.match(text, /split brain +not measured/)
+})
+
+void test('reports show metadata, resolved roles, custom and skipped steps, and the bound on the RPO', async () => {
+  const step = { at: 'method[9]', fromNs: ns(1000), toNs: ns(3500), failed: null }
+  const full: Journal = {
+    ...journal,
+    description: 'Quarterly exercise',
+    owner: 'sre',
+    tags: ['one', 'two'],
+    rpoIsLowerBound: true,
+    faults: journal.faults.map((fault) => ({ ...fault, requestedTarget: 'region of primary' })),
+    steps: [
+      { ...step, kind: 'exec', title: 'Run promote.sh' },
+      { ...step, kind: 'action', title: 'Go home', skipped: 'no such command' },
+    ],
+  }
+  const expected = [
+    /Quarterly exercise/,
+    /owner sre\W+tags one, two/,
+    /us-east-1 \(region of primary\)/,
+    /promote\.sh\W+2\.50 s\W+succeeded/,
+    /Go home.*no such command/,
+    /lower bound.*page cache/,
+  ]
+  for (const text of await reports(full)) for (const pattern of expected) assert.match(text, pattern)
+  assert.match(renderTerminalSummary(full, 'x'), /lower bound.*\n +Isolated .*us-east-1.*\n +Skipped +Go home/)
+  assert.match(renderJunit(full), /Go home"><skipped message="no such command"/)
+})
+
+void test('history and compare keep stacks apart, and compare their data loss in one row', () => {
+  assert.equal(historiesOf([journal, journal, { ...journal, stack: { ...journal.stack, label: 'other' } }]).length, 2)
+  const groups = splitByStack({ name: 'all', drills: [journal, measure(goodRecord())], changed: [] })
+  const lost = compareGroups(groups).find(({ metric }) => metric === 'lost, Database / Postgres')
+  assert.deepEqual(lost?.values, { 'all (plain)': [320], 'all (active-passive)': [0] })
+})
+
+void test('a failover has a trace with its phases', () => {
+  const [, failover] = tracesOf(journal, record.events).plans
+  assert.deepEqual(
+    failover?.children.map(({ name }) => name),
+    ['elect', 'steer', 'recover'],
+  )
+})

@@ -1,0 +1,269 @@
+// Reports must be readable and self-contained, and must escape all text from the drill.
+import assert from 'node:assert/strict'
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { goodRecord } from '#test/fixtures/histories.ts'
+import { a, na, topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
+import { measure } from '#harness/measure/measure.ts'
+import type { Journal } from '#protocol/journal.ts'
+import { describeTopology } from '#harness/runbook/describe-topology.ts'
+import { clockOf } from './clock.ts'
+import { formatRestored } from './format-metrics.ts'
+import { renderHtml as renderPage } from './html.ts'
+import { renderJunit } from './junit.ts'
+import { renderMarkdown } from './markdown.ts'
+import { reportDrill } from './past-drill.ts'
+import {
+  incidentOf,
+  killedClientReason,
+  unrecoveredJournal,
+  threeIncidents,
+  withIncidents,
+  journalWithMissingOperations,
+} from '#test/fixtures/planted-journals.ts'
+import { reportInput } from './report-input.ts'
+import { renderTerminalReport } from './screen.ts'
+import { formatEstimate, formatUpperBound } from './uncertainty.ts'
+
+const record = goodRecord()
+const journal = measure(record)
+const integrity = { manifestSha256: null, changed: [] }
+
+async function renderHtml(of: Journal, events = record.events): Promise<string> {
+  const { operations, samples } = record
+  return renderPage(await reportInput({ journal: of, operations, events, samples, integrity }))
+}
+const hostile = { ...journal, title: '<script>alert("x")</script>\u{1}' }
+
+void test('the report has no external link and no unescaped text', async () => {
+  const html = await renderHtml(hostile)
+  assert.doesNotMatch(html, /(src|href)=|https?:|@import|url\(/)
+  assert.doesNotMatch(html, /<script/)
+  assert.match(html, /&lt;script&gt;/)
+})
+
+void test('link names do not wrap, and settings use runbook syntax', async () => {
+  const events = record.events.map((each) => ({ ...each, reason: 'cut: a -> b, b <-> c <b>' }))
+  const html = await renderHtml(journal, events)
+  const [one, other] = ['a -&gt; b', 'b &lt;-&gt; c'].map((link) => `<span class="link-name">${link}</span>`)
+  assert.ok(html.includes(`cut: ${one}, ${other} &lt;b&gt;`))
+  const { topology } = journal
+  assert.match(
+    describeTopology(topology),
+    /^pattern active-passive; steering glb; commit quorum; home a; fence-path in-band$/,
+  )
+  const async = { ...topology, commit: 'async', steering: 'dns', disk: 2 ** 29 }
+  assert.match(describeTopology(async), /max-loss 5\.00 s; accept-data-loss false; .*dns-ttl 30\.00 s; disk 512 MiB$/)
+})
+
+void test('the maps show every region and area at a distinct position', async () => {
+  const html = await renderHtml({ ...journal, topology: { ...journal.topology, ...topologyWith(wideLayout) } })
+  const [first = ''] = html.match(/<svg viewBox="0 0 \d+ \d+" role="img" aria-label="Before: .*?<\/svg>/) ?? []
+  const places = [...first.matchAll(/<rect class="site [^"]*" (x="\d+" y="\d+")/g)].map(([, place]) => place)
+  assert.equal(places.length, 5 + 4)
+  assert.equal(new Set(places).size, places.length)
+  assert.match(first, />region e<.*>clients near e</)
+  assert.match(html, /; home a; .*; regions a,b,c,d,e; areas na:a,eu:b,ap:c,sa:e</)
+})
+
+void test('the plot shades the fault and marks the epochs', async () => {
+  const html = await renderHtml(journal)
+  assert.match(html, /<rect class="shade"/)
+  assert.match(html, /<div class="bar fault"[^>]* title="power-loss of region a">power-loss of region a/)
+  assert.match(html, /<div class="bar epoch"[^>]*>b<span class="wide"> epoch 2<\/span>/)
+})
+
+void test('junit.xml has a case for each objective and check, and reports unknown as an error', () => {
+  const unread = measure({ ...record, finalReads: { primary: null, derived: {} } })
+  const xml = renderJunit({ ...unread, drill: hostile.title })
+  assert.equal(xml.match(/<testcase /g)?.length, unread.objectives.length + unread.checks.length)
+  assert.match(xml, /name="objective rpo"><error /)
+  assert.ok(!xml.includes('<script') && !xml.includes('\u{1}'))
+})
+
+void test('the terminal report shows the verdict, metrics and file paths', () => {
+  const screen = renderTerminalReport(journal, 'drills/x')
+  for (const expected of ['PASS', 'RTO first write', '1.05 s', 'split brain', 'drills/x/report.html'])
+    assert.ok(screen.includes(expected), expected)
+  assert.ok(screen.split('\n').length <= 33)
+})
+
+void test('uncertainty is formatted as a range', () => {
+  assert.equal(formatEstimate(1900, 40), '1.86-1.94 s')
+  assert.equal(formatEstimate(1900, 2000), '0.0-3.9 s')
+  assert.equal(formatEstimate(900, 40), '860-940 ms')
+  assert.equal(formatEstimate(1900, 4), '1.89-1.91 s')
+  assert.equal(formatUpperBound(1900, 40), '1.86-1.90 s')
+  assert.equal(formatUpperBound(1900, null), '1.90 s')
+  assert.equal(formatEstimate(1900, null), '1.90 s')
+})
+
+void test('without a failover, the write gap is not presented as a first write', () => {
+  const stayed = { firstWriteMs: 283, firstWriteResolutionMs: 69, longestGapMs: 283, longestGapResolutionMs: 69 }
+  const screen = renderTerminalReport(
+    withIncidents([incidentOf('one', 5000, stayed), incidentOf('two', 15_000, { ...stayed, restoredMs: 500 })], 'one'),
+    'drills/x',
+  )
+  assert.match(screen, /RTO first write +214-283 ms without an ack; no failover/)
+  assert.match(screen, /by area +restored: na 0\.95-1\.05 s/)
+  assert.equal(screen.match(/ no failover /g)?.length, 2)
+})
+
+void test('all incidents are listed, and the RTO names the worst', async () => {
+  const three = threeIncidents()
+  const screen = renderTerminalReport(three, 'drills/x')
+  assert.match(screen, /RTO restored +1\.86-1\.94 s {2}\(worst of 2 incidents, excluding failbacks: two, worst area\)/)
+  assert.match(screen, /one +fault: power-loss of region a {3}5\.00 s +0\.95-1\.05 s +0\.95-1\.05 s +1\.0-1\.1 s +0\n/)
+  assert.match(screen, /failback +failback: fail back to a +21\.90 s .* 0-50 ms/)
+  assert.match(renderMarkdown(three), /\| two \| fault: power-loss of region a \| 12\.00 s \|/)
+  const html = await renderHtml(three)
+  assert.match(html, /<th scope="row">two <small class="why">fault: power-loss of region a<\/small><\/th>/)
+  assert.equal(html.match(/<path class="t0" d="M(400\.0|166\.7|730\.0) 0V100"\/>/g)?.length, 3 * 8)
+  assert.match(
+    html,
+    /<dt>RTO: service restored in the worst area \(worst of 2 incidents, excluding failbacks: two\)<\/dt><dd>1\.86-1\.94 s/,
+  )
+  assert.match(html, /<dt>RTO: first acknowledged write[^<]*<\/dt><dd>[\d.]+-[\d.]+ s/)
+  assert.equal(renderJunit(three).match(/name="incident \w+: objective rto"/g)?.length, 3)
+})
+
+void test('times are relative to t0 for one incident, and to the start of the load for several', () => {
+  assert.equal(clockOf(threeIncidents()).zero, 'the start of the load')
+  const [one] = threeIncidents().incidents
+  assert.ok(one)
+  const single = { ...threeIncidents(), incidents: [one] }
+  assert.deepEqual([clockOf(single).zero, clockOf(single).secondsOf(one.t0.ns)], ['the fault (t0)', 0])
+})
+
+void test('an unfinished outage is reported as not recovered', async () => {
+  const journal = unrecoveredJournal()
+  const screen = renderTerminalReport(journal, 'drills/x')
+  assert.match(screen, /RTO restored +not recovered when the load ended, after 5\.00 s/)
+  assert.match(screen, /longest gap +4\.9-5\.0 s without an ack, still ongoing when the load ended/)
+  assert.match(renderMarkdown(journal), /restored not recovered when the load ended, after 5\.00 s/)
+  const html = await renderHtml(journal)
+  assert.match(html, /Service was not recovered when the load ended, after 5\.00 s\./)
+  // From t0, 5 s before the end of 30 s of load, to the end.
+  assert.match(html, /<rect class="shade incident" x="833\.3" y="0" width="166\.7"/)
+})
+
+void test('every report gives the reason for an unknown metric, and the terminal lists each reason once', async () => {
+  const journal = journalWithMissingOperations()
+  const screen = renderTerminalReport(journal, 'drills/x')
+  const reasons = screen.split('\n').filter((line) => line.includes('? unknown'))
+  assert.equal(reasons.length, 2)
+  assert.match(
+    reasons[0] ?? '',
+    /lost in Postgres, lost in Kafka, lost in Redis, split brain, requests: 160 operations of na/,
+  )
+  assert.match(screen, /RPO +Postgres unknown, at least 3 lost {3}Kafka unknown/)
+  assert.match(screen, /requests +unknown;/)
+  assert.match(
+    renderMarkdown(journal),
+    /\*\*Requests:\*\* unknown .*\n\*\*Unknown:\*\* .*, requests: 160 operations of na are missing/,
+  )
+  const html = await renderHtml(journal)
+  assert.ok(
+    html.includes(
+      `<dt>RPO: acknowledged writes lost: ${killedClientReason}</dt><dd class="none">postgres unknown, at least 3, kafka unknown, redis unknown</dd>`,
+    ),
+  )
+  assert.match(html, /Data loss in Kafka, Redis is unknown: 160 operations of na are missing\./)
+  assert.match(html, /data-head="restored">unknown <small class="why">operations of na are missing from 7\.00 s on</)
+  for (const text of [screen, renderMarkdown(journal), html]) assert.doesNotMatch(text, /not measured|\bnull\b|NaN/)
+})
+
+void test('uncollected operations are reported with their period and reason, and hatched in the chart', async () => {
+  const journal = journalWithMissingOperations()
+  const warning = 'na missing 160 (from 12.10 s to 20.40 s), late 4 (from 11.00 s to 11.50 s): client.na was restarted'
+  const screen = renderTerminalReport(journal, 'drills/x')
+  assert.match(
+    screen,
+    /! operations +planned 900, collected 740, missing 160, late 4; times from the start of the load/,
+  )
+  assert.ok(screen.includes(`! operations       ${warning}`))
+  const html = await renderHtml(journal)
+  assert.ok(html.includes(warning))
+  // In both panels of na, and in the legend.
+  assert.equal(html.match(/<path class="hatch"/g)?.length, 3)
+  assert.match(html, /<div class="bar missing"[^>]*title="160 missing"/)
+  assert.doesNotMatch(renderTerminalReport(threeIncidents(), 'drills/x'), /operations {2}/)
+})
+
+void test('a fault that ended early and a stall are reported with their times', async () => {
+  const journal = journalWithMissingOperations()
+  const fault = 'power-loss of region a ended after 10.00 s, 5.00 s before its heal began: its link changes expired'
+  const screen = renderTerminalReport(journal, 'drills/x')
+  assert.ok(screen.includes(`! fault            ${fault}`))
+  const silent = { part: 'wan', kind: 'stall', fromNs: '9000000000', toNs: '12000000000', ms: 3000 } as const
+  assert.match(
+    renderTerminalReport({ ...journal, stalls: [silent] }, 'drills/x'),
+    /! stall +the WAN did not respond for 3\.00 s, from/,
+  )
+  assert.match(screen, /! stall +the harness stalled for 2\.10 s, from 8\.00 s to 10\.10 s/)
+  const html = await renderHtml(journal)
+  assert.ok(html.includes(fault))
+  // From 5 s to 15 s of 30 s.
+  assert.match(html, /<rect class="shade" x="166\.7" y="0" width="333\.3"/)
+})
+
+void test('control characters in a title are neutralized, and long lists are truncated', () => {
+  const screen = renderTerminalReport({ ...journal, title: '\u{1b}[2Jx\r\u{202e}y' }, 'drills/x')
+  for (const sign of ['\u{1b}', '\r', '\u{202e}']) assert.ok(!screen.includes(sign))
+  const [one] = threeIncidents().incidents
+  assert.ok(one)
+  const many = Array.from({ length: 30 }, (_, index) => ({ ...one, id: `incident-${index}` }))
+  const unknown = Object.fromEntries(many.map(({ id }) => [id, `because of ${id}`]))
+  const long = renderTerminalReport({ ...threeIncidents(), incidents: many, unknown }, 'drills/x')
+  assert.match(long, /and 10 more in journal\.json/)
+  assert.match(long, /and 22 more reasons in journal\.json/)
+})
+
+void test('a duplicate operation counts once in the plots', async () => {
+  const { operations, samples, events } = record
+  const doubled = [...operations, ...operations.slice(0, 50)]
+  const { load } = await reportInput({ journal, operations: doubled, samples, events, integrity })
+  assert.deepEqual(
+    load.areas.get(na),
+    (await reportInput({ journal, operations, samples, events, integrity })).load.areas.get(na),
+  )
+})
+
+void test('a stored drill is reported from its files, and a missing drill is an error', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'firedrill-report-'))
+  try {
+    const drill = join(folder, 'some-drill')
+    await mkdir(drill)
+    await writeFile(join(drill, 'journal.json'), JSON.stringify(journal))
+    await writeFile(join(drill, 'ops.ndjson'), record.operations.map((each) => `${JSON.stringify(each)}\n`).join(''))
+    await symlink('some-drill', join(folder, 'latest'))
+    const again = await reportDrill(folder, undefined)
+    assert.deepEqual(again.journal, journal)
+    assert.match(again.summary, /^PASS [^]*some-drill\/report\.html$/)
+    assert.match(await readFile(join(drill, 'report.html'), 'utf8'), /<svg/)
+    await assert.rejects(reportDrill(folder, 'other'), /no drill with a journal\.json was found at .*other/)
+  } finally {
+    await rm(folder, { recursive: true })
+  }
+})
+
+void test('counts from a partial WAL export are shown as lower bounds', async () => {
+  const tail = { name: 'a-epoch-2', region: a, epoch: 2, transactions: 13, orderIds: ['one'] } as const
+  const row = async (isComplete: boolean): Promise<string> => {
+    const html = await renderHtml({
+      ...journal,
+      exports: [{ ...tail, whole: isComplete, orderIds: [...tail.orderIds] }],
+    })
+    return html.slice(html.indexOf('Discarded by a rewind'))
+  }
+  assert.match(await row(false), />at least 13</)
+  assert.match(await row(true), />13</)
+})
+
+void test('the headline RTO shows the same range as its objective', () => {
+  const journal = measure(goodRecord())
+  const rto = { ...journal.rto, resolutionMs: 700 }
+  assert.equal(formatRestored(journal, 'rto', rto).text, journal.objectives[0]?.measured)
+})

@@ -1,0 +1,36 @@
+// Derives the primary region and the standbys' replication lag from a sample.
+import { siteEntries } from '#protocol/layout.ts'
+import type { Sample } from '#protocol/sample.ts'
+import type { Region } from '#protocol/sites.ts'
+import type { ReportInput } from './report-input.ts'
+
+/** Returns the primary's region. If two nodes claim the role, the one with the higher epoch wins. */
+export function primaryOf({ nodes }: Sample): Region | null {
+  const primaries = siteEntries(nodes).filter(([, node]) => node.role === 'primary' && node.epochCommitted !== false)
+  const [last] = primaries.toSorted(([, left], [, right]) => (right.epoch ?? 0) - (left.epoch ?? 0))
+  return last?.[0] ?? null
+}
+
+/** Bytes of WAL that a standby had not replayed; null if its position or the primary's is unavailable. */
+export function lagBytes(sample: Sample, region: Region): number | null {
+  const primary = primaryOf(sample)
+  if (primary === null || primary === region) return null
+  const written = sample.nodes[primary]?.position ?? null
+  const replayed = sample.nodes[region]?.position ?? null
+  if (written === null || replayed === null) return null
+  return Math.max(0, written - replayed)
+}
+
+export function replicaRegions({ journal, samples, additions }: ReportInput): readonly Region[] {
+  return journal.topology.regions.filter(
+    (region) => additions.replicas?.includes(region) ?? samples.some(({ nodes }) => region in nodes),
+  )
+}
+
+/** Returns the regions whose lag is plotted; none if the stack reports no replication positions. */
+export function regionsWithLag(input: ReportInput): readonly Region[] {
+  const hasPositions = input.samples.some(({ nodes }) =>
+    Object.values(nodes).some((node) => node.position !== undefined),
+  )
+  return hasPositions ? replicaRegions(input) : []
+}

@@ -1,0 +1,63 @@
+// Finds the parts of a runbook that its stack does not support.
+import { supportsFault } from '#chaos/library.ts'
+import { describeStack, stackOf } from '#harness/stack.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
+import type { Runbook, SingleStep } from '#protocol/runbook.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { listServices } from '#world/deployment.ts'
+import { allLeaves, type Path } from './method.ts'
+import type { Problem } from './problems.ts'
+
+interface Unsupported {
+  /** Relative to the fault or step. */
+  readonly path: Path
+  readonly message: string
+}
+
+export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupported | null {
+  if (!supportsFault(topology, fault.kind))
+    return { path: ['kind'], message: `the ${topology.stack} stack does not support the fault ${fault.kind}` }
+  const wanted = 'class' in fault ? fault.class : undefined
+  if (wanted === undefined || listServices(topology).some(({ linkClass }) => linkClass === wanted)) return null
+  const needed = stackOf(topology).runbooks?.optionalParts.get(wanted)
+  return { path: ['class'], message: `this topology has no ${needed ?? `traffic of the class ${wanted}`}` }
+}
+
+export function unsupportedInStep(
+  topology: Topology,
+  { fault, action, 'wait-for': awaited }: SingleStep,
+): Unsupported | null {
+  const ofFault = fault === undefined ? null : unsupportedInFault(topology, fault)
+  if (ofFault !== null) return { ...ofFault, path: ['fault', ...ofFault.path] }
+  const { commands, hasEpochs, hasPrimary } = describeStack(topology)
+  if (action !== undefined && !commands.includes(action.kind))
+    return { path: ['action'], message: `the ${topology.stack} stack has no ${action.kind} command` }
+  const path = ['wait-for', 'event']
+  if (awaited?.event === 'suspected' && !hasEpochs)
+    return { path, message: `the ${topology.stack} stack does not report when it suspects the primary` }
+  if ((awaited?.event === 'failover-complete' || awaited?.event === 'home-primary') && !hasPrimary)
+    return { path, message: `this topology has no primary, so ${awaited.event} cannot happen` }
+  return null
+}
+
+export function capabilityProblems(runbook: Runbook): readonly Problem[] {
+  const { topology, load } = runbook
+  const { workloads, hasEpochs } = describeStack(topology)
+  const problems = allLeaves(runbook).flatMap(({ path, step }): Problem[] => {
+    const found = step.skipped === undefined ? unsupportedInStep(topology, step) : null
+    return found === null
+      ? []
+      : [{ path: [...path, ...found.path], message: `${found.message}. Remove the step, or mark it "optional: true".` }]
+  })
+  if (!workloads.includes(load.workload))
+    problems.push({
+      path: ['load', 'workload'],
+      message: `this topology does not support the ${load.workload} workload. Use workload: ${workloads.join(' or ')}.`,
+    })
+  if (runbook['abort-when']?.epochs !== undefined && !hasEpochs)
+    problems.push({
+      path: ['abort-when', 'epochs'],
+      message: `the ${topology.stack} stack has no epochs. Remove this condition.`,
+    })
+  return problems
+}

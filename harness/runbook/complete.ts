@@ -1,0 +1,136 @@
+// Turns a runbook file into a complete runbook: fills in defaults, unrolls repeats and marks unsupported optional steps.
+import { describeStack } from '#harness/stack.ts'
+import { maxFaultIdLength } from '#protocol/names.ts'
+import {
+  type FileStep,
+  maxSteps,
+  mergeRunbookDefaults,
+  type Objectives,
+  type Runbook,
+  type RunbookDefaults,
+  type RunbookFile,
+  type StatedDefaults,
+  type Step,
+} from '#protocol/runbook.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { unsupportedInStep } from './capabilities.ts'
+import { allLeaves, mapLeaves, type Path } from './method.ts'
+import type { Problem } from './problems.ts'
+
+const leavesOf = (steps: readonly FileStep[]): readonly FileStep[] =>
+  steps.flatMap((step) => step.parallel?.flat() ?? [step])
+const faultIdsIn = (steps: readonly FileStep[]): readonly string[] =>
+  leavesOf(steps).flatMap(({ fault }) => fault?.id ?? [])
+const roundsOf = (times: number): readonly number[] => Array.from({ length: times }, (_, index) => index + 1)
+
+/** The problems that prevent `completeRunbook`. */
+export function completionProblems({ method, stacks }: RunbookFile, { stack, regions }: Topology): readonly Problem[] {
+  const needed = stacks[stack]?.['region-count'] ?? regions.length
+  if (needed !== regions.length)
+    return [
+      {
+        path: ['stacks', stack, 'region-count'],
+        message: `the runbook requires ${needed} regions, but the topology has ${regions.length}. Choose another topology.`,
+      },
+    ]
+  let total = 0
+  return method.flatMap(({ repeat }, index) => {
+    if (repeat === undefined) return []
+    const path = ['method', index, 'repeat']
+    total += repeat.times * leavesOf(repeat.steps).length
+    if (total > maxSteps)
+      return [{ path: [...path, 'times'], message: `the repeats add up to ${total} steps. Use at most ${maxSteps}.` }]
+    return faultIdsIn(repeat.steps)
+      .filter((id) => `${id}-${repeat.times}`.length > maxFaultIdLength)
+      .map((id) => ({ path, message: `the fault id ${id} is too long to append a round number. Shorten it.` }))
+  })
+}
+
+/** Returns each step with its path in the file. Outside a repeat, a heal of one of its faults covers every round. */
+function unroll(
+  file: RunbookFile,
+  block: 'method' | 'rollback',
+): readonly { readonly step: FileStep; readonly path: Path }[] {
+  const steps: readonly FileStep[] = file[block]
+  return steps.flatMap((step, index): ReturnType<typeof unroll> => {
+    const { repeat, heal = '' } = step
+    const path = [block, index]
+    if (repeat === undefined) {
+      const source = file.method.find((each) => faultIdsIn(each.repeat?.steps ?? []).includes(heal))?.repeat
+      if (source === undefined || faultIdsIn(file.method).includes(heal)) return [{ step, path }]
+      return roundsOf(source.times).map((round) => ({ step: { ...step, heal: `${heal}-${round}` }, path }))
+    }
+    const ids = faultIdsIn(repeat.steps)
+    return roundsOf(repeat.times).flatMap((round) =>
+      repeat.steps.map((each, within) => {
+        const copy = { optional: step.optional, ...structuredClone(each) }
+        for (const leaf of leavesOf([copy])) {
+          if (leaf.fault !== undefined) leaf.fault.id += `-${round}`
+          if (leaf.heal !== undefined && ids.includes(leaf.heal)) leaf.heal += `-${round}`
+        }
+        return { step: copy, path: [...path, 'repeat', 'steps', within] }
+      }),
+    )
+  })
+}
+
+function objectivesOf(file: RunbookFile, runbook: Runbook, stated: StatedDefaults): Objectives {
+  const { 'from-topology': isInherited = false, ...own } = file.objectives
+  const ofStack = file.stacks[runbook.topology.stack]?.objectives
+  const inherited = Object.entries({
+    ...(ofStack ?? describeStack(runbook.topology).defaults.objectives),
+    ...stated.objectives,
+  }).filter(([name]) => isInherited && (ofStack === undefined || name in ofStack))
+  const failbacks = allLeaves(runbook).filter(({ step }) => step.action?.kind === 'failback')
+  // An explicit failback objective without any failback step is an error, which is reported later.
+  const applies = (name: string): boolean =>
+    !name.startsWith('failback') ||
+    failbacks.some(({ step }) => step.skipped === undefined) ||
+    (name in own && failbacks.length === 0)
+  return Object.fromEntries([...inherited, ...Object.entries(own)].filter(([name]) => applies(name)))
+}
+
+/**
+ * @param stated the defaults of a topology file that `describeStack` does not know
+ * @returns the runbook, and a function that maps a path in it to a path in the file
+ */
+export function completeRunbook(
+  file: RunbookFile,
+  topology: Topology,
+  stated: StatedDefaults,
+): { readonly runbook: Runbook; readonly pathInFile: (path: Path) => Path } {
+  const { stacks, ...shared } = file
+  const defaults = [
+    { within: stacks[topology.stack]?.within },
+    stated,
+    { 'steady-state-hypothesis': file['steady-state-hypothesis'] },
+  ].reduce<RunbookDefaults>((base, each) => mergeRunbookDefaults(base, each), describeStack(topology).defaults)
+  const skippedFaults = new Map<string | undefined, string>()
+  const completeStep = (step: FileStep, isInOptional = false): Step => {
+    const { optional = isInOptional, only: _only, except: _except, 'wait-for': awaited, parallel, ...rest } = step
+    if (parallel !== undefined)
+      return { ...rest, parallel: mapLeaves(parallel, (each) => completeStep(each, optional)) }
+    const full =
+      awaited === undefined
+        ? rest
+        : { ...rest, 'wait-for': { ...awaited, within: awaited.within ?? defaults.within[awaited.event] } }
+    const skipped = skippedFaults.get(step.heal) ?? (optional ? unsupportedInStep(topology, full)?.message : undefined)
+    if (skipped === undefined) return full
+    if (step.fault !== undefined) skippedFaults.set(step.fault.id, skipped)
+    return { ...full, skipped }
+  }
+  const unrolled = { method: unroll(file, 'method'), rollback: unroll(file, 'rollback') }
+  const runbook: Runbook = {
+    ...shared,
+    topology,
+    'steady-state-hypothesis': defaults['steady-state-hypothesis'],
+    method: unrolled.method.map(({ step }) => completeStep(step)),
+    rollback: unrolled.rollback.map(({ step }) => completeStep(step)),
+  }
+  const pathInFile = (path: Path): Path => {
+    const [block, index, ...rest] = path
+    const origin = block === 'method' || block === 'rollback' ? unrolled[block][Number(index)] : undefined
+    return origin === undefined ? path : [...origin.path, ...rest]
+  }
+  return { runbook: { ...runbook, objectives: objectivesOf(file, runbook, stated) }, pathInFile }
+}

@@ -1,0 +1,15 @@
+// Summarizes a topology in one line, for plans and reports.
+import { describeStack } from '#harness/stack.ts'
+import { remoteAreasOf, standardLayout } from '#protocol/layout.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { formatSettingValue } from '#world/topology-difference.ts'
+
+/** Omits the default sites. @param summary the stack's settings, as a journal stores them */
+export function describeTopology(topology: Topology, summary = describeStack(topology).summary): string {
+  const sites = (['regions', 'areas', 'witness'] as const)
+    .filter((name) => formatSettingValue(topology[name]) !== formatSettingValue(standardLayout[name]))
+    .filter((name) => name !== 'areas' || remoteAreasOf(topology).length > 0)
+    .map((name) => `${name} ${formatSettingValue(topology[name])}`)
+  const links = Object.entries(topology.links ?? {}).map(([link, ms]) => `${link} ${ms} ms`)
+  return [summary, ...sites, ...(links.length > 0 ? [`links ${links.join(', ')}`] : [])].join('; ')
+}

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { validRunbookYaml, problems, referenceRunbook } from '#test/fixtures/valid-runbook.ts'
+import { parseRunbook } from './validate.ts'
+
+void test('problems are listed in line order', () => {
+  const text = `rollback: 1\n${validRunbookYaml.replace('region a', 'region d').replace('heal: outage', 'hold: soon')}objectives: 1\n`
+  assert.deepEqual(
+    problems(text).map((each) => each.split(':')[1]),
+    ['1', '8', '9', '10'],
+  )
+})
+
+void test('a conflict with a pattern names the pattern, not the settings that it implies', () => {
+  for (const [setting, expected] of [
+    ['topology.app=my-app', /active-active needs one database per region.*\(my-app\).*Remove topology\.app/],
+    ['topology.commit=async', /active-active does not support commit: async\. Set commit: quorum/],
+    ['topology.disk=256MiB', /^--set topology\.disk=256MiB: .*with pattern active-active .*at least 768MiB/],
+  ] as const) {
+    const message = problems(validRunbookYaml, ['topology.pattern=active-active', setting]).join('\n')
+    assert.match(message, expected)
+    assert.doesNotMatch(message, /more-data-sets/)
+  }
+})
+
+void test('setting only two regions asks for both a witness and areas, and the suggestions work', () => {
+  const regions = 'topology.regions=[a, b]'
+  assert.match(
+    problems(validRunbookYaml, [regions]).join('\n'),
+    /Set topology\.witness .*\n.*Set topology\.areas, for example to \{ na: a \}/,
+  )
+  assert.deepEqual(problems(validRunbookYaml, [regions, 'topology.witness=w', 'topology.areas={ na: a }']), [])
+})
+
+void test('compound durations, days and a bare 0 are accepted throughout a runbook', () => {
+  const set = [
+    'method[0].hold=1m30s',
+    'objectives.rpo=0',
+    'topology.dns-ttl=1d',
+    'steady-state-hypothesis.p99=<= 1s500ms',
+    'abort-when.p99=> 2s500ms for 1m10s',
+    'abort-when.success-rate=< 50% for 1m5s',
+  ]
+  const runbook = parseRunbook('book.yaml', validRunbookYaml, { set, canApprove: true })
+  const {
+    method,
+    objectives,
+    topology,
+    'steady-state-hypothesis': steady,
+    'abort-when': abort,
+  } = referenceRunbook(runbook)
+  assert.deepEqual([method[0]?.hold, objectives.rpo, topology['dns-ttl'], steady.p99], [90_000, 0, 86_400_000, 1500])
+  assert.deepEqual([abort?.p99?.aboveMs, abort?.p99?.forMs, abort?.['success-rate']?.forMs], [2500, 70_000, 65_000])
+})

@@ -1,0 +1,29 @@
+// Derives the load clients' plans from a runbook.
+import type { LoadPlan } from '#protocol/operation.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+
+/** Long enough for any step to reach its own timeout first. */
+const longestLoadMs = 24 * 3_600_000
+const minInFlight = 1000
+/** The number of sockets that a client can open to one address, less a safety margin. */
+const maxInFlight = 20_000
+
+/** 1.5 times the concurrency reached when every request times out, so a hung service causes no load shedding. */
+function inFlightLimit(ratePerSecond: number, timeoutMs: number): number {
+  return Math.min(maxInFlight, Math.max(minInFlight, Math.ceil((ratePerSecond * timeoutMs * 1.5) / 1000)))
+}
+
+export function createLoadPlan(runbook: Runbook, drill: string, seed: number, startNs: bigint): LoadPlan {
+  const rate = runbook.load.rate / runbook.load.from.length
+  return {
+    drill,
+    workload: runbook.load.workload,
+    seed,
+    rate,
+    reads: runbook.load.reads,
+    startNs: startNs.toString(),
+    durationMs: longestLoadMs,
+    timeoutMs: runbook.load.timeout,
+    maxInFlight: inFlightLimit(rate, runbook.load.timeout),
+  }
+}

@@ -1,0 +1,345 @@
+// Rejects objectives and abort conditions that the drill cannot measure, for example because the load is too low.
+// The metrics are defined in docs/reference/measuring.md.
+import type { Objectives, Runbook } from '#protocol/runbook.ts'
+import { maxDrillMs, maxTotalRate, maxAreaRate } from '#protocol/values.ts'
+import { formatExactMs } from '#runtime/exact-ms.ts'
+import { formatMs } from './objectives.ts'
+import { mayDisturb, methodLeaves, type Path } from './method.ts'
+import type { Problem } from './problems.ts'
+import { spanAfter, durationOf, rowsOf, spanOfSteps, type PlacedStep } from './spans.ts'
+
+/** A target must span this many mean gaps between operations, which limits the uncertainty to a third of the target. */
+const minGapsPerTarget = 3
+/** Limits the probability that random arrivals alone exceed a `longest-gap` target to e^-3, or about 5 %. */
+const randomGapMargin = 3
+/** Tolerance for floating-point error. */
+const roundingMs = 1e-6
+/** Rounds up, ignoring floating-point error. */
+const ceilMs = (ms: number): number => Math.ceil(ms - roundingMs)
+const windowMs = 3000
+const operationsInWindow = 5
+
+type Name = keyof Objectives
+const writeObjectives: readonly Name[] = ['rto-first-write', 'rpo', 'lost-writes', 'longest-gap', 'failback-gap']
+const outageObjectives: readonly Name[] = ['rto', 'rto-first-write']
+const failbackObjectives: readonly Name[] = ['failback-gap', 'failback-failed']
+
+/** @param totalLoad the load in the user's file, to which hints refer; `runbook.load` may be one data set's part of it */
+export function measurabilityProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Problem[] {
+  return [
+    ...existenceProblems(runbook),
+    ...contradictions(runbook),
+    ...lossProblems(runbook),
+    ...abortConditionProblems(runbook),
+    ...lengthProblems(runbook),
+    ...unreachableLimitProblems(runbook),
+    ...inevitableAbortProblems(runbook),
+    ...gapProblems(runbook, totalLoad),
+    ...recoveryWindowProblems(runbook),
+    ...rareOperationProblems(runbook),
+    ...expectationProblems(runbook),
+  ]
+}
+
+const at = (name: Name): Path => ['objectives', name]
+
+function stepsOf(runbook: Runbook): readonly PlacedStep[] {
+  return rowsOf(runbook).flat(2)
+}
+
+function missingFor(names: readonly Name[], { objectives }: Runbook, needed: string, remedy = 'Add one'): Problem[] {
+  return names
+    .filter((name) => objectives[name] !== undefined)
+    .map((name) => ({
+      path: at(name),
+      message: `${name} cannot be measured without ${needed}. ${remedy}, or remove this objective.`,
+    }))
+}
+
+/** Whether RTO is measured from this step. Background faults are excluded, and a failback has separate metrics. */
+function disturbs({ leaf }: PlacedStep): boolean {
+  const { fault, action, exec, http } = leaf.step
+  return (
+    (exec ?? http) !== undefined ||
+    fault?.background === false ||
+    action?.kind === 'switchover' ||
+    action?.kind === 'failover'
+  )
+}
+
+function existenceProblems(runbook: Runbook): readonly Problem[] {
+  const steps = stepsOf(runbook)
+  const failsBack = steps.some(({ leaf }) => leaf.step.action?.kind === 'failback')
+  const writesNothing = runbook.load.reads === 1
+  const awaited = steps.filter(({ leaf }) => leaf.step['wait-for']?.event === 'write-acked')
+  return [
+    ...(writesNothing ? missingFor(writeObjectives, runbook, 'a load that writes', 'Set load.reads below 1') : []),
+    ...(writesNothing ? awaited : []).map(({ leaf }) => ({
+      path: [...leaf.path, 'wait-for', 'event'],
+      message: 'this needs writes, but load.reads is 1. Lower load.reads.',
+    })),
+    ...(steps.some(disturbs)
+      ? []
+      : missingFor(outageObjectives, runbook, 'a non-background fault, a switchover or a failover')),
+    ...(failsBack ? [] : missingFor(failbackObjectives, runbook, 'an action: failback')),
+  ]
+}
+
+/** Rejects a `lost-writes` objective if data loss is forbidden. */
+function contradictions(runbook: Runbook): readonly Problem[] {
+  const { objectives, load } = runbook
+  const min = objectives['lost-writes']
+  if (min === undefined || load.reads === 1) return []
+  const path = at('lost-writes')
+  if (objectives.rpo === 0)
+    return [{ path, message: 'this objective requires data loss, but rpo: 0s forbids it. Remove one of them.' }]
+  return []
+}
+
+/** Data loss objectives are meaningful only if the drill performs enough writes. */
+function lossProblems(runbook: Runbook): readonly Problem[] {
+  const { load, objectives } = runbook
+  if (load.reads === 1) return []
+  const writes = (load.rate * (1 - load.reads) * spanOfSteps(runbook).watchedMs) / 1000
+  const min = objectives['lost-writes']
+  const needed = { rpo: operationsInWindow, 'lost-writes': Math.max(operationsInWindow, min ?? 0) }
+  const isBroken = stepsOf(runbook).some(({ leaf }) => mayDisturb(leaf.step))
+  return (['rpo', 'lost-writes'] as const).flatMap((name) => {
+    if (objectives[name] === undefined) return []
+    if (name === 'lost-writes' && !isBroken)
+      return missingFor([name], runbook, 'a fault or an action that can lose writes')
+    if (writes >= needed[name]) return []
+    return [
+      {
+        path: at(name),
+        message: `${name} needs at least ${needed[name]} writes, but the hold and wait-for steps cover about ${Number(writes.toPrecision(2))}. Raise load.rate.`,
+      },
+    ]
+  })
+}
+
+/** Rejects abort conditions that trigger in the steady state, can never trigger, or cover too few operations. */
+function abortConditionProblems(runbook: Runbook): readonly Problem[] {
+  const { load, 'steady-state-hypothesis': steady, 'abort-when': stop } = runbook
+  const problems: Problem[] = []
+  const p99 = stop?.p99
+  if (p99 !== undefined && (p99.aboveMs < steady.p99 || p99.aboveMs >= load.timeout))
+    problems.push({
+      path: ['abort-when', 'p99'],
+      message: `a limit of ${formatExactMs(p99.aboveMs)} ${p99.aboveMs < steady.p99 ? 'could abort a healthy drill' : 'is not below the timeout'}. Use at least ${formatExactMs(steady.p99)} (the steady-state p99) and less than ${formatExactMs(load.timeout)} (load.timeout).`,
+    })
+  const success = stop?.['success-rate']
+  if (success !== undefined && success.below > steady['success-rate'])
+    problems.push({
+      path: ['abort-when', 'success-rate'],
+      message: `${JSON.stringify(success.text)} could abort a healthy drill. Use at most ${100 * steady['success-rate']} % (the steady-state success rate).`,
+    })
+  const minMs = ceilMs(operationsInWindow * meanGaps(runbook).ofAreaMs)
+  for (const [name, each] of [['success-rate', success] as const, ['p99', p99] as const])
+    if (each !== undefined && each.forMs < minMs)
+      problems.push({
+        path: ['abort-when', name],
+        message: `the window in ${JSON.stringify(each.text)} is too short to cover ${operationsInWindow} operations per area. Use at least ${formatExactMs(minMs)}.`,
+      })
+  return problems
+}
+
+function lengthProblems(runbook: Runbook): readonly Problem[] {
+  if (spanOfSteps(runbook).minMs <= maxDrillMs) return []
+  const longest = stepsOf(runbook).toSorted((one, other) => (other.leaf.step.hold ?? 0) - (one.leaf.step.hold ?? 0))[0]
+  return [
+    {
+      path: [...(longest?.leaf.path ?? []), 'hold'],
+      message: `the holds add up to ${formatExactMs(spanOfSteps(runbook).minMs)}. Shorten them to at most ${maxDrillMs / 3_600_000}h (${formatExactMs(maxDrillMs)}).`,
+    },
+  ]
+}
+
+/** Rejects limits that exceed the drill's maximum duration or number of operations. */
+function unreachableLimitProblems(runbook: Runbook): readonly Problem[] {
+  const { load, objectives, 'abort-when': stop } = runbook
+  const { maxMs, approval } = durationOf(runbook)
+  // An approval step makes the duration unbounded.
+  if (approval !== null) return []
+  const times: readonly (readonly [Path, number | undefined])[] = [
+    ...(['longest-gap', 'failback-gap'] as const).map((name) => [at(name), objectives[name]] as const),
+    [['abort-when', 'no-acks-for'], stop?.['no-acks-for']],
+    [['abort-when', 'success-rate'], stop?.['success-rate']?.forMs],
+    [['abort-when', 'p99'], stop?.p99?.forMs],
+  ]
+  const counts: readonly (readonly [Path, number | undefined])[] = [
+    [at('failback-failed'), objectives['failback-failed']],
+    [at('unexplained-incidents'), objectives['unexplained-incidents']],
+    ...stepsOf(runbook).flatMap(({ leaf }) =>
+      (['failed', 'acked'] as const).map((name) => [[...leaf.path, 'expect', name], leaf.step.expect?.[name]] as const),
+    ),
+  ]
+  const max = Math.ceil((load.rate * maxMs) / 1000)
+  return [
+    ...times
+      .filter(([, limit]) => (limit ?? 0) > maxMs)
+      .map(([path, limit = 0]) => ({
+        path,
+        message: `${formatExactMs(limit)} is longer than this drill can last. Use at most ${formatExactMs(maxMs)}.`,
+      })),
+    ...counts
+      .filter(([, limit]) => (limit ?? 0) > max)
+      .map(([path, limit]) => ({
+        path,
+        message: `this drill has fewer than ${limit} operations. Use at most ${max}.`,
+      })),
+  ]
+}
+
+/** Rejects abort conditions that the drill's own steps are certain to trigger. */
+function inevitableAbortProblems(runbook: Runbook): readonly Problem[] {
+  const { 'no-acks-for': silenceMs, epochs } = runbook['abort-when'] ?? {}
+  // Abort conditions do not apply during the rollback.
+  const leaves = methodLeaves(runbook)
+  const silent = leaves.find(({ step }) => step.expect?.acked === 0 && (step.hold ?? 0) > (silenceMs ?? Infinity))
+  const moving = leaves.find(({ step: { action, 'wait-for': awaited } }) => {
+    const isMove = action?.wait === true && action.kind !== 'failback'
+    return isMove || awaited?.event === 'failover-complete'
+  })
+  return [
+    ...(silent === undefined
+      ? []
+      : [
+          {
+            path: ['abort-when', 'no-acks-for'],
+            message: `${formatExactMs(silenceMs ?? 0)} would abort the drill during ${silent.at}, where no write may be acknowledged. Use more than ${formatExactMs(silent.step.hold ?? 0)}.`,
+          },
+        ]),
+    ...(epochs !== 0 || moving === undefined
+      ? []
+      : [
+          {
+            path: ['abort-when', 'epochs'],
+            message: `"> 0" would abort the drill because ${moving.at} requires a new epoch. Use "> 1" or more.`,
+          },
+        ]),
+  ]
+}
+
+/** The mean interval between operations in one area, and between writes across all areas. */
+export function meanGaps({ load }: Pick<Runbook, 'load'>): { readonly ofAreaMs: number; readonly ofWritesMs: number } {
+  return { ofAreaMs: (1000 * load.from.length) / load.rate, ofWritesMs: 1000 / (load.rate * (1 - load.reads)) }
+}
+
+/** The smallest measurable target. For `longest-gap` it grows with the drill's length, as the longest random gap does. */
+function minTargetMs(name: Name, gapMs: number, lengthMs: number): number {
+  const randomGapFactor = name === 'longest-gap' ? Math.log(Math.max(1, lengthMs / gapMs)) + randomGapMargin : 0
+  return gapMs * Math.max(minGapsPerTarget, randomGapFactor)
+}
+
+function gapProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Problem[] {
+  const { load, objectives } = runbook
+  const share = load.from.length / totalLoad.from.length
+  const lengthMs = spanOfSteps(runbook).minMs
+  const targets = (['rto', 'rto-first-write', 'longest-gap', 'failback-gap'] as const).map((name) => ({
+    name,
+    path: at(name),
+    demandedMs: objectives[name],
+  }))
+  // Random gaps between writes must not abort a healthy drill.
+  const noAcks = { name: 'longest-gap' as const, path: ['abort-when', 'no-acks-for'] }
+  const all = [...targets, { ...noAcks, demandedMs: runbook['abort-when']?.['no-acks-for'] }]
+  return all.flatMap(({ name, path, demandedMs: targetMs }) => {
+    const isOfArea = name === 'rto'
+    if (targetMs === undefined || (!isOfArea && load.reads === 1)) return []
+    const gapAt = (rate: number): number =>
+      meanGaps({ load: { ...load, rate: rate * share } })[isOfArea ? 'ofAreaMs' : 'ofWritesMs']
+    const minTargetAt = (rate: number): number => minTargetMs(name, gapAt(rate), lengthMs)
+    const isMeasurable = (rate: number): boolean => targetMs >= minTargetAt(rate) - roundingMs
+    if (isMeasurable(totalLoad.rate)) return []
+    const maxRate = Math.min(maxTotalRate, maxAreaRate * totalLoad.from.length)
+    const rate = minSufficientRate(isMeasurable, maxRate)
+    const subject = isOfArea ? 'operations in an area' : 'writes'
+    const minMs = ceilMs(minTargetAt(totalLoad.rate))
+    // Suggest a higher rate only if an allowed rate is sufficient.
+    const help = rate === null ? '' : ` (or set load.rate >= ${rate}/s)`
+    return [
+      {
+        path,
+        message: `${formatExactMs(targetMs)} is too short to measure at load.rate ${totalLoad.rate}/s, where ${subject} are ${formatMs(gapAt(totalLoad.rate))} apart on average. Use at least ${formatExactMs(minMs)}${help}.`,
+      },
+    ]
+  })
+}
+
+/** Binary search for the lowest sufficient integer rate; null if even `max` is insufficient. */
+function minSufficientRate(suffices: (rate: number) => boolean, max: number): number | null {
+  if (!suffices(max)) return null
+  let [low, high] = [0, Math.ceil(max)]
+  while (high - low > 1) {
+    const middle = Math.floor((low + high) / 2)
+    if (suffices(middle)) high = middle
+    else low = middle
+  }
+  return high
+}
+
+/** Measuring RTO requires the load to continue for a full window after the last fault or action. */
+function recoveryWindowProblems(runbook: Runbook): readonly Problem[] {
+  if (runbook.objectives.rto === undefined) return []
+  const rows = rowsOf(runbook)
+  const last = rows
+    .flat(2)
+    .findLast((each) => disturbs(each) && (each.leaf.step.exec ?? each.leaf.step.http) === undefined)
+  if (last === undefined) return []
+  const { watchedMs, approval } = spanAfter(rows, last)
+  const neededMs = Math.max(windowMs, ceilMs(operationsInWindow * meanGaps(runbook).ofAreaMs))
+  if (approval !== null || watchedMs >= neededMs) return []
+  return [
+    {
+      path: last.leaf.path,
+      message: `the drill ends ${watchedMs === 0 ? 'right' : formatExactMs(watchedMs)} after this step, too soon to measure rto. Follow it with at least ${formatExactMs(neededMs)} of hold or wait-for steps (${operationsInWindow} operations per area, ${formatExactMs(windowMs)} minimum).`,
+    },
+  ]
+}
+
+/** Rejects a load in which reads or writes are so rare that all of them could fail without violating the hypothesis. */
+function rareOperationProblems(runbook: Runbook): readonly Problem[] {
+  const { load, objectives, 'steady-state-hypothesis': steady } = runbook
+  if (objectives.rto === undefined) return []
+  const share = steady['success-rate']
+  const [rare, some] = load.reads >= share ? ['write', 1 - load.reads] : ['read', load.reads]
+  if (some === 0 || 1 - some < share) return []
+  return [
+    {
+      path: ['load', 'reads'],
+      message: `only ${percent(some)} % of operations are ${rare}s, so with success-rate >= ${percent(share)}%, rto is met even if every ${rare} fails. Use more than ${percent(1 - share)} % of ${rare}s, or none.`,
+    },
+  ]
+}
+
+const percent = (share: number): number => Number((100 * share).toPrecision(3))
+
+/** An `expect` assertion is meaningful only if its hold step covers enough operations. */
+function expectationProblems(runbook: Runbook): readonly Problem[] {
+  const { load } = runbook
+  const steps = stepsOf(runbook)
+  const firstRow = steps.find(({ leaf: { step } }) => mayDisturb(step))?.row
+  return steps.flatMap(({ leaf, row }) => {
+    const { expect, hold = 0 } = leaf.step
+    if (expect === undefined) return []
+    const path = [...leaf.path, 'expect']
+    if (expect.acked !== undefined && load.reads === 1)
+      return [{ path: [...path, 'acked'], message: 'this needs writes, but load.reads is 1. Lower load.reads.' }]
+    if (expect.acked !== undefined && row < (firstRow ?? Number.POSITIVE_INFINITY)) {
+      return [
+        { path: [...path, 'acked'], message: 'nothing stops writes before this hold. Add a fault or an action first.' },
+      ]
+    }
+    const perSecond = expect.acked === undefined ? load.rate : load.rate * (1 - load.reads)
+    const neededMs = ceilMs((1000 * operationsInWindow) / perSecond)
+    if (hold >= neededMs) return []
+    const subject = expect.acked === undefined ? 'operations' : 'writes'
+    return [
+      {
+        path,
+        message: `a hold of ${formatExactMs(hold)} is too short to cover ${operationsInWindow} ${subject} at this load.rate. Hold for at least ${formatExactMs(neededMs)}.`,
+      },
+    ]
+  })
+}

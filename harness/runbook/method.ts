@@ -1,0 +1,67 @@
+// Flattens a runbook's steps, including those in parallel branches, and records their paths.
+import type { Runbook, SingleStep, Step } from '#protocol/runbook.ts'
+
+export type Path = readonly (string | number)[]
+
+/** Formats a path as `method[3].parallel[0][1]`. */
+export function formatPath(path: Path): string {
+  return path.reduce<string>(
+    (text, key) => (typeof key === 'number' ? `${text}[${key}]` : text === '' ? key : `${text}.${key}`),
+    '',
+  )
+}
+
+/** A step other than `parallel`, with its location in the runbook. */
+export interface LeafStep {
+  readonly path: Path
+  readonly at: string
+  readonly step: SingleStep
+  /** The previous step in the same branch. */
+  readonly before: Step | null
+}
+
+/** The branches of a parallel step; empty for any other. */
+export function branchesOf(step: Step, path: Path): readonly (readonly LeafStep[])[] {
+  return (step.parallel ?? []).map((branch, index) => {
+    const here: Path = [...path, 'parallel', index]
+    if (!Array.isArray(branch)) return [leaf(branch, here, null)]
+    return branch.map((each, within) => leaf(each, [...here, within], branch[within - 1] ?? null))
+  })
+}
+
+/** Transforms each step in the branches of a parallel step. */
+export function mapLeaves<From, To>(branches: readonly (From | From[])[], map: (step: From) => To): (To | To[])[] {
+  return branches.map((branch) => (Array.isArray(branch) ? branch.map((each) => map(each)) : map(branch)))
+}
+
+function leaf(step: SingleStep, path: Path, before: Step | null): LeafStep {
+  return { path, at: formatPath(path), step, before }
+}
+
+/** Every leaf of the method, in the order of the file. */
+export function methodLeaves(runbook: Runbook): readonly LeafStep[] {
+  return runbook.method.flatMap((step, index): readonly LeafStep[] => {
+    const path: Path = ['method', index]
+    if (step.parallel !== undefined) return branchesOf(step, path).flat()
+    return [leaf(step, path, runbook.method[index - 1] ?? null)]
+  })
+}
+
+export function rollbackLeaves(runbook: Runbook): readonly LeafStep[] {
+  return runbook.rollback.map((step, index) => leaf(step, ['rollback', index], runbook.rollback[index - 1] ?? null))
+}
+
+export function allLeaves(runbook: Runbook): readonly LeafStep[] {
+  return [...methodLeaves(runbook), ...rollbackLeaves(runbook)]
+}
+
+export function mayDisturb({ fault, action, exec, http }: SingleStep): boolean {
+  return (fault ?? action ?? exec ?? http) !== undefined
+}
+
+/** Transforms every leaf of a method. */
+export function mapSteps(method: readonly Step[], map: (step: SingleStep) => SingleStep): Step[] {
+  return method.map((step) =>
+    step.parallel === undefined ? map(step) : { ...step, parallel: mapLeaves(step.parallel, map) },
+  )
+}

@@ -1,0 +1,136 @@
+// Checks that the sites and services named in a runbook or fault exist.
+import { supportsFault } from '#chaos/library.ts'
+import { servicesOf } from '#chaos/proof/targets.ts'
+import { targetName } from '#world/running-world.ts'
+import { stackOf } from '#harness/stack.ts'
+import { linkEndpointsOf, parseFaultTarget, servicesInTarget } from '#protocol/fault-target.ts'
+import { faultKinds } from '#protocol/faults.ts'
+import { areasOf, isRegion, isSite, type Layout, sitesOf } from '#protocol/layout.ts'
+import { areaNameRule, regionNameRule } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { listServices } from '#world/deployment.ts'
+import { formatPath, type Path } from './method.ts'
+import type { Problem, SchemaProblem } from './problems.ts'
+import { nominalRoles, nominalTarget, resolveService, TargetUnresolved } from './role-targets.ts'
+import type { TopologyDraft } from './rules.ts'
+
+type Mismatch = Pick<SchemaProblem, 'expected' | 'found'>
+
+const oneOf = (names: readonly string[]): string => `one of ${names.join(', ')}`
+
+/** Replaces the generic naming rule in a schema error with the layout's actual region or area names. */
+export function insertSiteNames(layout: Layout, expected: string): string {
+  return expected.replace(regionNameRule, oneOf(layout.regions)).replace(areaNameRule, oneOf(areasOf(layout)))
+}
+
+/** Returns null if the region exists. */
+export function unknownRegion(layout: Layout, name: string): Mismatch | null {
+  return unknownAmong(layout.regions, name)
+}
+
+function unknownAmong(names: readonly string[], name: string): Mismatch | null {
+  return names.includes(name) ? null : { expected: `expected ${oneOf(names)}`, found: JSON.stringify(name) }
+}
+
+type NameProblem = Mismatch | { readonly message: string }
+
+function unlessUnresolved(check: () => Mismatch | null): NameProblem | null {
+  try {
+    return check()
+  } catch (error) {
+    if (!(error instanceof TargetUnresolved)) throw error
+    return { message: error.message }
+  }
+}
+
+/** Checks that the sites and services in a fault target exist. An unsupported kind is reported elsewhere. */
+export function findUnknownSiteInTarget(topology: Topology, kind: unknown, target: string): NameProblem | null {
+  const supported = faultKinds.find((each) => each === kind && supportsFault(topology, each))
+  if (supported === undefined) return null
+  return unlessUnresolved(() => unknownInTarget(topology, nominalTarget(topology, { kind: supported, target }).target))
+}
+
+function unknownInTarget(topology: Topology, target: string): Mismatch | null {
+  const found = JSON.stringify(target)
+  const read = parseFaultTarget(target)
+  if ('region' in read)
+    return isRegion(topology, read.region)
+      ? null
+      : { expected: `expected "${read.form} X" where X is ${oneOf(topology.regions)}`, found }
+  if (read.form === 'services') return unknownService(topology, target)
+  const unknown = linkEndpointsOf(read).find((site) => !isSite(topology, site))
+  if (unknown === undefined) return null
+  return { expected: `expected sites among ${sitesOf(topology).join(', ')}`, found: `${unknown} in ${found}` }
+}
+
+function unknownService(topology: Topology, target: string): Mismatch | null {
+  try {
+    servicesOf(topology, target)
+    return null
+  } catch (error) {
+    const [expected = '', found = ''] = (error as Error).message.split(', found ')
+    const [needed] = servicesInTarget(target)
+      .filter(({ service }) => !listServices(topology).some((each) => each.service === service))
+      .flatMap(({ service }) => stackOf(topology).runbooks?.optionalParts.get(service) ?? [])
+    return { expected: needed === undefined ? expected : `expected a world with ${needed}`, found }
+  }
+}
+
+interface Text {
+  readonly path: Path
+  readonly text: string
+  /** The `kind` key of the same mapping. */
+  readonly kind: unknown
+}
+
+function textsIn(value: unknown, path: Path, kind?: unknown): readonly Text[] {
+  if (typeof value === 'string') return [{ path, text: value, kind }]
+  if (typeof value !== 'object' || value === null) return []
+  if (Array.isArray(value)) return value.flatMap((each, index) => textsIn(each, [...path, index]))
+  return Object.entries(value).flatMap(([key, each]) => textsIn(each, [...path, key], Reflect.get(value, 'kind')))
+}
+
+function unknownAt(topology: Topology, { path, text, kind }: Text): NameProblem | null {
+  const [block, key] = path
+  const place = path.slice(-2).join('.')
+  if (path.includes('json')) return null
+  if (block === 'topology' && key === 'home') return unknownRegion(topology, text)
+  if (block === 'load' && key === 'from') return unknownAmong(areasOf(topology), text)
+  if (place === 'action.to' && text !== 'standby') return unknownRegion(topology, text)
+  if (place === 'exec.in')
+    return unlessUnresolved(() => {
+      resolveService(topology, text, nominalRoles(topology), () => 0)
+      return null
+    })
+  if (place === 'http.url' || place === 'prometheus.url') {
+    const services = listServices(topology).filter((each) => each.kind === 'stack')
+    const hosts = [...services.map(({ hostname }) => hostname), ...services.map(targetName)]
+    return unknownAmong([...new Set(hosts.map((host) => host.toLowerCase()))], URL.parse(text)?.hostname ?? text)
+  }
+  return place === 'fault.target' ? findUnknownSiteInTarget(topology, kind, text) : null
+}
+
+/**
+ * Adds topology problems and unknown names to a runbook's schema problems.
+ * @param root the file as plain data
+ * @param found the schema problems
+ */
+export function withSiteProblems(
+  draft: TopologyDraft | null,
+  root: unknown,
+  found: readonly SchemaProblem[],
+): readonly Problem[] {
+  if (draft === null) return found
+  const { topology, problems } = draft
+  if (problems.length > 0) return [...found, ...problems.map((each) => ({ ...each, path: ['topology', ...each.path] }))]
+  // A misspelled key may be the one that defines the sites, so errors about unknown sites would be misleading.
+  const isMisspelt = ({ atKey, path }: Problem): boolean =>
+    atKey === true && (path.length === 1 || path[0] === 'topology')
+  if (found.some(isMisspelt)) return found
+  const reported = new Set(found.map(({ path }) => formatPath(path)))
+  const unknown = textsIn(root, []).flatMap((text): Problem[] => {
+    const problem = reported.has(formatPath(text.path)) ? null : unknownAt(topology, text)
+    return problem === null ? [] : [{ path: text.path, ...problem }]
+  })
+  return [...found.map((each) => ({ ...each, expected: insertSiteNames(topology, each.expected) })), ...unknown]
+}

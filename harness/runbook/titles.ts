@@ -1,0 +1,25 @@
+// Step titles for the terminal, the journal, the plan and the dashboard.
+import { stepKinds, type SingleStep, type Step } from '#protocol/runbook.ts'
+import { formatMs } from './objectives.ts'
+import { truncate } from './problems.ts'
+
+export function kindOf(step: Step): (typeof stepKinds)[number] {
+  return stepKinds.find((each) => step[each] !== undefined) ?? 'hold'
+}
+
+export function titleOf(step: SingleStep): string {
+  if (step.hold !== undefined) return `Hold for ${formatMs(step.hold)}`
+  if (step.fault !== undefined) return `Fault: ${step.fault.kind} of ${step.fault.target}`
+  if (step['wait-for'] !== undefined) return `Wait for ${step['wait-for'].event}`
+  if (step.approve !== undefined) return `Approve: ${step.approve}`
+  if (step.heal !== undefined) return `Heal ${step.heal}`
+  if (step.exec !== undefined) {
+    const command = truncate([step.exec.command].flat().join(' ').trim().replaceAll(/\s+/g, ' '))
+    return `Run ${step.exec.in === undefined ? 'on the host' : `in ${step.exec.in}`}: ${command}`
+  }
+  if (step.http !== undefined) return `${step.http.method} ${step.http.url}`
+  const { kind, to } = step.action ?? { kind: 'failback', to: undefined }
+  const dataSet = step.action?.['data-set']
+  const title = `Request a ${kind}${dataSet === undefined ? '' : ` of ${dataSet}`}${to === undefined ? '' : ` to ${to}`}`
+  return step.action?.wait === false ? `${title}, not waiting` : title
+}

@@ -1,0 +1,328 @@
+// Loads and validates runbooks, reporting every problem with its file, line and column.
+import { existsSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
+import { basename, join, sep } from 'node:path'
+import { isMap, isScalar, isSeq, LineCounter, type Document } from 'yaml'
+import { z } from 'zod'
+import { describeStack, stackOf } from '#harness/stack.ts'
+import { areasOf } from '#protocol/layout.ts'
+import { toPrintable } from '#protocol/names.ts'
+import { defaultTopology, runbookDefaultsShape, runbookFile, type Runbook } from '#protocol/runbook.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { didYouMean } from '#runtime/did-you-mean.ts'
+import { semanticProblems } from './semantics.ts'
+import { formatPath, type Path } from './method.ts'
+import { declaredNames, substituteParameters, isDeclared, setParameter, referencedParameters } from './parameters.ts'
+import { formatLocation, sortByLocation } from './locations.ts'
+import { truncate, maxReportedProblems, problemsOf, formatProblem, RunbookInvalid, type Problem } from './problems.ts'
+import { readText, readYaml, toPlain, parseValueOrText } from './read-yaml.ts'
+import { withSiteProblems } from './site-names.ts'
+import { capabilityProblems } from './capabilities.ts'
+import { completeRunbook, completionProblems } from './complete.ts'
+import { selectStack } from './stack-variants.ts'
+import {
+  draftTopology,
+  fixedTopologyMessage,
+  isWholeTopology,
+  type TopologySettings,
+  withoutRunbookDefaults,
+  withResolvedLinks,
+} from './topology-file.ts'
+
+export interface ValidateOptions {
+  /** Settings from `--topology`. They override the runbook, and `--set` overrides them. */
+  readonly topology?: TopologySettings | undefined
+  /** `--set parameter=value` or `--set path=value`, in order. */
+  readonly set: readonly string[]
+  /** False: an `approve` step is refused (no terminal, and neither `--yes` nor `--approve-in-dashboard`). */
+  readonly canApprove: boolean
+  /** `--allow-exec`: permit `exec` steps on the host. */
+  readonly allowExec?: boolean | undefined
+}
+
+/** Limits the cost of resolving a path, which is quadratic in its length. */
+const maxSettingLength = 5000
+
+export { RunbookInvalid } from './problems.ts'
+
+export interface LoadedRunbook {
+  /** The file name without its extension, sanitized for printing but not for use in paths. */
+  readonly name: string
+  /** Sanitized for printing. */
+  readonly file: string
+  readonly runbook: Runbook
+}
+
+const shippedFolder = join(import.meta.dirname, '..', '..', 'runbooks')
+
+/** Names of the built-in runbooks. */
+export async function shippedRunbooks(): Promise<readonly string[]> {
+  const files = await readdir(shippedFolder)
+  return files.filter((file) => file.endsWith('.yaml')).map((file) => basename(file, '.yaml'))
+}
+
+async function locate(nameOrPath: string): Promise<string> {
+  const shipped = join(shippedFolder, `${nameOrPath}.yaml`)
+  if (/^[\w-]+$/.test(nameOrPath) && existsSync(shipped)) return shipped
+  if (existsSync(nameOrPath)) return nameOrPath
+  if (/[/.]/.test(nameOrPath))
+    throw new RunbookInvalid([
+      `${toPrintable(nameOrPath)}: no such file. Check the path, or run "./firedrill list" to see the built-in runbooks.`,
+    ])
+  const names = await shippedRunbooks()
+  throw new RunbookInvalid([
+    `unknown runbook ${JSON.stringify(nameOrPath)}${didYouMean(nameOrPath, names)}. Run "./firedrill list" to see the built-in runbooks, or give the path of a YAML file.`,
+  ])
+}
+
+/**
+ * @param nameOrPath a shipped name (`region-loss`) or a path to a YAML file
+ * @throws RunbookInvalid
+ */
+export async function loadRunbook(nameOrPath: string, options: ValidateOptions): Promise<LoadedRunbook> {
+  return parseSource(await readSource(nameOrPath), options)
+}
+
+interface Source {
+  readonly file: string
+  /** The file name to show in errors. */
+  readonly shown: string
+  readonly text: string
+}
+
+async function readSource(nameOrPath: string): Promise<Source> {
+  const file = await locate(nameOrPath)
+  const shown = file.startsWith(shippedFolder + sep) ? `runbooks/${basename(file)}` : toPrintable(file)
+  return { file, shown, text: await readText(file) }
+}
+
+function parseSource({ file, shown, text }: Source, options: ValidateOptions): LoadedRunbook {
+  const name = toPrintable(basename(file).replace(/\.ya?ml$/, '')) || 'runbook'
+  return { name, file: toPrintable(file), runbook: parseRunbook(shown, text, options) }
+}
+
+async function readDocument(nameOrPath: string): Promise<ReturnType<typeof readYaml>> {
+  const { shown, text } = await readSource(nameOrPath)
+  return readYaml(shown, text, new LineCounter())
+}
+
+/**
+ * The settings that a runbook inherits from a running world.
+ * @throws RunbookInvalid
+ */
+export async function inheritedTopology(nameOrPath: string, world: Topology): Promise<TopologySettings> {
+  const document = await readDocument(nameOrPath)
+  selectStack(document, world.stack)
+  const own = document.get('topology', true)
+  return stackOf(world).runbooks?.inherit(isMap(own) ? own.toJS(document) : {}, world) ?? world
+}
+
+/**
+ * Loads several runbooks and returns the valid ones together with the problems of the others.
+ * @param options `world` is the topology of a running world from which the runbooks inherit, if any
+ */
+export async function loadRunbooks(
+  names: readonly string[],
+  options: ValidateOptions & { readonly world?: Topology | null },
+): Promise<{
+  readonly valid: readonly LoadedRunbook[]
+  readonly problems: readonly string[]
+}> {
+  const valid: LoadedRunbook[] = []
+  const problems: string[] = []
+  for (const name of names)
+    try {
+      const source = await readSource(name)
+      const topology = options.world == null ? options.topology : await inheritedTopology(name, options.world)
+      valid.push(parseSource(source, { ...options, topology }))
+    } catch (error) {
+      if (!(error instanceof RunbookInvalid)) throw error
+      const own = names.length === 1 ? '' : `${toPrintable(name)}: `
+      problems.push(...error.problems.map((each) => (/^--(set|topology)/.test(each) ? `${own}${each}` : each)))
+    }
+  return { valid, problems }
+}
+
+/**
+ * @param file the file name to show in errors
+ * @throws RunbookInvalid
+ */
+export function parseRunbook(file: string, text: string, options: ValidateOptions): Runbook {
+  const lineCounter = new LineCounter()
+  const document = readYaml(file, text, lineCounter)
+  const used = referencedParameters(document)
+  const { topology = {} } = options
+  const whole = isWholeTopology(topology) ? topology : null
+  const stackProblems = selectStack(document, (whole ?? defaultTopology).stack)
+  const refused = options.set.find((each) => /^topology[.=]/.test(each))
+  if (whole !== null && refused !== undefined) throw new RunbookInvalid([fixedTopologyMessage(whole, refused)])
+  const changed = new Map([
+    ...applyTopology(document, whole === null ? withoutRunbookDefaults(topology) : {}),
+    ...applySettings(document, options.set),
+  ])
+  const { problems: parameterProblems, templates } = substituteParameters(document, used)
+  const { runbook, problems: ownProblems } =
+    stackProblems.length > 0
+      ? { runbook: null, problems: stackProblems }
+      : checkRunbook(toPlain(document, file), whole, options)
+  // A value with an undeclared parameter would also fail the schema, so report only the parameter.
+  const unfilled = new Set(parameterProblems.map((each) => formatPath(each.path)))
+  const problems = [...parameterProblems, ...ownProblems.filter((each) => !unfilled.has(formatPath(each.path)))]
+  if (runbook !== null && problems.length === 0) return runbook
+  // Locating a problem is linear in the file size, so truncate the list first.
+  throw new RunbookInvalid(
+    sortByLocation(document, problems.slice(0, maxReportedProblems)).map((problem) => {
+      const where = placeOf(problem, file, document, lineCounter, changed)
+      const template = templates.get(formatPath(problem.path))
+      const from = template === undefined || unfilled.has(formatPath(problem.path)) ? '' : ` (from ${template})`
+      return `${where}: ${formatProblem(problem)}${from}`
+    }),
+    problems.length - maxReportedProblems,
+  )
+}
+
+const statedDefaults = z.object(runbookDefaultsShape)
+
+function isMapping(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** Stops at the first stage that finds a problem. @param whole null if the runbook's `topology` block applies */
+function checkRunbook(
+  plain: unknown,
+  whole: Topology | null,
+  options: ValidateOptions,
+): { readonly runbook: Runbook | null; readonly problems: readonly Problem[] } {
+  const blocks = isMapping(plain) ? plain : {}
+  if (whole !== null && 'topology' in blocks) {
+    const { stack } = defaultTopology
+    const message = `this block configures the ${stack} stack, but the topology is a ${whole.stack} stack. Use --topology standard, or move the block to stacks.${stack}.topology.`
+    return { runbook: null, problems: [{ path: ['topology'], message, atKey: true }] }
+  }
+  const draft = whole === null ? draftTopology(blocks['topology']) : { settings: {}, topology: whole, problems: [] }
+  const stated = statedDefaults.parse(whole === null ? { ...options.topology } : {})
+  if (draft !== null) {
+    blocks['topology'] = draft.settings
+    const timeout = `${stated.timeout ?? describeStack(draft.topology).defaults.timeout}ms`
+    if (isMapping(blocks['load'])) blocks['load'] = { from: areasOf(draft.topology), timeout, ...blocks['load'] }
+  }
+  const parsed = runbookFile.safeParse(plain)
+  const malformed = withSiteProblems(draft, plain, parsed.success ? [] : problemsOf(runbookFile, plain, parsed.error))
+  if (!parsed.success || malformed.length > 0) return { runbook: null, problems: malformed }
+  const topology = whole ?? withResolvedLinks(parsed.data.topology, draft)
+  const incomplete = completionProblems(parsed.data, topology)
+  if (incomplete.length > 0) return { runbook: null, problems: incomplete }
+  const { runbook, pathInFile } = completeRunbook(parsed.data, topology, stated)
+  const unsupported = capabilityProblems(runbook)
+  const problems = unsupported.length > 0 ? unsupported : semanticProblems(runbook, options)
+  // Report a repeated step only for the first round in which it is wrong.
+  const byOrigin = [...Map.groupBy(problems, ({ path }) => formatPath(pathInFile(path))).values()]
+  const distinct = byOrigin.flatMap((group) => group.filter(({ path }) => path[1] === group[0]?.path[1]))
+  return { runbook, problems: distinct.map((each) => ({ ...each, path: pathInFile(each.path) })) }
+}
+
+/** Applies `--topology` to the document, and returns each changed path with that option's name. @throws RunbookInvalid */
+function applyTopology(document: Document, stated: TopologySettings): readonly (readonly [string, string])[] {
+  const block = document.get('topology', true)
+  const own = isMap(block) ? block.get('regions', true) : undefined
+  const [ours, theirs] = [isSeq(own) ? own.toJSON() : undefined, stated['regions']].map((each) => JSON.stringify(each))
+  if (ours !== undefined && theirs !== undefined && ours !== theirs)
+    throw new RunbookInvalid([
+      `--topology: the runbook requires the regions ${ours}, but the topology has ${theirs}. Omit --topology or choose a matching one.`,
+    ])
+  if (Object.keys(stated).length > 0 && isMap(document.contents) && isScalar(block) && block.value === null)
+    document.delete('topology')
+  return Object.entries(stated).map(([key, value]) => {
+    try {
+      document.setIn(['topology', key], document.createNode(value))
+    } catch {
+      throw new RunbookInvalid(['--topology: cannot be applied because "topology" in the runbook is not a mapping'])
+    }
+    return [`topology.${key}`, '--topology']
+  })
+}
+
+/** Applies `--set` values to the document, and returns the option that changed each path, for error messages. */
+function applySettings(document: Document, settings: readonly string[]): ReadonlyMap<string, string> {
+  const changed = new Map<string, string>()
+  for (const setting of settings) {
+    const shown = truncate(setting)
+    if (setting.length > maxSettingLength)
+      throw new RunbookInvalid([
+        `--set ${shown}: expected at most ${maxSettingLength} characters, found ${setting.length}`,
+      ])
+    const match = /^([\w-]+(?:\.[\w-]+(?: <?-> [\w-]+)?|\[\d+\])*)=(.*)$/s.exec(setting)
+    if (match === null)
+      throw new RunbookInvalid([
+        `--set: expected path=value such as topology.commit=async or method[0].hold=5s, found ${JSON.stringify(shown)}`,
+      ])
+    const keys = [...(match[1] ?? '').matchAll(/\[(\d+)\]|[\w-]+(?: <?-> [\w-]+)?/g)]
+    const path = keys.map(([key, index]) => (index === undefined ? key : Number(index)))
+    changed.set(applyOne(document, path, match[2] ?? '', shown), `--set ${shown}`)
+  }
+  return changed
+}
+
+/** @returns the formatted path of the changed value */
+function applyOne(document: Document, path: Path, text: string, setting: string): string {
+  // Both `name` and `parameters.name` set the parameter's value, even if it is declared as a mapping.
+  const [name = '', ...rest] = path.length === 2 && path[0] === 'parameters' ? path.slice(1) : path
+  const isParameter = rest.length === 0 && isDeclared(document, String(name))
+  if (path.length === 1 && !isParameter && !Object.hasOwn(runbookFile.shape, name)) {
+    const names = declaredNames(document).join(', ') || 'none is declared'
+    throw new RunbookInvalid([
+      `--set ${setting}: expected a parameter of the runbook (${names}) or a path such as topology.commit, found ${JSON.stringify(name)}${didYouMean(String(name), declaredNames(document))}`,
+    ])
+  }
+  try {
+    if (isParameter) setParameter(document, String(name), text)
+    else {
+      checkPath(document, path)
+      document.setIn(path, parseValueOrText(text))
+    }
+  } catch (error) {
+    const [reason = ''] = (error as Error).message.split('\n')
+    throw new RunbookInvalid([
+      reason.startsWith('expected')
+        ? `--set ${setting}: ${reason}`
+        : `--set ${setting}: cannot set this value: ${reason}`,
+    ])
+  }
+  return isParameter ? `parameters.${String(name)}` : formatPath(path)
+}
+
+/** @throws RangeError if a list index is out of range or the path does not match the document's structure */
+function checkPath(document: Document, path: Path): void {
+  for (const [at, key] of path.entries()) {
+    const parentPath = formatPath(path.slice(0, at))
+    const node: unknown = document.getIn(path.slice(0, at), true)
+    if (isSeq(node) && typeof key !== 'number')
+      throw new RangeError(`expected a list index, such as ${parentPath}[0], found ${parentPath}.${key}`)
+    if (isSeq(node) && Number(key) >= node.items.length)
+      throw new RangeError(`expected an index below ${node.items.length} (the length of ${parentPath}), found [${key}]`)
+    if (isMap(node) && typeof key === 'number')
+      throw new RangeError(`expected a key of ${parentPath}, which is not a list, found [${key}]`)
+    if (isScalar(node) && node.value !== null)
+      throw new RangeError(
+        `expected the path to end at ${parentPath}, which is a single value, found ${formatPath(path)}`,
+      )
+  }
+}
+
+function placeOf(
+  { path, atKey = false }: Problem,
+  file: string,
+  document: Document,
+  lineCounter: LineCounter,
+  changed: ReadonlyMap<string, string>,
+): string {
+  for (let length = path.length; length > 0; length -= 1) {
+    const setting = changed.get(formatPath(path.slice(0, length)))
+    if (setting !== undefined) return setting
+  }
+  // A setting also creates any missing parent keys, so it may be the source of an unknown key.
+  const text = formatPath(path)
+  const maker = atKey ? [...changed.keys()].find((each) => each.startsWith(`${text}.`)) : undefined
+  if (maker !== undefined) return changed.get(maker) ?? ''
+  return formatLocation(file, document, lineCounter, { path, atKey })
+}

@@ -1,0 +1,152 @@
+// Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
+import { type FaultHooks, registerFaultHooks } from '#chaos/fault-hooks.ts'
+import { type FaultHandlers, registerFaults } from '#chaos/library.ts'
+import type { MemberRole } from '#protocol/driver.ts'
+import type { Operation } from '#protocol/operation.ts'
+import type { ActionSpec, Runbook, RunbookDefaults } from '#protocol/runbook.ts'
+import type { Region } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { WorkloadName } from '#protocol/workload.ts'
+import type { Failure } from '#runtime/failure.ts'
+import { type Deployment, registerDeployment } from '#world/deployment.ts'
+import type { RunningWorld, Target } from '#world/running-world.ts'
+import type { StackLab } from './lab/stack-lab.ts'
+import type { Progress } from './drill/progress.ts'
+import type { Analysis } from './measure/analysis.ts'
+import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
+import type { DrillRecord } from './measure/record/record.ts'
+import type { RunbookRules } from './runbook/rules.ts'
+import type { StackObserver } from './observe/stack-observer.ts'
+import type { ReportAdditions, ReportInput } from './report/report-input.ts'
+
+/** Facts that follow from a topology alone. */
+export interface StackDescription {
+  /** A short label for tables, such as `active-passive` or `patroni`. */
+  readonly label: string
+  /** One line about the stack's settings, without the sites. */
+  readonly summary: string
+  /** The stores whose data loss is measured. The first is the source of truth. `name` is the key in `journal.rpo`. */
+  readonly stores: readonly { readonly name: string; readonly label: string }[]
+  readonly workloads: readonly WorkloadName[]
+  /** False if every member accepts writes. */
+  readonly hasPrimary: boolean
+  /** Whether acknowledgements carry an epoch. */
+  readonly hasEpochs: boolean
+  /** The supported operator commands. */
+  readonly commands: readonly ActionSpec['kind'][]
+  /** Values for the settings that a runbook omits. */
+  readonly defaults: RunbookDefaults
+}
+
+export interface Member extends Target {
+  readonly site: Region
+  readonly role: MemberRole
+}
+
+export interface Roles {
+  /** The database servers. During a partition, more than one may claim to be primary. */
+  readonly members: readonly Member[]
+  /** The latest active epoch, if the stack has epochs. */
+  readonly epoch?: number
+}
+
+export interface FinalStateContext {
+  readonly drill: string
+  readonly operations: readonly Operation[]
+  readonly events: DrillRecord['events']
+  /** Whether the drill ended early. */
+  readonly isInterrupted: boolean
+  /** Classifies an error as a real failure or as an effect of the test environment. */
+  readonly failureOf: (error: unknown) => Promise<Failure>
+  readonly progress: Progress
+  readonly signal: AbortSignal
+}
+
+/** The contents of the stores after a drill. `checks` reports any store that could not be read. */
+export interface FinalState extends Pick<DrillRecord, 'finalReads' | 'checks'> {
+  readonly agreement?: DrillRecord['agreement']
+  /** The topology to record, if it omits stores that were stopped on purpose. */
+  readonly topology?: Topology
+}
+
+/** Access to one data set, the unit of failover, in a running world. Most stacks have one. */
+export interface DataSetAdapter extends DataSetSupport {
+  readonly name: string
+  /** The topology, restricted to this data set. */
+  readonly topology: Topology
+  /** The control port of this data set's load clients. */
+  readonly clientPort: number
+  /** Control listeners that serve GET /events. Missing events from a required one make some results unknown. */
+  readonly eventSources: readonly { readonly host: string; readonly port: number; readonly isRequired: boolean }[]
+  /** The reasons why it is not healthy; empty if it is. With `atHome`, it must also be in its initial configuration. */
+  problems(options: { readonly atHome: boolean }): Promise<readonly string[]>
+  /** Never rejects. If the stack has no primary, every running member is reported as `primary`. */
+  roles(): Promise<Roles>
+  /** Records the initial state, and returns a function that reads the final state once all faults are healed. */
+  beginDrill(runbook: Runbook): Promise<(context: FinalStateContext) => Promise<FinalState>>
+}
+
+export interface Stack<T extends Topology = Topology> {
+  readonly deployment: Deployment<T>
+  /** Pure. */
+  describe(topology: T): StackDescription
+  /** The first data set supplies the journal's top-level metrics. */
+  dataSets(world: RunningWorld<T>): readonly [DataSetAdapter, ...DataSetAdapter[]]
+  /** For a stack that is defined by a topology file alone. A file that has the top-level `key` belongs to it. */
+  readonly topologyFile?: {
+    readonly key: string
+    /** Needs no Docker. @throws RunbookInvalid with the file and line of each problem */
+    load(path: string): Promise<T>
+  }
+  readonly runbooks?: RunbookRules<T>
+  /** Fault kinds in addition to those that fit any stack. */
+  readonly faults?: FaultHandlers
+  /** Required if the stack has operator commands. */
+  readonly drills?: DrillSupport<T>
+  readonly faultHooks?: FaultHooks<T>
+  readonly lab?: StackLab<T>
+  /** Additional content for report.html. */
+  report?(input: ReportInput): Promise<ReportAdditions>
+  /** Loads the stack's additions to the dashboard, the Prometheus metrics and the traces. */
+  observer?(): Promise<StackObserver>
+  readonly analysis?: Analysis<T>
+}
+
+const stacks = new Map<string, Stack>()
+
+export function registerStack(stack: Stack): void {
+  const { deployment, faults = {} } = stack
+  stacks.set(deployment.name, stack)
+  registerDeployment(deployment)
+  registerFaults(deployment.name, faults)
+  registerFaultHooks(deployment.name, stack.faultHooks ?? {})
+}
+
+export function registeredStacks(): readonly Stack[] {
+  return [...stacks.values()]
+}
+
+/** @throws RangeError if no such stack is registered */
+export function stackOf({ stack }: Pick<Topology, 'stack'>): Stack {
+  const found = stacks.get(stack)
+  if (found === undefined) throw new RangeError(`unknown stack ${JSON.stringify(stack)}`)
+  return found
+}
+
+export function describeStack(topology: Topology): StackDescription {
+  return stackOf(topology).describe(topology)
+}
+
+export function dataSetsIn(world: RunningWorld): ReturnType<Stack['dataSets']> {
+  return stackOf(world.topology).dataSets(world)
+}
+
+/** The members that claim to be primary. */
+export async function readPrimaries(dataSet: DataSetAdapter): Promise<readonly Member[]> {
+  return (await dataSet.roles()).members.filter(({ role }) => role === 'primary')
+}
+
+/** The stack's default time limit for an event, but at least `minMs`. */
+export function waitLimitMs(topology: Topology, event: keyof RunbookDefaults['within'], minMs: number): number {
+  return Math.max(minMs, describeStack(topology).defaults.within[event])
+}

@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { memberUrl, parseDatabaseUrl } from './database-url.ts'
+
+void test('parses a host list with optional ports', () => {
+  assert.deepEqual(parseDatabaseUrl('postgresql://me:p%40ss@one,two:5433/shop?sslmode=require'), {
+    scheme: 'postgres',
+    hosts: [
+      { host: 'one', port: 5432 },
+      { host: 'two', port: 5433 },
+    ],
+    user: 'me',
+    password: 'p@ss',
+    path: 'shop',
+    parameters: { sslmode: 'require' },
+  })
+})
+
+void test('a member URL keeps the port and a password with reserved characters', () => {
+  const member = parseDatabaseUrl(memberUrl('postgres://me:p@/?:#%@one,two:5433/shop', 'two'))
+  assert.deepEqual([member.hosts, member.password, member.path], [[{ host: 'two', port: 5433 }], 'p@/?:#%', 'shop'])
+})
+
+void test('the member URL for Sentinel addresses Redis, even on the host of a Sentinel', () => {
+  const { scheme, hosts, path } = parseDatabaseUrl(memberUrl('redis+sentinel://one,two/main', 'one'))
+  assert.deepEqual([scheme, hosts, path], ['redis', [{ host: 'one', port: 6379 }], ''])
+})
+
+void test('rejects invalid URLs without quoting the password', () => {
+  for (const url of [
+    'mysql://:hunter2@one',
+    'postgres://me:hunter2',
+    'etcd://:hunter2@one,',
+    'etcd://one:70000',
+    'redis+sentinel://:hunter2@one',
+    'redis://one/hunter2',
+    'postgres://one?sslmode=verify-full',
+  ])
+    assert.throws(
+      () => parseDatabaseUrl(url),
+      (error) => error instanceof RangeError && !error.message.includes('hunter2'),
+      url,
+    )
+})

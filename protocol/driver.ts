@@ -1,0 +1,74 @@
+// The settings of a load client's driver, and the client's routes that use the driver outside a load plan.
+import { z } from 'zod'
+
+/** The URL, the headers and the strings of `json` may use `{key}`, and `{value}` in a write or `{id}` in a read. */
+const httpTemplate = z.object({
+  method: z.enum(['GET', 'POST', 'PUT', 'PATCH']),
+  url: z.string(),
+  headers: z.record(z.string(), z.string()),
+  json: z.json().optional(),
+})
+
+export const driverSettings = z.discriminatedUnion('kind', [
+  /** `postgres:`, `redis:`, `redis+sentinel:` or `etcd:`, with one or more hosts. */
+  z.object({ kind: z.literal('url'), url: z.string() }),
+  z.object({
+    kind: z.literal('http'),
+    /** `id` is a JSON Pointer (RFC 6901) into the response. `failed` lists statuses that guarantee no effect. */
+    write: httpTemplate.extend({ id: z.string().optional(), failed: z.array(z.number()) }),
+    /** The key is present if a successful response contains it. `absent` lists statuses for a missing key. */
+    read: httpTemplate.extend({ absent: z.array(z.number()) }),
+    /** Final reads bypass the app and its caches. `query` returns the stored keys in its first column. */
+    verify: z.object({ url: z.string(), query: z.string() }).optional(),
+  }),
+  /** A program in the client's network namespace that speaks JSON lines; see `driverCommandPort`. */
+  z.object({ kind: z.literal('command') }),
+])
+export type DriverSettings = z.infer<typeof driverSettings>
+
+/** Each connection to this loopback port starts the driver command, with the socket as its standard input and output. */
+export const driverCommandPort = 9100
+
+/** A load client reads these as JSON from FIREDRILL_CLIENT. They contain passwords. */
+export const clientSettings = z.object({
+  driver: driverSettings,
+  /**
+   * The database servers in the client's own region, whose roles it polls. `url` has one host. With a database scheme,
+   * the server is queried; with `http:`, status 200 means primary and any other status means standby.
+   */
+  members: z.array(z.object({ service: z.string(), url: z.string() })),
+  /** Strings to remove from every message that the client emits. */
+  secrets: z.array(z.string()),
+})
+export type ClientSettings = z.infer<typeof clientSettings>
+
+export const memberRoles = ['primary', 'standby', 'down'] as const
+export type MemberRole = (typeof memberRoles)[number]
+
+/**
+ * GET /roles. `problem` explains why a member is down, or why a standby is not replicating. While a load plan runs,
+ * GET /events reports each change as `promoted`, `demoted`, `member-down` or `member-up` (a standby is back), with
+ * `detail.region` and `detail.service`.
+ */
+export const rolesReply = z.object({
+  members: z.array(z.object({ service: z.string(), role: z.enum(memberRoles), problem: z.string().nullable() })),
+})
+
+/** Health checks omit the setup, because its DDL can abort concurrent writes, for example in Galera. */
+export const verifyRequest = z.object({ withSetup: z.boolean() })
+export type VerifyRequest = z.infer<typeof verifyRequest>
+
+/**
+ * POST /verify sets up the driver, writes a key, reads it back, and checks that an unwritten key is absent. `cause`:
+ * `unavailable` may pass with time, `credentials` means that a login was rejected, and `contract` means a faulty workload.
+ */
+export const verifyReply = z.object({
+  problem: z.object({ cause: z.enum(['unavailable', 'credentials', 'contract']), message: z.string() }).nullable(),
+})
+export type VerifyProblem = NonNullable<z.infer<typeof verifyReply>['problem']>
+
+/** POST /final-read returns the keys that the primary has, or 503 if the presence of any key cannot be determined. */
+export const finalReadRequest = z.object({
+  writes: z.array(z.object({ key: z.string(), id: z.string().nullable() })).max(1000),
+})
+export const finalReadReply = z.object({ present: z.array(z.string()) })

@@ -1,0 +1,58 @@
+// Commands from an epoch's leader to gates, bridges and DNS servers (on ports.control, with the bearer token `control`).
+import { z } from 'zod'
+import { lsn } from './epoch.ts'
+import { regionName } from '../sites.ts'
+
+/**
+ * Identifies when a gate requested a permit, by its process run and its own monotonic clock. The controller echoes the
+ * value unchanged. POST /permit-request returns the first request, and each PUT /permit returns the next.
+ */
+export const permitRequest = z.strictObject({ run: z.string(), atNs: z.string() })
+export type PermitRequest = z.infer<typeof permitRequest>
+
+/**
+ * PUT /permit, sent every `permitRenewMs`. Validity is measured from the gate's request, so a delayed delivery cannot
+ * extend it. Returns 409 if the epoch is stale or the request came from a previous run of the gate.
+ */
+export const permit = z.strictObject({
+  dataSet: z.string(),
+  epoch: z.number().int().positive(),
+  region: regionName,
+  request: permitRequest,
+  validForMs: z.number().positive(),
+})
+export type Permit = z.infer<typeof permit>
+
+/** PUT /write-region: announces the write region to every gate, bridge and DNS server. Returns 409 for a stale epoch. */
+export const writeRegion = z.strictObject({
+  dataSet: z.string(),
+  epoch: z.number().int().positive(),
+  region: regionName,
+})
+export type WriteRegion = z.infer<typeof writeRegion>
+
+/**
+ * POST /drain: prepares the primary's gate for a switchover. The gate queues new writes, waits until every in-flight
+ * write has its commit record in the local WAL, and returns an LSN that covers them. For up to `holdMs` it then reports
+ * not ready for reads and forwards all writes to `forwardTo`, or keeps them queued if that is its own region.
+ *
+ * The drain ends with DELETE /drain or the announcement of a later epoch's write region. Returns 409 unless `epoch` is
+ * newer than any that the gate knows, and 503 if the in-flight writes take more than 1.5 s.
+ */
+export const drainRequest = z.strictObject({
+  dataSet: z.string(),
+  epoch: z.number().int().positive(),
+  forwardTo: regionName,
+  holdMs: z.number().positive(),
+})
+export const drainReply = z.object({ drained: z.boolean(), inFlight: z.number(), lsn, atNs: z.string() })
+
+/**
+ * POST /leave: makes a gate that is about to stop report not ready for `forMs`, while it continues to serve reads.
+ * The gate of the write region stays ready.
+ */
+export const leaveRequest = z.strictObject({ forMs: z.number().positive() })
+
+export const permitRenewMs = 500
+/** Longer than an etcd leader election (see services/etcd), which would otherwise interrupt writes in async mode. */
+export const permitValidMs = 3000

@@ -1,0 +1,89 @@
+// A drill must not write to the user's folders. Writable bind mounts are therefore copied into one volume, under their
+// full paths, and mounted from there. Services that share a file or folder, or a part of one, still do.
+import { existsSync, globSync, lstatSync, readlinkSync, realpathSync } from 'node:fs'
+import { basename, dirname, join, resolve as resolvePath } from 'node:path'
+import type Dockerode from 'dockerode'
+import { type Headers, pack } from 'tar-fs'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { type ComposeProject, isDockerSocket } from './compose-model.ts'
+import type { Outline } from './outline.ts'
+
+/** The volume's mount point in the WAN container, through which it is filled. */
+export const copiesFolder = '/var/lib/firedrill/copies'
+
+const systemPath = /^\/((proc|sys|dev|run|var\/run|var\/lib\/docker)(\/.*)?|usr|var|etc|home|tmp)?$/
+const isWithin = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`)
+
+/** Also resolves the links in a path that does not exist, because Docker would follow their copies out of the volume. */
+function realPath(path: string): string {
+  if (existsSync(path)) return realpathSync(path)
+  const folder = realPath(dirname(path))
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true
+  return isLink ? realPath(resolvePath(folder, readlinkSync(path))) : join(folder, basename(path))
+}
+
+function bindMountsOf({ services }: ComposeProject) {
+  return Object.entries(services).flatMap(([service, { volumes }]) =>
+    volumes
+      .filter((mount) => mount.type === 'bind' && !isDockerSocket(mount))
+      .map(({ source = '', read_only: readOnly }) => ({ service, source, isWritable: readOnly !== true })),
+  )
+}
+
+/**
+ * Maps each bind source that is mounted from the volume to its path there. That includes a source that does not exist,
+ * which Docker would otherwise create.
+ * @throws RunbookInvalid if a system folder is mounted for writing
+ */
+export function planCopies(project: ComposeProject, outline: Outline): ReadonlyMap<string, string> {
+  const mounts = bindMountsOf(project)
+  const changed = mounts.filter(
+    ({ source, isWritable }) => isWritable || (!existsSync(source) && !systemPath.test(source)),
+  )
+  for (const { service, source } of changed)
+    if (systemPath.test(source))
+      throw new RunbookInvalid([
+        outline.describe(
+          service,
+          ['volumes'],
+          `${source} is a system path and cannot be copied for the drill. Mount it read-only (:ro).`,
+        ),
+      ])
+  const paths = mounts.map(({ source }) => [source, realPath(source)] as const)
+  return new Map(paths.filter(([, path]) => changed.some(({ source }) => isWithin(realPath(source), path))))
+}
+
+/** The size and modification time of every mounted file, so that an edited configuration makes a world out of date. */
+export function mountedFileVersions(project: ComposeProject): readonly string[] {
+  const sources = new Set(bindMountsOf(project).map(({ source }) => realPath(source)))
+  const exclude = ['**/drills', '**/node_modules']
+  return [...sources]
+    .filter((source) => !systemPath.test(source))
+    .flatMap((source) => [source, ...globSync('**/*', { cwd: source, exclude }).map((path) => join(source, path))])
+    .flatMap((path) => {
+      const stats = lstatSync(path, { throwIfNoEntry: false })
+      return stats?.isFile() === true ? [`${path} ${stats.size} ${stats.mtimeMs}`] : []
+    })
+    .toSorted()
+}
+
+/** Preserves owners and modes. @throws EnvironmentError if a file is unreadable */
+export async function copyBindSources(wan: Dockerode.Container, copies: ReadonlyMap<string, string>): Promise<void> {
+  const paths = [...new Set(copies.values())].filter(existsSync)
+  for (const path of paths.filter((each) => !paths.some((other) => other !== each && isWithin(other, each)))) {
+    const map = (header: Headers): Headers => ({ ...header, name: join('.', dirname(path), header.name) })
+    const options = { entries: [basename(path)], map, umask: 0, strict: false }
+    const archive = pack(dirname(path), options) as unknown as NodeJS.ReadableStream
+    await new Promise((resolve, reject) => {
+      archive.on('error', reject)
+      wan.putArchive(archive, { path: copiesFolder }).then(resolve, reject)
+    }).catch((error: unknown) => {
+      throw new EnvironmentError(
+        `cannot copy ${path} for the drill (${messageOf(error)}). Make it readable, or move its old data away.`,
+        { cause: error },
+      )
+    })
+  }
+}

@@ -1,0 +1,172 @@
+import assert from 'node:assert/strict'
+import { globSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import type { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { loadDefinition } from './definition.ts'
+import { guessTopology } from './guess-topology.ts'
+import { readOutline } from './outline.ts'
+import { findSecrets } from '#runtime/secrets.ts'
+import { composeStack } from './stack.ts'
+import { membersOf } from './topology.ts'
+
+const topology = (from: string | RegExp, to: string) => ({ 'topology.yaml': threeRegions.replace(from, to) })
+const compose = (more: string) => ({ 'docker-compose.yml': `${threeDatabases}${more}\n` })
+const url = /postgres:.*/
+
+const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] = [
+  ['an unplaced service', compose('  cache: { image: redis }'), /topology.yaml:3:.*not placed: cache/],
+  ['a service placed twice', topology('[db3]', '[db3, db1]'), /topology.yaml:5:16: .*already placed in regions.east/],
+  ['an unknown service', topology('[db3]', '[db33]'), /topology.yaml:5:11: .*did you mean/],
+  ['host networking', compose('    network_mode: host'), /compose.yml:7:5: .*allow: \[host-network\]/],
+  ['a privileged container', compose('    privileged: true'), /compose.yml:7:5: .*allow: \[privileged\]/],
+  [
+    'an inherited privilege',
+    {
+      ...compose('    extends: { file: base.yml, service: root }'),
+      'base.yml': 'services: { root: { privileged: true } }',
+    },
+    /compose.yml:5:3: .*privileged/,
+  ],
+  ['the Docker socket', compose('    volumes: [/var/run/docker.sock:/s:ro]'), /compose.yml:7:5: .*docker-socket/],
+  ['a peer on the host', compose('    environment: [PEER=host.docker.internal:1]'), /compose.yml:7:.*service names/],
+  ['a device', compose('    devices: [/dev/sdb]'), /compose.yml:7:5: .*allow: \[privileged\]/],
+  ['the API socket', compose('    use_api_socket: true'), /compose.yml:7:5: .*docker-socket/],
+  ['invalid YAML', compose('    environment: { PASSWORD: @hunter2 }'), /compose.yml:7:/],
+  [
+    'a variable on which the services disagree',
+    { ...compose('    environment: [PW=a]\n  other: { environment: [PW=b] }'), ...topology('hunter2', '${PW}') },
+    /PW is not set/,
+  ],
+  ['circular inheritance', compose('    extends: db3'), /circular/],
+  ['a missing compose file', topology('docker-compose', 'absent'), /topology.yaml:1:10: .*does not exist/],
+  ['a missing variable', topology('hunter2', '${ABSENT}'), /topology.yaml:6:11: .*ABSENT is not set/],
+  ['a host outside the stack', topology('db3/', 'db.example.com/'), /topology.yaml:6:11: .*not a service/],
+  ['an unsupported URL', topology('postgres:', 'mysql:'), /topology.yaml:6:11: /],
+  [
+    'a command that is not a list',
+    topology(url, '{ image: x, command: "postgres://app:hunter2@db1" }'),
+    /topology.yaml:6:.*a list/,
+  ],
+  [
+    'a command without a role probe',
+    topology(url, '{ image: x, command: [x] }'),
+    /topology.yaml:6:11: .*primary: none/,
+  ],
+  [
+    'a write without the key',
+    topology(url, '{ write: { post: "http://db1" }, read: { get: "http://db1" } }'),
+    /contains \{key\}/,
+  ],
+  ['a sidecar in another region', compose('    network_mode: service:db1'), /topology.yaml:5:.*together/],
+]
+for (const [name, files, message] of refusals)
+  test(`refuses ${name} with one error that has no password`, async (context) => {
+    await assert.rejects(
+      loadDefinition(join(writeProject(context, files), 'topology.yaml'), {}),
+      (error: RunbookInvalid) => {
+        assert.match(error.message, message)
+        assert.doesNotMatch(error.message, /hunter2/)
+        return error.problems.length === 1
+      },
+    )
+  })
+
+test('encodes a password from .env in the URL and keeps it out of the topology', async (context) => {
+  const folder = writeProject(context, { ...topology('hunter2', '${DB}'), '.env': 'DB=p@ss/word' })
+  const { topology: stored, clients, secrets } = await loadDefinition(join(folder, 'topology.yaml'), {})
+  assert.deepEqual(Object.values(clients)[0]?.driver, {
+    kind: 'url',
+    url: 'postgres://app:p%40ss%2Fword@db1,db2,db3/app',
+  })
+  assert.deepEqual(secrets, ['p%40ss%2Fword', 'p@ss/word'])
+  assert.doesNotMatch(JSON.stringify(stored), /word/)
+})
+
+test('gives each client its local host, and finds the members behind load balancers', async (context) => {
+  const folder = writeProject(context, {
+    ...compose('  lb: { image: haproxy, deploy: { replicas: 2 } }\n  debug: { image: x, profiles: [debug] }'),
+    'topology.yaml': threeRegions
+      .replace('db1]', 'db1, lb-1]')
+      .replace('db2]', 'db2, lb-2]')
+      .replace(url, 'postgres://{local:lb-1,lb-2}:5000/app'),
+  })
+  const clients = Object.values((await loadDefinition(join(folder, 'topology.yaml'), {})).clients)
+  assert.deepEqual(
+    clients.map(({ driver }) => /lb-\d/.exec(JSON.stringify(driver))?.[0]),
+    ['lb-1', 'lb-2', 'lb-1'],
+  )
+  assert.deepEqual(
+    clients[1]?.members.map((each) => [each.service, new URL(each.url).host]),
+    [['db2', 'db2:5432']],
+  )
+})
+
+test('finds passwords in variables, URLs, options and headers', () => {
+  const environment = {
+    DB_PASSWORD: 'one',
+    ALLOW_EMPTY_PASSWORD: 'yes',
+    PASSWORD_FILE: '/run/x',
+    URL: 'amqp://u:two@mq',
+  }
+  const found = findSecrets({
+    environment,
+    command: ['redis-server', '--requirepass', 'three'],
+    headers: { authorization: 'Bearer four' },
+  })
+  assert.deepEqual(found.toSorted(), ['Bearer four', 'four', 'one', 'three', 'two'])
+})
+
+test('every example topology is valid, and init guesses the same members', async (context) => {
+  const paths = globSync(join(checkout, 'examples/{patroni,sentinel,etcd,crud}/*.yaml'))
+  assert.equal(paths.length, 7)
+  const guessed = join(writeProject(context, {}), 'topology.yaml')
+  for (const path of paths) {
+    const { topology: stated, outline, settings } = await loadDefinition(path, {})
+    const { text, warnings } = guessTopology(outline, settings.compose[0] ?? '')
+    writeFileSync(guessed, text)
+    const variables = Object.fromEntries([...text.matchAll(/\$\{(\w+)/g)].map(([, name]) => [name, 'secret']))
+    assert.deepEqual(
+      [membersOf((await loadDefinition(guessed, variables)).topology), warnings],
+      [membersOf(stated), []],
+      path,
+    )
+  }
+})
+
+test('init warns about a quorum in one region and a single load balancer, and copies no password', async (context) => {
+  const folder = writeProject(
+    context,
+    compose(
+      '    environment: { POSTGRES_PASSWORD: hunter2 }\n  etcd: { <<: *db }\n  haproxy: { <<: *db }\n  db-init: { <<: *db }',
+    ),
+  )
+  const { text, warnings } = guessTopology(
+    await readOutline([join(folder, 'docker-compose.yml')], {}),
+    'docker-compose.yml',
+  )
+  assert.match(warnings.join('\n'), /^the quorum of etcd depends on one region.*\nhaproxy is the only load balancer.*$/)
+  assert.match(text, /# GUESS.*\njobs: \[db-init\]/)
+  assert.match(text, /postgres:\$\{POSTGRES_PASSWORD\}@db1,db2,db3/)
+})
+
+test('probes a stated member on the port that the URL gives for its alias', async (context) => {
+  const folder = writeProject(context, {
+    ...compose('    container_name: third'),
+    ...topology('db3/app', 'third:5433/app\nmembers: [db1, db2, db3]'),
+  })
+  assert.match(JSON.stringify((await loadDefinition(join(folder, 'topology.yaml'), {})).clients), /@db3:5433/)
+})
+
+test('reads an include with several paths', async (context) => {
+  const folder = writeProject(context, { 'all.yml': 'include: [{ path: [docker-compose.yml] }]' })
+  assert.equal((await readOutline([join(folder, 'all.yml')], {})).services.size, 3)
+})
+
+test('the summary names the services whose traffic bypasses the WAN', async (context) => {
+  const folder = writeProject(context, { ...compose('  lb: {}'), ...topology(url, 'postgres://lb\noutside: [lb]') })
+  const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
+  assert.match(composeStack.describe(definition.topology).summary, /traffic through lb bypasses the WAN/)
+})

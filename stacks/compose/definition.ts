@@ -1,0 +1,148 @@
+// Loads and validates a topology file together with the compose files that it names. Needs no Docker.
+import { existsSync } from 'node:fs'
+import { basename, dirname, parse, resolve } from 'node:path'
+import { resolveLinks } from '#harness/runbook/link-problems.ts'
+import { type Problem, problemsOf, RunbookInvalid } from '#harness/runbook/problems.ts'
+import type { ClientSettings } from '#protocol/driver.ts'
+import { type Layout, regionAt, siteEntries, siteKeys } from '#protocol/layout.ts'
+import { mergeRunbookDefaults, type RunbookDefaults } from '#protocol/runbook.ts'
+import type { Area } from '#protocol/sites.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import type { ComposeService } from './compose-model.ts'
+import { findUnsafeSettings, type Outline, readOutline, readVariables } from './outline.ts'
+import { placeInstances } from './placement.ts'
+import { findSecrets } from '#runtime/secrets.ts'
+import { displayPath, interpolate, readSourceFile, reject, type SourceFile, type Variables } from './source-file.ts'
+import { mapStrings } from '#runtime/json-strings.ts'
+import { topologySchema, type TopologySettings } from './topology-schema.ts'
+import type { ComposeTopology } from './topology.ts'
+import { resolveWorkload } from './workload.ts'
+
+/** Everything except `topology` may contain passwords. */
+export interface Definition {
+  readonly topology: ComposeTopology
+  readonly file: SourceFile
+  /** With variables replaced and absolute compose paths. */
+  readonly settings: TopologySettings
+  readonly outline: Outline
+  readonly clients: Readonly<Record<Area, Omit<ClientSettings, 'secrets'>>>
+  readonly secrets: readonly string[]
+}
+
+/** Generous enough for Patroni's default timers, with which a failover takes up to 45 s. Milliseconds. */
+const defaults: RunbookDefaults = {
+  objectives: { rto: 120_000 },
+  'steady-state-hypothesis': { 'success-rate': 0.99, p99: 2500 },
+  within: {
+    suspected: 120_000,
+    'failover-complete': 120_000,
+    'write-acked': 120_000,
+    steady: 120_000,
+    resynced: 180_000,
+    'home-primary': 120_000,
+  },
+  timeout: 3000,
+}
+
+/** @throws RunbookInvalid with the file and line of each problem */
+export async function loadDefinition(
+  path: string,
+  environment: Variables = loadHostConfig().environment,
+): Promise<Definition> {
+  const file = await readSourceFile(resolve(path))
+  const stated = parseSettings(file)
+  const compose = stated.compose.map((each) => resolve(dirname(file.path), each))
+  for (const each of compose)
+    if (!existsSync(each))
+      reject(file, ['compose'], `${displayPath(each)} does not exist. Paths are relative to the topology file.`)
+
+  const used: Record<string, string> = {}
+  const inherited = readVariables(compose[0] ?? '', environment)
+  const own = expandVariables(file, { environment: stated.environment }, inherited, used)
+  const variables = { ...inherited, ...own.environment }
+  const { workload, primary } = stated
+  const outline = await readOutline(compose, variables)
+  const services = [...outline.services.values()]
+  const expanded = expandVariables(file, { workload, primary }, variables, used, services)
+  const settings = { ...stated, compose, ...own, ...expanded }
+
+  const unsafe = findUnsafeSettings(outline, settings.allow)
+  if (unsafe.length > 0) throw new RunbookInvalid(unsafe)
+  const layout = layoutOf(file, settings)
+  const { clients, ...resolved } = resolveWorkload({
+    file,
+    settings,
+    outline,
+    layout,
+    instances: placeInstances(file, settings, outline),
+  })
+  const topology = {
+    stack: 'compose',
+    ...layout,
+    home: regionAt(layout.regions, 0),
+    file: file.path,
+    label: settings.name ?? defaultLabel(file.path),
+    ...resolved,
+    defaults: mergeRunbookDefaults(defaults, settings),
+  }
+  const secrets = findSecrets([settings, used, Object.fromEntries(outline.services)])
+  return { topology, file, settings, outline, clients, secrets }
+}
+
+/** `patroni/sync` for patroni/sync.yaml, and `etcd` for etcd/topology.yaml. */
+function defaultLabel(path: string): string {
+  const { dir, name } = parse(path)
+  return ['topology', 'firedrill', 'default'].includes(name) ? basename(dir) : `${basename(dir)}/${name}`
+}
+
+function parseSettings(file: SourceFile): TopologySettings {
+  const schema = topologySchema((file.data as { readonly workload?: unknown } | null)?.workload)
+  const parsed = schema.safeParse(file.data)
+  if (parsed.success) return parsed.data
+  const problems = problemsOf(schema, file.data, parsed.error).map((problem): Problem => {
+    const mayQuotePassword =
+      problem.atKey !== true && ['workload', 'primary', 'environment'].includes(String(problem.path[0]))
+    return mayQuotePassword ? { path: problem.path, message: problem.expected } : problem
+  })
+  throw new RunbookInvalid(problems.map((each) => file.describe(each)))
+}
+
+/** @param used receives each variable that was replaced */
+function expandVariables<Value>(
+  file: SourceFile,
+  settings: Value,
+  variables: Variables,
+  used: Record<string, string>,
+  services: readonly ComposeService[] = [],
+): Value {
+  return mapStrings(settings, (text, path) =>
+    interpolate(text, variables, (stated, name, offset) => {
+      const inServices = [...new Set(services.flatMap(({ environment }) => environment[name] || []))]
+      const value = stated ?? (inServices.length === 1 ? inServices[0] : undefined)
+      if (value === undefined)
+        reject(
+          file,
+          path,
+          `the variable ${name} is not set. Export it, or set it under "environment" or in the compose file's .env file.`,
+        )
+      used[name] = value
+      const isInUserInfo = /^[a-z+]+:\/\/[^/]*$/.test(text.slice(0, offset)) && text.includes('@', offset)
+      return isInUserInfo ? encodeURIComponent(value) : value
+    }),
+  )
+}
+
+function layoutOf(file: SourceFile, settings: TopologySettings): Layout {
+  const regions = siteKeys(settings.regions)
+  for (const [area, region] of siteEntries(settings.areas)) {
+    if (Object.hasOwn(settings.regions, area))
+      reject(file, ['areas', area], `${area} is a region and already has a client. Choose another name.`)
+    if (!regions.includes(region))
+      reject(file, ['areas', area], `there is no region ${region}. Use one of ${regions.join(', ')}.`)
+  }
+  const areas = { ...Object.fromEntries(regions.map((region) => [region, region])), ...settings.areas }
+  const sites = { regions, areas, witness: null }
+  const { links, problems } = resolveLinks(sites, settings.links)
+  if (problems.length > 0) throw new RunbookInvalid(problems.map((each) => file.describe(each)))
+  return { ...sites, links }
+}

@@ -1,0 +1,155 @@
+// Reads compose files without Docker, closely enough to validate a topology and to locate errors. The containers are
+// created from the output of `docker compose config` instead (project.ts).
+import { readFileSync, statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { parseEnv } from 'node:util'
+import { z } from 'zod'
+import { type ComposeService, composeService, isDockerSocket, replicaCount } from './compose-model.ts'
+import { interpolate, type Path, readSourceFile, reject, type SourceFile, type Variables } from './source-file.ts'
+import { mapStrings, stringsIn } from '#runtime/json-strings.ts'
+
+export interface Outline {
+  readonly files: readonly SourceFile[]
+  /** The services that `docker compose up` would start. */
+  readonly services: ReadonlyMap<string, ComposeService>
+  /** Formats a problem in a service with its file and line. */
+  describe(service: string, path: Path, message: string): string
+}
+
+const parent = z.union([z.string(), z.object({ service: z.string(), file: z.string().optional() })])
+/** A path or a list of paths, each of which may be written as `{ path }`. */
+const pathList = z.preprocess(
+  (stated) => [stated ?? []].flat().flatMap((each: { readonly path?: unknown } | null) => each?.path ?? each),
+  z.array(z.string()),
+)
+const rawFile = z.object({
+  include: pathList,
+  services: z.record(z.string(), z.looseObject({ extends: parent.optional() })).default({}),
+})
+const maxNesting = 10
+
+/** Returns an empty text for anything but a readable file. Compose reports the files that it misses. */
+export function readOptionalFile(path: string): string {
+  try {
+    return statSync(path).isFile() ? readFileSync(path, 'utf8') : ''
+  } catch {
+    return ''
+  }
+}
+
+/** The variables of a compose file: its `.env` file, overridden by `overrides`. */
+export function readVariables(composePath: string, overrides: Variables): Variables {
+  const folder = dirname(composePath)
+  return { ...parseEnv(readOptionalFile(join(folder, '.env'))), ...overrides, PWD: folder }
+}
+
+function parseAt<Shape extends z.ZodType>(shape: Shape, value: unknown, file: SourceFile, path: Path): z.infer<Shape> {
+  const parsed = shape.safeParse(value)
+  if (parsed.success) return parsed.data
+  const [issue] = parsed.error.issues
+  return reject(
+    file,
+    [...path, ...((issue?.path ?? []) as Path)],
+    `this is not a valid compose file: ${issue?.message}`,
+  )
+}
+
+/**
+ * @param paths absolute; later files override earlier ones
+ * @throws RunbookInvalid
+ */
+export async function readOutline(paths: readonly string[], variables: Variables): Promise<Outline> {
+  const files: SourceFile[] = []
+  const found = new Map<string, { readonly file: SourceFile; readonly settings: object }>()
+  const expand = (text: string): string =>
+    interpolate(
+      text.replaceAll(/\$(\$|\w+)/g, (all, name) => (name === '$' ? all : `\${${name}}`)),
+      variables,
+    )
+  const open = async (path: string, depth: number) => {
+    const file = await readSourceFile(path)
+    files.push(file)
+    if (depth > maxNesting) reject(file, [], '"extends" or "include" is circular')
+    return { file, ...parseAt(rawFile, mapStrings(file.data, expand), file, []) }
+  }
+  const extend = async (
+    path: string,
+    own: z.infer<typeof rawFile>['services'][string],
+    depth: number,
+  ): Promise<object> => {
+    if (own.extends === undefined) return own
+    const { service, file = path } = typeof own.extends === 'string' ? { service: own.extends } : own.extends
+    const base = await open(resolve(dirname(path), file), depth)
+    return { ...(await extend(base.file.path, base.services[service] ?? {}, depth + 1)), ...own }
+  }
+  const add = async (path: string, depth: number): Promise<void> => {
+    const { file, include, services } = await open(path, depth)
+    for (const each of include) await add(resolve(dirname(path), each), depth + 1)
+    for (const [name, own] of Object.entries(services)) {
+      const earlier = found.get(name)
+      found.set(name, {
+        file: earlier?.file ?? file,
+        settings: { ...earlier?.settings, ...(await extend(path, own, 0)) },
+      })
+    }
+    if (found.size === 0) reject(file, [], 'the compose file has no "services"')
+  }
+  for (const path of paths) await add(path, 0)
+
+  const active = (variables['COMPOSE_PROFILES'] ?? '').split(',')
+  const services = [...found]
+    .map(([name, { file, settings }]) => {
+      const service = parseAt(composeService, settings, file, ['services', name])
+      const texts = parseAt(pathList, service['env_file'], file, ['services', name, 'env_file']).map((path) =>
+        readOptionalFile(resolve(dirname(file.path), path)),
+      )
+      const inherited = parseEnv(interpolate(texts.join('\n'), variables)) as Record<string, string>
+      return [name, { ...service, environment: { ...inherited, ...service.environment } }] as const
+    })
+    .filter(([, { profiles }]) => profiles.length === 0 || profiles.some((each) => active.includes(each)))
+    .filter(([, service]) => replicaCount(service) !== 0)
+  return {
+    files,
+    services: new Map(services),
+    describe: (service, path, message) =>
+      found.get(service)?.file.describe({ path: ['services', service, ...path], message, atKey: true }) ?? message,
+  }
+}
+
+/** The values of a topology's `allow` key. */
+export const permissions = ['host-network', 'privileged', 'docker-socket', 'internet'] as const
+type Permission = (typeof permissions)[number]
+
+/** Describes each setting that could affect the host or let traffic bypass the WAN, with its file and line. */
+export function findUnsafeSettings(outline: Outline, allow: readonly Permission[]): readonly string[] {
+  const problems: string[] = []
+  for (const [name, service] of outline.services) {
+    const refuse = (path: Path, message: string): unknown => problems.push(outline.describe(name, path, message))
+    const require = (permission: Permission, key: string, reason: string): void => {
+      if (!allow.includes(permission))
+        refuse([key], `${reason}. Remove it, or add "allow: [${permission}]" to the topology.`)
+    }
+    const { network_mode: mode = 'bridge', environment, command, entrypoint, healthcheck } = service
+    if (mode === 'host') require('host-network', 'network_mode', 'host networking bypasses the emulated WAN')
+    else if (!/^(bridge|service:.+)$/.test(mode))
+      refuse(['network_mode'], `"${mode}" is not supported. Use a compose network.`)
+    if (String(service['privileged']) === 'true')
+      require('privileged', 'privileged', 'a privileged container can change this machine')
+    if (service['pid'] === 'host') require('privileged', 'pid', "this setting exposes this machine's processes")
+    if (stringsIn(service['devices']).length > 0) require('privileged', 'devices', 'a drill could write to this device')
+    if (service['use_api_socket'] === true) require('docker-socket', 'use_api_socket', 'it gives control of Docker')
+    if (service.volumes.some(isDockerSocket))
+      require('docker-socket', 'volumes', 'the Docker socket gives control of this machine')
+    if (service.volumes_from.some((each) => each.startsWith('container:')))
+      refuse(['volumes_from'], "a drill must not write to another container's volumes. Use a named volume.")
+    const viaHost = stringsIn({ environment, command, entrypoint, healthcheck }).find(({ text }) =>
+      text.includes('host.docker.internal'),
+    )
+    if (viaHost !== undefined)
+      refuse(
+        viaHost.path,
+        'traffic to host.docker.internal bypasses the emulated WAN. Address peers by their service names.',
+      )
+  }
+  return problems
+}

@@ -1,0 +1,102 @@
+// Assigns each container of a compose file to a region.
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { siteEntries } from '#protocol/layout.ts'
+import { didYouMean } from '#runtime/did-you-mean.ts'
+import { networkOwner, otherNames, replicaCount } from './compose-model.ts'
+import type { Outline } from './outline.ts'
+import { reject, type SourceFile } from './source-file.ts'
+import type { TopologySettings } from './topology-schema.ts'
+import type { Instance } from './topology.ts'
+
+/** The testbed's own containers, and words that have a meaning in fault targets. */
+const reservedName = /^(client|driver|wan|primary|standby|random|all|others|pod-.*)$/
+const maxInstances = 100
+
+/** Lists the containers before placement. A service whose completion another one waits for is a job. */
+export function listInstances(outline: Outline): readonly Instance[] {
+  const { services } = outline
+  const nameOf = (source: string): string => `${reservedName.test(source) ? 'my-' : ''}${source.replaceAll('.', '-')}`
+  const instances: Instance[] = []
+  for (const [source, settings] of services) {
+    const count = replicaCount(settings)
+    if (!(count > 0 && instances.length + count <= maxInstances))
+      throw new RunbookInvalid([
+        outline.describe(source, [], `a stack may have 1 to ${maxInstances} containers; check the number of replicas`),
+      ])
+    const isJob = [...services.values()].some(
+      (each) => each.depends_on[source]?.condition === 'service_completed_successfully',
+    )
+    const owner = networkOwner(settings)
+    for (let replica = 1; replica <= count; replica += 1) {
+      const service = count === 1 ? nameOf(source) : `${nameOf(source)}-${replica}`
+      if (instances.some((each) => each.service === service))
+        throw new RunbookInvalid([
+          outline.describe(source, [], `two containers would be named ${service}; rename one of the services`),
+        ])
+      instances.push({
+        source,
+        replica,
+        service,
+        site: null,
+        role: isJob ? 'job' : 'service',
+        networkOwner: owner === undefined ? service : nameOf(owner),
+      })
+    }
+  }
+  return instances
+}
+
+/** The containers to which a host name or a static address refers. */
+export function findInstances(outline: Outline, instances: readonly Instance[], host: string): readonly Instance[] {
+  return instances.filter(({ source, service }) => {
+    const settings = outline.services.get(source)
+    return [source, service, ...(settings === undefined ? [] : otherNames(settings))].includes(host)
+  })
+}
+
+/** @throws RunbookInvalid unless every container other than a job is placed exactly once */
+export function placeInstances(file: SourceFile, settings: TopologySettings, outline: Outline): readonly Instance[] {
+  const instances = listInstances(outline)
+  const known = instances.map(({ service }) => service)
+  const lists = [
+    ...siteEntries(settings.regions).map(([site, names]) => ({ path: ['regions', site], names, site })),
+    ...(['outside', 'jobs'] as const).map((key) => ({ path: [key], names: settings[key], site: null })),
+  ]
+  const listOf = new Map<string, (typeof lists)[number]>()
+  for (const list of lists)
+    for (const [index, name] of list.names.entries()) {
+      const refuse = (message: string): never => reject(file, [...list.path, index], message)
+      const named = instances.filter(({ source, service }) => name === source || name === service)
+      if (named.length === 0)
+        refuse(
+          `the compose file has no active service "${name}"${didYouMean(name, known)}. Use one of ${known.join(', ')}.`,
+        )
+      for (const { service, source } of named) {
+        const earlier = listOf.get(service)
+        if (earlier !== undefined)
+          refuse(`${service} is already placed in ${earlier.path.join('.')}. List each service once.`)
+        if (list.site !== null && outline.services.get(source)?.network_mode === 'host')
+          refuse(`${service} uses host networking, so it cannot be in a region. List it under "outside".`)
+        listOf.set(service, list)
+      }
+    }
+
+  const unplaced = instances.filter(({ service, role }) => role !== 'job' && !listOf.has(service))
+  if (unplaced.length > 0)
+    reject(
+      file,
+      ['regions'],
+      `not placed: ${unplaced.map(({ service }) => service).join(', ')}. Add each service to a region, to "jobs" if it runs once and exits, or to "outside" if no delay or fault should affect it.`,
+    )
+  return instances.map((instance) => {
+    const list = listOf.get(instance.service)
+    if (list === undefined || instance.role === 'job' || list.path[0] === 'jobs') return { ...instance, role: 'job' }
+    if (listOf.get(instance.networkOwner) !== list)
+      reject(
+        file,
+        list.path,
+        `${instance.service} shares the network of ${instance.networkOwner}. Place them together.`,
+      )
+    return { ...instance, site: list.site }
+  })
+}

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { threeDatabases, writeProject } from '#test/fixtures/compose-project.ts'
+import type { PrepareContext } from '#world/deployment.ts'
+import { loadDefinition } from './definition.ts'
+import { obtainImages, resolveProject } from './project.ts'
+
+/** @param script JavaScript that stands in for Docker Compose */
+async function resolveWith(context: TestContext, script: string) {
+  const compose = `${threeDatabases}    environment: [DB_PASSWORD=swordfish$]`
+  const folder = writeProject(context, { 'docker-compose.yml': compose, 'compose.js': script })
+  const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
+  const getImage = (name: string) => ({
+    inspect: () =>
+      name === 'absent'
+        ? Promise.reject(Object.assign(new Error(name), { statusCode: 404 }))
+        : Promise.resolve({ Id: name }),
+  })
+  const host = {
+    compose: { command: [process.execPath, 'compose.js'] },
+    config: { environment: { PWD: '/elsewhere' } },
+    engine: { endpoint: { certificates: null }, docker: { getImage } },
+    signal: context.signal,
+  } as unknown as PrepareContext
+  return { folder, definition, host, project: await resolveProject(definition, host) }
+}
+
+const printing = (db1: string): string =>
+  `console.log(\`services: { db1: { ${db1} }, db2: { image: absent }, db3: { image: x } }\`)`
+
+test("PWD is the compose file's folder", async (context) => {
+  const { folder, project } = await resolveWith(context, printing('volumes: ["${process.env.PWD}:/a"]'))
+  assert.equal(project.services['db1']?.volumes[0]?.source, folder)
+})
+
+test('keeps text that Compose 1.29 prints without quotes', async (context) => {
+  const { project } = await resolveWith(context, printing('environment: { A: 12e3, B: 089 }, cpus: 1.0'))
+  assert.partialDeepStrictEqual(project.services['db1'], { environment: { A: '12e3', B: '089' }, cpus: 1 })
+})
+
+test("removes passwords from Compose's errors", async (context) => {
+  await assert.rejects(
+    resolveWith(context, 'console.error("invalid: swordfish$"); process.exit(1)'),
+    /invalid: \*\*\*$/,
+  )
+})
+
+test("builds an image that is a tag of another service's build", async (context) => {
+  const { definition, project, host } = await resolveWith(context, printing('build: { tags: [absent] }'))
+  const { services } = await obtainImages(definition, project, host)
+  assert.equal(services['db2']?.reference, services['db1']?.reference)
+})

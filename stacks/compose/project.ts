@@ -1,0 +1,196 @@
+// Resolves the user's compose files with Docker Compose itself, and obtains their images.
+import { hash } from 'node:crypto'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { basename, dirname, join, resolve } from 'node:path'
+import { parseDocument, visit } from 'yaml'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import type { ComposeEntry, PrepareContext } from '#world/deployment.ts'
+import { composeEnvironment } from '#world/docker/compose.ts'
+import { lastLines, type ProcessResult, runProcess } from '#world/host/child-process.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { showSteps } from '#world/host/progress.ts'
+import { imageId } from '#world/images/base.ts'
+import { redactor } from '#runtime/secrets.ts'
+import { type ComposeProject, composeProject, type ComposeService, replicaCount } from './compose-model.ts'
+import type { Definition } from './definition.ts'
+import { findUnsafeSettings } from './outline.ts'
+import { reject } from './source-file.ts'
+import { mapStrings, stringsIn } from '#runtime/json-strings.ts'
+import { escapeDollars } from '#world/docker/testbed.ts'
+
+export interface Image {
+  readonly reference: string
+  /** The paths of its VOLUME instructions. */
+  readonly volumes: readonly string[]
+  /** A hash of its layers and settings. The image ID may change even if a build is fully cached. */
+  readonly contents: string
+}
+
+export interface Images {
+  readonly services: Readonly<Record<string, Image>>
+  /** The image of the driver command, if the workload is one. */
+  readonly driver?: Image | undefined
+}
+
+async function runCompose(
+  { compose, config, engine, signal }: PrepareContext,
+  { settings }: Definition,
+  argv: readonly string[],
+  onLine: (line: string) => void = () => {},
+): Promise<ProcessResult> {
+  const { COMPOSE_PROFILES, COMPOSE_PROJECT_NAME } = config.environment
+  const cwd = dirname(settings.compose[0] ?? '')
+  const environment = {
+    ...composeEnvironment(config.environment, engine.endpoint),
+    COMPOSE_PROFILES,
+    COMPOSE_PROJECT_NAME,
+    PWD: cwd,
+    ...settings.environment,
+  }
+  const result = await runProcess([...compose.command, ...argv], { cwd, environment, signal, onLine })
+  signal.throwIfAborted()
+  return result
+}
+
+/**
+ * Returns the active services with anchors, variables, `env_file` and `extends` resolved, and with absolute paths.
+ * @throws RunbookInvalid
+ */
+export async function resolveProject(definition: Definition, context: PrepareContext): Promise<ComposeProject> {
+  const { file, settings, outline, topology } = definition
+  const { exitCode, stdout, stderr } = await runCompose(context, definition, [
+    ...settings.compose.flatMap((path) => ['-f', path]),
+    'config',
+  ])
+  for (const [, warned, required] of stderr.matchAll(
+    /The \W*(\w+)\W* variable is not set|(?:required variable |mandatory value.*?\$\{)(\w+)/g,
+  )) {
+    const name = warned ?? required
+    for (const each of outline.files) {
+      const use = stringsIn(each.data).find(({ text }) => new RegExp(`(?<!\\$)\\$\\{?${name}\\b`).test(text))
+      if (use !== undefined)
+        reject(
+          each,
+          use.path,
+          `the variable ${name} is not set. Export it, or set it in .env or under "environment" in the topology (it may be empty).`,
+        )
+    }
+  }
+  const reason = lastLines(redactor(definition.secrets)(stderr), 3)
+  if (exitCode !== 0) reject(file, ['compose'], `Docker Compose ${context.compose.version} rejects the file: ${reason}`)
+
+  const document = parseDocument(stdout)
+  // Compose 1.29 writes YAML 1.1, in which text such as 089 and 12e3 needs no quotes.
+  visit(document, {
+    Scalar(_key, node) {
+      if (/^(0\d+|\d+e\d+|0o\d+)$/i.test(node.source ?? '')) node.value = node.source
+    },
+  })
+  const project = composeProject.parse(
+    mapStrings(document.toJS({ maxAliasCount: -1 }), (text) => text.split('$$').join('$')),
+  )
+  const services = new Map<string, ComposeService>()
+  for (const [name, instances] of Map.groupBy(topology.instances, ({ source }) => source)) {
+    const service = project.services[name]
+    if (service === undefined || replicaCount(service) !== instances.length)
+      throw new RunbookInvalid([
+        outline.describe(
+          name,
+          [],
+          'cannot determine the number of containers. Set "deploy.replicas" and "profiles" in the service itself.',
+        ),
+      ])
+    services.set(name, service)
+  }
+  const unsafe = findUnsafeSettings({ ...outline, services }, settings.allow)
+  if (unsafe.length > 0) throw new RunbookInvalid(unsafe)
+  return {
+    name: basename(dirname(settings.compose[0] ?? '')).toLowerCase(),
+    ...project,
+    services: Object.fromEntries(services),
+  }
+}
+
+/**
+ * Like `docker compose up`, uses a named image if it exists, and otherwise builds or pulls it. Builds are tagged
+ * `firedrill-build/stack`, so the user's own tags never change.
+ * @throws EnvironmentError
+ */
+export async function obtainImages(
+  definition: Definition,
+  project: ComposeProject,
+  context: PrepareContext,
+): Promise<Images> {
+  const {
+    file,
+    settings: { workload },
+    outline,
+  } = definition
+  const { docker } = context.engine
+  const redact = redactor(definition.secrets)
+  const built = new Set<string>()
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-'))
+
+  const obtain = async (
+    name: string,
+    service: ComposeEntry,
+    locate: (key: string, message: string) => string,
+  ): Promise<Image> => {
+    const { image, platform } = service as { readonly image?: string; readonly platform?: string }
+    const builder = Object.values(project.services).find(
+      (each) =>
+        image !== undefined && each.build !== undefined && [each.image, ...(each.build.tags ?? [])].includes(image),
+    )
+    const build = service['build'] ?? builder?.build
+    const exists = image !== undefined && (await imageId(docker, image)) !== null
+    const reference =
+      exists || build === undefined
+        ? String(image)
+        : `firedrill-build/stack:${hash('sha256', JSON.stringify(build)).slice(0, 12)}`
+    if (!exists && !built.has(reference)) {
+      const [action, path] = [build === undefined ? 'pull' : 'build', join(folder.path, 'compose.json')]
+      const only = { image: reference, platform, build: build && { ...build, tags: undefined } }
+      await writeFile(path, JSON.stringify(escapeDollars({ services: { image: only }, secrets: project.secrets })))
+      const work = async (note: (text: string) => void): Promise<void> => {
+        const { exitCode, stdout, stderr } = await runCompose(
+          context,
+          definition,
+          ['-p', 'firedrill', '-f', path, action],
+          note,
+        )
+        if (exitCode === 0) return
+        throw new EnvironmentError(
+          action === 'pull'
+            ? locate(
+                'image',
+                `the image ${reference} does not exist locally and cannot be pulled (${lastLines(stderr, 1)}). Build it or correct its name.`,
+              )
+            : locate('build', `the build failed:\n${lastLines(redact(stdout + stderr), 15)}`),
+        )
+      }
+      await showSteps([{ title: `${action} the image of ${name}`, work }], { redact })
+      built.add(reference)
+    }
+    const { RootFS, Config } = await docker.getImage(reference).inspect()
+    return {
+      reference,
+      volumes: Object.keys(Config?.Volumes ?? {}),
+      contents: hash('sha256', JSON.stringify([RootFS, Config])),
+    }
+  }
+
+  const services: Record<string, Image> = {}
+  for (const [name, service] of Object.entries(project.services))
+    services[name] = await obtain(name, service, (key, message) => outline.describe(name, [key], message))
+  if (typeof workload === 'string' || !('command' in workload)) return { services }
+  if (workload.service !== undefined) return { services, driver: services[workload.service] }
+  const source = {
+    image: workload.image,
+    build: workload.build && { context: resolve(dirname(file.path), workload.build) },
+  }
+  return {
+    services,
+    driver: await obtain('the driver', source, (key, message) => file.describe({ path: ['workload', key], message })),
+  }
+}

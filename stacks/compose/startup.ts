@@ -1,0 +1,175 @@
+// Starts a compose stack and waits until it is healthy and its workload works from every client.
+import type Dockerode from 'dockerode'
+import { proveWanPath } from '#chaos/proof/wan-path.ts'
+import { verifyReply, type VerifyRequest } from '#protocol/driver.ts'
+import { areasOf, sitesOf } from '#protocol/layout.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { waitUntil } from '#runtime/wait.ts'
+import type { ReadyOptions, StartContext } from '#world/deployment.ts'
+import { composeKey } from '#world/docker/testbed.ts'
+import { targetName, type Target } from '#world/running-world.ts'
+import { lastLines } from '#world/host/child-process.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { changeLinks, removeLinkChange } from '#world/wan-calls.ts'
+import { copyBindSources } from './bind-mounts.ts'
+import type { Definition } from './definition.ts'
+import {
+  type ComposeWorld,
+  findContainer,
+  findHealthProblems,
+  type HealthProblem,
+  roleCommandFile,
+  wan,
+} from './health.ts'
+import { composeServices, type ComposeTopology } from './topology.ts'
+
+/** Compose files are tested without latency, and some fail to start with it. This link change removes the delays. */
+const startupChange = 'startup'
+const verifyTimeoutMs = 15_000
+/** A server that is initializing may reject a correct password for a few seconds. */
+const workloadErrorGraceMs = 15_000
+const pollIntervalMs = 1000
+
+/** @throws EnvironmentError with the log of the container that prevented the start */
+export async function startStack(
+  context: StartContext<ComposeTopology>,
+  definition: Definition,
+  copies: ReadonlyMap<string, string>,
+  docker: Dockerode,
+): Promise<void> {
+  const { world, signal } = context
+  const { primary, 'ready-within': withinMs } = definition.settings
+  const sites = [...sitesOf(world.topology)]
+  await changeLinks(world, [{ id: startupChange, from: sites, to: sites, set: { delayMs: 0 } }])
+  await copyBindSources(docker.getContainer(findContainer(await world.containers(), wan)?.id ?? ''), copies)
+  if (typeof primary === 'object' && 'exec' in primary)
+    await world.writeFile(wan, roleCommandFile, JSON.stringify(primary.exec))
+  await context.up({
+    services: composeServices(world.topology)
+      .filter(({ kind }) => kind === 'pod')
+      .map(composeKey),
+  })
+  const timeout = AbortSignal.timeout(withinMs)
+  try {
+    await context.up({ signal: AbortSignal.any([signal, timeout]) })
+  } catch (error) {
+    signal.throwIfAborted()
+    await refuseExited(world, definition)
+    const waiting = (await world.containers()).find(
+      ({ health }) => health === 'unhealthy' || (timeout.aborted && health === 'starting'),
+    )
+    let message = timeout.aborted ? `the stack did not start within ${withinMs / 1000} s` : messageOf(error)
+    if (waiting !== undefined) {
+      const check = (await docker.getContainer(waiting.id).inspect()).State.Health?.Log?.at(-1)
+      message = `${targetName(waiting)} has not passed its health check (${world.redact(lastLines(check?.Output ?? '', 3)) || 'no output'})`
+    }
+    throw await explain(world, definition, { target: waiting, message })
+  }
+}
+
+/** Adds the place in the user's files, and the end of the container's log. */
+async function explain(
+  world: ComposeWorld,
+  { file, outline, topology }: Definition,
+  { target, message }: HealthProblem,
+): Promise<EnvironmentError> {
+  const source = topology.instances.find(({ service }) => service === target?.service)?.source
+  const located =
+    source === undefined
+      ? file.describe({ path: [target === undefined ? 'compose' : 'workload'], message })
+      : outline.describe(source, [], message)
+  const tail =
+    target === undefined || target.service === 'client' ? '' : lastLines(await world.logs(target).catch(() => ''), 15)
+  if (target === undefined || tail === '') return new EnvironmentError(located)
+  return new EnvironmentError(
+    `${located}\nThe log of ${targetName(target)} ends with:\n${tail.replaceAll(/^/gm, '  ')}`,
+  )
+}
+
+/** A container with a restart policy is `restarting` instead, and may still recover. */
+async function refuseExited(world: ComposeWorld, definition: Definition): Promise<void> {
+  const containers = await world.containers()
+  for (const target of composeServices(world.topology)) {
+    const { state, exitCode } = findContainer(containers, target) ?? {}
+    if (state !== 'exited' || (target.kind === 'job' && exitCode === 0)) continue
+    const hint = exitCode === 0 ? '. If it is meant to run once, list it under "jobs" in the topology.' : ''
+    throw await explain(world, definition, {
+      target,
+      message: `${targetName(target)} exited with status ${exitCode}${hint}`,
+    })
+  }
+}
+
+const workloadHints = {
+  credentials: 'the credentials were rejected',
+  contract: 'the workload is faulty',
+  unavailable: 'a test write failed',
+}
+
+/** Makes every client write a key and read it back. */
+export async function verifyWorkload(
+  world: ComposeWorld,
+  body: VerifyRequest,
+): Promise<readonly (HealthProblem & { readonly isPermanent: boolean })[]> {
+  const problems = areasOf(world.topology).map(async (site) => {
+    const { problem } = await world.gateway
+      .control(`client.${site}`, {
+        method: 'POST',
+        path: '/verify',
+        body,
+        reply: verifyReply,
+        timeoutMs: verifyTimeoutMs,
+      })
+      .catch((error: unknown) => ({ problem: { cause: 'unavailable' as const, message: messageOf(error) } }))
+    if (problem === null) return []
+    const target: Target = { site, service: world.topology.driver === 'command' ? 'driver' : 'client' }
+    return [
+      {
+        target,
+        message: `${workloadHints[problem.cause]} (client in ${site}): ${problem.message}`,
+        isPermanent: problem.cause !== 'unavailable',
+      },
+    ]
+  })
+  return (await Promise.all(problems)).flat()
+}
+
+async function waitUntilUsable(
+  world: ComposeWorld,
+  definition: Definition,
+  { signal, note }: ReadyOptions,
+): Promise<void> {
+  const withinMs = definition.settings['ready-within']
+  let problems: readonly HealthProblem[] = []
+  let failingSinceMs: number | null = null
+  const poll = async (): Promise<readonly string[]> => {
+    await refuseExited(world, definition)
+    problems = await findHealthProblems(world)
+    // Jobs and health checks may still be creating users and tables. A failed role probe may mean a wrong password.
+    const workload = problems.every(({ isOfContainer }) => isOfContainer !== true)
+      ? await verifyWorkload(world, { withSetup: true })
+      : []
+    const permanent = workload.find(({ isPermanent }) => isPermanent)
+    failingSinceMs = permanent === undefined ? null : (failingSinceMs ?? performance.now())
+    if (permanent !== undefined && performance.now() - (failingSinceMs ?? 0) > workloadErrorGraceMs)
+      throw await explain(world, definition, permanent)
+    problems = permanent === undefined ? [...problems, ...workload.slice(0, 1)] : [permanent]
+    return problems.map(({ message }) => message)
+  }
+  const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs)
+  if (unmet.length === 0) return
+  const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. If it needs more time, raise "ready-within".`
+  throw await explain(world, definition, { target: problems[0]?.target, message })
+}
+
+/** @throws EnvironmentError if the stack or its workload does not work, or if traffic bypasses the WAN */
+export async function waitUntilReady(
+  world: ComposeWorld,
+  definition: Definition,
+  options: ReadyOptions,
+): Promise<void> {
+  if (options.isNew) await waitUntilUsable(world, definition, options)
+  await removeLinkChange(world, startupChange)
+  await proveWanPath(world)
+  await waitUntilUsable(world, definition, options)
+}

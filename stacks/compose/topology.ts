@@ -1,0 +1,75 @@
+// The topology of a compose stack, and the containers that follow from it.
+import { areasOf } from '#protocol/layout.ts'
+import type { RunbookDefaults } from '#protocol/runbook.ts'
+import { ports, type Region } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { Service } from '#world/deployment.ts'
+
+/** One container of the user's compose file. */
+export interface Instance {
+  /** The service in the compose file. */
+  readonly source: string
+  /** Counts from 1. */
+  readonly replica: number
+  /** The name in fault targets: the service's name, followed by the replica number if it has several replicas. */
+  readonly service: string
+  /** Null for jobs and for services listed under `outside`. */
+  readonly site: Region | null
+  /** A `replica` is a database member. */
+  readonly role: 'replica' | 'service' | 'job'
+  /** The instance whose network namespace it uses; usually itself. */
+  readonly networkOwner: string
+}
+
+export type ComposeTopology = Topology &
+  Readonly<{
+    /** The absolute path of the topology file. Settings that may contain passwords are read from it when needed. */
+    file: string
+    label: string
+    instances: readonly Instance[]
+    /** A database URL's scheme, `http` or `command`. */
+    driver: string
+    /** How a member's role is determined: by the load client in its region, by a command, or not at all. */
+    roleProbe: 'client' | 'exec' | 'none'
+    defaults: RunbookDefaults
+  }>
+
+export const podOf = (service: string): string => `pod-${service}`
+
+export function membersOf({ instances }: ComposeTopology): readonly (Instance & { readonly site: Region })[] {
+  return instances.flatMap(({ site, ...rest }) => (rest.role === 'replica' && site !== null ? [{ ...rest, site }] : []))
+}
+
+export function serviceOf({ service, site, role, networkOwner }: Instance): Service {
+  return {
+    service,
+    site,
+    role,
+    kind: role === 'job' ? 'job' : 'stack',
+    linkClass: role === 'replica' ? 'replication' : 'app',
+    port: null,
+    hostname: networkOwner,
+    ...(site === null ? {} : { pod: podOf(networkOwner) }),
+  }
+}
+
+/** Pods come first, because the other containers join their network namespaces. */
+export function composeServices(topology: ComposeTopology): readonly Service[] {
+  const clients = areasOf(topology).flatMap((site): readonly Service[] => {
+    const common = {
+      site,
+      kind: 'client',
+      linkClass: 'app',
+      role: 'client',
+      hostname: `firedrill-client-${site}`,
+      pod: podOf('client'),
+    } as const
+    const client = { ...common, service: 'client', port: ports.control }
+    return topology.driver === 'command' ? [{ ...common, service: 'driver', port: null }, client] : [client]
+  })
+  const services = [...topology.instances.map(serviceOf), ...clients]
+  const pods = services.flatMap(({ pod, ...owner }): readonly Service[] =>
+    pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', port: null }] : [],
+  )
+  return [...pods, ...services]
+}

@@ -1,0 +1,174 @@
+// Derives each load client's driver settings, and the database members, from a topology's `workload`.
+import { memberUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
+import type { DriverSettings } from '#protocol/driver.ts'
+import { areasOf, type Layout, mapSites, nearestRegion } from '#protocol/layout.ts'
+import type { Area, Region } from '#protocol/sites.ts'
+import { didYouMean } from '#runtime/did-you-mean.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import type { Outline } from './outline.ts'
+import { findInstances } from './placement.ts'
+import { recognize } from './recognize.ts'
+import { type Path, reject, type SourceFile } from './source-file.ts'
+import { mapStrings } from '#runtime/json-strings.ts'
+import { httpMethods, type TopologySettings } from './topology-schema.ts'
+import type { ComposeTopology, Instance } from './topology.ts'
+
+interface Context {
+  readonly file: SourceFile
+  readonly settings: TopologySettings
+  readonly outline: Outline
+  readonly instances: readonly Instance[]
+}
+
+interface Member {
+  readonly instance: Instance
+  readonly port?: number | undefined
+}
+
+/** Also ensures that a drill sends load only to the stack, and never to a real system. */
+function requireHost({ file, outline, instances }: Context, host: string, path: Path): readonly Instance[] {
+  const found = findInstances(outline, instances, host)
+  if (found.length > 0) return found
+  const hint = didYouMean(
+    host,
+    instances.map(({ service }) => service),
+  )
+  return reject(
+    file,
+    path,
+    `"${host}" is not a service of the compose file${hint}. Use service names and container ports; published ports do not exist in a drill.`,
+  )
+}
+
+/** The workload for a client in or near `region`, with `{region}` and `{local:a,b,c}` replaced. */
+export function localWorkload(context: Context, region: Region): TopologySettings['workload'] {
+  const localize = (text: string, path: Path): string =>
+    text.replaceAll('{region}', region).replaceAll(/\{local:([^}]*)\}/g, (_match, list: string) => {
+      const hosts = list.split(',').map((host) => host.trim())
+      const [local] = hosts.filter((host) => requireHost(context, host, path).some(({ site }) => site === region))
+      return local ?? hosts[0] ?? ''
+    })
+  return mapStrings(context.settings.workload, localize, ['workload'])
+}
+
+function checkDatabaseUrl(context: Context, url: string, path: Path): void {
+  try {
+    for (const { host } of parseDatabaseUrl(url).hosts) requireHost(context, host, path)
+  } catch (error) {
+    if (error instanceof RangeError) reject(context.file, path, messageOf(error))
+    throw error
+  }
+}
+
+function driverFor(context: Context, region: Region): DriverSettings {
+  const { file, outline } = context
+  const workload = localWorkload(context, region)
+  if (typeof workload === 'string') {
+    checkDatabaseUrl(context, workload, ['workload'])
+    return { kind: 'url', url: workload }
+  }
+  if ('command' in workload) {
+    if (workload.service !== undefined && !outline.services.has(workload.service))
+      reject(file, ['workload', 'service'], `the compose file has no active service "${workload.service}"`)
+    return { kind: 'command' }
+  }
+  const { write, read, verify } = workload
+  const template = (name: 'write' | 'read') => {
+    const key =
+      (Object.keys(httpMethods) as (keyof typeof httpMethods)[]).find((each) => each in workload[name]) ?? 'get'
+    const { [key]: url = '', headers, json } = workload[name]
+    const path = ['workload', name, key]
+    const host = URL.canParse(url) ? /^https?:\/\/(?:[^/]*@)?([^:/?]+)/.exec(url)?.[1] : undefined
+    requireHost(context, host ?? reject(file, path, 'expected a URL such as http://app:8080/notes'), path)
+    return { method: httpMethods[key], url, headers, json }
+  }
+  if (write.id === undefined && JSON.stringify(read).includes('{id}'))
+    reject(
+      file,
+      ['workload', 'write'],
+      'the read uses {id}. Add "id" with its place in the response to a write, such as "id: /id".',
+    )
+  if (verify !== undefined) checkDatabaseUrl(context, verify.url, ['workload', 'verify', 'url'])
+  return {
+    kind: 'http',
+    write: { ...template('write'), id: write.id, failed: write.failed },
+    read: { ...template('read'), absent: read.absent },
+    verify,
+  }
+}
+
+function databaseUrlOf(driver: DriverSettings): string | undefined {
+  return driver.kind === 'url' ? driver.url : driver.kind === 'http' ? driver.verify?.url : undefined
+}
+
+/** The stated members; otherwise the hosts of the database URLs; otherwise the services that look like that database. */
+function findMembers(context: Context, urls: readonly string[]): readonly Member[] {
+  const { file, settings, outline, instances } = context
+  const parsed = urls.map(parseDatabaseUrl)
+  const hosts = parsed
+    .flatMap((url) => (url.scheme === 'redis+sentinel' ? [] : url.hosts))
+    .flatMap(({ host, port }) => findInstances(outline, instances, host).map((instance) => ({ instance, port })))
+  const portOf = (instance: Instance): number | undefined => hosts.find((each) => each.instance === instance)?.port
+  if (settings.members !== undefined)
+    return settings.members.flatMap((text, index) => {
+      const [host = '', port] = text.split(':')
+      const found = requireHost(context, host, ['members', index])
+      if (found.some(({ site }) => site === null))
+        reject(file, ['members', index], `${host} is not in a region. Place it in one.`)
+      return found.map((instance) => ({ instance, port: port === undefined ? portOf(instance) : Number(port) }))
+    })
+  const kindOf = ({ source }: Instance): string | undefined => {
+    const service = outline.services.get(source)
+    return service && recognize(source, service)
+  }
+  const listed = hosts.filter(({ instance }) => instance.site !== null && kindOf(instance) !== 'balancer')
+  const distinct = [...new Map(listed.map((each) => [each.instance, each])).values()]
+  if (distinct.length > 1) return distinct
+  const kind = parsed[0]?.scheme.split('+')[0] ?? 'database'
+  const similar = instances.filter((each) => each.site !== null && kindOf(each) === kind)
+  if (similar.length > 0) return similar.map((instance) => ({ instance }))
+  return reject(
+    file,
+    ['workload'],
+    'cannot determine which services store the data. List them, as in "members: [db1, db2, db3]".',
+  )
+}
+
+/** @throws RunbookInvalid */
+export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
+  const {
+    file,
+    settings: { primary },
+  } = context
+  const drivers = layout.regions.map((region) => driverFor(context, region))
+  const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
+  const [url] = urls
+  if (primary === undefined && url === undefined)
+    reject(
+      file,
+      ['workload'],
+      'this workload cannot identify the primary. Add "primary: { http: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if every member accepts writes.',
+    )
+  const members = findMembers(context, urls)
+  const roleProbe: ComposeTopology['roleProbe'] =
+    primary === 'none' ? 'none' : primary !== undefined && 'exec' in primary ? 'exec' : 'client'
+  const probeUrl = ({ instance: { networkOwner: host }, port }: Member): string =>
+    typeof primary === 'object' && 'http' in primary
+      ? `http://${host}${primary.http}`
+      : memberUrl(url ?? '', host, port)
+  const clientOf = (area: Area) => ({
+    driver: driverFor(context, nearestRegion(layout, area)),
+    members: members
+      .filter(({ instance }) => roleProbe === 'client' && String(instance.site) === area)
+      .map((member) => ({ service: member.instance.service, url: probeUrl(member) })),
+  })
+  const [first] = drivers
+  return {
+    clients: mapSites(areasOf(layout), clientOf),
+    instances: context.instances.map((each): Instance =>
+      members.some(({ instance }) => instance === each) ? { ...each, role: 'replica' } : each,
+    ),
+    driver: first?.kind === 'url' ? parseDatabaseUrl(first.url).scheme : String(first?.kind),
+    roleProbe,
+  }
+}

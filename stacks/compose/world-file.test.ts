@@ -1,0 +1,103 @@
+import '#cli/stacks.ts'
+import assert from 'node:assert/strict'
+import { appendFileSync, mkdirSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { threeDatabases, writeProject } from '#test/fixtures/compose-project.ts'
+import { mountedFileVersions, planCopies } from './bind-mounts.ts'
+import { composeProject } from './compose-model.ts'
+import { loadDefinition } from './definition.ts'
+import { buildWorldFile } from './world-file.ts'
+
+async function derive(context: TestContext, more: string) {
+  const folder = writeProject(context, { 'docker-compose.yml': threeDatabases + more })
+  const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
+  const project = { name: 'shop', ...composeProject.parse(definition.outline.files[0]?.data) }
+  const image = { reference: 'postgres', volumes: ['/declared'], contents: '' }
+  const input = {
+    definition,
+    project,
+    images: { services: { db1: image, db2: image, db3: image } },
+    copies: planCopies(project, definition.outline),
+    secrets: [],
+    dockerRoot: '/docker',
+  }
+  return {
+    project,
+    ...buildWorldFile(input, { world: 'w', creationId: 'id', prefixes: ['198.18.0', '198.18.1'], tag: 'tag' }),
+  }
+}
+
+test("a pod takes the service's names and static address, and routes other regions through the WAN", async (context) => {
+  const { services, networks } = await derive(
+    context,
+    `    hostname: third
+    container_name: the-third
+    ports: ['5432:5432']
+    command: echo $HOME
+    networks: { default: { ipv4_address: 10.9.0.253 } }
+networks: { default: { external: true, name: production } }`,
+  )
+  const { 'db3-south': service = {}, 'pod-db3-south': pod = {} } = services
+  assert.deepEqual([service['network_mode'], service['command']], ['service:pod-db3-south', 'echo $$HOME'])
+  assert.deepEqual(
+    ['hostname', 'container_name', 'ports', 'cap_add'].filter((key) => key in service),
+    [],
+  )
+  assert.deepEqual(pod['networks'], {
+    'stack-default': { ipv4_address: '10.9.0.253', aliases: ['db3', 'the-third', 'third', 'shop-db3-1', 'shop_db3_1'] },
+  })
+  // db1, db2 and their regions' clients, but not the local client (.247).
+  assert.deepEqual(pod['environment'], {
+    FIREDRILL_ROUTES: [251, 250, 249, 248].map((host) => `10.9.0.${host}=10.9.0.252`).join(' '),
+  })
+  assert.doesNotMatch(JSON.stringify(networks), /production|external/)
+})
+
+test("no mount can write to the user's files or volumes", async (context) => {
+  const data = writeProject(context, { config: '' })
+  mkdirSync(join(data, 'shared/part'), { recursive: true })
+  const { services, volumes, project } = await derive(
+    context,
+    `    volumes: [${data}/shared:/a, ${data}/shared/part:/b:ro, ${data}/absent:/c:ro, ${data}/config:/d:ro, real:/e, bound:/f]
+volumes:
+  real: { external: true, name: production }
+  bound: { driver_opts: { type: none, o: bind, device: /production } }`,
+  )
+  const copy = `/docker/volumes/firedrill-w_copies/_data${data}`
+  const mounts = services['db3-south']?.['volumes'] as readonly (string | { readonly source: string })[]
+  assert.deepEqual(
+    mounts.map((each) => (typeof each === 'string' ? each : each.source)),
+    [
+      `${copy}/shared:/a:rw`,
+      `${copy}/shared/part:/b:ro`,
+      `${copy}/absent:/c:ro`,
+      `${data}/config`,
+      'stack-real',
+      'stack-bound',
+      'db3-south-6',
+    ],
+  )
+  assert.doesNotMatch(JSON.stringify(volumes), /production|external/)
+
+  const before = mountedFileVersions(project)
+  appendFileSync(join(data, 'config'), 'changed')
+  assert.notDeepEqual(mountedFileVersions(project), before)
+})
+
+test('refuses a writable system folder and a subnet without room', async (context) => {
+  await assert.rejects(derive(context, '    volumes: [/sys/fs/cgroup:/c]'), /compose.yml:7:5: .*read-only/)
+  await assert.rejects(
+    derive(context, 'networks: { default: { ipam: { config: [{ subnet: 10.9.0.0/29 }] } } }'),
+    /no room/,
+  )
+})
+
+test("a copied symbolic link does not lead a mount back to the user's folders", async (context) => {
+  const [data, disk] = [writeProject(context, {}), writeProject(context, {})]
+  symlinkSync(disk, join(data, 'link'))
+  symlinkSync(join(disk, 'gone'), join(data, 'dangling'))
+  const { services } = await derive(context, `    volumes: [${data}:/a, ${data}/link/new:/b, ${data}/dangling:/c]`)
+  const copy = `/docker/volumes/firedrill-w_copies/_data${disk}`
+  assert.partialDeepStrictEqual(services['db3-south']?.['volumes'], [`${copy}/new:/b:rw`, `${copy}/gone:/c:rw`])
+})

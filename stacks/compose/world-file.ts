@@ -1,0 +1,346 @@
+// Derives a world's compose file from the user's project. Each service in a region joins the network namespace of a
+// pod, which takes over its network settings and routes traffic for other sites through the WAN (docs/decisions/020).
+import { dirname } from 'node:path'
+import { driverCommandPort } from '#protocol/driver.ts'
+import { areasOf, nearestRegion, valueForSite } from '#protocol/layout.ts'
+import type { SharedNetwork } from '#protocol/shared-network.ts'
+import type { Area } from '#protocol/sites.ts'
+import type { ComposeEntry, ComposeFile, Service, WorldAllocation } from '#world/deployment.ts'
+import { clientContainer, composeKey, containerDefaults, serviceLabels, escapeDollars } from '#world/docker/testbed.ts'
+import { targetName } from '#world/running-world.ts'
+import { attachmentsOf, type Network, planNetworks } from './addresses.ts'
+import { copiesFolder } from './bind-mounts.ts'
+import { type ComposeProject, type ComposeService, composeService } from './compose-model.ts'
+import type { Definition } from './definition.ts'
+import { type Image, type Images } from './project.ts'
+import { composeServices, type Instance, podOf, serviceOf } from './topology.ts'
+import { localWorkload } from './workload.ts'
+
+export interface WorldFileInput {
+  readonly definition: Definition
+  readonly project: ComposeProject
+  readonly images: Images
+  /** See `planCopies`. */
+  readonly copies: ReadonlyMap<string, string>
+  readonly secrets: readonly string[]
+  /** Docker's data folder on its host, usually /var/lib/docker. */
+  readonly dockerRoot: string
+}
+
+/** Docker accepts these only on the container that owns the network namespace. */
+const networkKeys = ['hostname', 'domainname', 'dns', 'dns_opt', 'dns_search', 'extra_hosts', 'mac_address']
+/** These are replaced, would let traffic bypass the WAN, or would collide with the user's own containers. */
+const droppedKeys = [
+  'networks',
+  'network_mode',
+  'links',
+  'external_links',
+  'ports',
+  'expose',
+  'container_name',
+  'build',
+  'pull_policy',
+  'profiles',
+  'scale',
+  'develop',
+  'volume_driver',
+]
+/** The pod image's statically linked BusyBox, which connects a driver command to the load client in any image. */
+const toolsFolder = '/opt/firedrill'
+
+/** Logs must be readable and bounded, and all containers of a world must compete for the CPU as equals. */
+const hostSettings = { logging: containerDefaults.logging, cgroup_parent: containerDefaults.cgroup_parent }
+
+function filterKeys(entry: object, keep: (key: string) => boolean): ComposeEntry {
+  return Object.fromEntries(Object.entries(entry).filter(([key]) => keep(key)))
+}
+
+/** A network namespace, and the service that it belongs to. */
+interface Host {
+  readonly owner: Service
+  readonly settings: ComposeService
+  readonly interfaces: readonly {
+    readonly network: Network
+    readonly address: string
+    readonly aliases: readonly string[]
+  }[]
+}
+
+/** The prefix keeps the user's networks and volumes apart from the testbed's. */
+const stackKey = (name: string): string => `stack-${name}`
+
+class WorldFile {
+  readonly #input: WorldFileInput
+  readonly #allocation: WorldAllocation
+  readonly #networks: readonly Network[]
+  readonly #services: readonly Service[]
+  readonly #hosts: readonly Host[]
+  readonly #volumes: Record<string, ComposeEntry> = {}
+  readonly #copiesVolume: string
+
+  constructor(input: WorldFileInput, allocation: WorldAllocation) {
+    const { topology } = input.definition
+    this.#input = input
+    this.#allocation = allocation
+    this.#networks = planNetworks(input.project, allocation.prefixes)
+    this.#services = composeServices(topology)
+    this.#copiesVolume = `firedrill-${allocation.world}_copies`
+    const everywhere = composeService.parse({ networks: this.#networks.map(({ name }) => name) })
+    this.#hosts = [
+      ...topology.instances.map((each) => this.#host(serviceOf(each), this.#settingsOf(each), this.#namesOf(each))),
+      ...this.#services.filter(({ service }) => service === 'client').map((each) => this.#host(each, everywhere, [])),
+    ].filter(({ interfaces }) => interfaces.length > 0)
+  }
+
+  build(): ComposeFile {
+    const {
+      definition: { topology, settings },
+      project,
+    } = this.#input
+    const services = Object.fromEntries([
+      ['wan', this.#wan()],
+      ...this.#hosts.filter(({ owner }) => owner.site !== null).map((host) => this.#pod(host)),
+      ...topology.instances.map(
+        (each) => [composeKey(each), { ...escapeDollars(this.#container(each)), ...hostSettings }] as const,
+      ),
+      ...areasOf(topology).flatMap((area) => this.#clients(area)),
+    ])
+    // Without an address on the bridge, the host's other users cannot reach the stack (docs/decisions/003).
+    const isolation = settings.allow.includes('internet')
+      ? {}
+      : { internal: true, driver_opts: { 'com.docker.network.bridge.inhibit_ipv4': 'true' } }
+    const networks = this.#networks.map(
+      ({ name, subnet, gateway }) =>
+        [
+          stackKey(name),
+          { ...isolation, labels: { failover_role: 'service' }, ipam: { config: [{ subnet, gateway }] } },
+        ] as const,
+    )
+    return {
+      services,
+      networks: Object.fromEntries(networks),
+      volumes: this.#volumes,
+      ...escapeDollars({ secrets: project.secrets, configs: project.configs }),
+    }
+  }
+
+  #settingsOf({ source }: Instance): ComposeService {
+    return this.#input.project.services[source] as ComposeService
+  }
+
+  /** Every name under which the container is known in the user's own project. */
+  #namesOf(instance: Instance): readonly (string | undefined)[] {
+    const { source, replica } = instance
+    const { name, services } = this.#input.project
+    const links = Object.values(services).flatMap((each) => each.links.map((link) => link.split(':')))
+    const { container_name: container, hostname } = this.#settingsOf(instance)
+    const linked = links.map(([target, alias]) => (target === source ? alias : undefined))
+    return [
+      source,
+      container,
+      hostname,
+      ...['-', '_'].map((separator) => [name, source, replica].join(separator)),
+      ...linked,
+    ]
+  }
+
+  #host(owner: Service, settings: ComposeService, names: readonly (string | undefined)[]): Host {
+    const interfaces = this.#networks.flatMap((network) => {
+      const attachment = attachmentsOf(settings)[network.name]
+      if (attachment === undefined) return []
+      const aliases = [...new Set([owner.hostname, ...names, ...attachment.aliases])].filter(
+        (each) => each !== undefined,
+      )
+      return [{ network, address: attachment.ipv4_address ?? network.allocate(), aliases }]
+    })
+    return { owner, settings, interfaces }
+  }
+
+  #hostOf({ hostname }: Service): Host | undefined {
+    return this.#hosts.find(({ owner }) => owner.hostname === hostname)
+  }
+
+  #networkSettings({ settings, interfaces }: Host): ComposeEntry {
+    const networks = interfaces.map(({ network, address, aliases }) => [
+      stackKey(network.name),
+      { ipv4_address: address, aliases },
+    ])
+    return { ...filterKeys(settings, (key) => networkKeys.includes(key)), networks: Object.fromEntries(networks) }
+  }
+
+  #wan(): ComposeEntry {
+    const table: SharedNetwork = {
+      wanAddresses: this.#networks.map(({ wan }) => wan),
+      hosts: this.#services.flatMap((service) => {
+        const host = service.kind === 'pod' ? undefined : this.#hostOf(service)
+        if (host === undefined) return []
+        const { owner, interfaces } = host
+        return [
+          {
+            name: targetName(service),
+            site: owner.site,
+            class: owner.linkClass,
+            addresses: interfaces.map(({ address }) => address),
+          },
+        ]
+      }),
+    }
+    this.#volumes['copies'] = { name: this.#copiesVolume, labels: { failover_role: 'service' } }
+    return {
+      environment: { FIREDRILL_SHARED_NETWORK: JSON.stringify(table) },
+      networks: Object.fromEntries(this.#networks.map(({ name, wan }) => [stackKey(name), { ipv4_address: wan }])),
+      volumes: [`copies:${copiesFolder}`],
+    }
+  }
+
+  #pod(host: Host): readonly [string, ComposeEntry] {
+    const { owner, settings, interfaces } = host
+    const pod = { ...owner, service: podOf(owner.service) }
+    const routes = this.#hosts
+      .filter((other) => other.owner.site !== null && other.owner.site !== owner.site)
+      .flatMap((other) => other.interfaces)
+      .filter(({ network }) => interfaces.some((own) => own.network === network))
+      .map(({ address, network }) => `${address}=${network.wan}`)
+    const providesTools = owner.kind === 'client' && this.#input.images.driver !== undefined
+    const entry = {
+      ...containerDefaults,
+      ...this.#networkSettings(host),
+      image: `firedrill-pod:${this.#allocation.tag}`,
+      init: false,
+      stop_signal: 'SIGKILL',
+      cap_add: ['NET_ADMIN'],
+      sysctls: filterKeys(settings.sysctls, (key) => key.startsWith('net.')),
+      environment: { FIREDRILL_ROUTES: routes.join(' ') },
+      labels: serviceLabels(pod),
+      volumes: providesTools ? [`${this.#volume(`tools-${owner.site}`, owner)}:${toolsFolder}`] : [],
+    }
+    return [composeKey(pod), entry]
+  }
+
+  #volume(key: string, { role }: Service, settings: ComposeEntry = {}): string {
+    if (this.#volumes[key] === undefined || role === 'replica')
+      this.#volumes[key] = { ...settings, labels: { failover_role: role } }
+    return key
+  }
+
+  /** Every volume, whether named, external or anonymous, becomes a new, labeled volume of the world. */
+  #mounts(
+    service: Service,
+    { volumes, volumes_from: inherited, tmpfs }: ComposeService,
+    image: Image,
+  ): readonly unknown[] {
+    const { copies, dockerRoot, project } = this.#input
+    const normalize = (path: unknown): string => String(path).replace(/\/?(:.*)?$/, '')
+    const covered = new Set([...volumes.map(({ target }) => target), ...[tmpfs].flat()].map(normalize))
+    const declared = inherited.length > 0 ? [] : image.volumes.filter((path) => !covered.has(normalize(path)))
+    return [...volumes, ...composeService.parse({ volumes: declared }).volumes].map((mount, index) => {
+      const { type, source, target } = mount
+      if (type === 'volume') {
+        const options = project.volumes[source ?? '']?.driver_opts
+        const key = source === undefined ? `${composeKey(service)}-${index}` : stackKey(source)
+        // Other driver options could point to the user's own data.
+        return {
+          ...mount,
+          source: this.#volume(key, service, options?.['type'] === 'tmpfs' ? { driver_opts: options } : {}),
+        }
+      }
+      const copy = type === 'bind' ? copies.get(source ?? '') : undefined
+      if (copy === undefined) return mount
+      // Only the short syntax creates a missing folder with both versions of Compose.
+      return `${dockerRoot}/volumes/${this.#copiesVolume}/_data${copy}:${target}:${mount.read_only === true ? 'ro' : 'rw'}`
+    })
+  }
+
+  #container(instance: Instance): ComposeEntry {
+    const { definition, images } = this.#input
+    const [service, settings] = [serviceOf(instance), this.#settingsOf(instance)]
+    const image = images.services[instance.source] as Image
+    const keysOf = (name = ''): readonly string[] =>
+      definition.topology.instances.filter(({ source }) => source === name).map(composeKey)
+    const linked = Object.fromEntries(
+      settings.links.map((link) => [link.split(':')[0], { condition: 'service_started' }]),
+    )
+    const dependencies = Object.entries({ ...linked, ...settings.depends_on }).flatMap(([name, condition]) =>
+      keysOf(name).map((key) => [key, condition]),
+    )
+    const namespaces = Object.entries(filterKeys(settings, (key) => ['pid', 'ipc'].includes(key))).map(
+      ([key, mode]) => [key, String(mode).replace(/(?<=^service:).+/, (name) => keysOf(name)[0] ?? name)],
+    )
+    return {
+      ...filterKeys(settings, (key) => ![...networkKeys, ...droppedKeys].includes(key)),
+      ...Object.fromEntries(namespaces),
+      ...this.#joinNetwork(service, settings),
+      image: image.reference,
+      // Compose passes the proxies in ~/.docker/config.json to containers.
+      environment: {
+        ...(definition.settings.allow.includes('internet') ? {} : { NO_PROXY: '*', no_proxy: '*' }),
+        ...settings.environment,
+      },
+      labels: { ...settings.labels, ...serviceLabels(service) },
+      deploy: filterKeys(settings.deploy, (key) => ['resources', 'restart_policy'].includes(key)),
+      depends_on: Object.fromEntries(dependencies),
+      volumes: this.#mounts(service, settings, image),
+      volumes_from: settings.volumes_from.map((each) =>
+        each.replace(/^(?:service:)?([^:]+)/, (_match, name: string) => keysOf(name)[0] ?? name),
+      ),
+    }
+  }
+
+  #joinNetwork(service: Service, settings = composeService.parse({})): ComposeEntry {
+    const host = this.#hostOf(service)
+    if (host === undefined) return { network_mode: 'host' }
+    const { owner } = host
+    if (owner.pod === undefined && owner.service === service.service) return this.#networkSettings(host)
+    return {
+      network_mode: `service:${composeKey({ site: owner.site, service: owner.pod ?? owner.service })}`,
+      sysctls: filterKeys(settings.sysctls, (key) => !key.startsWith('net.')),
+    }
+  }
+
+  #clients(area: Area): readonly (readonly [string, ComposeEntry])[] {
+    const { definition, secrets } = this.#input
+    const base = clientContainer(definition.topology, this.#allocation, area)
+    const settings = escapeDollars(JSON.stringify({ ...valueForSite(definition.clients, area), secrets }))
+    const client = { ...base, environment: { ...(base['environment'] as object), FIREDRILL_CLIENT: settings } }
+    return this.#services
+      .filter(({ kind, site }) => kind === 'client' && site === area)
+      .map((service) => [
+        composeKey(service),
+        {
+          ...(service.service === 'client' ? client : this.#driver(service, area)),
+          ...hostSettings,
+          ...this.#joinNetwork(service),
+          labels: serviceLabels(service),
+        },
+      ])
+  }
+
+  #driver(service: Service, area: Area): ComposeEntry {
+    const {
+      definition,
+      images: { driver: image },
+    } = this.#input
+    const { topology } = definition
+    const region = nearestRegion(topology, area)
+    const workload = localWorkload({ ...definition, instances: topology.instances }, region)
+    if (typeof workload === 'string' || !('command' in workload) || image === undefined)
+      throw new TypeError('the workload is not a command')
+    return escapeDollars({
+      image: image.reference,
+      init: true,
+      entrypoint: [`${toolsFolder}/busybox`, 'nc', '-ll', '-p', String(driverCommandPort), '-e', ...workload.command],
+      healthcheck: { disable: true },
+      environment: { NO_PROXY: '*', no_proxy: '*', FIREDRILL_REGION: region, ...workload.environment },
+      volumes: [
+        `tools-${area}:${toolsFolder}:ro`,
+        `${dirname(topology.file)}:/workload:ro`,
+        ...this.#mounts(service, composeService.parse({}), image),
+      ],
+    })
+  }
+}
+
+/** Pure. @throws EnvironmentError if a stated subnet is too small */
+export function buildWorldFile(input: WorldFileInput, allocation: WorldAllocation): ComposeFile {
+  return new WorldFile(input, allocation).build()
+}

@@ -1,0 +1,35 @@
+// Data loss that an operator accepted with `failover --accept-data-loss`.
+import type { TimelineEvent } from '#protocol/timeline.ts'
+import type { AckedWrite } from '#harness/measure/history/operations.ts'
+import type { Cause } from '#harness/measure/incidents/causes.ts'
+import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
+import type { DrillRecord } from '#harness/measure/record/record.ts'
+import { allLeaves } from '#harness/runbook/method.ts'
+
+/** Latest epoch in which an operator accepted data loss after a disk failure; 0 if never. */
+export function lastAcceptedLossEpoch(record: Pick<DrillRecord, 'events'>): number {
+  return lossesAccepted(record).reduce((highest, { epoch = 0 }) => Math.max(highest, epoch), 0)
+}
+
+/** Events in which controllers actually accepted data loss. A command may permit loss without needing it. */
+function lossesAccepted({ events }: Pick<DrillRecord, 'events'>): readonly TimelineEvent[] {
+  return events.filter(({ kind, detail }) => kind === 'fenced' && detail?.['way'] === 'loss-accepted')
+}
+
+/** Whether the cause is a command that permitted data loss, and the controllers used that permission. */
+function acceptsLoss(record: DrillRecord, { t0Ns }: Cause): boolean {
+  const commands = record.steps.filter(({ action, fromNs }) => action !== null && BigInt(fromNs) >= t0Ns)
+  const own = commands.find(({ fromNs }) => BigInt(fromNs) === t0Ns)
+  const next = commands.find(({ fromNs }) => BigInt(fromNs) > t0Ns)
+  return (
+    allLeaves(record.runbook).some(({ at, step }) => at === own?.at && step.action?.['accept-data-loss'] === true) &&
+    lossesAccepted(record).some(({ atNs }) => BigInt(atNs) > t0Ns && BigInt(atNs) <= BigInt(next?.fromNs ?? atNs))
+  )
+}
+
+export function acceptedLoss({ record, lostByCause }: MeasurementContext): readonly AckedWrite[] {
+  const below = lastAcceptedLossEpoch(record)
+  return [...lostByCause]
+    .flatMap(([cause, writes]) => (cause !== null && acceptsLoss(record, cause) ? writes : []))
+    .filter(({ epoch }) => (epoch ?? 0) < below)
+}

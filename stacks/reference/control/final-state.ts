@@ -1,0 +1,48 @@
+// Reads and compares one data set's stores after a drill.
+import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
+import type { DataSetAdapter } from '#harness/stack.ts'
+import { includesTarget } from '#world/deployment.ts'
+import { lastAcceptedLossEpoch } from '../analysis/accepted-loss.ts'
+import { storesForEntity } from '../final-reads/entity.ts'
+import { FinalStores } from '../final-reads/final-reads.ts'
+import { orderEntity, readOrders } from '../final-reads/orders.ts'
+import { prepareReaders } from '../final-reads/readers.ts'
+import { currentPrimary } from './conditions.ts'
+import type { DataSetView } from './data-set-view.ts'
+import { readDormantTargets, withoutDormant } from './sizes.ts'
+import { readWorldView } from './view-world.ts'
+
+/** @throws Error if a store does not respond */
+export async function prepareFinalReads(view: DataSetView): ReturnType<DataSetAdapter['beginDrill']> {
+  const { world, dataSet, topology } = view
+  const readers = await prepareReaders(
+    storesForEntity(view, orderEntity, await readDormantTargets(world)),
+    topology.home,
+  )
+  return async ({ drill, operations, events, progress, signal, isInterrupted, failureOf }) => {
+    const snapshot = await readWorldView(view)
+    const { dormant } = snapshot.sizes
+    const running = (await world.containers()).filter(({ state }) => state === 'running').map(({ site }) => site)
+    const acked = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
+    await using stores = new FinalStores({
+      view: storesForEntity(view, orderEntity, dormant),
+      drill,
+      primary: currentPrimary(snapshot),
+      live: dataSet.replicas.filter(
+        (site) => running.includes(site) && !includesTarget(dormant, { site, service: 'postgres' }),
+      ),
+      finalRead: readOrders,
+      readers,
+      acceptedLossEpoch: lastAcceptedLossEpoch({ events }),
+      ackedIds: [...new Set(acked.flatMap(({ id }) => id ?? []))],
+      withinMs: 30_000,
+      settleWithinMs: 10_000,
+      signal,
+      failureOf,
+    })
+    const finalReads = await progress.step('Final reads', (note) => stores.read(note))
+    const agreement = await progress.step('Compare the stores of all regions', (note) => stores.compare(note))
+    const checks = [checkAllStoresRead(stores.problems, isInterrupted)]
+    return { finalReads, agreement, checks, topology: withoutDormant(topology, dormant) }
+  }
+}

@@ -1,0 +1,208 @@
+// Sends operator commands (switchover, failover, failback) through the gateway to any responsive controller.
+import type { CommandWatcher, OperatorCommand } from '#harness/drill/stack-support.ts'
+import { type MoveReply, moveReply } from '#protocol/reference/controller.ts'
+import { otherElectors } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import { CallRefused } from '#runtime/call-refused.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import type { DataSetView } from './data-set-view.ts'
+import { queryController } from './query-status.ts'
+import { currentPrimary, acceptsWrites } from './conditions.ts'
+import { scaleDown, scaleUp } from './scaling.ts'
+import { GatewayFailed } from '#world/site-http.ts'
+import { readWorldView } from './view-world.ts'
+
+const moveTimeoutMs = 60_000
+
+/** Called once a responsive controller is found, just before the command is sent. */
+type OnSend = () => Promise<void>
+
+/**
+ * A target at its standby size is scaled up first.
+ * @throws EnvironmentError if the command is rejected, no controller responds, or the outcome is unknown
+ */
+export async function switchover(
+  view: DataSetView,
+  to: Region,
+  onSend?: OnSend,
+  signal?: AbortSignal,
+): Promise<MoveReply> {
+  await scaleUp(view, to, signal)
+  const candidates = [to, ...otherElectors(view.topology, to)]
+  return sendCommand(view, '/switchover', { dataSet: view.dataSet.name, to }, candidates, onSend)
+}
+
+/** @throws EnvironmentError if the command is rejected, no controller responds, or the outcome is unknown */
+export async function failover(
+  view: DataSetView,
+  options: { readonly to: Region | null; readonly acceptDataLoss: boolean },
+  onSend?: OnSend,
+): Promise<MoveReply> {
+  const body = {
+    dataSet: view.dataSet.name,
+    acceptDataLoss: options.acceptDataLoss,
+    ...(options.to === null ? {} : { to: options.to }),
+  }
+  const { home } = view.topology
+  const first = options.to ?? view.dataSet.replicas.find((region) => region !== home) ?? home
+  return sendCommand(view, '/failover', body, [first, ...otherElectors(view.topology, first)], onSend)
+}
+
+/** Returns the region that should become primary, or null if the controllers choose. */
+function moveDestination({ kind, to }: OperatorCommand, { topology }: DataSetView): Region | null {
+  return kind === 'failback' ? topology.home : to
+}
+
+interface PrimaryState {
+  readonly view: DataSetView
+  readonly isThere: boolean
+  readonly takesWrites: boolean
+}
+
+/** False if the destination has no replica of the data set. */
+function canGo(view: DataSetView, move: OperatorCommand): boolean {
+  const goal = moveDestination(move, view)
+  return goal === null || view.dataSet.replicas.includes(goal)
+}
+
+async function placesOf(views: readonly DataSetView[], move: OperatorCommand): Promise<readonly PrimaryState[]> {
+  return Promise.all(
+    views
+      .filter((view) => canGo(view, move))
+      .map(async (view) => {
+        const [goal, snapshot] = [moveDestination(move, view), await readWorldView(view)]
+        return {
+          view,
+          isThere: goal !== null && currentPrimary(snapshot) === goal,
+          takesWrites: acceptsWrites(snapshot),
+        }
+      }),
+  )
+}
+
+/** Returns a message if every primary is already at its destination, otherwise null. */
+export async function explainRedundancy(views: readonly DataSetView[], move: OperatorCommand): Promise<string | null> {
+  if (!(await placesOf(views, move)).every(({ isThere }) => isThere)) return null
+  return `region ${[...new Set(views.map((view) => moveDestination(move, view)))].join(', ')} is already primary`
+}
+
+/**
+ * Selects the data sets that a command would move. A failover, which causes an outage, skips those that accept writes.
+ * If none remains, selects the first, so that the operator still gets a controller's response.
+ * @throws EnvironmentError if the destination has no replica of any data set
+ */
+export async function selectDataSetsToMove(
+  views: readonly DataSetView[],
+  move: OperatorCommand,
+): Promise<readonly DataSetView[]> {
+  if (!views.some((view) => canGo(view, move))) {
+    const held = views.map(({ dataSet }) => `${dataSet.name} (${dataSet.replicas.join(', ')})`).join(' or ')
+    throw new EnvironmentError(`region ${move.to} has no replica of ${held}; choose a region that has one`)
+  }
+  if (views.length === 1) return views
+  const places = await placesOf(views, move)
+  const concerned = places.filter((each) => !each.isThere && !(move.kind === 'failover' && each.takesWrites))
+  return concerned.length === 0 ? views.slice(0, 1) : concerned.map(({ view }) => view)
+}
+
+/**
+ * Sends the command for all data sets in parallel. After a planned move, scales the other regions down.
+ * @throws EnvironmentError with all failures, once every command has finished
+ */
+export async function movePrimaries(
+  views: readonly DataSetView[],
+  move: OperatorCommand,
+  watcher: CommandWatcher,
+): Promise<void> {
+  const failures: { readonly name: string; readonly error: Error }[] = []
+  await Promise.all(
+    views.map(async (view) => {
+      const { name, place } = view.dataSet
+      const to = moveDestination(move, view)
+      const notifySend = async (): Promise<void> => watcher.onSend?.(name, to)
+      const pending =
+        move.kind === 'failover'
+          ? failover(view, { to, acceptDataLoss: move.acceptDataLoss }, notifySend)
+          : switchover(view, to ?? view.topology.home, notifySend, watcher.signal)
+      const error = await pending.then(
+        ({ primary, epoch, reason }) => {
+          watcher.report(
+            `region ${primary ?? 'none'} is primary${place === 0 ? '' : ` of ${name}`} in epoch ${epoch}: ${reason}`,
+          )
+          return null
+        },
+        (failure: Error) => failure,
+      )
+      if (error !== null) failures.push({ name, error })
+      await watcher.ended?.(name, error === null ? null : error.message)
+      if (error === null && move.kind !== 'failover') await scaleDownAfter(view, await pending, watcher)
+    }),
+  )
+  const [first] = failures
+  if (first === undefined) return
+  if (views.length === 1 || failures.some(({ error }) => !(error instanceof EnvironmentError))) throw first.error
+  const reasons = failures.map(({ name, error }) => `${name}: ${error.message}`)
+  throw new EnvironmentError(reasons.join('; '), { cause: first.error })
+}
+
+/** A failure to scale down is reported but does not fail the move. */
+async function scaleDownAfter(
+  view: DataSetView,
+  { primary, epoch }: MoveReply,
+  watcher: CommandWatcher,
+): Promise<void> {
+  if (primary !== null)
+    await scaleDown(view, { primary, epoch, hasClients: true }, watcher.signal).catch((error: unknown) =>
+      watcher.report(messageOf(error)),
+    )
+}
+
+/** Sends the command to the first responsive controller. Never retries, because it may already have taken effect. */
+async function sendCommand(
+  view: DataSetView,
+  path: '/switchover' | '/failover',
+  body: unknown,
+  candidates: readonly Region[],
+  onSend: OnSend = async () => {},
+): Promise<MoveReply> {
+  const region = await firstResponsive(view, candidates)
+  await onSend()
+  const move = path.slice(1)
+  const statusCommand = `./firedrill status --world ${view.world.name}`
+  try {
+    const reply = await view.control(`controller.${region}`, {
+      method: 'POST',
+      path,
+      body,
+      reply: moveReply,
+      timeoutMs: moveTimeoutMs,
+    })
+    if (reply.done) return reply
+    throw new CallRefused(path, 409, reply)
+  } catch (error) {
+    if (error instanceof GatewayFailed)
+      throw new EnvironmentError(
+        `controller ${region} did not report the outcome of the ${move} (${error.message}). It may still complete; check with ${statusCommand} before retrying`,
+        { cause: error },
+      )
+    if (!(error instanceof CallRefused)) throw error
+    const refusal = moveReply.safeParse(error.body)
+    const reason = refusal.success ? `controller ${region} reported: ${refusal.data.reason}` : error.message
+    throw new EnvironmentError(`the ${move} failed: ${reason}; see: ${statusCommand}`, { cause: error })
+  }
+}
+
+async function firstResponsive(view: DataSetView, candidates: readonly Region[]): Promise<Region> {
+  for (const region of candidates) {
+    try {
+      await queryController(view, region, 2000)
+      return region
+    } catch {
+      // Try the next candidate.
+    }
+  }
+  throw new EnvironmentError(
+    `no controller of world ${view.world.name} is responding; see: ./firedrill status --world ${view.world.name}`,
+  )
+}

@@ -1,0 +1,41 @@
+// A session with one region's Postgres, through the gateway.
+import { portsOf } from '#protocol/reference/data-set.ts'
+import type { Region } from '#protocol/sites.ts'
+import { Session } from '#runtime/postgres.ts'
+import type { DataSetView } from './data-set-view.ts'
+
+export interface RegionSession extends AsyncDisposable {
+  readonly session: Session
+}
+
+const connectTimeoutMs = 5000
+
+/** Connects as role `firedrill`. @param purpose suffix of `application_name` @throws Error after 5 s without a connection */
+export async function openRegionSession(
+  { dataSet, world: { gateway, secrets } }: Pick<DataSetView, 'dataSet' | 'world'>,
+  region: Region,
+  purpose: string,
+): Promise<RegionSession> {
+  const forward = await gateway.forward(`postgres.${region}`, portsOf(dataSet).postgres)
+  try {
+    const session = await Session.open({
+      host: '127.0.0.1',
+      port: forward.port,
+      user: 'firedrill',
+      password: secrets.postgres,
+      database: 'firedrill',
+      applicationName: `firedrill-${purpose}`,
+      connectTimeoutMs,
+    })
+    return {
+      session,
+      async [Symbol.asyncDispose]() {
+        session.close()
+        await forward.close()
+      },
+    }
+  } catch (error) {
+    await forward.close()
+    throw error
+  }
+}

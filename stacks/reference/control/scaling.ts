@@ -1,0 +1,93 @@
+// Provisioning requests for a planned move: scale the destination up first, and the other regions down afterwards.
+import { otherRegions, valueForSite } from '#protocol/layout.ts'
+import { isCold } from '#protocol/reference/patterns/patterns.ts'
+import { latestJobPerRegion, provisionJob, type ProvisionRequest } from '#protocol/provisioner.ts'
+import type { Region } from '#protocol/sites.ts'
+import { steeringModes } from '#protocol/steering.ts'
+import { refusalReason } from '#runtime/call-refused.ts'
+import { waitUntil } from '#runtime/wait.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import type { DataSetView } from './data-set-view.ts'
+import { currentEpoch } from './conditions.ts'
+import { hasStandbySize } from './sizes.ts'
+import { readWorldView } from './view-world.ts'
+import { readProvisioner } from './provisioner-calls.ts'
+
+const readyWithinMs = 60_000
+/** Allows for copying the whole data set over the WAN. */
+const filledWithinMs = 120_000
+/** Time for all load balancers and DNS servers to notice that a gate is not ready. */
+const noticedWithinMs = 2000
+
+/** @throws EnvironmentError with the provisioner's reason */
+async function requestSize(view: DataSetView, body: ProvisionRequest): Promise<void> {
+  await view.world.gateway
+    .wan({ method: 'POST', path: '/provisioner/orders', body, reply: provisionJob, timeoutMs: 3000 })
+    .catch((error: unknown) => {
+      const problem = `region ${body.region} can't be scaled ${body.size === 'full' ? 'up' : 'down'}`
+      const statusCommand = `./firedrill chaos status --world ${view.world.name}`
+      throw new EnvironmentError(`${problem}: ${refusalReason(error)}; see: ${statusCommand}`, { cause: error })
+    })
+}
+
+/**
+ * Scales a region to full size if necessary and waits until it serves requests. Does nothing if the epoch is unknown,
+ * because the controllers then reject the move with a better explanation.
+ * @throws EnvironmentError if the provisioner refuses, or the region does not serve in time; Interrupted
+ */
+export async function scaleUp(view: DataSetView, region: Region, signal = new AbortController().signal): Promise<void> {
+  if (!hasStandbySize(view.topology)) return
+  const { orders, broken } = await readProvisioner(view.world)
+  const last = latestJobPerRegion(orders).find((order) => order.region === region)
+  if (last === undefined || (last.size === 'full' && last.doneNs !== null)) return
+  if (last.size === 'standby') {
+    const record = currentEpoch(await readWorldView(view))
+    if (record === null) return
+    await requestSize(view, { region, size: 'full', epoch: record.epoch })
+  }
+  const poll = async (): Promise<readonly string[]> => {
+    const { sizes, agents, readyForReads, unreadyStores } = await readWorldView(view)
+    const hasData = valueForSite(agents, region)?.empty === false
+    const serves = hasData && valueForSite(readyForReads, region) && valueForSite(unreadyStores, region).length === 0
+    return [...sizes.missing, ...(serves ? [] : [`region ${region} does not serve yet`])]
+  }
+  const withinMs = (isCold(view.topology.pattern) ? filledWithinMs : readyWithinMs) + (broken?.delayMs ?? 0)
+  const missing = await waitUntil(poll, withinMs, signal)
+  if (missing.length > 0)
+    throw new EnvironmentError(
+      `region ${region} was not scaled up within ${withinMs / 1000} s: ${missing.join('; ')}; see: ./firedrill status --world ${view.world.name}`,
+    )
+}
+
+/** Scaling down a cold standby erases its disks, which are the only other copy until a backup has been replicated. */
+async function untilArchived(view: DataSetView, primary: Region, signal: AbortSignal): Promise<void> {
+  const poll = async (): Promise<readonly string[]> => {
+    const { agents, unarchived } = await readWorldView(view)
+    return valueForSite(agents, primary)?.state === 'primary'
+      ? unarchived
+      : [`cannot get the archive status of ${primary}`]
+  }
+  const missing = await waitUntil(poll, filledWithinMs, signal)
+  if (missing.length > 0) throw new EnvironmentError(`no region was scaled down: ${missing.join('; ')}`)
+}
+
+/**
+ * Requests standby size for all regions except the primary's, without waiting. The provisioner rejects the request if it
+ * has seen a later epoch.
+ * @param hasClients drain the regions first; with DNS steering, this includes the TTL
+ * @throws EnvironmentError if the provisioner refuses
+ */
+export async function scaleDown(
+  view: DataSetView,
+  { primary, epoch, hasClients }: { readonly primary: Region; readonly epoch: number; readonly hasClients: boolean },
+  signal = new AbortController().signal,
+): Promise<void> {
+  const { topology } = view
+  if (!hasStandbySize(topology)) return
+  if (isCold(topology.pattern)) await untilArchived(view, primary, signal)
+  const drainMs = hasClients
+    ? noticedWithinMs + (steeringModes[topology.steering].usesDns ? topology['dns-ttl'] : 0)
+    : 0
+  for (const region of otherRegions(topology, primary))
+    await requestSize(view, { region, size: 'standby', epoch, drainMs })
+}

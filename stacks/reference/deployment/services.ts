@@ -1,0 +1,59 @@
+// The containers of the reference stack.
+import { sitesOf } from '#protocol/layout.ts'
+import { type AreaHost, hostClass, hostsOf, type RegionHost } from '#protocol/reference/hosts.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { ports, type Region, type Site } from '#protocol/sites.ts'
+import type { Service } from '#world/deployment.ts'
+import { cpuShares } from '#world/docker/cpu-shares.ts'
+import type { FailoverRole } from '#world/failover-roles.ts'
+
+export type Host = RegionHost | AreaHost
+
+export interface ReferenceService extends Service {
+  readonly service: Host
+  readonly site: Site
+  readonly hostNumber: number
+}
+
+/** A delay in these would be measured as network latency or detected as a failure. */
+const critical = cpuShares.client
+const serving = 2048
+/** No client waits for these. */
+const background = 512
+
+/** In start order; Kafka takes longest. A host without `role` has the role of its region. */
+export const hosts: Readonly<Record<Host, { port: number; cpuShares: number; role?: FailoverRole }>> = {
+  etcd: { port: ports.etcd, cpuShares: critical, role: 'quorum-member' },
+  // Critical for the agent, which runs Postgres and bulk copies at a lower priority inside the container.
+  postgres: { port: ports.control, cpuShares: critical },
+  controller: { port: ports.control, cpuShares: critical, role: 'arbiter' },
+  redis: { port: ports.redis, cpuShares: serving },
+  app: { port: ports.app, cpuShares: serving },
+  // Every write passes through one gate's single thread. With less, it cannot clear the backlog that a switchover leaves.
+  gate: { port: ports.control, cpuShares: 2 * critical },
+  dns: { port: ports.control, cpuShares: serving, role: 'steering' },
+  bridge: { port: ports.control, cpuShares: background },
+  objects: { port: ports.control, cpuShares: serving / 2 },
+  resolver: { port: ports.dns, cpuShares: critical, role: 'steering' },
+  glb: { port: ports.glb, cpuShares: critical, role: 'steering' },
+  client: { port: ports.control, cpuShares: critical, role: 'client' },
+  kafka: { port: ports.kafka, cpuShares: background },
+}
+
+export function configuredRole(site: string, home: Region): 'primary' | 'standby' {
+  return site === home ? 'primary' : 'standby'
+}
+
+export function referenceServices(topology: ReferenceTopology): readonly ReferenceService[] {
+  return sitesOf(topology).flatMap((site) => {
+    const numbers = hostsOf(topology, site)
+    const role = configuredRole(site, topology.home)
+    return (Object.keys(hosts) as Host[]).flatMap((service): ReferenceService[] => {
+      const hostNumber = numbers[service]
+      if (hostNumber === undefined) return []
+      const kind = service === 'client' ? 'client' : 'stack'
+      const linkClass = hostClass(topology, site, hostNumber)
+      return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...hosts[service] }]
+    })
+  })
+}

@@ -1,0 +1,76 @@
+// The reference stack's part of `status`: roles and epochs from the controllers, sizes and capacity.
+import { electorateOf } from '#protocol/layout.ts'
+import type { ControllerStatus } from '#protocol/reference/controller.ts'
+import type { DataSet } from '#protocol/reference/data-set.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { Region } from '#protocol/sites.ts'
+import { readWorldCapacity, type WorldCapacity } from '../control/capacity.ts'
+import { type DataSetView, dataSetViews, ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
+import { queryController } from '../control/query-status.ts'
+import { readStandbyRegions } from '../control/sizes.ts'
+import { unmetArchiveConditions } from '../control/view-world.ts'
+
+const timeoutMs = 2500
+
+export interface Controllers {
+  readonly topology: ReferenceTopology
+  /** Status of each controller, including a witness. If one does not respond, `status` is null and `reason` is set. */
+  readonly controllers: readonly {
+    readonly region: Region
+    readonly status: ControllerStatus | null
+    readonly reason: string | null
+  }[]
+  /** Controller statuses for each additional data set. */
+  readonly others: readonly {
+    readonly dataSet: DataSet
+    readonly controllers: Controllers['controllers']
+  }[]
+}
+
+export interface ReferenceDetails extends Controllers {
+  /** Regions that the provisioner has set to standby size. Empty if the WAN is unreachable. */
+  readonly standbys: readonly Region[]
+  /** Object store problems of the first data set. Empty if it has no primary. */
+  readonly unarchived: readonly string[]
+  /** Capacity of the stores. Null if the WAN is not running. */
+  readonly room: WorldCapacity | null
+}
+
+/** @param world null if it is unreachable for `reason` */
+export async function readReferenceDetails(
+  topology: ReferenceTopology,
+  world: ReferenceWorld | null,
+  reason: string,
+): Promise<ReferenceDetails> {
+  if (world === null) {
+    const controllers = electorateOf(topology).map((region) => ({ region, status: null, reason }))
+    return { topology, controllers, others: [], standbys: [], unarchived: [], room: null }
+  }
+  const [all, room, standbys] = await Promise.all([
+    readControllers(world),
+    readWorldCapacity(world),
+    readStandbyRegions(world).catch(() => []),
+  ])
+  const primary = all.controllers.find(({ status }) => status?.holdsEpoch === true)?.status?.epoch?.primary ?? null
+  const unarchived = primary === null ? [] : await unmetArchiveConditions(ordersView(world), primary)
+  return { ...all, standbys, unarchived, room }
+}
+
+export async function readControllers(world: ReferenceWorld): Promise<Controllers> {
+  const [first, ...others] = await Promise.all(
+    dataSetViews(world).map(async (view) => ({ dataSet: view.dataSet, controllers: await controllersOf(view) })),
+  )
+  return { topology: world.topology, controllers: first?.controllers ?? [], others }
+}
+
+function controllersOf(view: DataSetView): Promise<Controllers['controllers']> {
+  return Promise.all(electorateOf(view.topology).map((region) => controllerOf(view, region)))
+}
+
+async function controllerOf(view: DataSetView, region: Region): Promise<Controllers['controllers'][number]> {
+  try {
+    return { region, status: await queryController(view, region, timeoutMs), reason: null }
+  } catch (error) {
+    return { region, status: null, reason: (error as Error).message }
+  }
+}

@@ -1,0 +1,61 @@
+// The capabilities and runbook defaults of the reference stack.
+import { formatMs } from '#harness/runbook/objectives.ts'
+import type { StackDescription } from '#harness/stack.ts'
+import { storesIn } from '#protocol/reference/hosts.ts'
+import type { Placement } from '#protocol/reference/placement.ts'
+import { storeLabels, storeNames } from '#protocol/reference/stores.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { RunbookDefaults } from '#protocol/runbook.ts'
+import { steeringModes } from '#protocol/steering.ts'
+import { workloadNames } from '#protocol/workload.ts'
+import { formatSettingValue } from '#world/topology-difference.ts'
+
+const defaults: RunbookDefaults = {
+  objectives: { rto: 8000, 'rto-first-write': 3000, rpo: 0, 'failback-failed': 0 },
+  'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 },
+  within: {
+    suspected: 30_000,
+    'failover-complete': 30_000,
+    'write-acked': 60_000,
+    steady: 60_000,
+    resynced: 120_000,
+    'home-primary': 60_000,
+  },
+  timeout: 3000,
+}
+
+/** Omits the sites, settings that have no effect, and unused features. */
+function isRelevant(name: string, value: unknown, topology: ReferenceTopology): boolean {
+  if (value == null || ['stack', 'regions', 'areas', 'witness', 'links'].includes(name)) return false
+  if (name === 'max-loss' || name === 'accept-data-loss') return topology.commit === 'async'
+  if (name === 'dns-ttl') return steeringModes[topology.steering].usesDns
+  if (name === 'backups' || name === 'attachments') return value === true
+  if (name === 'failover-region') return value !== 'most-wal'
+  if (name === 'stream-ahead') return value === false
+  return typeof value !== 'object' || Object.keys(value).length > 0
+}
+
+function formatSetting([name, value]: readonly [string, unknown]): string {
+  if (name === 'replicas' || name === 'stores')
+    return Object.entries(value as Placement)
+      .map(([component, regions = []]) => `${component} in ${regions.join(',') || 'no region'}`)
+      .join('; ')
+  if (typeof value !== 'number') return `${name} ${formatSettingValue(value)}`
+  return `${name} ${name === 'disk' ? `${value / 2 ** 20} MiB` : formatMs(value)}`
+}
+
+export function describeReference(topology: ReferenceTopology): StackDescription {
+  return {
+    label: topology.pattern,
+    summary: Object.entries(topology)
+      .filter(([name, value]) => isRelevant(name, value, topology))
+      .map(formatSetting)
+      .join('; '),
+    stores: storesIn(topology, storeNames).map((name) => ({ name, label: storeLabels[name] })),
+    workloads: topology.app === null ? workloadNames : ['set'],
+    hasPrimary: true,
+    hasEpochs: true,
+    commands: ['switchover', 'failover', 'failback'],
+    defaults,
+  }
+}

@@ -1,0 +1,194 @@
+// Backup faults: corruption of one backup on disk, and deletion of all backups by an attacker with the store's key.
+import { z } from 'zod'
+import type { FaultKind } from '#protocol/faults.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { backupBucket, deletedReply, repositoryOf, undeleteRequest } from '#protocol/reference/backups.ts'
+import { regionAt } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
+import { waitUntil } from '#runtime/wait.ts'
+import { listBackups, takeBackup, verifyBackups } from '../control/backups.ts'
+import { queryObjectStore, readObjectStoreStatus } from '../control/object-stores.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
+import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { claimOn } from '#chaos/claims.ts'
+import { runShellScript } from './lost-disk.ts'
+import { runningTargets } from './stores.ts'
+import { runningContainerNames } from '#chaos/proof/network-probes.ts'
+import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
+import { targetName } from '#world/running-world.ts'
+import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
+
+const copiedWithinMs = 60_000
+/** Generous, because the store makes one request per object version. */
+const deletedWithinMs = 30 * 60_000
+const volume = '/var/lib/firedrill/objects'
+const aside = `${volume}/whole`
+
+export const needsBackups = {
+  checkTopology: ({ backups }) =>
+    backups ? null : { expected: 'expected topology.backups: true', found: 'no backups' },
+  impossible: ({ topology }) =>
+    Promise.resolve(topology.backups ? null : 'this world has no backups. Recreate it with --set backups=true'),
+} satisfies Partial<FaultHandler<FaultKind, ReferenceTopology>>
+
+const storeFaultDefaults = {
+  ...needsBackups,
+  movesRole: 'never',
+  touches: (topology, { target }) => servicesOf(topology, target).map(targetName),
+  requiredContainers: (topology, { target }) => servicesOf(topology, target).map(targetName),
+} satisfies Partial<FaultHandler<FaultKind, ReferenceTopology>>
+
+const targetRegions = ({ topology }: ReferenceWorld, target: string): readonly Region[] =>
+  servicesOf(topology, target).map(({ site }) => regionOf(topology, site ?? ''))
+
+async function runningStores(world: ReferenceWorld): Promise<readonly Region[]> {
+  const running = await runningContainerNames(world)
+  return world.topology.regions.filter((region) => running.has(`objects.${region}`))
+}
+
+/** Returns the regions whose backup list satisfies the predicate within a minute. Other regions may be partitioned. */
+async function storesWhere(
+  world: ReferenceWorld,
+  predicate: (labels: readonly string[]) => boolean,
+): Promise<readonly Region[]> {
+  const all = await runningStores(world)
+  const found = new Set<Region>()
+  const poll = async (): Promise<readonly string[]> => {
+    for (const region of all.filter((each) => !found.has(each)))
+      if (predicate((await listBackups(ordersView(world), region)).backups.map(({ label }) => label))) found.add(region)
+    return all.filter((each) => !found.has(each))
+  }
+  await waitUntil(poll, copiedWithinMs, new AbortController().signal)
+  return all.filter((each) => found.has(each))
+}
+
+/** Script that saves a copy of the backup's largest file, then overwrites 512 bytes in the middle of the original. */
+const corruptScript = (folder: string): string =>
+  `set -e; file=$(ls -S ${folder}/bundle/* | head -n 1); mkdir ${aside}.next; cp "$file" ${aside}.next/content
+  echo "$file" > ${aside}.next/name; mv ${aside}.next ${aside}
+  yes rotten | head -c 512 | dd of="$file" bs=1 seek=$(($(stat -c %s "$file") / 2)) conv=notrunc status=none`
+const restoreScript = `set -e; if [ -d ${aside} ]; then cat ${aside}/content > "$(cat ${aside}/name)"; fi; rm -rf ${aside} ${aside}.next`
+
+async function corruptedStores(world: ReferenceWorld, target: string): Promise<readonly string[]> {
+  const running = await runningContainerNames(world)
+  const stores = servicesOf(world.topology, target).filter((each) => running.has(targetName(each)))
+  const results = await Promise.all(stores.map((store) => world.exec(store, ['test', '-d', aside])))
+  return stores.filter((_, index) => results[index]?.exitCode === 0).map(targetName)
+}
+
+export const badBackup: FaultHandler<'bad-backup', ReferenceTopology> = {
+  ...storeFaultDefaults,
+  summary: 'take a backup and corrupt it on the disks of the target object stores',
+  expected: (_, spec) => `no effect until the newest backup in ${spec.target} is verified or restored`,
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('disk')),
+  detail: () => ({}),
+
+  async inject(world, { target }) {
+    const stores = await runningTargets(world, target)
+    const { epoch, label } = await takeBackup(ordersView(world), 'incr')
+    await storesWhere(world, (labels) => labels.includes(label))
+    const { name } = ordersView(world).dataSet
+    const folder = `${volume}/buckets/${backupBucket}/${repositoryOf(name, epoch)}/backup/${name}/${label}`
+    return timeOnWanClock(world, () =>
+      Promise.all(stores.map((store) => runShellScript(world, store, corruptScript(folder)))),
+    )
+  },
+
+  async prove(world, { target }) {
+    const running = await runningStores(world)
+    const hit = targetRegions(world, target).filter((region) => running.includes(region))
+    if (hit.length === 0) throw new FaultUnproven(`no object store in ${target} is running`)
+    const results = hit.map(async (region) => {
+      const damaged = (await verifyBackups(ordersView(world), region)).backups.find(({ flaw }) => flaw !== null)
+      if (damaged === undefined) throw new FaultUnproven(`verification found no damaged backup in objects.${region}`)
+      return `objects.${region}: backup ${damaged.label} is damaged (${damaged.flaw})`
+    })
+    return (await Promise.all(results)).join('; ')
+  },
+
+  async probeEnded(world, { target }) {
+    return (await corruptedStores(world, target)).length > 0
+      ? null
+      : `no running store in ${target} has a corrupted backup`
+  },
+
+  async heal(world, { target }) {
+    // A stopped store must not block the others. It is healed once it is running again.
+    await settleAllOrThrow(
+      servicesOf(world.topology, target).map((store) => runShellScript(world, store, restoreScript)),
+    )
+  },
+
+  async isHealed(world, { target }) {
+    return (await corruptedStores(world, target)).length === 0
+      ? `the corrupted backup in ${target} has been repaired`
+      : null
+  },
+}
+
+const targetRegion = (world: ReferenceWorld, target: string): Region => regionAt(targetRegions(world, target), 0)
+
+function deletedIn(world: ReferenceWorld, target: string, detail: unknown): Promise<z.infer<typeof deletedReply>> {
+  const path = `/deleted?since=${undeleteRequest.parse(detail).since}`
+  return queryObjectStore(
+    world,
+    targetRegion(world, target),
+    { method: 'GET', path, reply: deletedReply },
+    deletedWithinMs,
+  )
+}
+
+export const backupsDeleted: FaultHandler<'backups-deleted', ReferenceTopology> = {
+  ...storeFaultDefaults,
+  summary: 'delete every object in a store, as ransomware would; healing restores the locked versions',
+  expected: (_, spec) =>
+    `${spec.target} refuses to remove any version; the deletes are copied, and no store lists a backup`,
+  claims: () => ['broken:backups'],
+  validate: (topology, { target }) =>
+    servicesOf(topology, target).length === 1
+      ? []
+      : [
+          {
+            key: 'target',
+            expected: 'expected one store: replication copies its deletes',
+            found: JSON.stringify(target),
+          },
+        ],
+  detail: () => ({}),
+
+  async survey(world, { target }) {
+    await runningTargets(world, target)
+    return { since: (await readObjectStoreStatus(world, targetRegion(world, target))).newest }
+  },
+
+  inject(world, { target }) {
+    const call = { method: 'POST', path: '/delete-all', reply: z.unknown() } as const
+    return timeOnWanClock(world, () => queryObjectStore(world, targetRegion(world, target), call, deletedWithinMs))
+  },
+
+  async prove(world, { target, detail }) {
+    const without = await storesWhere(world, (labels) => labels.length === 0)
+    if (!without.includes(targetRegion(world, target)))
+      throw new FaultUnproven(`${target} still lists backups after the deletion`)
+    const { keys, kept } = await deletedIn(world, target, detail)
+    return `${keys} objects are deleted, and no backup is listed in region ${without.join(', ')}; object lock preserved the versions of ${kept}`
+  },
+
+  async probeEnded(world, { target }) {
+    return (await listBackups(ordersView(world), targetRegion(world, target))).backups.length === 0
+      ? null
+      : `${target} lists a backup`
+  },
+
+  async heal(world, { target, detail }) {
+    const call = { method: 'POST', path: '/undelete', body: undeleteRequest.parse(detail), reply: z.unknown() } as const
+    await queryObjectStore(world, targetRegion(world, target), call, deletedWithinMs)
+  },
+
+  async isHealed(world, { target, detail }) {
+    if ((await deletedIn(world, target, detail)).keys > 0) return null
+    const { backups } = await listBackups(ordersView(world), targetRegion(world, target))
+    return `all objects are restored, and ${target} lists ${backups.length === 1 ? '1 backup' : `${backups.length} backups`}`
+  },
+}

@@ -1,0 +1,110 @@
+// Fills a Postgres node's disk (topology `disk: SIZE`). The WAN container also mounts that file system, so it can be
+// filled and emptied even if Postgres hangs or cannot start.
+import { z } from 'zod'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { isRegion } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import { diskFolder } from '../deployment/compose-entries.ts'
+import { type Target, targetName } from '#world/running-world.ts'
+import { checkContainersRunning, startStoppedContainers } from '#chaos/proof/containers.ts'
+import { checkPostgresRecovered } from './postgres-status.ts'
+import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { describeClaims, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
+import type { ReferenceWorld } from '../control/data-set-view.ts'
+
+const diskDetail = z.object({ target: z.string() })
+const wan: Target = { site: null, service: 'wan' }
+const filler = 'firedrill-filler'
+const oneByte = 'firedrill-one-byte'
+
+const filling = `dd if=/dev/zero of=${filler} bs=1M oflag=append conv=notrunc 2>/dev/null`
+/** Refills any space that Postgres has freed, then tries to write one more byte, which must fail. */
+const proving = `${filling}; dd if=/dev/zero of=${oneByte} bs=1 count=1; stat -f -c 'free %f' .; rm -f ${oneByte}`
+const emptying = `rm -f ${filler} ${oneByte}`
+const statusScript = `stat -f -c 'free %f' .; [ ! -e ${filler} ] && echo emptied`
+
+async function onDisk(world: ReferenceWorld, region: Region, script: string): Promise<string> {
+  const { stdout, stderr } = await world.exec(wan, ['sh', '-c', `cd ${diskFolder(region)} && { ${script}; }`])
+  return `${stdout}${stderr}`.trim()
+}
+
+function regionsOf(topology: ReferenceTopology, target: string): readonly Region[] {
+  return servicesOf(topology, target).flatMap(({ site }) => (site !== null && isRegion(topology, site) ? [site] : []))
+}
+
+export const diskFull: FaultHandler<'disk-full', ReferenceTopology> = {
+  summary:
+    'fill a Postgres disk (requires `disk: SIZE` in the topology); healing frees the space and restarts Postgres',
+  expected: (_, spec) =>
+    `${spec.target}: disk writes fail; a primary fails over, and a standby stops confirming commits`,
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
+
+  affectedRegions: regionsOfServices,
+  checkTopology: ({ disk }) =>
+    disk === null
+      ? {
+          expected:
+            'expected a topology that gives each Postgres a disk of its own for disk-full, such as disk: 512MiB',
+          found: 'none',
+        }
+      : null,
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('disk')),
+
+  async impossible(world) {
+    return world.topology.disk === null
+      ? 'Postgres has no dedicated disk in this world. Recreate the world with a disk size, such as disk: 512MiB'
+      : null
+  },
+
+  detail: (_, spec) => ({ target: spec.target }),
+
+  inject(world, entry) {
+    const { target } = diskDetail.parse(entry.detail)
+    return timeOnWanClock(world, () =>
+      Promise.all(regionsOf(world.topology, target).map(async (each) => onDisk(world, each, filling))),
+    )
+  },
+
+  async prove(world, entry) {
+    const { target } = diskDetail.parse(entry.detail)
+    for (const region of regionsOf(world.topology, target)) {
+      const output = await onDisk(world, region, proving)
+      if (!/free 0$/m.test(output) || !/No space left on device/.test(output))
+        throw new FaultUnproven(`the disk of postgres.${region} is not full: ${output}`)
+    }
+    return `${target}: writing one more byte fails (no space left on device), and no block is free`
+  },
+
+  // Check for the filler file instead of free space, because a crashing Postgres may release some blocks.
+  async probeEnded(world, entry) {
+    for (const region of regionsOf(world.topology, diskDetail.parse(entry.detail).target))
+      if (/^emptied$/m.test(await onDisk(world, region, statusScript)))
+        return `the disk of postgres.${region} was freed externally`
+    return null
+  },
+
+  async heal(world, entry, claimOwners = noClaims) {
+    const { target } = diskDetail.parse(entry.detail)
+    await Promise.all(regionsOf(world.topology, target).map(async (each) => onDisk(world, each, emptying)))
+    await startStoppedContainers(world, servicesOf(world.topology, target), claimOwners)
+  },
+
+  async isHealed(world, entry, claimOwners = noClaims) {
+    const { target } = diskDetail.parse(entry.detail)
+    const free = unclaimedTargets(
+      unclaimedTargets(servicesOf(world.topology, target), 'dead', claimOwners),
+      'paused',
+      claimOwners,
+    )
+    if ((await checkContainersRunning(world, free)) !== null) return null
+    for (const region of regionsOf(world.topology, target)) {
+      const output = await onDisk(world, region, statusScript)
+      if (/free 0$/m.test(output) || !/^emptied$/m.test(output)) return null
+      if (free.some(({ site }) => site === region) && (await checkPostgresRecovered(world, region)) === null)
+        return null
+    }
+    return `${target}: its disk has free space, and Postgres is back${describeClaims(servicesOf(world.topology, target), 'dead', claimOwners)}`
+  },
+}

@@ -1,0 +1,119 @@
+import { z } from 'zod'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import { type Target, targetName } from '#world/running-world.ts'
+import { proveInEachDataSet, type DataSetView, type ReferenceWorld } from '../control/data-set-view.ts'
+import { readObjectStoreStatus } from '../control/object-stores.ts'
+import { findPrimary, nodeStatus } from './postgres-status.ts'
+import { type LostDiskScripts, runShellScript, startAfterDiskLoss } from './lost-disk.ts'
+import { checkMemberRecovered } from './etcd-loss.ts'
+import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
+import { runningTargets } from './stores.ts'
+import { runningContainerNames } from '#chaos/proof/network-probes.ts'
+import { regionsOfServices, servicesOf, parseOrDefault } from '#chaos/proof/targets.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
+
+const lossDetail = z.object({ target: z.string() })
+const aside = 'lost'
+
+function folderOf({ service }: Target): string {
+  return `/var/lib/firedrill/${service}`
+}
+
+/**
+ * Script that moves all data into the `lost` folder, replacing the data from any earlier disk loss. It first stops the
+ * container's other processes, which would otherwise leave partial files on the emptied disk.
+ */
+const putAside = (folder: string): string =>
+  `set -e; cd ${folder}; rm -rf ${aside}; mkdir ${aside}; kill -s STOP -- -1; for each in *; do [ "$each" = ${aside} ] || mv "$each" ${aside}/; done`
+const scripts = (target: Target): LostDiskScripts => ({
+  hasData: `ls -A ${folderOf(target)} | grep -qv '^${aside}$'`,
+  deleteOldData: `rm -rf ${folderOf(target)}/${aside}`,
+})
+
+/** Returns evidence once the node is fully rebuilt, or is up with no primary to rebuild from; otherwise null. */
+async function nodeIsBack(view: DataSetView, region: Region): Promise<string | null> {
+  const status = await nodeStatus(view, region)
+  if (status === null) return null
+  if (!status.empty && status.consistent)
+    return status.responsive ? `Postgres of region ${region} has a complete copy` : null
+  if ((await findPrimary(view)) !== null) return null
+  return `the agent of region ${region} responds; its disk is empty, and there is no primary to rebuild from`
+}
+
+async function isBack(
+  world: ReferenceWorld,
+  { service, site }: Target,
+  running: ReadonlySet<string>,
+): Promise<string | null> {
+  if (site === null || !isElector(world.topology, site)) return null
+  if (service === 'objects')
+    return readObjectStoreStatus(world, site).then(() => `the object store of region ${site} responds`)
+  return service === 'etcd'
+    ? checkMemberRecovered(world, site, running)
+    : proveInEachDataSet(world, site, (view) => nodeIsBack(view, site))
+}
+
+export const diskLoss: FaultHandler<'disk-loss', ReferenceTopology> = {
+  summary: 'kill a Postgres node, etcd member or object store; healing restarts it with an empty disk',
+  expected: (_, spec) =>
+    `${spec.target} loses its data, and does not count toward a quorum until it is rebuilt from its peers`,
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
+  affectedRegions: regionsOfServices,
+  destroysDisks: true,
+  // etcd can replace a member only if the remaining members form a majority.
+  validate(topology, { target }) {
+    const members = electorateOf(topology).length
+    const isOfEtcd = parseOrDefault(() => servicesOf(topology, target), []).some(({ service }) => service === 'etcd')
+    if (!isOfEtcd || members - 1 >= majorityOf(topology)) return []
+    const expected = 'expected three members at least for a lost disk of etcd: the others must be a majority'
+    return [{ key: 'target', expected, found: `${JSON.stringify(target)} with ${members}` }]
+  },
+  // Only one etcd member may lose its disk at a time. A second loss could destroy committed data and block all failovers.
+  claims: (topology, target) => [
+    ...servicesOf(topology, target).map(claimOn('dead')),
+    ...(servicesOf(topology, target).some(({ service }) => service === 'etcd') ? ['member:etcd' as const] : []),
+  ],
+
+  detail: (_, spec) => ({ target: spec.target }),
+
+  async inject(world, entry) {
+    const targets = await runningTargets(world, lossDetail.parse(entry.detail).target)
+    return timeOnWanClock(world, async () => {
+      await Promise.all(targets.map((each) => runShellScript(world, each, putAside(folderOf(each)))))
+      await world.kill(targets)
+    })
+  },
+
+  async prove(world, entry) {
+    const { target } = lossDetail.parse(entry.detail)
+    const names = new Set(servicesOf(world.topology, target).map(targetName))
+    const alive = [...(await runningContainerNames(world))].filter((each) => names.has(each))
+    if (alive.length > 0) throw new FaultUnproven(`could not kill ${target}; still running: ${alive.join(', ')}`)
+    return `${[...names].join(', ')}: killed, and its data removed`
+  },
+
+  endedIn: (topology, entry, snapshot) =>
+    containerFaultStatus(servicesOf(topology, lossDetail.parse(entry.detail).target), 'dead', snapshot),
+
+  async heal(world, entry, claimOwners = noClaims) {
+    const targets = unclaimedTargets(
+      servicesOf(world.topology, lossDetail.parse(entry.detail).target),
+      'dead',
+      claimOwners,
+    )
+    await startAfterDiskLoss(world, targets, scripts)
+  },
+
+  async isHealed(world, entry, claimOwners = noClaims) {
+    const running = await runningContainerNames(world)
+    const all = servicesOf(world.topology, lossDetail.parse(entry.detail).target)
+    const results = await Promise.all(
+      unclaimedTargets(all, 'dead', claimOwners).map((each) => isBack(world, each, running).catch(() => null)),
+    )
+    return describeRecovery(results, all, 'dead', claimOwners)
+  },
+}

@@ -1,0 +1,125 @@
+import { z } from 'zod'
+import { pollFor } from '#runtime/wait.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
+import { ports, type Region } from '#protocol/sites.ts'
+import { type Target, targetName } from '#world/running-world.ts'
+import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
+import { reachableRegions, runningTargets } from './stores.ts'
+import { runningContainerNames } from '#chaos/proof/network-probes.ts'
+import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
+import type { ReferenceWorld } from '../control/data-set-view.ts'
+
+const lossDetail = z.object({ target: z.string() })
+const requestTimeoutMs = 2000
+/** Electing a new leader takes 1 to 2 s, and longer on a busy machine. */
+const electionWithinMs = 15_000
+
+function membersIn(topology: ReferenceTopology, targets: readonly Target[]): readonly Region[] {
+  return targets.flatMap(({ site }) => (site !== null && isElector(topology, site) ? [site] : []))
+}
+
+function regionsOf(topology: ReferenceTopology, target: string): readonly Region[] {
+  return membersIn(topology, servicesOf(topology, target))
+}
+
+/** Returns the leader ID that a member reports: null if it has no leader, undefined if it does not respond. */
+async function queryLeader(world: ReferenceWorld, region: Region): Promise<string | null | undefined> {
+  const forward = await world.gateway.forward(`etcd.${region}`, ports.etcd)
+  // Imported lazily to keep CLI startup fast.
+  const { Etcd } = await import('#runtime/etcd.ts')
+  const etcd = new Etcd([`127.0.0.1:${forward.port}`], () => performance.now())
+  try {
+    return await etcd.leader(requestTimeoutMs)
+  } catch {
+    return undefined
+  } finally {
+    await etcd.close()
+    await forward.close()
+  }
+}
+
+/** Describes the surviving members once they agree on a leader or the election times out. */
+async function describeSurvivors(world: ReferenceWorld, others: readonly Region[]): Promise<string> {
+  if (others.length === 0) return 'no member is left'
+  const names = others.map((region) => `etcd.${region}`).join(' and ')
+  if (others.length < majorityOf(world.topology)) return `${names} alone cannot form a quorum`
+  const haveOneLeader = async (): Promise<boolean> => {
+    const leaders = await Promise.all(others.map((region) => queryLeader(world, region)))
+    return new Set(leaders).size === 1 && typeof leaders[0] === 'string'
+  }
+  if ((await pollFor(haveOneLeader, electionWithinMs, 200)) !== null) return `${names} follow one leader`
+  return `${names} do not agree on a leader, possibly because of other faults`
+}
+
+/** Returns evidence once the member has rejoined the cluster, or is only blocked by other faults; otherwise null. */
+export async function checkMemberRecovered(
+  world: ReferenceWorld,
+  region: Region,
+  running: ReadonlySet<string>,
+): Promise<string | null> {
+  const leader = await queryLeader(world, region)
+  if (leader === undefined) return null
+  if (leader !== null) return `etcd.${region} responds and has a leader`
+  const reached = await reachableRegions(world, region, 'control')
+  const peers = reached.filter((each) => running.has(`etcd.${each}`)).length
+  return peers + 1 < majorityOf(world.topology)
+    ? `etcd.${region} responds; other faults leave it without a quorum`
+    : null
+}
+
+export const etcdLoss: FaultHandler<'etcd-loss', ReferenceTopology> = {
+  summary: 'kill etcd members; healing restarts them with their data',
+  expected: (topology, spec) => {
+    const members = electorateOf(topology).length
+    const left = members - new Set(regionsOf(topology, spec.target)).size
+    return left >= majorityOf(topology)
+      ? `${spec.target} is down; the other ${left} members form a quorum and elect a leader within 2 s, so failovers and permits still work`
+      : `${spec.target} is down and ${left} of ${members} members cannot form a quorum; failovers and permit renewals stop until it recovers`
+  },
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
+  affectedRegions: regionsOfServices,
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
+
+  detail: (_, spec) => ({ target: spec.target }),
+
+  async inject(world, entry) {
+    const targets = await runningTargets(world, lossDetail.parse(entry.detail).target)
+    return timeOnWanClock(world, () => world.kill(targets))
+  },
+
+  async prove(world, entry) {
+    const lost = regionsOf(world.topology, lossDetail.parse(entry.detail).target)
+    for (const region of lost)
+      if ((await queryLeader(world, region)) !== undefined)
+        throw new FaultUnproven(`etcd.${region} still responds after being killed`)
+    const running = await runningContainerNames(world)
+    const others = electorateOf(world.topology).filter(
+      (region) => !lost.includes(region) && running.has(`etcd.${region}`),
+    )
+    const names = lost.map((region) => `etcd.${region}`).join(' and ')
+    return `${names}: no response; ${await describeSurvivors(world, others)}`
+  },
+
+  endedIn: (topology, entry, snapshot) =>
+    containerFaultStatus(servicesOf(topology, lossDetail.parse(entry.detail).target), 'dead', snapshot),
+
+  async heal(world, entry, claimOwners = noClaims) {
+    await world.start(
+      unclaimedTargets(servicesOf(world.topology, lossDetail.parse(entry.detail).target), 'dead', claimOwners),
+    )
+  },
+
+  async isHealed(world, entry, claimOwners = noClaims) {
+    const running = await runningContainerNames(world)
+    const members = servicesOf(world.topology, lossDetail.parse(entry.detail).target)
+    const free = unclaimedTargets(members, 'dead', claimOwners)
+    const results = await Promise.all(
+      membersIn(world.topology, free).map((region) => checkMemberRecovered(world, region, running)),
+    )
+    return describeRecovery(results, members, 'dead', claimOwners)
+  },
+}

@@ -1,0 +1,63 @@
+import { z } from 'zod'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { ports } from '#protocol/sites.ts'
+import { fenceBreak as breakOrder, fenceState } from '#protocol/wan.ts'
+import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { faultDurationMs } from '#chaos/lease.ts'
+import { probeDevice, deviceFaultStatus } from './wan-device.ts'
+import { timeOnWanClock, repairFenceDevice, readFence } from '#world/wan-calls.ts'
+
+const breakDetail = z.object({ mode: breakOrder.shape.mode, expiresInMs: z.number() })
+const device = { secret: 'fence', port: ports.control, path: '/fence' }
+const timeoutMs = 3000
+
+export const fenceBreak: FaultHandler<'fence-break', ReferenceTopology> = {
+  summary: 'make the fence device refuse requests or stop responding',
+  endsBy: 'the WAN',
+
+  expected: (_, spec) =>
+    `requests to fence a region ${spec.mode === 'refuse' ? 'are refused (503)' : 'get no response'}: ` +
+    'a failover must wait until it is safe without the device',
+
+  touches: () => ['fence device'],
+  movesRole: 'never',
+  claims: () => ['broken:fence device'],
+
+  detail: (_, spec) => ({ mode: spec.mode, expiresInMs: faultDurationMs(spec) }),
+
+  async inject(world, entry) {
+    const body = { id: entry.id, ...breakDetail.parse(entry.detail) }
+    return timeOnWanClock(world, () =>
+      world.gateway.wan({ method: 'POST', path: '/fence/break', body, reply: fenceState, timeoutMs }),
+    )
+  },
+
+  async prove(world, entry) {
+    const { mode } = breakDetail.parse(entry.detail)
+    const { broken } = await readFence(world)
+    if (broken !== mode)
+      throw new FaultUnproven(`the fence device reports failure mode ${String(broken)} instead of ${mode}`)
+    const answer = await probeDevice(world, device)
+    if (answer === null)
+      return `the fence device reports that it is broken (${mode}); no site is available to probe it from`
+    const expected = mode === 'refuse' ? '503' : ''
+    if (answer.status !== expected)
+      throw new FaultUnproven(
+        `the fence device returned ${answer.status || 'nothing'} to region ${answer.region}, but should ${expected === '' ? 'not respond' : `return ${expected}`}`,
+      )
+    return `probed from region ${answer.region}, the fence device ${mode === 'refuse' ? 'returns 503' : 'is silent for 1.5 s'}`
+  },
+
+  endedIn: (_, entry, snapshot) => deviceFaultStatus('fence', entry, snapshot),
+
+  async heal(world) {
+    await repairFenceDevice(world)
+  },
+
+  async isHealed(world) {
+    if ((await readFence(world)).broken !== null) return null
+    const answer = await probeDevice(world, device)
+    if (answer === null) return 'the fence device reports that it works; no site is available to probe it from'
+    return answer.status === '400' ? `the fence device responds to region ${answer.region} again` : null
+  },
+}

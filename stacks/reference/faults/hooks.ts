@@ -1,0 +1,29 @@
+// The reference stack's additions to the generic faults: its provisioner, its fence device and its status endpoints.
+import type { FaultHooks } from '#chaos/fault-hooks.ts'
+import { regionOf } from '#chaos/proof/targets.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { repairFenceDevice } from '#world/wan-calls.ts'
+import { readStandbyRegions } from '../control/sizes.ts'
+import { checkPostgresRecovered } from './postgres-status.ts'
+import { serveProvisioner } from './provision.ts'
+import { provisionerClaims, standbyConflict } from './standby-claims.ts'
+
+export const referenceFaultHooks: FaultHooks<ReferenceTopology> = {
+  vitalServices: ['postgres', 'app', 'gate', 'controller', 'etcd'],
+  controlApiServices: ['gate', 'postgres', 'controller', 'bridge', 'objects', 'dns'],
+  refusal: async (world, spec) => standbyConflict(world.topology, await readStandbyRegions(world), spec),
+  claims: async (world) => provisionerClaims(world.topology, await readStandbyRegions(world)),
+  hasRecovered: async (world, { service, site }) =>
+    service === 'postgres'
+      ? (await checkPostgresRecovered(world, regionOf(world.topology, site ?? ''))) !== null
+      : null,
+  repair: async (world) => ((await repairFenceDevice(world)) ? 'fence device repaired' : null),
+  plannedActivities: ({ provisioner: { hosts, orders } }) =>
+    orders.map(({ region, size, orderedNs, doneNs }) => ({
+      containers: hosts.map((host) => `${host}.${region}`),
+      actions: size === 'standby' ? ['update', 'kill'] : ['update'],
+      fromNs: BigInt(orderedNs),
+      toNs: doneNs === null ? null : BigInt(doneNs),
+    })),
+  watchdogTask: serveProvisioner,
+}

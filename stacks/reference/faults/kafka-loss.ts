@@ -1,0 +1,132 @@
+// Kills a region's Kafka broker, optionally with the loss of its disk.
+//
+// The data is moved away just before the kill, because commands cannot run in a stopped container. Only the old topic IDs
+// are kept, to verify that the restarted broker created new topics.
+import { z } from 'zod'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { copiesPartition, positionsReply } from '#protocol/reference/bus.ts'
+import { topicPrefixOf } from '#protocol/reference/data-set.ts'
+import { ordersTopic } from '#protocol/reference/order.ts'
+import { ports, type Region } from '#protocol/sites.ts'
+import { type Target, targetName } from '#world/running-world.ts'
+import { runShellScript, startAfterDiskLoss } from './lost-disk.ts'
+import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
+import { proveInEachDataSet, type DataSetView, type ReferenceWorld } from '../control/data-set-view.ts'
+import { readOrdersEndOffsets, reachableRegions, runningTargets } from './stores.ts'
+import { runningContainerNames } from '#chaos/proof/network-probes.ts'
+import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
+
+const lossDetail = z.object({ target: z.string(), data: z.enum(['kept', 'lost']) })
+const requestTimeoutMs = 2000
+
+const folder = '/var/lib/firedrill/kafka'
+const putAside = `set -e; cd ${folder}; rm -rf lost; mv data lost`
+const hasData = `[ -d ${folder}/data ]`
+const deleteOldData = `cd ${folder}; [ ! -d lost ] || find lost -type f ! -name partition.metadata -delete`
+/** Script that prints the old and the current ID of the orders topic, one per line. A missing ID gives an empty line. */
+const topicIds = ({ dataSet }: DataSetView): string =>
+  `cd ${folder}; for each in lost data; do grep -s topic_id $each/${topicPrefixOf(dataSet)}${ordersTopic}-0/partition.metadata || echo; done`
+
+async function listens(world: ReferenceWorld, target: Target): Promise<boolean> {
+  try {
+    ;(await world.gateway.connect(targetName(target), ports.kafka, requestTimeoutMs)).destroy()
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** Returns evidence once the region's bridge has caught up with all reachable regions; otherwise null. */
+async function caughtUp(view: DataSetView, region: Region, running: ReadonlySet<string>): Promise<string | null> {
+  if (!running.has(`bridge.${region}`)) return `it will catch up when bridge.${region} restarts`
+  const sources = (await reachableRegions(view.world, region, 'kafka')).filter(
+    (each) => view.dataSet.replicas.includes(each) && running.has(`kafka.${each}`),
+  )
+  if (sources.length === 0) return 'it will catch up when another broker is reachable'
+  const ends = await Promise.all(sources.map((each) => readOrdersEndOffsets(view, each)))
+  const call = { method: 'GET', path: '/positions', reply: positionsReply, timeoutMs: requestTimeoutMs } as const
+  const positions = (await view.control(`bridge.${region}`, call)).sources
+  const isCaughtUp = sources.every((source, at) => {
+    const wanted = ends[at]
+    const position = positions.find((each) => each.source === source)
+    if (wanted == null) return true
+    if (position?.topicId !== wanted.topicId || position.historyTo !== null) return false
+    return wanted.ends.slice(0, copiesPartition).every((end, of) => (position.offsets[of] ?? -1) >= end)
+  })
+  return isCaughtUp ? `its bridge has caught up with ${sources.map((each) => `kafka.${each}`).join(' and ')}` : null
+}
+
+async function isBack(
+  view: DataSetView,
+  target: Target,
+  data: 'kept' | 'lost',
+  running: ReadonlySet<string>,
+): Promise<string | null> {
+  const region = regionOf(view.topology, target.site ?? '')
+  const own = await readOrdersEndOffsets(view, region)
+  if (own === null) return null
+  const [before = '', now = ''] = (await runShellScript(view.world, target, topicIds(view))).split('\n')
+  if (data === 'lost' && before === now) return null
+  const disk = data === 'lost' && before !== '' ? 'its orders topic was recreated' : 'its topics exist'
+  const filled = await caughtUp(view, region, running)
+  return filled === null ? null : `${targetName(target)} responds and ${disk}; ${filled}`
+}
+
+export const kafkaLoss: FaultHandler<'kafka-loss', ReferenceTopology> = {
+  summary: 'kill a Kafka broker; healing restarts it with an empty disk (data: lost) or with its data (data: kept)',
+  expected: (_, spec) =>
+    spec.data === 'lost'
+      ? `${spec.target} loses all events; writes continue, events wait in the outbox, and the broker is refilled from other regions`
+      : `${spec.target} is down; writes continue, and events wait in the outbox until it restarts`,
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
+
+  detail: (_, spec) => ({ target: spec.target, data: spec.data }),
+
+  async inject(world, entry) {
+    const { target, data } = lossDetail.parse(entry.detail)
+    const targets = await runningTargets(world, target)
+    return timeOnWanClock(world, async () => {
+      if (data === 'lost') await Promise.all(targets.map((each) => runShellScript(world, each, putAside)))
+      await world.kill(targets)
+    })
+  },
+
+  async prove(world, entry) {
+    const { target } = lossDetail.parse(entry.detail)
+    const targets = servicesOf(world.topology, target)
+    const listening = await Promise.all(
+      targets.map(async (each) => ((await listens(world, each)) ? [targetName(each)] : [])),
+    )
+    if (listening.flat().length > 0)
+      throw new FaultUnproven(`could not kill ${target}; still accepting connections: ${listening.flat().join(', ')}`)
+    return `nothing listens at port ${ports.kafka} of ${targets.map(targetName).join(', ')}`
+  },
+
+  endedIn: (topology, entry, snapshot) =>
+    containerFaultStatus(servicesOf(topology, lossDetail.parse(entry.detail).target), 'dead', snapshot),
+
+  async heal(world, entry, claimOwners = noClaims) {
+    const targets = unclaimedTargets(
+      servicesOf(world.topology, lossDetail.parse(entry.detail).target),
+      'dead',
+      claimOwners,
+    )
+    await startAfterDiskLoss(world, targets, () => ({ hasData, deleteOldData }))
+  },
+
+  async isHealed(world, entry, claimOwners = noClaims) {
+    const { target, data } = lossDetail.parse(entry.detail)
+    const running = await runningContainerNames(world)
+    const brokers = servicesOf(world.topology, target)
+    const results = await Promise.all(
+      unclaimedTargets(brokers, 'dead', claimOwners).map((each) =>
+        proveInEachDataSet(world, each.site, (view) => isBack(view, each, data, running)).catch(() => null),
+      ),
+    )
+    return describeRecovery(results, brokers, 'dead', claimOwners)
+  },
+}

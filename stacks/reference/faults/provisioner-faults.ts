@@ -1,0 +1,93 @@
+// Failures of the cloud's control plane: an outage, or a lack of capacity. They affect only patterns that must start or
+// scale up a region during a failover.
+import { z } from 'zod'
+import type { FaultKind } from '#protocol/faults.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { provisionerFailure, provisionerState } from '#protocol/provisioner.ts'
+import { ports } from '#protocol/sites.ts'
+import { refusalReason } from '#runtime/call-refused.ts'
+import { formatExactMs } from '#runtime/exact-ms.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
+import { repairProvisioner, readProvisioner } from '../control/provisioner-calls.ts'
+import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { faultDurationMs } from '#chaos/lease.ts'
+import { probeDevice, deviceFaultStatus } from './wan-device.ts'
+import type { ReferenceWorld } from '../control/data-set-view.ts'
+
+const breakDetail = z.object({ failure: provisionerFailure, expiresInMs: z.number() })
+const device = { secret: 'provisioner', port: ports.provisioner, path: '/provision' }
+
+/** @throws FaultUnproven */
+async function expectBrokenBy(world: ReferenceWorld, id: string): Promise<void> {
+  const { brokenBy } = await readProvisioner(world)
+  if (brokenBy !== id)
+    throw new FaultUnproven(`fault ${id} is not active on the provisioner (active fault: ${brokenBy ?? 'none'})`)
+}
+
+const common = {
+  endsBy: 'the WAN',
+  touches: () => ['provisioner'],
+  movesRole: 'never',
+  claims: () => ['broken:provisioner'],
+
+  // Without a responding provisioner, the ledger entry could never be healed.
+  impossible: (world) =>
+    readProvisioner(world).then(
+      () => null,
+      (error: unknown) => `this world's provisioner does not respond (${refusalReason(error)}). Recreate the world`,
+    ),
+
+  inject(world, entry) {
+    const body = { id: entry.id, ...breakDetail.parse(entry.detail) }
+    const call = { method: 'POST', path: '/provisioner/break', body, reply: provisionerState, timeoutMs: 3000 } as const
+    return timeOnWanClock(world, () => world.gateway.wan(call))
+  },
+
+  endedIn: (_, entry, snapshot) => deviceFaultStatus('provisioner', entry, snapshot),
+
+  async heal(world) {
+    await repairProvisioner(world)
+  },
+
+  async isHealed(world) {
+    if ((await readProvisioner(world)).broken !== null) return null
+    const answer = await probeDevice(world, device)
+    if (answer === null) return 'the provisioner reports that it works; no site is available to probe it from'
+    return answer.status === '400' ? `the provisioner responds to region ${answer.region}` : null
+  },
+} satisfies Partial<FaultHandler<FaultKind, ReferenceTopology>>
+
+export const provisionerDown: FaultHandler<'provisioner-down', ReferenceTopology> = {
+  ...common,
+  summary: "take the cloud's control plane down, so that nothing can be started, stopped or scaled",
+  expected: () =>
+    'running services are unaffected; a failover that must start or scale up a region waits for the provisioner',
+  detail: (_, spec) => ({ failure: { mode: 'down' }, expiresInMs: faultDurationMs(spec) }),
+
+  async prove(world, entry) {
+    await expectBrokenBy(world, entry.id)
+    const answer = await probeDevice(world, device)
+    if (answer === null) return 'the provisioner reports that it is down; no site is available to probe it from'
+    if (answer.status !== '503')
+      throw new FaultUnproven(
+        `the provisioner returned ${answer.status || 'nothing'} to region ${answer.region} instead of 503`,
+      )
+    return `probed from region ${answer.region}, the provisioner returns 503`
+  },
+}
+
+const describeScaling = (delayMs: number | undefined): string =>
+  delayMs === undefined ? 'refuses to scale a region up' : `scales a region up ${formatExactMs(delayMs)} late`
+
+export const noCapacity: FaultHandler<'no-capacity', ReferenceTopology> = {
+  ...common,
+  summary: "exhaust the cloud's capacity, so that scaling up a region is refused or delayed",
+  expected: (_, { delay }) => `running services are unaffected; the provisioner ${describeScaling(delay)}`,
+  detail: (_, spec) => ({ failure: { mode: 'no-capacity', delayMs: spec.delay }, expiresInMs: faultDurationMs(spec) }),
+
+  // A real scaling request would be stronger evidence, but would change the world under test.
+  async prove(world, entry) {
+    await expectBrokenBy(world, entry.id)
+    return `the provisioner reports that it ${describeScaling(breakDetail.parse(entry.detail).failure.delayMs)}`
+  },
+}

@@ -1,0 +1,152 @@
+// Stops a Redis with SIGSTOP, so that it accepts connections but never responds, as if stuck in a slow command.
+// CLIENT PAUSE is unsuitable because it also blocks the CLIENT UNPAUSE that would end it.
+import { z } from 'zod'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { ports } from '#protocol/sites.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
+import { type ContainerFacts, type Target, targetName } from '#world/running-world.ts'
+import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { inspectContainers } from '#chaos/proof/containers.ts'
+import { runInside } from '#chaos/proof/network-probes.ts'
+import {
+  processesOf,
+  processIdentity,
+  signalProcess,
+  findTargetProcess,
+  type ProcessIdentity,
+} from '#chaos/proof/processes.ts'
+import { servicesOf } from '#chaos/proof/targets.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
+import type { ReferenceWorld } from '../control/data-set-view.ts'
+
+const hangDetail = z.object({
+  target: z.string(),
+  /** The process to stop, by container name. */
+  servers: z.record(z.string(), processIdentity),
+})
+
+/** Script that sends PING over a new connection. */
+const pinging = `
+exec 3<>/dev/tcp/127.0.0.1/"$1" || exit
+echo connected
+echo PING >&3
+IFS= read -r -t 1 answer <&3 && echo "$answer"
+`
+
+/** Returns the response to PING, `silent` if none arrives within a second, or null if the connection fails. */
+async function ping(world: ReferenceWorld, target: Target): Promise<string | null> {
+  const [connected = '', answer = ''] = (await runInside(world, target, pinging, [ports.redis])).split('\n')
+  return connected === '' ? null : answer.trim() || 'silent'
+}
+
+interface Server {
+  readonly target: Target
+  readonly name: string
+  readonly state: ContainerFacts['state'] | 'gone'
+  readonly process: ProcessIdentity
+}
+
+async function serversOf(
+  world: ReferenceWorld,
+  targets: readonly Target[],
+  found: z.infer<typeof hangDetail>['servers'],
+): Promise<readonly Server[]> {
+  const states = new Map((await inspectContainers(world, targets)).map(({ label, state }) => [label, state]))
+  return targets.flatMap((target) => {
+    const name = targetName(target)
+    const process = found[name]
+    return process === undefined ? [] : [{ target, name, state: states.get(name) ?? 'gone', process }]
+  })
+}
+
+/** Returns why the server is no longer hung, or null if it still is. */
+async function endOf(world: ReferenceWorld, { target, name, state, process }: Server): Promise<string | null> {
+  // A paused container is equally unresponsive.
+  if (state === 'paused') return null
+  if (state !== 'running') return `container ${name} is ${state}`
+  const now = (await processesOf(world, target)).find(
+    ({ pid, startedTicks }) => pid === process.pid && startedTicks === process.startedTicks,
+  )
+  if (now === undefined) return `${name} was restarted`
+  return now.isStopped ? null : `${name} was resumed externally`
+}
+
+async function isBack(world: ReferenceWorld, { target, name, state }: Server): Promise<string | null> {
+  if (state === 'paused') return null
+  // A restart clears the fault.
+  if (state !== 'running') return `${name} is not running`
+  return (await ping(world, target)) === '+PONG' ? `${name} responds again` : null
+}
+
+export const redisHang: FaultHandler<'redis-hang', ReferenceTopology> = {
+  summary: 'make a Redis accept connections but never respond; healing resumes it with its data',
+  expected: (_, spec) =>
+    `${spec.target}: requests get no response; cache reads time out and fall back to Postgres, and the projection stalls`,
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
+  requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('hung')),
+
+  detail: (_, spec) => ({ target: spec.target }),
+
+  async survey(world, spec) {
+    const found = servicesOf(world.topology, spec.target).map(
+      async (target) => [targetName(target), await findTargetProcess(world, target, 'redis-server')] as const,
+    )
+    return { servers: Object.fromEntries(await Promise.all(found)) }
+  },
+
+  async inject(world, entry) {
+    const { target, servers } = hangDetail.parse(entry.detail)
+    const affected = await serversOf(world, servicesOf(world.topology, target), servers)
+    return timeOnWanClock(world, () =>
+      settleAllOrThrow(affected.map(async (each) => signalProcess(world, each.target, each.process, 'STOP'))),
+    )
+  },
+
+  async prove(world, entry) {
+    const { target, servers } = hangDetail.parse(entry.detail)
+    const affected = await serversOf(world, servicesOf(world.topology, target), servers)
+    const evidence = await Promise.all(
+      affected.map(async (each) => {
+        const answer = await ping(world, each.target)
+        if (answer !== 'silent')
+          throw new FaultUnproven(
+            `${each.name} is not hung: it ${answer === null ? 'refused the connection' : `responded with ${answer}`}`,
+          )
+        // A busy server can also be silent for a second, so check the process state too.
+        const ended = await endOf(world, each)
+        if (ended !== null) throw new FaultUnproven(`${each.name} is not hung: ${ended}`)
+        return `${each.name} accepted a connection and did not respond to PING for 1 s`
+      }),
+    )
+    return evidence.join('; ')
+  },
+
+  // Check the process state instead of pinging: a few hundred unaccepted connections would fill the listen backlog.
+  async probeEnded(world, entry) {
+    const { target, servers } = hangDetail.parse(entry.detail)
+    const affected = await serversOf(world, servicesOf(world.topology, target), servers)
+    const ends = await Promise.all(affected.map(async (each) => endOf(world, each)))
+    return ends.find((each) => each !== null) ?? null
+  },
+
+  async heal(world, entry, claimOwners = noClaims) {
+    const { target, servers } = hangDetail.parse(entry.detail)
+    const free = await serversOf(
+      world,
+      unclaimedTargets(servicesOf(world.topology, target), 'hung', claimOwners),
+      servers,
+    )
+    const running = free.filter(({ state }) => state === 'running')
+    await settleAllOrThrow(running.map(async (each) => signalProcess(world, each.target, each.process, 'CONT')))
+  },
+
+  async isHealed(world, entry, claimOwners = noClaims) {
+    const { target, servers } = hangDetail.parse(entry.detail)
+    const targets = servicesOf(world.topology, target)
+    const free = await serversOf(world, unclaimedTargets(targets, 'hung', claimOwners), servers)
+    const evidence = await Promise.all(free.map(async (each) => isBack(world, each)))
+    return describeRecovery(evidence, targets, 'hung', claimOwners)
+  },
+}

@@ -1,0 +1,149 @@
+// Makes a standby lag by limiting the bandwidth of its WAL stream without breaking the connection. With `commit: quorum`,
+// one more failure then blocks writes until it catches up. With `commit: async`, promoting it loses the missing WAL.
+import { z } from 'zod'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { agentCommandBody, awaitLsnReply, type AgentStatus } from '#protocol/reference/agent.ts'
+import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
+import { otherRegions } from '#protocol/layout.ts'
+import { type Region, regionName } from '#protocol/sites.ts'
+import type { LedgerEntry } from '#protocol/wan.ts'
+import { findPrimary, nodeStatus } from './postgres-status.ts'
+import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { faultDurationMs } from '#chaos/lease.ts'
+import { linkFaultStatus } from '#chaos/proof/snapshot.ts'
+import { linkName, regionOf } from '#chaos/proof/targets.ts'
+import { pause } from '#runtime/wait.ts'
+import { changeLinks, linkChanges, removeLinkChange } from '#world/wan-calls.ts'
+import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
+
+const lagDetail = z.object({ region: regionName, bandwidthBps: z.number(), expiresInMs: z.number() })
+
+const pollIntervalMs = 150
+/** A healthy standby replays the primary's WAL within this time. */
+const keepsUpMs = 700
+const proofMs = 5000
+/** Time after which filler WAL is written, because existing writes may not exceed the bandwidth limit. */
+const ownWritesMs = 1500
+const catchUpMs = 1200
+const fillerBytes = { min: 8192, max: 8 * 2 ** 20 }
+
+/** Writes filler WAL, which delays the replication of later commits. */
+async function writeWal(world: ReferenceWorld, primary: Region, bytes: number): Promise<void> {
+  const statement = `select pg_logical_emit_message(false, 'firedrill', repeat('x', ${bytes}), true)`
+  await world.exec({ site: primary, service: 'postgres' }, [
+    'psql',
+    '-U',
+    'agent',
+    '-d',
+    'firedrill',
+    '-qAtXc',
+    statement,
+  ])
+}
+
+const positionOf = (status: AgentStatus | null): bigint | null =>
+  status?.position == null ? null : lsnToBigInt(status.position.lsn)
+
+async function prove(world: ReferenceWorld, entry: LedgerEntry): Promise<string> {
+  const { region, bandwidthBps } = lagDetail.parse(entry.detail)
+  const primary = await findPrimary(ordersView(world))
+  if (primary === null || primary.region === region)
+    throw new FaultUnproven(
+      `region ${region} is not a standby: ${primary === null ? 'there is no primary' : 'it is the primary'}`,
+    )
+  const beganMs = performance.now()
+  let hasWritten = false
+  const primaryPositions: { readonly atMs: number; readonly lsn: bigint }[] = []
+  while (performance.now() - beganMs < proofMs) {
+    const nowMs = performance.now()
+    const [ahead, behind] = await Promise.all([
+      nodeStatus(ordersView(world), primary.region),
+      nodeStatus(ordersView(world), region),
+    ])
+    const [aheadLsn, behindLsn] = [positionOf(ahead), positionOf(behind)]
+    const expected = primaryPositions.findLast(({ atMs }) => nowMs - atMs >= keepsUpMs)
+    if (aheadLsn !== null && behindLsn !== null) {
+      if (expected !== undefined && behindLsn < expected.lsn && behind?.streaming === true)
+        return `region ${region} streams from ${primary.region} and is ${aheadLsn - behindLsn} bytes of WAL behind, at ${lsnFromBigInt(behindLsn)}`
+      primaryPositions.push({ atMs: nowMs, lsn: aheadLsn })
+    }
+    if (!hasWritten && nowMs - beganMs > ownWritesMs) {
+      hasWritten = true
+      const bytes = Math.round(Math.min(fillerBytes.max, Math.max(fillerBytes.min, (bandwidthBps / 8) * 3)))
+      await writeWal(world, primary.region, bytes)
+    }
+    await pause(pollIntervalMs)
+  }
+  throw new FaultUnproven(
+    `region ${region} did not lag at ${bandwidthBps / 1000} kbit/s: it kept up or was not streaming for ${proofMs / 1000} s`,
+  )
+}
+
+export const replicationLag: FaultHandler<'replication-lag', ReferenceTopology> = {
+  summary: 'make a standby lag by limiting the bandwidth of its WAL stream',
+  endsBy: 'the WAN',
+
+  expected: (_, spec) =>
+    `WAL reaches ${spec.target} at ${spec.bandwidth / 1000} kbit/s at most, so it falls behind while more than that is written; ` +
+    'with commit: quorum, writes depend on the other standbys; with async, a failover to this one loses the missing WAL',
+
+  touches(topology, spec) {
+    const region = regionOf(topology, spec.target)
+    return otherRegions(topology, region).map((from) => linkName({ from, to: region }))
+  },
+
+  requiredContainers: (topology, spec) => [`postgres.${regionOf(topology, spec.target)}`],
+  needsFollower: true,
+  movesRole: 'never',
+  // Link changes stack, and healing one leaves the others in place.
+  claims: () => [],
+
+  async impossible(world, spec) {
+    const region = regionOf(world.topology, spec.target)
+    return (await nodeStatus(ordersView(world), region))?.state === 'primary'
+      ? `region ${region} is the primary and receives no WAL. Choose a standby`
+      : null
+  },
+
+  detail: (topology, spec) => ({
+    region: regionOf(topology, spec.target),
+    bandwidthBps: spec.bandwidth,
+    expiresInMs: faultDurationMs(spec),
+  }),
+
+  async inject(world, entry) {
+    const { region, bandwidthBps, expiresInMs } = lagDetail.parse(entry.detail)
+    const from = [...otherRegions(world.topology, region)]
+    const atNs = await changeLinks(world, [
+      { id: entry.id, from, to: [region], class: 'replication', set: { bandwidthBps }, expiresInMs },
+    ])
+    return { firstNs: atNs, lastNs: atNs }
+  },
+
+  prove,
+
+  endedIn: (_, entry, snapshot) => linkFaultStatus(entry, 1, snapshot),
+
+  heal: (world, entry) => removeLinkChange(world, entry.id),
+
+  async isHealed(world, entry) {
+    const { region } = lagDetail.parse(entry.detail)
+    const changes = await linkChanges(world)
+    if (changes.some((change) => change.id === entry.id)) return null
+    const [primary, standby] = [await findPrimary(ordersView(world)), await nodeStatus(ordersView(world), region)]
+    const lsn = primary?.position?.lsn
+    const wide = `WAL reaches region ${region} at full speed`
+    if (primary === null || lsn === undefined) return `${wide}; there is no primary to catch up with`
+    // Any other problem with the standby is not caused by this fault.
+    if (standby?.state !== 'standby' || !standby.consistent || standby.empty)
+      return `${wide}; its Postgres is ${standby?.state ?? 'unreachable'}`
+    const call = {
+      method: 'POST',
+      path: '/reach',
+      body: agentCommandBody(ordersView(world).dataSet.name, { lsn, withinMs: catchUpMs }),
+      reply: awaitLsnReply,
+    } as const
+    const { reached } = await world.gateway.control(`postgres.${region}`, { ...call, timeoutMs: 2 * catchUpMs })
+    return reached ? `${wide}, and it has caught up with ${primary.region} at ${lsn}` : null
+  },
+}

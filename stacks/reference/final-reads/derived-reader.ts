@@ -1,0 +1,58 @@
+// Interface for reading a derived store (Kafka, Redis, object store) in every live region before and after a drill.
+import type { Region } from '#protocol/sites.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { Interrupted } from '#runtime/wait.ts'
+import type { StoreAgreement } from '#protocol/journal.ts'
+import type { StoreContents } from '#harness/measure/record/record.ts'
+import type { ComparisonOptions } from './comparison.ts'
+import type { EntityStores } from './entity.ts'
+
+export interface StoreReadRequest {
+  readonly view: EntityStores
+  readonly primary: Region | null
+  readonly live: readonly Region[]
+  /** Writes to wait for. */
+  readonly awaitedIds: readonly string[]
+  /** Other acknowledged writes to look up, without waiting for them. */
+  readonly otherIds: readonly string[]
+  /** How long to wait for missing writes, and to retry each failing query. */
+  readonly withinMs: number
+  readonly signal: AbortSignal
+}
+
+export interface StoreReadResult {
+  readonly held: ReadonlyMap<Region, StoreContents>
+  /** Awaited writes that are still missing in some region. They may still be in the outbox. */
+  readonly left: readonly string[]
+}
+
+/** The store is too full to accept the missing writes. This capacity limit does not count as a drill failure. */
+export class StoreFull extends Error {}
+
+export interface DerivedReader extends AsyncDisposable {
+  /** @throws Interrupted, StoreFull, or Error if a region's store cannot be read */
+  read(wanted: StoreReadRequest, note: (text: string) => void): Promise<StoreReadResult>
+  /**
+   * Call after `read`. Never rejects: errors are reported in the result.
+   * @param unread the reason why `read` failed; null if it succeeded
+   */
+  compare(comparing: ComparisonOptions, unread: string | null): Promise<StoreAgreement>
+}
+
+/**
+ * Records a store's state before a drill, so that data from earlier drills can be excluded.
+ * @returns a factory for the reader to use after the drill
+ * @throws Error if the store does not respond in one of `regions`
+ */
+export type PrepareReader = (
+  view: EntityStores,
+  primary: Region,
+  regions: readonly Region[],
+) => Promise<() => DerivedReader>
+
+/** Prefixes any error with the region's name. */
+export async function withRegionInError<Result>(region: Region, request: Promise<Result>): Promise<Result> {
+  return request.catch((error: unknown) => {
+    throw error instanceof Interrupted ? error : new Error(`region ${region}: ${messageOf(error)}`, { cause: error })
+  })
+}

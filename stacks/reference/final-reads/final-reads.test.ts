@@ -1,0 +1,114 @@
+// Waiting and error handling in the final reads.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { orderEntity, readOrders } from './orders.ts'
+import { standardLayout } from '#protocol/layout.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import type { Failure } from '#runtime/failure.ts'
+import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
+import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
+import { FinalStores, awaitedWriteIds, type FinalReadOptions } from './final-reads.ts'
+import { KafkaFinalReads } from './kafka-reads.ts'
+import { PendingWrites } from './outstanding.ts'
+import { ObjectReads } from './object-reads.ts'
+import { RedisFinalReads } from './redis-reads.ts'
+import type { EntityStores } from './entity.ts'
+
+void test('events of orders lost in Postgres are not awaited, unless Postgres was not read', () => {
+  assert.deepEqual(awaitedWriteIds(['one', 'lost', 'two'], new Set(['two', 'one', 'unacked'])), ['one', 'two'])
+  assert.deepEqual(awaitedWriteIds(['one', 'lost'], null), ['one', 'lost'])
+})
+
+void test('only orders that have not been found yet are queried again', () => {
+  const outstanding = new PendingWrites(['one', 'two', 'three'])
+  const queried: string[] = []
+  const poll = (present: ReadonlySet<string>): void =>
+    outstanding.found((id) => {
+      queried.push(id)
+      return present.has(id)
+    })
+  poll(new Set(['one', 'three']))
+  assert.deepEqual(outstanding.missing('Redis of b'), ['Redis of b: 1 of 3 acked writes have not arrived yet'])
+  poll(new Set(['two']))
+  assert.deepEqual(queried, ['one', 'two', 'three', 'two'])
+  assert.deepEqual([outstanding.left, outstanding.missing('Redis of b')], [[], []])
+})
+
+void test('an unread store fails the drill, or makes it unknown if excused or interrupted', () => {
+  assert.equal(checkAllStoresRead([], false).status, 'pass')
+  const problem = (reason: string, isExcused = false): Failure => ({ reason, isExcused })
+  const silent = problem('Redis was not read: connect ECONNREFUSED', true)
+  const empty = problem('Kafka was not read: region c: no leader')
+  const name = 'every store was read'
+  const reason = `${silent.reason}; ${empty.reason}`
+  assert.deepEqual(checkAllStoresRead([silent, empty], false), { name, kind: 'validity', status: 'fail', reason })
+  assert.deepEqual(checkAllStoresRead([silent, empty], true), { name, kind: 'validity', status: 'unknown', reason })
+  assert.equal(checkAllStoresRead([silent], false).status, 'unknown')
+})
+
+const silent = {
+  world: {
+    secrets: { postgres: 'unused' },
+    gateway: {
+      forward: async (host: string) => {
+        throw new Error(`${host} is not there`)
+      },
+    },
+  },
+  control: async () => {
+    throw new Error('no agent')
+  },
+  dataSet: ordersDataSet,
+  entity: orderEntity,
+  topology: standardLayout,
+} as unknown as EntityStores
+
+function storesOf(options: Pick<FinalReadOptions, 'primary' | 'live'>): FinalStores {
+  const signal = new AbortController().signal
+  const times = { withinMs: 0, settleWithinMs: 0 }
+  return new FinalStores({
+    finalRead: readOrders,
+    view: silent,
+    drill: 'd',
+    readers: {
+      kafka: () => new KafkaFinalReads(new Map()),
+      redis: () => new RedisFinalReads(new Set()),
+      objects: () => new ObjectReads(),
+    },
+    acceptedLossEpoch: 0,
+    ackedIds: ['one'],
+    signal,
+    failureOf: async (error) => ({ reason: messageOf(error), isExcused: false }),
+    ...times,
+    ...options,
+  })
+}
+
+const reasonsOf = ({ problems }: FinalStores): readonly string[] => problems.map(({ reason }) => reason)
+
+void test('an unreadable store yields null, is reported with its region, and is not compared', async () => {
+  await using stores = storesOf({ primary: b, live: [a, b, c] })
+  assert.deepEqual(await stores.read(() => {}), { primary: null, derived: { kafka: null, redis: null } })
+  assert.deepEqual(reasonsOf(stores), [
+    'Postgres was not read: postgres.b is not there',
+    'Kafka was not read: region a: kafka.a is not there',
+    'Redis was not read: region a: redis.a is not there',
+  ])
+  const unread = (await stores.compare(() => {})).map((each) => each.unread)
+  assert.match(unread[0] ?? '', /postgres\.b is not there/)
+  assert.match(unread[1] ?? '', /kafka\.a is not there/)
+  assert.match(unread[2] ?? '', /postgres\.b is not there/)
+})
+
+void test('no store counts as read if there is no primary and all regions are down', async () => {
+  await using stores = storesOf({ primary: null, live: [] })
+  assert.deepEqual(await stores.read(() => {}), { primary: null, derived: {} })
+  assert.deepEqual(reasonsOf(stores), [
+    ...['a', 'b', 'c'].map((region) => `region ${region} is down: none of its containers is running`),
+    'Postgres was not read: no region is primary in an active epoch',
+  ])
+  for (const { regions, rows, unread } of await stores.compare(() => {})) {
+    assert.deepEqual([regions, rows], [[], 0])
+    assert.match(unread ?? '', /region a is down/)
+  }
+})

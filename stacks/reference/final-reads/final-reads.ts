@@ -1,0 +1,171 @@
+// Reads every store in every live region after a drill, waiting up to 30 s for missing writes, and then compares the
+// stores across regions.
+import type { StoreAgreement } from '#protocol/journal.ts'
+import { regionsWith, storesIn } from '#protocol/reference/hosts.ts'
+import { derivedStores, mapStores, storeLabels, type DerivedStore, type StoreName } from '#protocol/reference/stores.ts'
+import type { Region } from '#protocol/sites.ts'
+import type { FinalReads } from '#harness/measure/record/record.ts'
+import type { Failure } from '#runtime/failure.ts'
+import { Interrupted, retryUntilSuccess } from '#runtime/wait.ts'
+import { comparePostgres } from './compare-postgres.ts'
+import { describeDownRegions, noPrimaryMessage, type ComparisonOptions } from './comparison.ts'
+import { StoreFull, type DerivedReader, type StoreReadRequest, type StoreReadResult } from './derived-reader.ts'
+import type { EntityStores } from './entity.ts'
+import type { Readers } from './readers.ts'
+import { RegionPostgres } from './region-postgres.ts'
+
+/**
+ * Workload-specific query for the IDs and idempotency keys of a drill's writes on the final primary.
+ * @param drill the prefix of the drill's idempotency keys
+ * @throws Error if Postgres does not respond; the caller retries
+ */
+export type FinalRead = (postgres: RegionPostgres, drill: string) => Promise<NonNullable<FinalReads['primary']>>
+
+export interface FinalReadOptions {
+  readonly view: EntityStores
+  readonly drill: string
+  readonly primary: Region | null
+  readonly live: readonly Region[]
+  readonly finalRead: FinalRead
+  readonly readers: Readers
+  /** Latest epoch in which an operator accepted data loss; 0 if never. */
+  readonly acceptedLossEpoch: number
+  readonly ackedIds: readonly string[]
+  /** How long to wait for missing writes, and to retry each failing query. */
+  readonly withinMs: number
+  /** Total time per store to wait for differences between regions to resolve. */
+  readonly settleWithinMs: number
+  readonly signal: AbortSignal
+  /** Classifies an error as a real failure or as an effect of the test environment. */
+  readonly failureOf: (error: unknown) => Promise<Failure>
+}
+
+type Note = (text: string) => void
+
+/** The stores of a world after a drill. Call `read`, then `compare`. */
+export class FinalStores implements AsyncDisposable {
+  readonly #options: FinalReadOptions
+  readonly #problems: Failure[] = []
+  readonly #open = new AsyncDisposableStack()
+  readonly #derived: Readonly<Record<DerivedStore, DerivedReader>>
+  /** Why a store was not read. */
+  readonly #unread = new Map<StoreName, string>()
+
+  constructor(options: FinalReadOptions) {
+    this.#options = options
+    this.#derived = mapStores(derivedStores, (store) => this.#open.use(options.readers[store]()))
+  }
+
+  /** Read failures; empty if every store in every region was read. */
+  get problems(): readonly Failure[] {
+    return this.#problems
+  }
+
+  /**
+   * If a store cannot be read, its result is null and an entry is added to `problems`.
+   * @throws Interrupted
+   */
+  async read(note: Note): Promise<FinalReads> {
+    const { view, drill, primary, live, ackedIds, withinMs, signal } = this.#options
+    this.#problems.push(
+      ...describeDownRegions(view.topology, 'postgres', live).map((reason) => ({ reason, isExcused: false })),
+    )
+    // Retry, because after a long outage the app may occupy all Postgres connections. Idle ones close after 20 s.
+    const postgres = await this.#attempt('postgres', async () => {
+      if (primary === null) throw new Error(noPrimaryMessage)
+      const read = async (): ReturnType<FinalRead> => {
+        await using session = new RegionPostgres(view, primary)
+        return await this.#options.finalRead(session, drill)
+      }
+      return retryUntilSuccess(read, withinMs, signal, note)
+    })
+    if (live.length === 0) return { primary: postgres, derived: {} }
+    const awaitedIds = awaitedWriteIds(ackedIds, postgres?.ids ?? null)
+    const awaited = new Set(awaitedIds)
+    const wanted = { ...this.#options, awaitedIds, otherIds: ackedIds.filter((id) => !awaited.has(id)) }
+    const derived = storesIn(view.topology, derivedStores).map(
+      async (store) => [store, await this.#readDerived(store, wanted, note)] as const,
+    )
+    return { primary: postgres, derived: Object.fromEntries(await Promise.all(derived)) }
+  }
+
+  /** Call after `read`. Never rejects: errors are reported in the results. */
+  async compare(note: Note): Promise<readonly StoreAgreement[]> {
+    const { view, primary, live, acceptedLossEpoch, withinMs, settleWithinMs, signal } = this.#options
+    const times = { retryTimeoutMs: withinMs, settleWithinMs }
+    const comparing: ComparisonOptions = {
+      view,
+      primary,
+      live,
+      acceptedLossEpoch,
+      ...times,
+      signal,
+      note,
+    }
+    return Promise.all([
+      comparePostgres(comparing),
+      ...storesIn(view.topology, derivedStores).map((store) =>
+        this.#derived[store].compare({ ...comparing, live: this.#liveWith(store) }, this.#unread.get(store) ?? null),
+      ),
+    ])
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#open[Symbol.asyncDispose]()
+  }
+
+  #liveWith(store: DerivedStore): readonly Region[] {
+    const { view, live } = this.#options
+    return live.filter((region) => regionsWith(view.topology, store).includes(region))
+  }
+
+  async #readDerived(
+    store: DerivedStore,
+    wanted: StoreReadRequest,
+    note: Note,
+  ): Promise<StoreReadResult['held'] | null> {
+    return this.#attempt(store, async () => {
+      const { held, left } = await this.#derived[store].read({ ...wanted, live: this.#liveWith(store) }, note)
+      await this.#mustBeOver(left)
+      return held
+    })
+  }
+
+  async #attempt<Result>(store: StoreName, work: () => Promise<Result>): Promise<Result | null> {
+    return work().catch(async (error: unknown) => {
+      if (error instanceof Interrupted) throw error
+      const failure = await this.#options.failureOf(error)
+      const reason = `${storeLabels[store]} was not read: ${failure.reason}`
+      this.#problems.push({ reason, isExcused: error instanceof StoreFull || failure.isExcused })
+      this.#unread.set(store, reason)
+      return null
+    })
+  }
+
+  /** @throws Error if missing writes may still arrive, and so cannot be counted as lost */
+  async #mustBeOver(left: readonly string[]): Promise<void> {
+    const { view, primary } = this.#options
+    const missing = [...new Set(left)]
+    if (missing.length === 0) return
+    const unsent = primary === null ? null : await unsentEvents(view, primary, missing)
+    if (unsent === 0) return
+    const why = unsent === null ? noPrimaryMessage : `events not sent yet: ${unsent}`
+    throw new Error(`some writes are missing but may still arrive (${why})`)
+  }
+}
+
+/**
+ * Counts the events of these writes that are still in the outbox, and thus delayed rather than lost.
+ * @throws Error if the query fails
+ */
+async function unsentEvents(view: EntityStores, primary: Region, writeIds: readonly string[]): Promise<number> {
+  await using postgres = new RegionPostgres(view, primary)
+  const text = `SELECT count(*)::integer AS count FROM outbox WHERE ${view.entity.outboxColumn} = ANY($1::uuid[])`
+  const [row] = await postgres.query(text, [writeIds])
+  return Number(row?.['count'])
+}
+
+/** Selects the writes whose events can still arrive. A write that Postgres lost has no outbox row left to send. */
+export function awaitedWriteIds(ackedIds: readonly string[], present: ReadonlySet<string> | null): readonly string[] {
+  return present === null ? ackedIds : ackedIds.filter((id) => present.has(id))
+}

@@ -1,0 +1,101 @@
+// Reads a region's Redis projection and its applied-event counters through the gateway.
+import { Redis } from 'ioredis'
+import { redisKeys } from '#protocol/reference/order.ts'
+import { ports, type Region } from '#protocol/sites.ts'
+import type { Entity, EntityStores } from './entity.ts'
+
+export interface AppliedEventCounts {
+  readonly count: number
+  readonly distinct: number
+}
+
+const batchSize = 1000
+
+// One call for a batch: a call for each key would cost the harness ten times as much.
+const eachKey = (command: string): string => `
+local found = {}
+for at, key in ipairs(KEYS) do found[at] = ${command} end
+return found`
+const presentScript = eachKey(`redis.call('EXISTS', key)`)
+const projectedScript = eachKey(`redis.call('HGET', key, ARGV[1])`)
+
+/** Every method rejects if Redis is unreachable. The caller must then open a new session. */
+export class RegionRedis implements AsyncDisposable {
+  readonly #redis: Redis
+  readonly #projection: Entity['projection']
+  readonly #close: () => Promise<void>
+
+  private constructor(redis: Redis, { projection }: Entity, close: () => Promise<void>) {
+    this.#redis = redis
+    this.#projection = projection
+    this.#close = close
+  }
+
+  static async open({ dataSet, entity, world }: EntityStores, region: Region): Promise<RegionRedis> {
+    const forward = await world.gateway.forward(`redis.${region}`, ports.redis)
+    const redis = new Redis({
+      host: '127.0.0.1',
+      port: forward.port,
+      db: dataSet.place,
+      lazyConnect: true,
+      maxRetriesPerRequest: 1,
+      connectTimeout: 3000,
+      commandTimeout: 5000,
+      retryStrategy: () => null,
+    })
+    // The calls below report errors. Without a listener, ioredis would also print them.
+    redis.on('error', () => {})
+    const session = new RegionRedis(redis, entity, () => forward.close())
+    try {
+      await redis.connect()
+      return session
+    } catch (error) {
+      await session[Symbol.asyncDispose]()
+      throw error
+    }
+  }
+
+  /** Returns the IDs that have a projection. */
+  async present(ids: readonly string[]): Promise<readonly string[]> {
+    const found = await this.#each(ids, presentScript)
+    return ids.filter((_, index) => found[index] === 1)
+  }
+
+  /** Returns the projected JSON for each ID, or null if it has no projection. */
+  async projected(ids: readonly string[]): Promise<readonly (string | null)[]> {
+    const texts = await this.#each(ids, projectedScript)
+    return texts.map((text) => (typeof text === 'string' ? text : null))
+  }
+
+  async #each(ids: readonly string[], script: string): Promise<readonly unknown[]> {
+    const { prefix, field } = this.#projection
+    const answers: unknown[] = []
+    for (let from = 0; from < ids.length; from += batchSize) {
+      const keys = ids.slice(from, from + batchSize).map((id) => prefix + id)
+      for (const answer of (await this.#redis.eval(script, keys.length, ...keys, field)) as readonly unknown[])
+        answers.push(answer)
+    }
+    return answers
+  }
+
+  /** Yields the IDs of all projected writes in batches. SCAN may return duplicates. */
+  async *everyProjected(): AsyncGenerator<readonly string[]> {
+    const { prefix } = this.#projection
+    let cursor = '0'
+    do {
+      const [next, keys] = await this.#redis.scan(cursor, 'MATCH', `${prefix}*`, 'COUNT', batchSize)
+      yield keys.map((key) => key.slice(prefix.length))
+      cursor = next
+    } while (cursor !== '0')
+  }
+
+  async applied(): Promise<AppliedEventCounts> {
+    const count = Number((await this.#redis.get(redisKeys.applied)) ?? 0)
+    return { count, distinct: await this.#redis.scard(redisKeys.seen) }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#redis.disconnect()
+    await this.#close()
+  }
+}

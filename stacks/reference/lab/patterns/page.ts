@@ -1,0 +1,111 @@
+// Renders patterns.html, a self-contained page with the plot, the results table and each region's resource usage.
+import { patterns } from '#protocol/reference/patterns/patterns.ts'
+import { distribution } from '#harness/report/distribution.ts'
+import { escapeMarkup } from '#harness/report/escape.ts'
+import { type Cell, definitionList, numberCell, section, table, textCell } from '#harness/report/markup.ts'
+import { style } from '#harness/report/style.ts'
+import { formatBytes } from '#harness/report/format.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import { describeExcludedRuns } from '#harness/lab/bench/failover.ts'
+import { costPerMonth, formatMoney } from '../cost/cost.ts'
+import type { PriceSheet } from '../cost/price-sheet.ts'
+import { type Comparison, costOf, type PatternMeasurement } from './comparison.ts'
+import { type Point, renderScatterPlot, scatterStyle, minPlottedMs } from './scatter.ts'
+import { patternNotes, patternRows, patternSummary, patternProblems, wallTimeText } from './table.ts'
+
+/** The plot is rendered at two sizes, because scaling one down would make its text unreadable. */
+const sizes = { broad: { width: 860, height: 400 }, slim: { width: 340, height: 320 } }
+const ownStyle = `${scatterStyle}
+.slim { display: none; max-width: 460px } td small { display: block } .notes { padding-left: 1.1rem; font-size: .88rem }
+@media screen and (max-width: 820px) { .broad { display: none } .slim { display: block } }
+@media screen and (max-width: 640px) { td small { display: inline } }`
+
+function plot(measured: readonly PatternMeasurement[], sheet: PriceSheet): string {
+  const points = measured.flatMap((each): Point[] => {
+    const rtoMs = distribution(each.runs.map(({ restoredMs }) => restoredMs))
+    const cost = costOf(each, sheet)
+    if (rtoMs === null || cost === null) return []
+    return [{ label: each.pattern, level: patterns[each.pattern].level, cost: cost.world, rtoMs }]
+  })
+  const leftOut = measured.flatMap(({ pattern, runs }) => {
+    if (points.every(({ label }) => label !== pattern))
+      return [`Not plotted: ${pattern}, whose cost or RTO is unknown.`]
+    const notIn = describeExcludedRuns(runs, 'restoredMs')
+    return notIn === '' ? [] : [`Excluded from the point for ${pattern}: ${notIn}.`]
+  })
+  const caption = [
+    'Each point is the median RTO, with a whisker from the minimum to the maximum. L1 to L4 are the DR levels.',
+    ...(points.some(({ rtoMs }) => rtoMs.min < minPlottedMs)
+      ? [`Times below ${formatMs(minPlottedMs)} are plotted at that value.`]
+      : []),
+    ...leftOut,
+  ]
+  const charts = Object.entries(points.length === 0 ? {} : sizes).map(
+    ([name, size]) => `<div class="${name}">${renderScatterPlot(points, sheet.currency, size)}</div>`,
+  )
+  return `<figure>${charts.join('')}<figcaption>${escapeMarkup(caption.join(' '))}</figcaption></figure>`
+}
+
+function resultsTable(measured: readonly PatternMeasurement[], sheet: PriceSheet): string {
+  const cell = ([first = '', ...rest]: readonly string[]): Cell => ({
+    html: [escapeMarkup(first), ...rest.map((each) => `<small>${escapeMarkup(each)}</small>`)].join(' '),
+    isNumeric: true,
+  })
+  return table({
+    caption: 'The same region loss under every pattern.',
+    heads: ['metric', ...measured.map(({ pattern }) => pattern)],
+    rows: patternRows(measured, sheet).map(([title, cells]) => [textCell(title), ...cells.map(cell)]),
+  })
+}
+
+function usageTable(measured: readonly PatternMeasurement[], sheet: PriceSheet): string {
+  const rows = measured.flatMap(({ pattern, use }) =>
+    ('regions' in use ? use.regions : []).map((each) => [
+      textCell(`${pattern}, ${each.region}${each.isHome ? ' (home)' : ''}`),
+      numberCell(`${each.processorSecondsPerHour.toFixed(0)} s/h`),
+      numberCell(formatBytes(each.memoryBytes)),
+      numberCell(`${formatBytes(each.toRegionsBytesPerHour)}/h`),
+      numberCell(`${formatBytes(each.toClientsBytesPerHour)}/h`),
+      numberCell(formatBytes(each.diskBytes)),
+      numberCell(formatBytes(each.objectBytes)),
+      numberCell(formatMoney(costPerMonth([each], sheet), sheet)),
+      textCell(each.unaskedDisks.join(', ') || '-'),
+    ]),
+  )
+  return table({
+    caption: 'Measured in steady state under load, before the first drill.',
+    heads: [
+      'region',
+      'CPU',
+      'memory',
+      'to regions',
+      'to clients',
+      'disks',
+      'objects',
+      'per month',
+      'disks not measured',
+    ],
+    rows,
+  })
+}
+
+export function patternsHtml(comparison: Comparison, sheet: PriceSheet): string {
+  const measured = comparison.patterns
+  const title = 'Cost and recovery time by pattern'
+  const notes = patternNotes(measured, sheet).map((each) => `<li>${escapeMarkup(each)}</li>`)
+  const troubles = patternProblems(measured).map((each) => `<p class="alert">${escapeMarkup(each)}</p>`)
+  const prices = Object.entries(sheet.prices).map(([name, price]) => [name, `${price} ${sheet.currency}`] as const)
+  const { ratios, withinNoise } = patternSummary(measured, sheet)
+  const noise = withinNoise.map((each) => `<p>${escapeMarkup(each)}</p>`)
+  return `<!doctype html>
+<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><title>${title}</title><style>${style}${ownStyle}</style></head>
+<body><main><h1>${title}</h1>
+<p class="meta"><span>${escapeMarkup(comparison.startedAt)}</span><span>took ${wallTimeText(comparison)}</span></p>
+${section('ratios', 'Cost relative to the cheapest pattern', definitionList(ratios), ...noise)}
+${section('plot', 'Cost against RTO', plot(measured, sheet))}
+${section('results', 'Results', resultsTable(measured, sheet), `<ul class="notes soft">${notes.join('')}</ul>`, ...troubles)}
+${section('use', 'Resource usage by region', usageTable(measured, sheet))}
+${section('prices', 'Prices', definitionList([['source', sheet.source], ['date', sheet.date], ...prices]))}
+</main></body></html>
+`
+}

@@ -1,0 +1,21 @@
+// The reference stack's additions to the dashboard, the Prometheus metrics and the traces.
+import type { StackObserver } from '#harness/observe/stack-observer.ts'
+import { portsOf } from '#protocol/reference/data-set.ts'
+import { serviceInstances } from '#protocol/reference/hosts.ts'
+import { asReference, dataSetViews } from '../control/data-set-view.ts'
+import { failoverSpans } from './failover-spans.ts'
+import { referenceMonitor } from './monitor.ts'
+
+export const referenceObserver: StackObserver = {
+  monitor: referenceMonitor,
+  faultTargets: ['fence device', 'provisioner', 'table orders'],
+  metricSources: (world) =>
+    dataSetViews(asReference(world)).flatMap(({ topology, dataSet }) =>
+      serviceInstances(topology, ['controller', 'postgres', 'gate']).map((target) => ({
+        ...target,
+        dataSet: dataSet.name,
+        port: portsOf(dataSet)[target.service === 'gate' ? 'app' : 'control'],
+      })),
+    ),
+  failoverSpans,
+}

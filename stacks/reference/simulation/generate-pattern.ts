@@ -1,0 +1,78 @@
+// Generates a schedule's pattern, failover policy and pattern-specific faults. They use separate random streams, so they do
+// not affect the rest of a seed's schedule.
+import {
+  isCold,
+  type PatternName,
+  patternNames,
+  patterns,
+  defaultPattern,
+} from '#protocol/reference/patterns/patterns.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
+import type { ScheduleOptions, Schedule } from './schedule.ts'
+import { generateFault } from './faults/generate-fault.ts'
+import { archiveFaultKinds, type Fault, sizeFaultKinds } from './faults/kinds.ts'
+
+const patternStream = 7
+const policyStream = 8
+const faultStream = 9
+
+/** The pattern's requirement that the options violate, such as "one data set"; null if they are compatible. */
+export function unmetPatternRequirement(
+  pattern: PatternName,
+  { regionCount, commit, dataSetCount }: ScheduleOptions,
+): string | null {
+  const { standby, usersHaveHomes = false } = patterns[pattern]
+  if (standby === null && !usersHaveHomes) return null
+  if (regionCount === 1) return 'more than one region'
+  if (isCold(pattern) && commit === 'quorum') return 'commit: async'
+  if (!usersHaveHomes) return (dataSetCount ?? 1) > 1 ? 'one data set' : null
+  if (dataSetCount !== undefined) return 'exactly one data set per region'
+  if (commit === 'async') return 'commit: quorum'
+  return (regionCount ?? 3) > 3 ? 'at most three regions, one per client area' : null
+}
+
+/** Chooses a pattern if none is set, and adds the options that it implies. */
+export function withPattern(
+  seed: number,
+  options: ScheduleOptions,
+): ScheduleOptions & { readonly pattern: PatternName } {
+  const random = new SeededRandom(seed, patternStream)
+  const fitting = patternNames.filter((each) => unmetPatternRequirement(each, options) === null)
+  const pattern =
+    options.pattern ??
+    (options.regionCount === null && random.withProbability(0.3) ? random.pick(fitting) : defaultPattern)
+  const { standby, usersHaveHomes = false } = patterns[pattern]
+  if (usersHaveHomes) return { ...options, pattern, regionCount: 3, commit: 'quorum' }
+  if (standby === null) return { ...options, pattern }
+  const regionCount = options.regionCount ?? random.pick([3, 3, 3, 3, 4, 5])
+  return { ...options, pattern, regionCount, commit: isCold(pattern) ? 'async' : options.commit, dataSetCount: 1 }
+}
+
+/** Searches with a fixed region count and no pattern, such as mutation searches, always use `most-wal`. */
+export function generatePolicy(
+  seed: number,
+  regionCount: number,
+  requested: ScheduleOptions,
+): Schedule['failoverRegion'] {
+  if (requested.regionCount !== null && requested.pattern === undefined) return 'most-wal'
+  const random = new SeededRandom(seed, policyStream)
+  const list = random.shuffle(Array.from({ length: regionCount }, (_, at) => at))
+  const listed = list.slice(0, random.between(1, regionCount))
+  return random.pick<Schedule['failoverRegion']>(['most-wal', 'most-wal', 'nearest', 'capacity', listed])
+}
+
+export function generatePatternFaults(
+  seed: number,
+  pattern: PatternName,
+  regionCount: number,
+  chaosMs: number,
+): Fault[] {
+  if (patterns[pattern].standby === null) return []
+  const random = new SeededRandom(seed, faultStream)
+  const kinds = isCold(pattern) ? [...sizeFaultKinds, ...archiveFaultKinds] : sizeFaultKinds
+  const faults = Array.from({ length: random.between(0, 4) }, () => generateFault(random, kinds, regionCount, chaosMs))
+  if (!isCold(pattern) || random.withProbability(0.5)) return faults
+  // A restore only happens if the primary stays down or returns without its data.
+  const loss = generateFault(random, ['power-loss', 'disk-loss postgres'], regionCount, chaosMs)
+  return [...faults, { ...loss, aim: 'primary', variant: true }]
+}

@@ -1,0 +1,25 @@
+// The reference stack: an order service on Postgres, Redis and Kafka, with firedrill's own control plane.
+import type { Stack } from '#harness/stack.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { referenceAnalysis } from './analysis/analysis.ts'
+import { dataSetAdapters, referenceDrillSupport } from './control/adapter.ts'
+import { referenceDeployment } from './deployment/deployment.ts'
+import { describeReference } from './description.ts'
+import { referenceFaults } from './faults/handlers.ts'
+import { referenceFaultHooks } from './faults/hooks.ts'
+import { referenceFuzzProfile } from './lab/fuzz-profile.ts'
+import { referenceRules } from './validation/rules.ts'
+
+export const referenceStack: Stack<ReferenceTopology> = {
+  deployment: referenceDeployment,
+  describe: describeReference,
+  runbooks: referenceRules,
+  dataSets: dataSetAdapters,
+  drills: referenceDrillSupport,
+  faults: referenceFaults,
+  faultHooks: referenceFaultHooks,
+  lab: { benchRunbooks: ['postgres-crash', 'planned-switchover'], fuzzProfile: referenceFuzzProfile },
+  report: async (input) => (await import('./report/additions.ts')).reportAdditions(input),
+  observer: async () => (await import('./observe/observer.ts')).referenceObserver,
+  analysis: referenceAnalysis,
+}

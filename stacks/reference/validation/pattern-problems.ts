@@ -1,0 +1,103 @@
+// Checks that a pattern is compatible with the rest of the topology and with the load.
+import { homesOf, maxAdditionalDataSets } from '#protocol/reference/data-set.ts'
+import { patterns, defaultPattern } from '#protocol/reference/patterns/patterns.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { areasUsing } from '#protocol/reference/users.ts'
+import { formatSettingValue } from '#world/topology-difference.ts'
+import { loadForHome } from '../home-load.ts'
+import { formatPath } from '#harness/runbook/method.ts'
+import type { Problem } from '#harness/runbook/problems.ts'
+
+type PatternTopology = Pick<
+  ReferenceTopology,
+  'pattern' | 'regions' | 'areas' | 'witness' | 'home' | 'commit' | 'app' | 'more-data-sets'
+>
+
+type PatternSites = Pick<ReferenceTopology, 'pattern' | 'regions' | 'home'>
+
+function impliesTooMany(topology: PatternSites): boolean {
+  const further = patterns[topology.pattern].implies?.(topology)['more-data-sets'] ?? {}
+  return Object.keys(further).length > maxAdditionalDataSets
+}
+
+/** The settings that the pattern requires. Empty if it needs too many data sets, which `patternProblems` reports. */
+export function settingsImpliedByPattern(topology: PatternSites): Readonly<Record<string, unknown>> {
+  return impliesTooMany(topology) ? {} : (patterns[topology.pattern].implies?.(topology) ?? {})
+}
+
+/** Explains why the pattern cannot be used, as a predicate for "pattern X ..."; null if it can be used. */
+function describeIncompatibility(topology: PatternTopology): string | null {
+  const { standby, usersHaveHomes } = patterns[topology.pattern]
+  const { regions } = topology
+  if (standby === null && usersHaveHomes !== true) return null
+  if (regions.length === 1) return 'needs at least two regions. Add a region'
+  if (standby !== null && Object.keys(topology['more-data-sets']).length > 0)
+    return 'cannot be combined with more-data-sets, because it scales whole regions. Remove more-data-sets'
+  if (usersHaveHomes !== true) return null
+  if (impliesTooMany(topology)) return `supports at most ${maxAdditionalDataSets + 1} regions. Remove some regions`
+  if (topology.commit === 'async') return 'does not support commit: async. Set commit: quorum'
+  if (topology.app !== null)
+    return `needs one database per region, but a custom app (${topology.app}) has only one. Remove topology.app`
+  const homes = homesOf(topology)
+  const lonely = homes.find((home) => regions.includes(home) && areasUsing(topology, home, homes).length === 0)
+  if (lonely === undefined) return null
+  return `needs a client area near every region, but region ${lonely} has none. Add one to "areas"`
+}
+
+/** Problem paths are relative to the topology. */
+export function patternProblems(topology: PatternTopology): readonly Problem[] {
+  const { pattern } = topology
+  const reason = describeIncompatibility(topology)
+  if (reason !== null)
+    return [
+      {
+        path: ['pattern'],
+        message: `${pattern} ${reason}, or use the pattern ${defaultPattern}.`,
+      },
+    ]
+  return Object.entries(settingsImpliedByPattern(topology)).flatMap(([key, value]) => {
+    const [wanted, found] = [formatSettingValue(value), formatSettingValue(Reflect.get(topology, key))]
+    return wanted === found
+      ? []
+      : [{ path: [key], message: `pattern ${pattern} requires ${wanted}, not ${found || 'none'}. Omit ${key}.` }]
+  })
+}
+
+/** Rejects a load that leaves a data set without traffic, because that data set could not be measured. */
+export function unloadedHomeProblems({ topology, load }: Runbook<ReferenceTopology>): readonly Problem[] {
+  return homesOf(topology).flatMap((home, _, homes) => {
+    const areas = areasUsing(topology, home, homes)
+    if (areas.some((area) => load.from.includes(area))) return []
+    return [
+      {
+        path: ['load', 'from'],
+        message: `with ${topology.pattern}, region ${home} gets no load from ${load.from.join(', ')}. Add ${areas.join(' or ')} to the list.`,
+      },
+    ]
+  })
+}
+
+/** If the pattern splits the load by home region, checks each part separately. Reports one problem per path. */
+export function checkEachHome(
+  runbook: Runbook<ReferenceTopology>,
+  problemsOf: (share: Runbook<ReferenceTopology>) => readonly Problem[],
+): readonly Problem[] {
+  const { topology } = runbook
+  if (patterns[topology.pattern].usersHaveHomes !== true) return problemsOf(runbook)
+  if (unloadedHomeProblems(runbook).length > 0) return []
+  const all = homesOf(topology).flatMap((home) => {
+    const load = loadForHome(runbook, home)
+    const share = `region ${home} gets ${Number(load.rate.toPrecision(3))}/s of the load`
+    return problemsOf({ ...runbook, load, topology: { ...topology, home } }).map((each) =>
+      Object.assign(
+        {},
+        each,
+        'message' in each
+          ? { message: each.message.replace(/\.?$/, ` (${share}).`) }
+          : { found: `${each.found}; ${share}` },
+      ),
+    )
+  })
+  return all.filter(({ path }, index) => all.findIndex((each) => formatPath(each.path) === formatPath(path)) === index)
+}

@@ -1,0 +1,61 @@
+// Checks `replicas` and `stores` against the rest of the topology (docs/decisions/012).
+import { firstDataSet } from '#protocol/reference/data-set.ts'
+import { isRegion } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import { storeNames, stores } from '#protocol/reference/stores.ts'
+import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { Problem } from '#harness/runbook/problems.ts'
+
+type PlacementTopology = Pick<
+  ReferenceTopology,
+  'regions' | 'areas' | 'witness' | 'more-data-sets' | 'replicas' | 'stores'
+>
+
+function unknownRegions(topology: PlacementTopology, key: 'replicas' | 'stores'): readonly Problem[] {
+  const expected = `expected one of ${topology.regions.join(', ')}`
+  return Object.entries(topology[key] ?? {}).flatMap(([name, regions]) =>
+    regions.flatMap((region, index) =>
+      isRegion(topology, region) ? [] : [{ path: [key, name, index], expected, found: JSON.stringify(region) }],
+    ),
+  )
+}
+
+function replicaProblems(topology: PlacementTopology, name: string, replicas: readonly Region[]): readonly Problem[] {
+  const path = ['replicas', name]
+  const home = new Map(Object.entries(topology['more-data-sets'])).get(name)
+  if (home === undefined) {
+    const why = name === firstDataSet ? ` (${firstDataSet} is always in every region)` : ''
+    return [{ path, expected: `expected a name from more-data-sets${why}`, found: JSON.stringify(name), atKey: true }]
+  }
+  if (!replicas.includes(home))
+    return [{ path, message: `the replicas [${replicas.join(', ')}] do not include the home region. Add ${home}.` }]
+  if (replicas.length >= (topology.witness === null ? 3 : 2)) return []
+  return [
+    {
+      path,
+      message: `with replicas only in ${replicas.join(', ')}, one fault can stop all writes. Use at least three replicas, or two and a witness.`,
+    },
+  ]
+}
+
+function missingStores(topology: PlacementTopology): readonly Problem[] {
+  return storeNames.flatMap((store) => {
+    const { label, neededFor } = stores[store]
+    const without = topology.regions.filter((region) => topology.stores?.[store]?.includes(region) === false)
+    if (neededFor === null || without.length === 0) return []
+    return [
+      {
+        path: ['stores', store],
+        message: `${label} is missing in ${without.join(', ')}. Add it, because any region may become primary and then needs it for ${neededFor}.`,
+      },
+    ]
+  })
+}
+
+/** Assumes that the sites and home regions are valid. Problem paths are relative to the topology. */
+export function placementProblems(topology: PlacementTopology): readonly Problem[] {
+  const unknown = [...unknownRegions(topology, 'replicas'), ...unknownRegions(topology, 'stores')]
+  if (unknown.length > 0) return unknown
+  const replicas = Object.entries(topology.replicas ?? {})
+  return [...replicas.flatMap((each) => replicaProblems(topology, ...each)), ...missingStores(topology)]
+}

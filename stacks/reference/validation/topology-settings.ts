@@ -1,0 +1,179 @@
+// Checks the settings of a reference topology against each other, and derives the ones that a runbook omits.
+import { resolveLinks } from '#harness/runbook/link-problems.ts'
+import type { Problem } from '#harness/runbook/problems.ts'
+import type { TopologyDraft, TopologySettings } from '#harness/runbook/rules.ts'
+import { unknownRegion } from '#harness/runbook/site-names.ts'
+import { isRegion, isRemoteArea, regionAt, siteEntries, standardLayout } from '#protocol/layout.ts'
+import { patterns } from '#protocol/reference/patterns/patterns.ts'
+import { type ReferenceTopology, referenceTopology } from '#protocol/reference/topology.ts'
+import { minDiskBytes } from '#protocol/values.ts'
+import { explicitLinks, explicitPlacement } from '../deployment/settings.ts'
+import { referenceLinkProblems } from './link-limits.ts'
+import { patternProblems, settingsImpliedByPattern } from './pattern-problems.ts'
+import { placementProblems } from './placement-problems.ts'
+
+/** Checks the home regions of additional data sets, and rejects settings that work with only one data set. */
+function dataSetProblems(topology: ReferenceTopology): readonly Problem[] {
+  const further = siteEntries(topology['more-data-sets'])
+  if (further.length === 0) return []
+  const path = ['more-data-sets']
+  const unknown = further.flatMap(([name, home]): Problem[] => {
+    const problem = unknownRegion(topology, home)
+    return problem === null ? [] : [{ path: [...path, name], ...problem }]
+  })
+  const cause = patterns[topology.pattern].usersHaveHomes === true ? `pattern ${topology.pattern}` : 'more-data-sets'
+  const refused = (key: string, remedy: string, why: string, value: string): Problem => ({
+    path: [key],
+    message: `${value} does not work with ${cause} because ${why}. Use ${remedy}.`,
+  })
+  return [
+    ...unknown,
+    ...(topology.disk !== null && topology.disk < minDiskBytes * (further.length + 1)
+      ? [
+          refused(
+            'disk',
+            `at least ${(minDiskBytes / 2 ** 20) * (further.length + 1)}MiB`,
+            'the data sets share the disk',
+            `${topology.disk / 2 ** 20}MiB`,
+          ),
+        ]
+      : []),
+    ...(topology.commit === 'async'
+      ? [refused('commit', 'quorum', 'async fences a whole region, including its other data sets', 'async')]
+      : []),
+    ...(topology.app === null ? [] : [refused('app', 'the built-in app', 'it has only one database', topology.app)]),
+  ]
+}
+
+const checkedKeys = {
+  pattern: true,
+  home: true,
+  backups: true,
+  attachments: true,
+  'failover-region': true,
+  regions: true,
+  areas: true,
+  witness: true,
+  links: true,
+  commit: true,
+  disk: true,
+  app: true,
+  'more-data-sets': true,
+  replicas: true,
+  stores: true,
+} as const
+
+/** Checks a topology's settings against each other. Problem paths are relative to the topology. */
+function topologyProblems(topology: ReferenceTopology, hasExplicitAreas: boolean): readonly Problem[] {
+  const { regions, areas, witness, commit } = topology
+  const areaProblems = siteEntries(areas).flatMap(([area, nearest]): Problem[] => {
+    const path = ['areas', area]
+    if (isRegion(topology, area))
+      return [{ path, message: `"${area}" is already the name of a region. Rename the area.`, atKey: true }]
+    const unknown = unknownRegion(topology, nearest)
+    return unknown === null ? [] : [{ path, ...unknown }]
+  })
+  if (topology.attachments && topology.app !== null)
+    return [
+      {
+        path: ['attachments'],
+        message:
+          'a custom topology.app does not support attachments. Set attachments to false, or use the built-in order service.',
+      },
+    ]
+  const patternErrors = patternProblems(topology)
+  const dataSetErrors = patternErrors.length > 0 ? patternErrors : dataSetProblems(topology)
+  if (dataSetErrors.length > 0) return dataSetErrors
+  const isTaken = witness !== null && (isRegion(topology, witness) || isRemoteArea(topology, witness))
+  if (isTaken)
+    return [{ path: ['witness'], message: `"${witness}" is already the name of another site. Rename the witness.` }]
+  if (witness !== null && regions.length % 2 === 1) {
+    return [
+      {
+        path: ['witness'],
+        message: `an odd number of regions (${regions.join(', ')}) has no ties for a witness to break. Remove the witness "${String(witness)}".`,
+      },
+    ]
+  }
+  const problems = hasExplicitAreas ? [...areaProblems] : []
+  if (commit === 'quorum' && regions.length <= 2 && witness === null)
+    problems.push({
+      path: ['regions'],
+      message:
+        regions.length === 2
+          ? 'two regions with commit: quorum need a witness to keep a majority when one fails. Set topology.witness to a name such as w, add a third region, or use commit: async.'
+          : 'commit: quorum needs three regions, or two and a witness. For a single region, use commit: async.',
+    })
+  if (!hasExplicitAreas && areaProblems.length > 0)
+    problems.push({
+      path: ['regions'],
+      message: `the default client areas (${areasText(areas)}) refer to a region that is not in this list. Set topology.areas, for example to { na: ${regionAt(regions, 0)} }.`,
+    })
+  return problems
+}
+
+const areasText = (areas: ReferenceTopology['areas']): string =>
+  siteEntries(areas)
+    .map((pair) => pair.join(': '))
+    .join(', ')
+
+/** Tolerates an invalid `home`, so that its error message can list the valid regions. */
+const anyHome = referenceTopology.shape.home.catch(regionAt(standardLayout.regions, 0))
+const checkedSettings = referenceTopology.pick(checkedKeys).extend({ home: anyHome }).strip()
+
+function preferenceProblems(topology: ReferenceTopology): readonly Problem[] {
+  const policy = topology['failover-region']
+  return (typeof policy === 'string' ? [] : policy).flatMap((region, index) => {
+    const unknown = unknownRegion(topology, region)
+    return unknown === null ? [] : [{ path: ['failover-region', index], ...unknown }]
+  })
+}
+
+export function draftTopology(stated: unknown = {}): TopologyDraft | null {
+  const { data } = checkedSettings.safeParse(stated)
+  if (data === undefined) return null
+  const own = stated as TopologySettings
+  const home = 'home' in own ? data.home : regionAt(data.regions, 0)
+  const settings = { home, ...settingsImpliedByPattern({ ...data, home }), ...own }
+  const sites = { ...referenceTopology.parse({}), ...(checkedSettings.safeParse(settings).data ?? data) }
+  const siteProblems = topologyProblems(sites, 'areas' in own)
+  if (siteProblems.length > 0) return { settings, topology: sites, problems: siteProblems }
+  const { links, problems } = resolveLinks(sites, own['links'])
+  const topology = { ...sites, links }
+  const linkProblems = problems.length > 0 ? problems : referenceLinkProblems(topology)
+  return {
+    settings,
+    topology,
+    problems: [...linkProblems, ...placementProblems(topology), ...preferenceProblems(topology)],
+  }
+}
+
+/** A runbook that defines its own regions inherits at most the pattern. */
+export function inherit(own: TopologySettings, world: ReferenceTopology): TopologySettings {
+  const defines = (key: string): boolean => key in own
+  const pattern = defines('pattern') || defines('more-data-sets') ? {} : { pattern: world.pattern }
+  if (defines('regions')) return Array.isArray(own['regions']) && own['regions'].length > 1 ? pattern : {}
+  const { regions, areas, witness, commit, 'more-data-sets': further } = world
+  // Data sets are not inherited if the runbook defines its own, or uses async commit, which supports only one.
+  const isOther = defines('more-data-sets') || own['commit'] === 'async'
+  // Settings implied by the world's pattern are inherited only through the pattern.
+  const implied = settingsImpliedByPattern(world)
+  const backups = world.backups && !defines('backups') && !('backups' in implied) ? { backups: true } : {}
+  const attachments = world.attachments && !defines('attachments') && !defines('app') ? { attachments: true } : {}
+  const links = defines('links') ? {} : explicitLinks(world)
+  const placed = (key: 'replicas' | 'stores') => (defines(key) ? {} : explicitPlacement(key, world))
+  const dataSets = isOther || 'more-data-sets' in implied ? {} : { 'more-data-sets': further, ...placed('replicas') }
+  const sites = {
+    regions,
+    areas,
+    witness,
+    ...pattern,
+    ...backups,
+    ...attachments,
+    ...links,
+    ...placed('stores'),
+    ...dataSets,
+  }
+  // Fewer than three voting sites support only async commit, so inherit the commit mode too.
+  return regions.length < 3 && witness === null ? { ...sites, commit } : sites
+}

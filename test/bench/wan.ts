@@ -1,0 +1,143 @@
+// Measures the accuracy of the WAN's delay under load, and the throughput of one link in an idle world.
+import { z } from 'zod'
+import type { ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
+import type { DeveloperBenchOptions } from './options.ts'
+import { runbook } from '#protocol/runbook.ts'
+import { areasOf, roundTripMs, regionAt } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import { clockNs } from '#world/wan-calls.ts'
+import { startLoad, stopLoad } from '#harness/drill/load.ts'
+import { createLoadPlan } from '#harness/runbook/load-plan.ts'
+import { percentile } from '#harness/measure/incidents/service.ts'
+import { pause } from '#runtime/wait.ts'
+import { distribution } from '#harness/report/distribution.ts'
+import type { BenchResult } from '#harness/lab/bench/bench.ts'
+import { runScript } from './run-script.ts'
+
+const pings = 500
+/** Maximum number of open connections. */
+const pingBatch = 100
+/** A shorter interval would add noticeable load at both ends. */
+const pingEveryMs = 100
+const throughputPort = 9100
+const throughputMs = 5000
+/** A single stream is limited by its send window: the default 4 MiB allows about 200 Mbit/s at 80 ms. */
+const streams = 4
+
+// A TCP handshake takes one round trip. Reading its duration from the kernel (tcp_info) excludes process scheduling delays.
+const pingScript = `
+const net = require('node:net')
+const { execFileSync } = require('node:child_process')
+const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+const connect = () => new Promise((resolve, reject) => {
+  const socket = net.connect(9000, process.argv[1], () => resolve(socket))
+  socket.on('error', reject)
+})
+const rtts = []
+while (rtts.length < ${pings}) {
+  const opening = []
+  for (let index = 0; index < ${pingBatch}; index += 1) {
+    opening.push(connect())
+    await pause(${pingEveryMs})
+  }
+  const sockets = await Promise.all(opening)
+  const ports = new Set(sockets.map((socket) => String(socket.localPort)))
+  const lines = execFileSync('ss', ['-tinHO', 'dport', '=', ':9000'], { encoding: 'utf8' }).split('\\n')
+  const mine = lines.filter((line) => ports.has(/:(\\d+)\\s/.exec(line)?.[1]))
+  for (const socket of sockets) socket.destroy()
+  rtts.push(...mine.map((line) => Number(/ rtt:([\\d.]+)/.exec(line)[1])))
+}
+console.log(JSON.stringify(rtts))
+`
+const sinkScript = `
+const net = require('node:net')
+let bytes = 0
+let began = 0n
+let left = ${streams}
+const server = net.createServer((socket) => {
+  if (began === 0n) began = process.hrtime.bigint()
+  socket.on('data', (chunk) => { bytes += chunk.length })
+  socket.on('end', () => {
+    left -= 1
+    if (left > 0) return
+    console.log(JSON.stringify({ bitsPerSecond: (bytes * 8) / (Number(process.hrtime.bigint() - began) / 1e9) }))
+    process.exit(0)
+  })
+})
+server.listen(${throughputPort})
+setTimeout(() => process.exit(1), 30000)
+`
+const sourceScript = `
+const net = require('node:net')
+const block = Buffer.alloc(262144)
+const end = Date.now() + ${throughputMs}
+for (let index = 0; index < ${streams}; index += 1) {
+  const socket = net.connect(${throughputPort}, process.argv[1])
+  const send = () => {
+    while (Date.now() < end) if (!socket.write(block)) return socket.once('drain', send)
+    socket.end()
+  }
+  socket.on('connect', send)
+  socket.on('error', (error) => { console.error(error.message); process.exit(1) })
+}
+`
+
+/** The ends of the link that is measured. */
+function endsOf({ topology }: ReferenceWorld): readonly [Region, Region] {
+  return [regionAt(topology.regions, 0), regionAt(topology.regions, 1)]
+}
+
+async function measureRtts(world: ReferenceWorld): Promise<readonly number[]> {
+  const [from, to] = endsOf(world)
+  const output = await runScript(world, { site: from, service: 'postgres' }, pingScript, `postgres.${to}`)
+  return z.array(z.number()).parse(JSON.parse(output))
+}
+
+async function measureThroughput(world: ReferenceWorld, signal: AbortSignal): Promise<number> {
+  const [from, to] = endsOf(world)
+  const sink = runScript(world, { site: to, service: 'gate' }, sinkScript)
+  await pause(1500, signal)
+  const [output] = await Promise.all([
+    sink,
+    runScript(world, { site: from, service: 'gate' }, sourceScript, `gate.${to}`),
+  ])
+  return z.object({ bitsPerSecond: z.number() }).parse(JSON.parse(output)).bitsPerSecond
+}
+
+export async function benchWan(options: DeveloperBenchOptions): Promise<BenchResult> {
+  const { world, progress, signal } = options
+  const bitsPerSecond = await progress.step('Throughput of one link, idle world', () =>
+    measureThroughput(world, signal),
+  )
+  const parsed = runbook.parse({
+    title: 'Load for the WAN bench',
+    load: { rate: '100/s', from: areasOf(world.topology) },
+    'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },
+    method: [{ hold: '1s' }],
+  })
+  const rtts = await progress.step('Round trips under 100 operations/s', async () => {
+    const areas = areasOf(world.topology)
+    const startNs = (await clockNs(world)) + 300_000_000n
+    await startLoad(world, areas, createLoadPlan(parsed, `bench-wan-${startNs}`, 1, startNs))
+    try {
+      await pause(3000, signal)
+      return await measureRtts(world)
+    } finally {
+      await stopLoad(world, areas)
+    }
+  })
+  const nominalRttMs = roundTripMs(world.topology, ...endsOf(world))
+  const errors = rtts.map((rtt) => Math.abs(rtt - nominalRttMs))
+  const json = {
+    nominalRttMs,
+    rttMs: distribution(rtts),
+    rttErrorP99Ms: percentile(errors, 0.99),
+    throughputMbit: bitsPerSecond / 1e6,
+  }
+  const link = endsOf(world).join('-')
+  const screen = [
+    `round trip ${link}   ${rtts.length} handshakes, nominal ${nominalRttMs} ms, median ${json.rttMs?.median.toFixed(2)} ms, error p99 ${json.rttErrorP99Ms?.toFixed(2)} ms`,
+    `throughput ${link}   ${json.throughputMbit.toFixed(0)} Mbit/s in ${streams} streams`,
+  ].join('\n')
+  return { screen, json, verdict: 'pass' }
+}

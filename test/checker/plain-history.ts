@@ -1,0 +1,123 @@
+// Generates drill records of a stack without epochs, together with what really happened in them.
+import type { TimelineEvent } from '#protocol/timeline.ts'
+import { plainTopology } from '../fixtures/plain-stack.ts'
+import { draftOf, recordOf, type History } from './generate-history.ts'
+import { generateOperations, isInSpan, type GeneratedOperation } from './history-operations.ts'
+import { nsPerSecond, SeededRandom } from './history-plan.ts'
+import { generatePlainPlan, type Cut, type PlainPlan } from './plain-plan.ts'
+import { generateClientOverload, isGeneratedAck, plantAnomalies } from './planted.ts'
+
+export interface PlainHistory extends History {
+  readonly plan: PlainPlan
+  /** As generated, with the true node and term. */
+  readonly lost: readonly GeneratedOperation[]
+  /** Stale reads of surviving writes. */
+  readonly staleReads: number
+  /** Whether no operation is missing from the record. */
+  readonly isComplete: boolean
+}
+
+const irregularities = [
+  'missing span',
+  'missing single',
+  'missing tail',
+  'twice',
+  'reordered',
+  'late client',
+  'shed',
+  'stalled',
+  'refused but present',
+] as const
+
+function cutOf({ cuts }: PlainPlan, { area, started, sent }: GeneratedOperation): Cut | undefined {
+  return cuts.find((cut) => cut.area === area && isInSpan(sent ?? started, cut))
+}
+
+/** The writes of cut-off primaries, and the last writes of some replaced ones. */
+function pickLost(
+  plan: PlainPlan,
+  operations: readonly GeneratedOperation[],
+  random: SeededRandom,
+): readonly GeneratedOperation[] {
+  const acks = operations.filter((each) => isGeneratedAck(each))
+  const tails = new Map(
+    plan.epochs
+      .slice(0, -1)
+      .filter(() => random.chance(0.4))
+      .map(({ epoch }) => {
+        const last = acks.findLast((each) => each.epoch === epoch && cutOf(plan, each) === undefined)
+        return [epoch, (last?.sent ?? 0) - random.between(0, 2) * nsPerSecond]
+      }),
+  )
+  return acks.filter((each) => cutOf(plan, each) !== undefined || each.sent > (tails.get(each.epoch) ?? Infinity))
+}
+
+/** Roles are polled, so each event is a little late. */
+function promotionsOf({ epochs }: PlainPlan, origin: bigint): readonly TimelineEvent[] {
+  return epochs.slice(1).map(({ at, region }) => ({
+    atNs: `${origin + BigInt(at + 200e6)}`,
+    source: 'client',
+    site: region,
+    kind: 'promoted',
+    reason: 'promoted',
+    detail: { region, service: `db-${region}` },
+  }))
+}
+
+/** Reduces the operations to what a driver reports, and makes some reads stale. IDs are absent or reused. */
+function asObserved(
+  plan: PlainPlan,
+  operations: readonly GeneratedOperation[],
+  lost: ReadonlySet<GeneratedOperation>,
+  random: SeededRandom,
+): readonly GeneratedOperation[] {
+  const writes = new Map(operations.map((each) => [each.id, each]))
+  const [hasNodes, hasIds] = [random.chance(0.6), random.chance(0.3)]
+  const staleShare = !plan.isOrderly && random.chance(0.2) ? 0.03 : 0
+  return operations.map((each): GeneratedOperation => {
+    if (isGeneratedAck(each)) {
+      const region = hasNodes ? (cutOf(plan, each)?.node ?? each.region) : null
+      return { ...each, epoch: null, region, id: hasIds ? `${each.seq}` : null }
+    }
+    const write = writes.get(each.key)
+    if (write === undefined) return each
+    const isStale =
+      each.outcome === 'ok' && write.done < each.started && random.chance(lost.has(write) ? 0.7 : staleShare)
+    return { ...each, key: write.key, ...(isStale ? { outcome: 'failed', status: 404 } : {}) }
+  })
+}
+
+export function generatePlainHistory(seed: number): PlainHistory {
+  const plan = generatePlainPlan(seed)
+  const random = new SeededRandom(seed, 31)
+  const origin = 1_000_000_000n * BigInt(random.integer(1, 100_000))
+  const kinds = new Set(random.some(irregularities, plan.isOrderly ? 0 : random.one([0, 0, 1, 2])))
+  const generated = generateOperations(plan, generateClientOverload(plan, kinds, random)).toSorted(
+    (left, right) => left.done - right.done,
+  )
+  const lost = new Set(pickLost(plan, generated, random))
+  const surviving = new Set(generated.filter((each) => isGeneratedAck(each) && !lost.has(each)).map(({ key }) => key))
+  const observed = asObserved(plan, generated, lost, random)
+  const staleReads = observed.filter(({ status, key }) => status === 404 && surviving.has(key)).length
+  const { draft, planted } = plantAnomalies(draftOf(plan, observed, random), kinds, random)
+  const record = recordOf(plan, draft, observed, origin)
+  const primary = random.chance(0.08) ? null : { keys: surviving.union(draft.refusedKeys) }
+  return {
+    record: {
+      ...record,
+      runbook: { ...record.runbook, topology: plainTopology },
+      epochBefore: null,
+      events: random.chance(0.8) ? promotionsOf(plan, origin) : [],
+      agreement: [],
+      finalReads: { primary, derived: {} },
+    },
+    plan,
+    // The expected result of a stall assumes that no area is isolated.
+    planted: planted.filter(({ kind }) => kind !== 'stalled'),
+    origin,
+    isClean: plan.noise === 0 && staleReads === 0,
+    lost: [...lost],
+    staleReads,
+    isComplete: !planted.some(({ kind }) => kind.startsWith('missing')),
+  }
+}

@@ -1,0 +1,52 @@
+// Drills a stack that firedrill knows nothing about: three etcd members in an image without a shell.
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import { requireEngine } from '#world/docker/docker-engine.ts'
+import { openWorld } from '#world/docker/docker-world.ts'
+import { assertPassed } from '../../rigs/assert-passed.ts'
+import { firedrill } from '../../rigs/firedrill.ts'
+import { countLeftoverResources, countStuckNetworks } from '../../rigs/left-on-machine.ts'
+import { assertRto } from '../../rigs/short-drill.ts'
+import { testWorldName } from '../../rigs/world-name.ts'
+
+const name = testWorldName('etcd')
+const options = ['--world', name, '--topology', 'examples/etcd/topology.yaml', '--no-dashboard']
+
+after(async () => {
+  const { stdout, stderr } = await firedrill('down', '--world', name)
+  const { docker } = await requireEngine(loadHostConfig())
+  assert.equal(await countLeftoverResources(docker, name), countStuckNetworks(stdout + stderr))
+})
+
+test("etcd survives the loss of its leader's region", async () => {
+  const { stdout, stderr } = await firedrill(
+    'run',
+    'region-loss',
+    ...options,
+    '--json',
+    '--set',
+    'objectives={ rpo: 0s }',
+  )
+  assert.notEqual(stdout, '', stderr)
+  const journal = journalShape.parse(JSON.parse(stdout))
+  assertPassed(journal)
+  assertRto(journal, 20_000)
+  assert.ok((journal.rto.firstWriteMs ?? 0) > 500, 'an election takes at least one timeout')
+  assert.deepEqual([journal.rpo['database']?.lostCount, journal.splitBrain.count], [0, null])
+  assert.equal(journal.faults[0]?.requestedTarget, 'region of primary')
+})
+
+test('every container, network and volume has its failover role', async () => {
+  const { exitCode, stdout, stderr } = await firedrill('lint', '--world', name)
+  assert.equal(exitCode, 0, stdout + stderr)
+})
+
+test('plain up keeps the topology, and detects a pod whose traffic bypasses the WAN', async () => {
+  await using world = await openWorld(name)
+  await world.exec({ site: world.topology.home, service: 'pod-etcd1' }, ['ip', 'route', 'flush', 'proto', 'boot'])
+  const { exitCode, stderr } = await firedrill('up', '--world', name, '--no-dashboard')
+  assert.equal(exitCode, 3)
+  assert.match(stderr, /pod-etcd1/)
+})

@@ -1,0 +1,58 @@
+// The implementation of `firedrill test`.
+import { randomBytes } from 'node:crypto'
+import { globSync } from 'node:fs'
+import { relative } from 'node:path'
+import { checkout } from '#world/host/checkout.ts'
+import { connectEngine } from '#world/docker/docker-engine.ts'
+import { buildImages } from '#world/images/build-images.ts'
+import { removeWorld } from '#world/down.ts'
+import { listWorlds } from '#world/docker/world-containers.ts'
+import { hostConfig, createInterruptSignal, printNotice } from '#cli/shared.ts'
+import { runTestGroups, type TestGroup } from './test-runner.ts'
+import { planTests, type TestPlan, suiteNames } from './test-plan.ts'
+import { shippedImages } from '#cli/shipped-images.ts'
+
+/** Runs test files, folders or suites. Returns whether every test passed. */
+export function runTests(names: readonly string[]): Promise<boolean> {
+  const selectors = names.map((name) => (suiteNames.includes(name) ? name : relative(checkout, name)))
+  const files = globSync('**/*.test.ts', { cwd: checkout, exclude: ['**/node_modules', 'drills'] })
+  const plan = planTests(selectors.length === 0 ? ['default'] : selectors, files)
+  const unit = { files: plan.unit, concurrency: 2, batched: true }
+  const needsDocker = plan.integration.length + plan.worlds.length > 0
+  return needsDocker ? withImages(unit, plan) : runTestGroups([unit], checkout)
+}
+
+/** Builds images while the tests that do not need them run. */
+async function withImages(unit: TestGroup, { integration, worlds, final }: TestPlan): Promise<boolean> {
+  const config = hostConfig()
+  const engine = await connectEngine(config, printNotice)
+  const run = randomBytes(2).toString('hex')
+  const interrupted = createInterruptSignal('stopping the tests and removing their worlds')
+  const unbuilt = new AbortController()
+  const signal = AbortSignal.any([interrupted, unbuilt.signal])
+  const build = (backups: boolean): Promise<unknown> =>
+    buildImages(engine, config, shippedImages(backups), signal).catch((error: unknown) => unbuilt.abort(error))
+  const removeWorlds = async (): Promise<void> => {
+    for (const world of await listWorlds(engine.docker))
+      if (new RegExp(`^test-.*-${run}[0-9a-z]{3}(-|$)`).test(world)) await removeWorld(engine.docker, world)
+  }
+  const commonImages = build(false)
+  // Only worlds need the object store, which takes minutes to compile.
+  const buildRest = (): Promise<unknown> =>
+    integration.length > 0 && worlds.length > 0 ? commonImages.then(() => build(true)) : commonImages
+  // On a terminal, its progress display would overwrite the results of the unit tests.
+  const earlyBuild = process.stderr.isTTY ? null : buildRest()
+  try {
+    const groups = [
+      { ...unit, beside: () => commonImages },
+      { files: integration, concurrency: 3, beside: () => earlyBuild ?? buildRest() },
+      // Two worlds would saturate two cores and distort each other's drills.
+      ...[...worlds, final].map((files) => ({ files, concurrency: 1 })),
+    ]
+    const passed = await runTestGroups(groups, checkout, { signal, run, afterGroup: removeWorlds })
+    unbuilt.signal.throwIfAborted()
+    return passed
+  } finally {
+    await removeWorlds()
+  }
+}

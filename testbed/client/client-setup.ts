@@ -1,0 +1,67 @@
+// Connects a load client to the driver in its settings, and serves the routes of protocol/driver.ts.
+import type { FastifyInstance } from 'fastify'
+import { type ClientSettings, finalReadRequest, verifyRequest } from '#protocol/driver.ts'
+import { type Area, ports } from '#protocol/sites.ts'
+import { addEventsRoute, EventLog } from '#runtime/event-log.ts'
+import type { Log } from '#runtime/log.ts'
+import { expectShape } from '#runtime/malformed.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { redactor } from '#runtime/secrets.ts'
+import type { Driver } from './drivers/driver.ts'
+import { createDriver } from './drivers/drivers.ts'
+import { createRoleMonitor } from './roles.ts'
+import { createVerifier } from './verify.ts'
+
+export interface ClientSetup {
+  readonly port: number
+  readonly dataSet?: string
+  /** Returns the driver for a new load plan. */
+  prepare(): Promise<Driver>
+  /** Called when a plan starts. The returned function is called when it ends. */
+  watch?(): () => void
+  addRoutes?(control: FastifyInstance): void
+}
+
+const finalReadTimeoutMs = 10_000
+const maxMessageLength = 500
+
+export async function configuredClient(
+  settings: ClientSettings,
+  area: Area,
+  clients: number,
+  log: Log,
+): Promise<ClientSetup> {
+  const removeSecrets = redactor(settings.secrets)
+  // Truncating first could leave part of a password.
+  const redact = (text: string): string => removeSecrets(text).slice(0, maxMessageLength)
+  const driver = await createDriver(settings.driver, clients)
+  const events = new EventLog('client', area, undefined, log)
+  const roles = await createRoleMonitor(settings.members, redact)
+  const verify = createVerifier(driver)
+  const invoke: Driver['invoke'] = async (invocation, timeoutMs) => {
+    const { reason = null, node = null, ...rest } = await driver.invoke(invocation, timeoutMs)
+    return { ...rest, reason: reason && redact(reason), node: node && redact(node) }
+  }
+  return {
+    port: ports.control,
+    prepare: async () => ({ invoke }),
+    watch: () => roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service })),
+    addRoutes(control) {
+      addEventsRoute(control, events)
+      control.addHook('onClose', async () => [driver, roles].forEach((each) => each.close()))
+      control.get('/roles', async () => ({ members: await roles.read() }))
+      control.post('/verify', async ({ body }) => {
+        const problem = await verify(expectShape(verifyRequest, body))
+        return { problem: problem && { ...problem, message: redact(problem.message) } }
+      })
+      control.post('/final-read', async (incoming, reply) => {
+        const { writes } = expectShape(finalReadRequest, incoming.body)
+        try {
+          return { present: writes.length === 0 ? [] : await driver.finalRead(writes, finalReadTimeoutMs) }
+        } catch (error) {
+          return reply.code(503).send({ error: 'unavailable', reason: redact(messageOf(error)) })
+        }
+      })
+    },
+  }
+}

@@ -1,0 +1,63 @@
+// Tracks the deadline of an operation and whether it was sent, which decides between `failed` and `unknown`.
+import type { Dispatcher } from 'undici'
+import { type AttemptRequest, attemptRequest } from '#runtime/attempt.ts'
+import { monotonicMs, monotonicNs } from '#runtime/clock.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { type Driver, DriverError, type Invocation, type Result } from './driver.ts'
+
+/** A Postgres login with TLS takes up to nine round trips of up to 1 s. */
+export const connectTimeoutMs = 10_000
+
+export class Attempt {
+  sentNs: bigint | null = null
+  /** Resolves when the request no longer occupies its connection, which can be long after the deadline. */
+  released: Promise<unknown> = Promise.resolve()
+  readonly #deadlineMs: number
+
+  constructor(timeoutMs: number) {
+    this.#deadlineMs = monotonicMs() + timeoutMs
+  }
+
+  get remainingMs(): number {
+    return Math.max(0, this.#deadlineMs - monotonicMs())
+  }
+
+  /** @param write must write to an established connection immediately; it is not called after the deadline */
+  async send<Reply>(write: () => Promise<Reply>): Promise<Reply> {
+    if (this.remainingMs === 0) throw new Error('timeout')
+    this.sentNs ??= monotonicNs()
+    const reply = write()
+    this.released = reply.catch(() => {})
+    const { promise: timeout, reject } = Promise.withResolvers<never>()
+    const timer = setTimeout(() => reject(new Error('timeout')), this.remainingMs)
+    return Promise.race([reply, timeout]).finally(() => clearTimeout(timer))
+  }
+
+  /** @throws unless a complete response arrives before the deadline */
+  async http(pool: Dispatcher, request: Omit<AttemptRequest, 'timeoutMs'>): Promise<{ status: number; body: string }> {
+    const { sentNs, status, body, error } = await attemptRequest(pool, { ...request, timeoutMs: this.remainingMs })
+    this.sentNs ??= sentNs
+    if (status === null || body === null) throw new Error(error ?? 'no response')
+    return { status, body }
+  }
+}
+
+type Handler<Of> = (invocation: Of, attempt: Attempt) => Promise<Result>
+type Handlers = { readonly [Each in Invocation as Each['type']]?: Handler<Each> }
+
+/** Implements `invoke` with one handler per operation type. A write whose handler throws after sending is `unknown`. */
+export function invokeWith(handlers: Handlers): Driver['invoke'] {
+  return async (invocation, timeoutMs) => {
+    const attempt = new Attempt(timeoutMs)
+    const handler = handlers[invocation.type] as Handler<Invocation> | undefined
+    try {
+      if (handler === undefined) throw new DriverError(`this driver cannot ${invocation.type}`, { shed: true })
+      return { ...(await handler(invocation, attempt)), sentNs: attempt.sentNs }
+    } catch (error) {
+      const { sentNs } = attempt
+      const outcome = sentNs === null || invocation.kind === 'read' ? 'failed' : 'unknown'
+      const reason = `${sentNs === null ? 'not sent: ' : ''}${messageOf(error)}`
+      return { outcome, reason, sentNs, ...(error instanceof DriverError ? error.details : {}) }
+    }
+  }
+}

@@ -1,0 +1,100 @@
+// The driver for a user's program that speaks JSON lines. docs/reference/drivers.md defines the protocol.
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { z } from 'zod'
+import { monotonicMs } from '#runtime/clock.ts'
+import { firstIssue } from '#runtime/first-issue.ts'
+import { onLines } from '#runtime/lines.ts'
+import { parseJson } from '#runtime/parse-json.ts'
+import { Attempt, invokeWith } from './attempt.ts'
+import { type ConfiguredDriver, DriverError, readEach, readResult, type Result } from './driver.ts'
+
+const restartAfterMs = 1000
+
+const reply = z.object({
+  id: z.number(),
+  outcome: z.enum(['ok', 'failed', 'unknown']),
+  found: z.boolean().nullish(),
+  node: z.string().nullish(),
+  error: z.string().nullish(),
+})
+type Reply = z.infer<typeof reply>
+
+/** One run of the command. */
+class Session {
+  failure: { readonly error: DriverError; readonly atMs: number } | null = null
+  readonly #socket: Socket
+  readonly #connected: Promise<unknown>
+  readonly #pending = new Map<number, PromiseWithResolvers<Reply>>()
+  #lastId = 0
+
+  constructor(port: number) {
+    const exited = (): DriverError => this.fail('exited; see its standard error with `firedrill logs`')
+    this.#socket = connect({ host: '127.0.0.1', port, noDelay: true })
+    this.#connected = once(this.#socket, 'connect').then(
+      () => this.#socket.on('error', exited).on('close', exited),
+      () => this.fail('is not running', 'unavailable'),
+    )
+    onLines(this.#socket, (line) => this.#receive(line))
+  }
+
+  #receive(line: string): void {
+    if (line.trim() === '') return
+    const json = parseJson(line)
+    const { data, error } = reply.safeParse(json)
+    const pending = data && this.#pending.get(data.id)
+    if (pending && this.#pending.delete(data.id)) return pending.resolve(data)
+    const problem = json === null ? 'not JSON; log to standard error' : error ? firstIssue(error) : 'unexpected id'
+    this.fail(`printed an invalid reply (${problem}): ${line}`)
+  }
+
+  /** Ends the session. Its operations count as shed, because they say nothing about the system under test. */
+  fail(problem: string, cause: Result['cause'] = 'contract'): DriverError {
+    this.failure ??= {
+      error: new DriverError(`the driver command ${problem}`, { cause, shed: true }),
+      atMs: monotonicMs(),
+    }
+    for (const { reject } of this.#pending.values()) reject(this.failure.error)
+    this.#socket.destroy()
+    return this.failure.error
+  }
+
+  /** @throws unless the outcome is `ok` */
+  async request(attempt: Attempt, request: { op: string; key?: string; value?: number }): Promise<Reply> {
+    await this.#connected
+    if (this.failure !== null) throw this.failure.error
+    const response = await attempt.send(() => {
+      const pending = Promise.withResolvers<Reply>()
+      this.#lastId += 1
+      this.#pending.set(this.#lastId, pending)
+      this.#socket.write(`${JSON.stringify({ id: this.#lastId, ...request })}\n`)
+      return pending.promise
+    })
+    const { outcome, error, found } = response
+    if (outcome !== 'ok') throw new DriverError(error ?? outcome, outcome === 'failed' ? { outcome } : {})
+    if (request.op === 'read' && typeof found !== 'boolean') throw this.fail('answered a read without `found`')
+    return response
+  }
+}
+
+export function createCommandDriver(port: number): ConfiguredDriver {
+  let latest: Session | null = null
+  function session(): Session {
+    if (latest === null || monotonicMs() - (latest.failure?.atMs ?? Infinity) > restartAfterMs)
+      latest = new Session(port)
+    return latest
+  }
+  const invoke = invokeWith({
+    async add({ key, value }, attempt) {
+      const { node = null } = await session().request(attempt, { op: 'write', key, value })
+      return { outcome: 'ok', node }
+    },
+    contains: async ({ key }, attempt) => readResult((await session().request(attempt, { op: 'read', key })).found!),
+  })
+  return {
+    invoke,
+    setup: async (timeoutMs) => void (await session().request(new Attempt(timeoutMs), { op: 'setup' })),
+    finalRead: (writes, timeoutMs) => readEach({ invoke }, writes, timeoutMs),
+    close: () => void latest?.fail('was stopped'),
+  }
+}

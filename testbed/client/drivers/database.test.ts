@@ -1,0 +1,138 @@
+// Discovery, pooling and role polling, against fake servers that speak the Redis protocol.
+import assert from 'node:assert/strict'
+import { createServer } from 'node:net'
+import { describe, it, type TestContext } from 'node:test'
+import { onLines } from '#runtime/lines.ts'
+import { add, listen, until } from '#test/fixtures/drivers.ts'
+import { createRoleMonitor } from '../roles.ts'
+import { createVerifier } from '../verify.ts'
+import { connectTimeoutMs } from './attempt.ts'
+import { createDriver } from './drivers.ts'
+
+function encode(value: unknown): string {
+  if (Array.isArray(value)) return `*${value.length}\r\n${value.map(encode).join('')}`
+  return value === null ? '$-1\r\n' : `+${value as string}\r\n`
+}
+
+/** A connection that receives a command matching `hangsOn` never answers again. */
+async function fakeRedis(context: TestContext, role = 'master') {
+  const state = { role, error: '', hangsOn: /^$/, hung: 0, keys: new Set<string>(), primary: 0, epoch: 0, peers: 1 }
+  function execute([name, ...rest]: string[]): unknown {
+    if (name === 'SET') return state.keys.add(rest[0]!) && 'OK'
+    if (name === 'MGET') return rest.map((key) => (state.keys.has(key) ? '7' : null))
+    if (name === 'INFO') return `role:${state.role}`
+    if (rest[0] !== 'MASTER') return ['127.0.0.1', state.primary]
+    return ['config-epoch', state.epoch, 'num-other-sentinels', state.peers, 'num-slaves', 1, 'quorum', 2]
+  }
+  const server = createServer((socket) => {
+    let words: string[] = []
+    let length = 0
+    let isHung = false
+    onLines(socket, (line) => {
+      if (isHung || line.startsWith('$')) return
+      if (line.startsWith('*')) [words, length] = [[], Number(line.slice(1))]
+      else words.push(line.trim())
+      if (words.length < length) return
+      isHung = state.hangsOn.test(words[0]!)
+      if (isHung) state.hung += 1
+      else socket.write(state.error !== '' && words[0] === 'SET' ? `-${state.error}\r\n` : encode(execute(words)))
+    })
+  })
+  const port = await listen(context, server)
+  return Object.assign(state, { port, address: `127.0.0.1:${port}` })
+}
+
+async function connect(context: TestContext, url: string) {
+  const driver = await createDriver({ kind: 'url', url }, 3)
+  context.after(() => driver.close())
+  await until(async () => (await add(driver, 'first')).outcome === 'ok')
+  return driver
+}
+
+void describe('a database driver', { concurrency: true }, () => {
+  void it('records a write error as unknown unless it proves a refusal', async (context) => {
+    const server = await fakeRedis(context)
+    const driver = await connect(context, `redis://${server.address}`)
+    for (const [error, outcome] of Object.entries({
+      READONLY: 'failed',
+      NOREPLICAS: 'failed',
+      ERR: 'unknown',
+      NOAUTH: 'failed',
+    })) {
+      server.error = `${error} message`
+      assert.equal((await add(driver, 'key')).outcome, outcome, error)
+    }
+    assert.equal((await createVerifier(driver)())?.cause, 'credentials')
+  })
+
+  void it('leaves a black-holed primary before its connections time out', async (context) => {
+    const [old, next] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
+    const driver = await connect(context, `redis://${old.address},${next.address}`)
+    assert.equal(next.keys.size, 0)
+    old.hangsOn = /./
+    assert.partialDeepStrictEqual(await add(driver, 'key', 500), { outcome: 'unknown', reason: 'timeout' })
+    next.role = 'master'
+    await until(async () => (await add(driver, 'key', 300)).outcome === 'ok', 0.8 * connectTimeoutMs)
+  })
+
+  void it('replaces dead connections through a proxy before they time out', async (context) => {
+    const proxy = await fakeRedis(context)
+    const driver = await connect(context, `redis://${proxy.address}`)
+    proxy.hangsOn = /./
+    await until(async () => (await add(driver, 'key', 100)).sentNs === null && proxy.hung > 2)
+    proxy.hangsOn = /^$/
+    await until(async () => (await add(driver, 'key', 300)).outcome === 'ok', 0.7 * connectTimeoutMs)
+  })
+
+  void it('opens no further connections while writes are blocked', async (context) => {
+    const server = await fakeRedis(context)
+    const driver = await connect(context, `redis://${server.address}`)
+    server.hangsOn = /SET/
+    await until(async () => (await add(driver, 'key', 100)).sentNs === null && server.hung >= 2)
+    assert.partialDeepStrictEqual(await add(driver, 'key', 300), { outcome: 'failed', sentNs: null })
+    assert.equal(server.hung, 2)
+  })
+
+  void it('refuses the final read while two primaries disagree', async (context) => {
+    const [one, other] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
+    const driver = await connect(context, `redis://${one.address},${other.address}`)
+    const writes = ['first', 'unwritten'].map((key) => ({ key, id: null }))
+    assert.deepEqual(await driver.finalRead(writes, 10_000), ['first'])
+    other.role = 'master'
+    await assert.rejects(driver.finalRead(writes, 10_000), /have different keys/)
+  })
+
+  void it('follows the latest failover that a reachable Sentinel reports', async (context) => {
+    const [old, next, near, far] = await Promise.all([
+      fakeRedis(context),
+      fakeRedis(context),
+      fakeRedis(context),
+      fakeRedis(context),
+    ])
+    near.primary = far.primary = old.port
+    far.peers = 0
+    const driver = await connect(context, `redis+sentinel://${near.address},${far.address}/main`)
+    assert.match((await createVerifier(driver)())?.message ?? '', /not discovered the other Sentinels/)
+    Object.assign(far, { hangsOn: /./, primary: next.port, epoch: 1 })
+    await until(() => far.hung > 0)
+    assert.equal((await add(driver, 'key')).node, old.address)
+    far.hangsOn = /^$/
+    await until(async () => (await add(driver, 'key')).node === next.address)
+  })
+
+  void it('reports changes of role, and a replica whose link is down', async (context) => {
+    const server = await fakeRedis(context, 'slave')
+    const roles = await createRoleMonitor([{ service: 'one', url: `redis://${server.address}` }], String)
+    const events: string[] = []
+    context.after(roles.watch((kind) => events.push(kind)))
+    context.after(() => roles.close())
+    assert.deepEqual(await roles.read(), [
+      { service: 'one', role: 'standby', problem: 'the link to the primary is down' },
+    ])
+    for (const [index, change] of [{ role: 'master' }, { hangsOn: /./ }, { hangsOn: /^$/, role: 'slave' }].entries()) {
+      Object.assign(server, change)
+      await until(() => events.length > index)
+    }
+    assert.deepEqual(events, ['promoted', 'member-down', 'demoted'])
+  })
+})

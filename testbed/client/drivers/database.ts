@@ -1,0 +1,124 @@
+// The driver for database URLs. It polls all servers in the background, so no operation waits for an unreachable host.
+import type { DatabaseHost } from '#protocol/database-url.ts'
+import { monotonicMs } from '#runtime/clock.ts'
+import { Attempt, invokeWith } from './attempt.ts'
+import { type ConfiguredDriver, DriverError, readResult, type Result } from './driver.ts'
+import { byPreference, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
+
+export interface DatabaseConnection extends Connection<ServerStatus> {
+  setup?(attempt: Attempt): Promise<void>
+  add(key: string, value: number, attempt: Attempt): Promise<Result>
+  /** Returns the keys that exist. */
+  find(keys: readonly string[], attempt: Attempt): Promise<readonly string[]>
+  /** Runs a user's `verify.query`, which lists the stored keys. */
+  query(text: string, attempt: Attempt): Promise<readonly string[]>
+}
+
+export type Server = Endpoint<ServerStatus, DatabaseConnection>
+
+export interface Database {
+  connect(host: DatabaseHost): DatabaseConnection
+  readonly poolSize: number
+}
+
+export interface Discovery {
+  /** The servers that may be the primary. */
+  servers(): readonly Server[]
+  /** Further endpoints to poll. */
+  readonly monitors?: readonly Endpoint<unknown>[]
+  /** @throws if the system could not fail over yet */
+  checkReady?(): void
+}
+
+/** The interval between status checks: while writes are not succeeding, under load, and without load. */
+const pollMs = { searching: 100, loaded: 500, idle: 2000 }
+const idleAfterMs = 10_000
+
+export function createServer(database: Database, address: DatabaseHost): Server {
+  return new Endpoint(`${address.host}:${address.port}`, () => database.connect(address), database.poolSize)
+}
+
+/** @param query replaces the driver's own table in final reads */
+export function createDatabaseDriver(discovery: Discovery, query?: string): ConfiguredDriver {
+  const endpoints = (): Endpoint<unknown>[] => [...(discovery.monitors ?? []), ...discovery.servers()]
+  let invokedMs = -Infinity
+  let unacknowledgedSinceMs = Infinity
+
+  const timer = setInterval(() => {
+    const nowMs = monotonicMs()
+    const activity = nowMs - unacknowledgedSinceMs > pollMs.loaded ? 'searching' : 'loaded'
+    const servers = discovery.servers()
+    for (const server of servers.filter(({ status }) => status?.acceptsWrites === false)) {
+      if (servers.length > 1) server.shrink(1)
+      else {
+        // A single host may be a proxy, which routes only new connections to the new primary.
+        server.disconnect()
+        server.status = null
+        server.error = new Error('does not accept writes')
+      }
+    }
+    // The margin keeps timer jitter from postponing a check to the next tick.
+    for (const each of endpoints()) each.poll(0.9 * pollMs[nowMs - invokedMs > idleAfterMs ? 'idle' : activity])
+  }, pollMs.searching)
+
+  function writable(): readonly [Server, ...Server[]] {
+    const candidates = discovery.servers().filter(({ status }) => status?.acceptsWrites)
+    const [first, ...others] = candidates.sort(byPreference)
+    if (first !== undefined) return [first, ...others.filter(({ isSilent }) => !isSilent)]
+    const all = endpoints()
+    const states = all.map(({ name, status, error }) => `${name}: ${error?.message ?? (status ? 'up' : 'no response')}`)
+    const isRejected = all.some(({ error }) => error instanceof DriverError && error.details.cause === 'credentials')
+    throw new DriverError(`no server accepts writes (${states.join('; ')})`, isRejected ? { cause: 'credentials' } : {})
+  }
+
+  async function refresh(): Promise<void> {
+    await Promise.all((discovery.monitors ?? []).map((each) => each.refresh()))
+    await Promise.all(discovery.servers().map((each) => each.refresh()))
+  }
+
+  function onPrimary<Reply>(attempt: Attempt, work: (link: DatabaseConnection) => Promise<Reply>): Promise<Reply> {
+    invokedMs = monotonicMs()
+    return writable()[0].use(attempt, work)
+  }
+
+  async function readFrom(link: DatabaseConnection, keys: readonly string[], attempt: Attempt): Promise<string[]> {
+    const stored = new Set(await (query === undefined ? link.find(keys, attempt) : link.query(query, attempt)))
+    if (!(await link.status(attempt)).acceptsWrites) throw new Error('the primary was demoted during the final read')
+    return keys.filter((key) => stored.has(key))
+  }
+
+  return {
+    invoke: invokeWith({
+      async add({ key, value }, attempt) {
+        unacknowledgedSinceMs = Math.min(unacknowledgedSinceMs, monotonicMs())
+        const result = await onPrimary(attempt, (link) => link.add(key, value, attempt))
+        unacknowledgedSinceMs = Infinity
+        return result
+      },
+      contains: ({ key }, attempt) =>
+        onPrimary(attempt, async (link) => readResult((await link.find([key], attempt)).length > 0)),
+    }),
+    async setup(timeoutMs) {
+      const attempt = new Attempt(timeoutMs)
+      await refresh()
+      await onPrimary(attempt, async (link) => link.setup?.(attempt))
+      discovery.checkReady?.()
+    },
+    async finalRead(writes, timeoutMs) {
+      const attempt = new Attempt(timeoutMs)
+      const keys = writes.map(({ key }) => key)
+      await refresh()
+      // Several writable hosts may be proxies for one primary, or two primaries.
+      const servers = writable()
+      const results = await Promise.all(
+        servers.map((each) => each.use(attempt, (link) => readFrom(link, keys, attempt))),
+      )
+      if (new Set(results.map(String)).size === 1) return results[0]!
+      throw new Error(`${servers.map(({ name }) => name).join(' and ')} accept writes but have different keys`)
+    },
+    close() {
+      clearInterval(timer)
+      for (const each of endpoints()) each.disconnect()
+    },
+  }
+}

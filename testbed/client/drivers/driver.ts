@@ -1,0 +1,68 @@
+// A driver makes one attempt at one operation on the system under test. It never retries.
+import type { VerifyProblem } from '#protocol/driver.ts'
+import type { Operation } from '#protocol/operation.ts'
+
+/** The value of an `add` is an integer below this limit, which has many divisors so that it splits into equal ranges. */
+export const valueLimit = 3600
+
+export type Invocation = Readonly<
+  | { kind: 'write'; type: 'add'; key: string; value: number; seq: number }
+  | { kind: 'read'; type: 'contains'; key: string; id: string | null }
+  | { kind: 'write'; type: 'increment'; key: string; value: number; counter: string }
+  | { kind: 'read'; type: 'count'; key: string }
+>
+
+/** `failed` guarantees that the operation had no effect. Reads have no effect, so they are never `unknown`. */
+export type Result = Pick<Operation, 'outcome'> &
+  Partial<Pick<Operation, 'status' | 'id' | 'node' | 'epoch' | 'value' | 'stale' | 'reason' | 'shed'>> & {
+    /** Default: `unavailable`. */
+    readonly cause?: VerifyProblem['cause']
+  }
+
+export type Completion = Result & { readonly sentNs: bigint | null }
+
+export interface Driver {
+  /** Never rejects. */
+  invoke(invocation: Invocation, timeoutMs: number): Promise<Completion>
+  /** Whether the history names a read by the server's ID instead of the key. */
+  readonly readsById?: boolean
+}
+
+export type WrittenKey = Readonly<{ key: string; id: string | null }>
+
+/** A driver that a topology file selects. It also serves POST /verify and POST /final-read. */
+export interface ConfiguredDriver extends Driver {
+  /** Idempotent, and safe to run in several clients at once. @throws if the system is not ready */
+  setup?(timeoutMs: number): Promise<void>
+  /** Returns the keys that exist. @throws if that cannot be determined for every key */
+  finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly string[]>
+  close(): void
+}
+
+/** An error about which the driver knows more than its message, for example that the write had no effect. */
+export class DriverError extends Error {
+  readonly details: Partial<Result>
+
+  constructor(message: string, details: Partial<Result>) {
+    super(message)
+    this.details = details
+  }
+}
+
+export function readResult(isFound: boolean): Result {
+  return isFound ? { outcome: 'ok' } : { outcome: 'failed', stale: true, reason: 'key not found' }
+}
+
+/** Final reads for a driver that has no batch read. `timeoutMs` applies to each key. */
+export async function readEach(driver: Driver, writes: readonly WrittenKey[], timeoutMs: number): Promise<string[]> {
+  const concurrency = 32
+  const present: string[] = []
+  const read = async ({ key, id }: WrittenKey): Promise<void> => {
+    const result = await driver.invoke({ kind: 'read', type: 'contains', key, id }, timeoutMs)
+    if (result.outcome === 'ok') present.push(key)
+    else if (!result.stale) throw new DriverError(`cannot read ${key}: ${result.reason}`, result)
+  }
+  for (let from = 0; from < writes.length; from += concurrency)
+    await Promise.all(writes.slice(from, from + concurrency).map(read))
+  return present
+}

@@ -1,0 +1,42 @@
+// Selects a driver. Modules are loaded on demand, so a client holds only the database library that it uses.
+import { type DatabaseUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
+import { driverCommandPort, type DriverSettings } from '#protocol/driver.ts'
+import { createDatabaseDriver, createServer, type Database } from './database.ts'
+import type { ConfiguredDriver } from './driver.ts'
+import type { Connection, ServerStatus } from './endpoint.ts'
+
+/** Shared by all load clients. The rest of Postgres's default 100 is left for status checks and the stack itself. */
+const postgresConnections = 60
+
+async function loadDatabase(url: DatabaseUrl, clients: number): Promise<Database> {
+  if (url.scheme === 'etcd') return { connect: (await import('./etcd.ts')).connectEtcd.bind(null, url), poolSize: 1 }
+  if (url.scheme !== 'postgres')
+    return { connect: (await import('./redis.ts')).connectRedis.bind(null, url), poolSize: 2 }
+  const poolSize = Math.floor(postgresConnections / clients)
+  return { connect: (await import('./postgres.ts')).connectPostgres.bind(null, url), poolSize }
+}
+
+async function createUrlDriver(text: string, clients: number, query?: string): Promise<ConfiguredDriver> {
+  const url = parseDatabaseUrl(text)
+  const database = await loadDatabase(url, clients)
+  if (url.scheme === 'redis+sentinel')
+    return createDatabaseDriver((await import('./sentinel.ts')).discoverThroughSentinels(url, database), query)
+  const servers = url.hosts.map((host) => createServer(database, host))
+  return createDatabaseDriver({ servers: () => servers }, query)
+}
+
+/** @param clients the number of load clients in the world */
+export async function createDriver(settings: DriverSettings, clients: number): Promise<ConfiguredDriver> {
+  if (settings.kind === 'url') return createUrlDriver(settings.url, clients)
+  if (settings.kind === 'command') return (await import('./command.ts')).createCommandDriver(driverCommandPort)
+  const database = settings.verify && (await createUrlDriver(settings.verify.url, clients, settings.verify.query))
+  return (await import('./http.ts')).createHttpDriver(settings, database)
+}
+
+/** Returns a function that connects to the member at `text`. */
+export async function loadRoleProbe(text: string): Promise<() => Connection<ServerStatus>> {
+  if (/^https?:/.test(text)) return (await import('./http.ts')).connectHttpProbe.bind(null, text)
+  const url = parseDatabaseUrl(text)
+  const database = await loadDatabase(url, 1)
+  return () => database.connect(url.hosts[0]!)
+}

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict'
+import { createServer } from 'node:http'
+import { test, type TestContext } from 'node:test'
+import fastify from 'fastify'
+import { createLog } from '#runtime/log.ts'
+import { add, listen } from '#test/fixtures/drivers.ts'
+import { na } from '#test/fixtures/layouts.ts'
+import { configuredClient } from '../client-setup.ts'
+
+const id = '9007199254740993'
+
+/** The app stores one note, so each write reuses the ID of the previous one. */
+async function start(context: TestContext, pointer = '/note/id') {
+  const app = { status: 200, note: '' }
+  const server = createServer((request, response) => {
+    request.on('data', (body) => (app.note = String(body)))
+    request.on('end', () => {
+      if (app.status === 0) response.destroy()
+      else
+        response
+          .writeHead(['/', `/${id}`].includes(request.url!) ? app.status : 404)
+          .end(`{"note":{"id":${id},"body":${app.note}}}`)
+    })
+  })
+  const url = `http://127.0.0.1:${await listen(context, server)}/`
+  const write = {
+    method: 'POST' as const,
+    url,
+    headers: {},
+    json: { text: '{key}={value}' },
+    id: pointer,
+    failed: [503],
+  }
+  const read = { method: 'GET' as const, url: `${url}{id}`, headers: {}, absent: [404] }
+  const client = await configuredClient(
+    { driver: { kind: 'http', write, read }, members: [], secrets: ['hunter2'] },
+    na,
+    3,
+    createLog('client', 'silent'),
+  )
+  const control = fastify()
+  client.addRoutes?.(control)
+  context.after(() => control.close())
+  const post = (path: string, payload = {}) => control.inject({ method: 'POST', url: path, payload })
+  return { app, post, driver: await client.prepare() }
+}
+
+void test('a write fills the template, and is failed only with a listed status', async (context) => {
+  const { app, driver, post } = await start(context)
+  assert.deepEqual((await post('/verify')).json(), { problem: null })
+  assert.partialDeepStrictEqual(await add(driver, 'key'), { outcome: 'ok', id })
+  assert.equal(app.note, '{"text":"key=7"}')
+  for (const [status, outcome] of Object.entries({ 0: 'unknown', 409: 'unknown', 500: 'unknown', 503: 'failed' })) {
+    app.status = Number(status)
+    assert.equal((await add(driver, 'key')).outcome, outcome, status)
+  }
+})
+
+void test('the final read detects a reused ID, and does not mistake an error for loss', async (context) => {
+  const { app, driver, post } = await start(context)
+  const writes = ['lost', 'kept'].map((key) => ({ key, id }))
+  for (const { key } of writes) await add(driver, key)
+  assert.deepEqual((await post('/final-read', { writes })).json(), { present: ['kept'] })
+  app.status = 500
+  assert.equal((await post('/final-read', { writes })).statusCode, 503)
+})
+
+void test('a wrong ID pointer is a contract problem, reported without secrets', async (context) => {
+  const { driver, post } = await start(context, '/hunter2')
+  assert.match((await post('/verify')).body, /"contract".*no ID at \/\*\*\*;/)
+  assert.match((await add(driver, 'key')).reason ?? '', /no ID at \/\*\*\*;/)
+})

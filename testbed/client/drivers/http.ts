@@ -1,0 +1,85 @@
+// The driver for HTTP templates, and the HTTP role probe.
+import type { DriverSettings } from '#protocol/driver.ts'
+import { createConnectionPool } from '#runtime/attempt.ts'
+import { parseJson } from '#runtime/parse-json.ts'
+import { type Attempt, connectTimeoutMs, invokeWith } from './attempt.ts'
+import { type ConfiguredDriver, DriverError, readEach, readResult, type Result } from './driver.ts'
+import type { Connection, ServerStatus } from './endpoint.ts'
+
+type Settings = Extract<DriverSettings, { kind: 'http' }>
+type Variables = Readonly<Record<string, string | number | null>>
+
+function renderRequest(
+  template: Omit<Settings['read'], 'absent'>,
+  variables: Variables,
+): Parameters<Attempt['http']>[1] {
+  const fill = (text: string, escape = (value: string) => value): string =>
+    text.replaceAll(/\{(key|value|id)\}/g, (_, name: string) => escape(String(variables[name] ?? '')))
+  const { origin, pathname, search, username, password } = new URL(fill(template.url, encodeURIComponent))
+  const { method, json } = template
+  const body = json === undefined ? null : fill(JSON.stringify(json), (value) => JSON.stringify(value).slice(1, -1))
+  const headers: Record<string, string> = body === null ? {} : { 'content-type': 'application/json' }
+  if (username !== '')
+    headers['authorization'] = `Basic ${Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')}`
+  for (const [name, value] of Object.entries(template.headers)) headers[name.toLowerCase()] = fill(value)
+  return { origin, path: pathname + search, method, headers, body }
+}
+
+/** Omits the body, which may repeat the request's credentials. A proxy can return 404 until its backend has started. */
+function statusFailure(status: number, outcome: Result['outcome']): Result {
+  const result = { outcome, status, reason: `status ${status}` }
+  if (status === 401 || status === 403) return { ...result, cause: 'credentials' }
+  return [400, 405, 415, 422].includes(status) ? { ...result, cause: 'contract' } : result
+}
+
+/** Evaluates a JSON Pointer (RFC 6901). Numbers keep their source text, because a 64-bit ID does not fit a double. */
+function idAt(pointer: string, body: string): string {
+  let value = parseJson(body, (_key, each, context) => (typeof each === 'number' ? context?.source : each))
+  for (const token of pointer.split('/').slice(1))
+    value = (value as Record<string, unknown> | null)?.[token.replaceAll('~1', '/').replaceAll('~0', '~')]
+  if (typeof value === 'string') return value
+  throw new DriverError(`the response has no ID at ${pointer}; correct write.id`, { cause: 'contract' })
+}
+
+/** @param database serves the final reads instead of the app */
+export function createHttpDriver({ write, read }: Settings, database?: ConfiguredDriver): ConfiguredDriver {
+  const pool = createConnectionPool(connectTimeoutMs)
+  const needsId = JSON.stringify(read).includes('{id}')
+  const invoke = invokeWith({
+    async add({ key, value }, attempt) {
+      if (needsId && write.id === undefined)
+        throw new DriverError('read uses {id}; set write.id', { cause: 'contract' })
+      const { status, body } = await attempt.http(pool, renderRequest(write, { key, value }))
+      if (write.failed.includes(status)) return statusFailure(status, 'failed')
+      if (status >= 300) return statusFailure(status, 'unknown')
+      return { outcome: 'ok', status, id: write.id === undefined ? null : idAt(write.id, body) }
+    },
+    async contains({ key, id }, attempt) {
+      // The write was not acknowledged, so the app offers no way to look it up.
+      if (needsId && id === null) return readResult(false)
+      const { status, body } = await attempt.http(pool, renderRequest(read, { key, id }))
+      if (read.absent.includes(status)) return { ...readResult(false), status }
+      // After a failover, the ID of a lost write may belong to another key.
+      return status < 300 ? { ...readResult(body.includes(key)), status } : statusFailure(status, 'failed')
+    },
+  })
+  return {
+    invoke,
+    finalRead: (writes, timeoutMs) => database?.finalRead(writes, timeoutMs) ?? readEach({ invoke }, writes, timeoutMs),
+    close() {
+      void pool.destroy()
+      database?.close()
+    },
+  }
+}
+
+export function connectHttpProbe(url: string): Connection<ServerStatus> {
+  const pool = createConnectionPool()
+  return {
+    async status(attempt) {
+      const { status } = await attempt.http(pool, renderRequest({ method: 'GET', url, headers: {} }, {}))
+      return { role: status === 200 ? 'primary' : 'standby', problem: null, acceptsWrites: status === 200 }
+    },
+    close: () => void pool.destroy(),
+  }
+}

@@ -1,0 +1,64 @@
+// The reference stack's driver. Every write places an order, and a counter is the total quantity of one customer.
+import type { OrderRequest } from '#protocol/reference/order.ts'
+import { loadCustomer } from '#protocol/reference/own-customers.ts'
+import type { Area } from '#protocol/sites.ts'
+import type { AttemptOutcome, AttemptRequest } from '#runtime/attempt.ts'
+import { monotonicMs } from '#runtime/clock.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { type Completion, type Driver, type Invocation, type Result, valueLimit } from '../driver.ts'
+import { type ShopRequest, withAttachment } from './attach.ts'
+import { classifyRead, classifyTotal, classifyWrite } from './classify.ts'
+import type { Locator } from './locate.ts'
+
+interface OrdersOptions {
+  readonly area: Area
+  readonly attachments: boolean
+  readonly locate: Locator
+  readonly attempt: (request: AttemptRequest) => Promise<AttemptOutcome>
+}
+
+const items = ['anvil', 'bellows', 'crucible', 'tongs'] as const
+
+function orderFor(area: Area, write: Extract<Invocation, { kind: 'write' }>): OrderRequest {
+  if (write.type === 'increment') return { customer: write.counter, item: 'one', quantity: write.value }
+  const below = (limit: number): number => Math.floor((write.value * limit) / valueLimit)
+  return { customer: loadCustomer(area, write.seq), item: items[below(items.length)]!, quantity: 1 + below(9) }
+}
+
+function complete(response: AttemptOutcome, classify: (response: AttemptOutcome) => Result): Completion {
+  return { ...classify(response), sentNs: response.sentNs, status: response.status }
+}
+
+export function createOrdersDriver({ area, attachments, locate, attempt }: OrdersOptions): Driver {
+  async function sendBy(deadlineMs: number, kind: Invocation['kind'], request: ShopRequest): Promise<AttemptOutcome> {
+    let origin: string
+    try {
+      origin = await locate(kind)
+    } catch (error) {
+      return { sentNs: null, status: null, body: null, error: `no address: ${messageOf(error)}` }
+    }
+    const timeoutMs = deadlineMs - monotonicMs()
+    if (timeoutMs <= 0) return { sentNs: null, status: null, body: null, error: 'timeout' }
+    return attempt({ ...request, origin, timeoutMs })
+  }
+
+  return {
+    readsById: true,
+    async invoke(invocation, timeoutMs) {
+      const { key, kind } = invocation
+      const send = sendBy.bind(null, monotonicMs() + timeoutMs, kind)
+      const get = (path: string): Promise<AttemptOutcome> => send({ method: 'GET', path, headers: {}, body: null })
+      if (invocation.type === 'count') return complete(await get(`/customers/${key}/total`), classifyTotal)
+      if (invocation.type === 'contains')
+        return complete(await get(`/orders/${invocation.id}`), (response) => classifyRead(response, invocation.id))
+      const headers = { 'content-type': 'application/json', 'idempotency-key': key }
+      const placed = await send({
+        method: 'POST',
+        path: '/orders',
+        headers,
+        body: JSON.stringify(orderFor(area, invocation)),
+      })
+      return complete(attachments ? await withAttachment(key, placed, send) : placed, classifyWrite)
+    },
+  }
+}

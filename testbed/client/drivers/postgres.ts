@@ -1,0 +1,75 @@
+// Connections for `postgres:` URLs. Keys are rows of the table firedrill_set.
+import { Client, DatabaseError } from 'pg'
+import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import type { Attempt } from './attempt.ts'
+import type { DatabaseConnection } from './database.ts'
+import { DriverError } from './driver.ts'
+
+/** The receiver's status is null for a user without pg_read_all_stats. */
+const statusQuery = `SELECT pg_is_in_recovery(), current_setting('transaction_read_only') = 'off',
+  EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')`
+const insert = `INSERT INTO firedrill_set VALUES ($1, $2) RETURNING host(inet_server_addr()) || ':' || inet_server_port()`
+/** Concurrent CREATE TABLE IF NOT EXISTS statements can conflict. The block is one transaction, which holds the lock. */
+const createTable = `DO $$ BEGIN PERFORM pg_advisory_xact_lock(hashtext('firedrill_set'));
+  CREATE TABLE IF NOT EXISTS firedrill_set (key text PRIMARY KEY, value integer); END $$`
+
+/** Classifies by SQLSTATE: 28 is a rejected login, 42 an invalid or forbidden statement, and 25006 a read-only server. */
+function rethrow(error: unknown): never {
+  if (/^Error: SASL.*password/.test(String(error)))
+    throw new DriverError('the URL has no password', { cause: 'credentials' })
+  if (!(error instanceof DatabaseError)) throw error
+  const { code = '', message } = error
+  if (/^(28|42501)/.test(code)) throw new DriverError(message, { outcome: 'failed', cause: 'credentials' })
+  if (/^(42601|42703)/.test(code)) throw new DriverError(message, { outcome: 'failed', cause: 'contract' })
+  throw /^(42|25006)/.test(code) ? new DriverError(message, { outcome: 'failed' }) : error
+}
+
+export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): DatabaseConnection {
+  const { sslmode = 'prefer', options } = url.parameters
+  const user = url.user || 'postgres'
+  const login = { ...address, user, password: () => url.password, database: url.path || user, options }
+  let client: Client
+  let isClosed = false
+
+  const close = (): void => {
+    isClosed = true
+    // client.end() would wait for an unreachable server.
+    client.connection.stream.destroy()
+  }
+  async function open(usesTls: boolean): Promise<void> {
+    // Pipelining lets operations share a connection while the pool grows, instead of waiting for a handshake.
+    client = new Client({ ...login, pipeline: true, ssl: usesTls && { rejectUnauthorized: false } })
+    client.on('error', () => {})
+    try {
+      await client.connect()
+      client.on('error', close)
+    } catch (error) {
+      client.connection.stream.destroy()
+      // Trying TLS second saves a round trip. 28000 means that pg_hba.conf has no entry for this kind of connection.
+      if (usesTls || isClosed || sslmode === 'disable' || (error as DatabaseError).code !== '28000') rethrow(error)
+      await open(true).catch((second: unknown) => rethrow(second instanceof DriverError ? second : error))
+    }
+  }
+  const run = async (attempt: Attempt, text: string, values: unknown[] = []): Promise<unknown[][]> =>
+    (await attempt.send(() => client.query({ text, values, rowMode: 'array' })).catch(rethrow)).rows
+  const firstColumn = async (...statement: Parameters<typeof run>): Promise<string[]> =>
+    (await run(...statement)).map(([first]) => String(first))
+
+  return {
+    open: () => open(sslmode === 'require'),
+    async status(attempt) {
+      const [[isStandby, isWritable, isStreaming] = []] = await run(attempt, statusQuery)
+      const problem = isStandby && !isStreaming ? 'not streaming from the primary' : null
+      return { role: isStandby ? 'standby' : 'primary', problem, acceptsWrites: isWritable === true }
+    },
+    setup: async (attempt) => void (await run(attempt, createTable)),
+    async add(key, value, attempt) {
+      const [[node] = []] = await run(attempt, insert, [key, value])
+      return { outcome: 'ok', node: node as string | null }
+    },
+    find: (keys, attempt) => firstColumn(attempt, 'SELECT key FROM firedrill_set WHERE key = ANY($1)', [keys]),
+    query: (text, attempt) => firstColumn(attempt, text),
+    isClosed: () => isClosed,
+    close,
+  }
+}

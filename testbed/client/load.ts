@@ -1,0 +1,110 @@
+// Open-loop load generator: sends each operation on schedule, without waiting for earlier ones, and records the outcome.
+import type { Layout } from '#protocol/layout.ts'
+import type { LoadPlan, LoadStatus } from '#protocol/operation.ts'
+import type { Area } from '#protocol/sites.ts'
+import { monotonicNs } from '#runtime/clock.ts'
+import { arrivals, type Arrival } from '#runtime/arrivals.ts'
+import type { Completion, Driver } from './drivers/driver.ts'
+import type { OperationLog } from './operation-log.ts'
+import { workloads } from './workloads/workloads.ts'
+
+export interface LoadOptions {
+  readonly layout: Layout
+  readonly area: Area
+  readonly plan: LoadPlan
+  readonly log: OperationLog
+  readonly driver: Driver
+}
+
+export interface Load {
+  status(): Pick<LoadStatus, 'running' | 'planned' | 'inFlight' | 'done'>
+  /** Skips all operations scheduled at or after `untilNs`. Pass 0 to stop immediately. */
+  endAt(untilNs: bigint): void
+  /** Resolves when the last operation has completed. */
+  readonly ended: Promise<void>
+}
+
+const unreported = { status: null, node: null, epoch: null, reason: null }
+
+export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Load {
+  const startNs = BigInt(plan.startNs)
+  const workload = workloads[plan.workload](plan, area)
+  const source = arrivals(layout, plan, area)
+  let upcoming = source.next()
+  let untilNs: bigint | null = null
+  let planned = 0
+  let inFlight = 0
+  let done = 0
+  let timer: NodeJS.Timeout | null = null
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>()
+
+  const isOver = (): boolean =>
+    upcoming.done === true || (untilNs !== null && startNs + upcoming.value.offsetNs >= untilNs)
+
+  const perform = async (arrival: Arrival, intendedNs: bigint, startedNs: bigint): Promise<void> => {
+    const invocation = workload.generate(arrival, intendedNs)
+    const id = invocation.type === 'contains' ? invocation.id : null
+    const record = (completion: Completion): void => {
+      const { sentNs, cause: _, ...result } = completion
+      const doneNs = monotonicNs()
+      workload.completed?.(invocation, completion, doneNs)
+      done += 1
+      log.append({
+        area,
+        seq: arrival.seq,
+        kind: invocation.kind,
+        key: (driver.readsById && id) || invocation.key,
+        intendedNs: `${intendedNs}`,
+        startedNs: `${startedNs}`,
+        sentNs: sentNs === null ? null : `${sentNs}`,
+        doneNs: `${doneNs}`,
+        id,
+        shed: isClientExhausted(completion),
+        ...unreported,
+        ...result,
+      })
+    }
+    if (inFlight >= plan.maxInFlight)
+      return record({ outcome: 'failed', sentNs: null, reason: `shed: ${inFlight} operations in flight`, shed: true })
+    inFlight += 1
+    record(await driver.invoke(invocation, plan.timeoutMs))
+    inFlight -= 1
+    if (isOver() && inFlight === 0) end()
+  }
+
+  const wake = (): void => {
+    timer = null
+    for (;;) {
+      if (upcoming.done === true || isOver()) break
+      const intendedNs = startNs + upcoming.value.offsetNs
+      const nowNs = monotonicNs()
+      const aheadNs = intendedNs - nowNs
+      if (aheadNs > 0n) {
+        // Round up so that no operation is sent early. Cap the wait because timers drift.
+        timer = setTimeout(wake, Math.min(1000, Math.ceil(Number(aheadNs) / 1e6)))
+        return
+      }
+      planned += 1
+      void perform(upcoming.value, intendedNs, nowNs)
+      upcoming = source.next()
+    }
+    if (inFlight === 0) end()
+  }
+  wake()
+
+  return {
+    ended,
+    status: () => ({ running: !isOver() || inFlight > 0, planned, inFlight, done }),
+    endAt(atNs) {
+      untilNs = untilNs === null || atNs < untilNs ? atNs : untilNs
+      if (!isOver()) return
+      if (timer !== null) clearTimeout(timer)
+      if (inFlight === 0) end()
+    },
+  }
+}
+
+/** Whether the client ran out of sockets or memory. Such a failure says nothing about the service. */
+function isClientExhausted({ sentNs, reason }: Completion): boolean {
+  return sentNs === null && /\b(EMFILE|ENFILE|EADDRNOTAVAIL|ENOBUFS|ENOMEM)\b/.test(reason ?? '')
+}

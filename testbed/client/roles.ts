@@ -1,0 +1,55 @@
+// Polls the roles of the database servers in the client's own region, which a partition between regions cannot hide.
+import type { ClientSettings, MemberRole } from '#protocol/driver.ts'
+import { repeat } from '#runtime/repeat.ts'
+import { loadRoleProbe } from './drivers/drivers.ts'
+import { Endpoint, type ServerStatus } from './drivers/endpoint.ts'
+
+const pollMs = 250
+
+type Member = Readonly<{ service: string; role: MemberRole; problem: string | null }>
+type Report = (kind: string, service: string, reason: string) => void
+
+interface RoleMonitor {
+  read(): Promise<readonly Member[]>
+  /** Reports each change of role until the returned function is called. */
+  watch(report: Report): () => void
+  close(): void
+}
+
+export async function createRoleMonitor(
+  members: ClientSettings['members'],
+  redact: (text: string) => string,
+): Promise<RoleMonitor> {
+  const endpoints = await Promise.all(
+    members.map(async ({ service, url }) => new Endpoint<ServerStatus>(service, await loadRoleProbe(url))),
+  )
+
+  async function read(endpoint: Endpoint<ServerStatus>): Promise<Member> {
+    await endpoint.refresh()
+    const { name: service, status, error, isSilent } = endpoint
+    if (status !== null && !isSilent) return { service, role: status.role, problem: status.problem }
+    return { service, role: 'down', problem: redact(error?.message ?? 'no response') }
+  }
+
+  function watch(endpoint: Endpoint<ServerStatus>, report: Report): () => void {
+    let previous: MemberRole | undefined
+    let wasPrimary = false
+    return repeat(async () => {
+      const { service, role, problem } = await read(endpoint)
+      const kind = { primary: 'promoted', standby: wasPrimary ? 'demoted' : 'member-up', down: 'member-down' }[role]
+      const state = role === 'down' ? `is down: ${problem}` : `reports that it is a ${role}`
+      if (previous !== undefined && role !== previous) report(kind, service, `${service} ${state}`)
+      previous = role
+      if (role !== 'down') wasPrimary = role === 'primary'
+    }, pollMs)
+  }
+
+  return {
+    read: () => Promise.all(endpoints.map(read)),
+    watch(report) {
+      const stops = endpoints.map((each) => watch(each, report))
+      return () => stops.forEach((stop) => stop())
+    },
+    close: () => endpoints.forEach((each) => each.disconnect()),
+  }
+}

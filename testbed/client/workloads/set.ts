@@ -1,0 +1,30 @@
+// The `set` workload: a write adds a unique key and a read looks up an acknowledged one.
+// Every acknowledged key must still exist at the end.
+import type { LoadPlan } from '#protocol/operation.ts'
+import type { Area } from '#protocol/sites.ts'
+import { valueLimit } from '../drivers/driver.ts'
+import type { Workload } from './workload.ts'
+
+/** Minimum age of a write before it is read, by which time a healthy standby has replicated it. */
+const readableAfterNs = 1_000_000_000n
+const rememberedWrites = 1000
+
+export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area): Workload {
+  let acked: { readonly key: string; readonly id: string | null; readonly doneNs: bigint }[] = []
+  return {
+    generate({ kind, pick, seq }, intendedNs) {
+      if (kind === 'read') {
+        const readable = 1 + acked.findLastIndex(({ doneNs }) => intendedNs - doneNs >= readableAfterNs)
+        const chosen = readable === 0 ? undefined : acked[Math.floor(pick * readable)]
+        if (chosen !== undefined) return { kind, type: 'contains', key: chosen.key, id: chosen.id }
+      }
+      // Reads become writes until there is a key to read.
+      const key = `${drill}-${area}-${String(seq).padStart(6, '0')}`
+      return { kind: 'write', type: 'add', key, seq, value: Math.floor(pick * valueLimit) }
+    },
+    completed({ kind, key }, { outcome, id = null }, doneNs) {
+      if (kind === 'write' && outcome === 'ok') acked.push({ key, id, doneNs })
+      if (acked.length > 2 * rememberedWrites) acked = acked.slice(-rememberedWrites)
+    },
+  }
+}

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { sitesOf } from '#protocol/layout.ts'
+import { wanSnapshot } from '#protocol/wan-snapshot.ts'
+import { createLog } from '#runtime/log.ts'
+import { a, b, c, standardPlan } from '#test/fixtures/layouts.ts'
+import { FenceDevice } from './fence-device.ts'
+import { Provisioner } from './provisioner.ts'
+import { createGateway } from './gateway.ts'
+import { Ledger } from './ledger.ts'
+import { Links } from './links.ts'
+import { createSharedMemory, SharedTable } from './shared-table.ts'
+
+const headers = { authorization: 'Bearer token-of-this-world' }
+
+function createRig(context: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), 'firedrill-gateway-'))
+  context.after(() => rmSync(folder, { recursive: true }))
+  const log = createLog('test', 'silent')
+  const links = new Links(standardPlan, new SharedTable(createSharedMemory(sitesOf(standardPlan))), log)
+  const gateway = createGateway({
+    token: 'token-of-this-world',
+    tokenFile: 'token',
+    layout: standardPlan,
+    hosts: new Map(),
+    links,
+    provisioner: new Provisioner({ ...standardPlan, pattern: 'active-passive' }, join(folder, 'orders.json'), log),
+    device: new FenceDevice(standardPlan, join(folder, 'fence.json'), links, log),
+    ledger: new Ledger(join(folder, 'ledger.json')),
+    locksFile: join(folder, 'locks.json'),
+    log,
+  })
+  return { gateway, links }
+}
+
+void test('the snapshot lists a pair as cut only while no class of packets passes', async (context) => {
+  const { gateway, links } = createRig(context)
+  const cut = async () => wanSnapshot.parse((await gateway.inject({ url: '/snapshot', headers })).json()).cut
+  assert.deepEqual(await cut(), [])
+  links.change([
+    { id: 'x', from: [a], to: [b], set: { up: false } },
+    { id: 'x', from: [a], to: [c], set: { loss: 1 } },
+    { id: 'x', from: [b], to: [c], class: 'replication', set: { up: false } },
+  ])
+  assert.deepEqual(await cut(), ['a>b', 'a>c'])
+  links.heal('x')
+  assert.deepEqual(await cut(), [])
+  links.fence(new Set([c]))
+  assert.equal((await cut()).length, 10)
+})
+
+void test('a request for an unknown site is rejected and changes nothing', async (context) => {
+  const { gateway, links } = createRig(context)
+  const sendRequest = async (
+    method: 'POST' | 'DELETE',
+    url: string,
+    payload?: object,
+  ): Promise<readonly [number, string]> => {
+    const reply = await gateway.inject({ method, url, headers, ...(payload === undefined ? {} : { payload }) })
+    return [reply.statusCode, reply.json<{ reason?: string }>().reason ?? '']
+  }
+  const cut = (to: string): object => ({ changes: [{ id: 'x', from: ['a'], to: ['b', to], set: { up: false } }] })
+  assert.deepEqual(await sendRequest('POST', '/links', cut('mars')), [
+    400,
+    'field changes.0.to.1: expected one of a, b, c, na, eu, ap, found "mars"',
+  ])
+  assert.deepEqual(links.state().layers, [])
+  assert.deepEqual(await sendRequest('DELETE', '/fence/na'), [400, 'field site: expected one of a, b, c, found "na"'])
+  assert.equal((await sendRequest('POST', '/links', cut('c')))[0], 200)
+  assert.equal((await sendRequest('DELETE', '/fence/b'))[0], 200)
+})

@@ -1,0 +1,84 @@
+// Entry point of the WAN. Creates the world's secrets, configures the network and starts the data plane. Then starts
+// the gateway on the out-of-band network and, for the reference stack, the fence device and the provisioner in the sites.
+import { randomBytes } from 'node:crypto'
+import { Worker } from 'node:worker_threads'
+import { locksFile } from '#protocol/locks.ts'
+import { electorateOf, sitesOf } from '#protocol/layout.ts'
+import { defaultPattern } from '#protocol/reference/patterns/patterns.ts'
+import { ports } from '#protocol/sites.ts'
+import { loadSecrets, loadTestbedConfig, loadWorldConfig } from '#runtime/config.ts'
+import { createLog } from '#runtime/log.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { hostAddresses, wanAddress } from './addressing.ts'
+import type { DataPlaneStart } from './data-plane.ts'
+import { createOnce } from './durable.ts'
+import { createFenceListener, FenceDevice } from './fence-device.ts'
+import { Ledger } from './ledger.ts'
+import { Links } from './links.ts'
+import { checkSysctls, configureNetwork, findInterfaces, tunDeviceName } from './network.ts'
+import { createProvisionerListener, Provisioner } from './provisioner.ts'
+import { createSharedMemory, SharedTable } from './shared-table.ts'
+import { openTun } from './tun.ts'
+import { createGateway } from './gateway.ts'
+
+const stateFolder = '/var/lib/firedrill/wan'
+const interfacesTimeoutMs = 10_000
+
+const config = loadTestbedConfig()
+const log = createLog('wan', config.logLevel, { world: config.world })
+
+function end(reason: string, exitCode: number): void {
+  log[exitCode === 0 ? 'info' : 'fatal']({ reason }, 'wan is exiting')
+  process.exit(exitCode)
+}
+
+function newSecret(): string {
+  return randomBytes(32).toString('hex')
+}
+
+async function start(): Promise<void> {
+  const secretsText = (): string =>
+    JSON.stringify({ control: newSecret(), fence: newSecret(), provisioner: newSecret(), postgres: newSecret() })
+  // World-readable, because containers run their servers as different users.
+  createOnce(config.secretsFile, secretsText, 0o644)
+  const secrets = await loadSecrets(config)
+  const tokenFile = `${stateFolder}/token`
+  const token = createOnce(tokenFile, newSecret, 0o600).trim()
+
+  checkSysctls()
+  const addressing = config.sharedNetwork ?? loadWorldConfig()
+  const interfaces = await findInterfaces(addressing, interfacesTimeoutMs)
+  const fd = openTun(tunDeviceName)
+  configureNetwork(addressing, interfaces)
+
+  const layout = config.topology
+  const memory = createSharedMemory(sitesOf(layout))
+  const links = new Links(layout, new SharedTable(memory), log)
+  const device = new FenceDevice(layout, `${stateFolder}/fence.json`, links, log)
+  const ledger = new Ledger(`${stateFolder}/ledger.json`)
+  const workerData: DataPlaneStart = { memory, fd, addressing, seed: randomBytes(4).readInt32LE() }
+  const worker = new Worker(new URL('data-plane.ts', import.meta.url), { workerData })
+  worker.on('error', (error) => end(`the data plane failed: ${String(error)}`, 1))
+  worker.on('exit', () => end('the data plane exited', 1))
+
+  const pattern = 'nets' in addressing ? addressing.pattern : defaultPattern
+  const provisioner = new Provisioner({ ...layout, pattern }, `${stateFolder}/provisioner.json`, log)
+  if ('nets' in addressing) {
+    const { fencePath } = addressing
+    for (const site of sitesOf(layout)) {
+      const listener = createFenceListener({ layout, device, links, token: secrets.fence, fencePath })
+      await listener.listen({ host: wanAddress(addressing, site), port: ports.control })
+    }
+    for (const site of electorateOf(layout)) {
+      const listener = createProvisionerListener(provisioner, secrets.provisioner, () => links.isControlCut(site))
+      await listener.listen({ host: wanAddress(addressing, site), port: ports.provisioner })
+    }
+  }
+  const hosts = hostAddresses(addressing)
+  const gateway = createGateway({ token, tokenFile, layout, hosts, links, device, provisioner, ledger, locksFile, log })
+  await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })
+  log.info({ outOfBand: interfaces.outOfBand, gatewayPort: ports.gateway }, 'wan is up')
+}
+
+for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => end(signal, 0))
+start().catch((error: unknown) => end(messageOf(error), 1))

@@ -1,0 +1,149 @@
+// The parts of a compose file that every world has: the WAN, the load clients, container defaults and labels.
+import { type Area, ports } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { wanSysctls } from '#protocol/wan.ts'
+import { mapStrings } from '#runtime/json-strings.ts'
+import type { ComposeEntry, ComposeFile, PreparedStack, Service, WorldAllocation } from '../deployment.ts'
+import { roleLabel } from '../failover-roles.ts'
+import { secretsVariable } from '../redact.ts'
+import type { Target } from '../running-world.ts'
+import { cpuShares } from './cpu-shares.ts'
+import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
+
+type Variables = Readonly<Record<string, string>>
+
+export const creationIdLabel = 'firedrill.made'
+export const fingerprintLabel = 'firedrill.fingerprint'
+/** With these two, another installation can generate the world's compose file again. */
+export const tagLabel = 'firedrill.tag'
+export const prefixesLabel = 'firedrill.prefixes'
+
+export const defaultMemoryMiB = 512
+
+/** For firedrill's own images. Only a runaway process reaches the limits. */
+export const containerDefaults = {
+  init: true,
+  restart: 'no',
+  stop_grace_period: '2s',
+  cap_drop: ['ALL'],
+  security_opt: ['no-new-privileges'],
+  cgroup_parent: '${FIREDRILL_CGROUP_PARENT:-}',
+  pids_limit: 512,
+  mem_limit: `${defaultMemoryMiB}m`,
+  logging: { driver: 'json-file', options: { 'max-size': '50m', 'max-file': '2' } },
+} as const
+
+/** For many small processes: young generations of 1 MiB, one allocator arena, few helper threads. */
+export const nodeTuning = {
+  NODE_OPTIONS: '--max-semi-space-size=1 --max-old-space-size=128 --v8-pool-size=1',
+  UV_THREADPOOL_SIZE: '2',
+  MALLOC_ARENA_MAX: '1',
+}
+
+/** The secrets that the WAN generates on its first start. */
+export const secretsMount = 'secrets:/run/firedrill:ro'
+
+/** Protects literal dollar signs from Compose's interpolation. */
+export function escapeDollars<Value>(value: Value): Value {
+  return mapStrings(value, (text) => text.split('$').join('$$'))
+}
+
+export function composeKey({ service, site }: Target): string {
+  return site === null ? service : `${service}-${site}`
+}
+
+export function serviceLabels({ site, service, role }: Pick<Service, 'site' | 'service' | 'role'>): Variables {
+  return { ...(site === null ? {} : { [siteLabel]: site }), [serviceLabel]: service, [roleLabel]: role }
+}
+
+export function worldEnvironment(topology: Topology, world: string): Variables {
+  return {
+    FIREDRILL_WORLD: world,
+    FIREDRILL_TOPOLOGY: escapeDollars(JSON.stringify(topology)),
+    FIREDRILL_LOG_LEVEL: '${FIREDRILL_LOG_LEVEL:-info}',
+    // Compose passes the proxies in ~/.docker/config.json to containers, but all of a world's traffic is internal.
+    NO_PROXY: '*',
+    no_proxy: '*',
+  }
+}
+
+/** An area's load client, without network settings. */
+export function clientContainer(
+  topology: Topology,
+  { world, tag }: WorldAllocation,
+  area: Area,
+): ComposeEntry & { readonly environment: Variables } {
+  return {
+    ...containerDefaults,
+    image: `firedrill-node:${tag}`,
+    command: ['node', 'testbed/client/main.ts'],
+    mem_limit: '1g',
+    cpu_shares: cpuShares.client,
+    environment: { ...worldEnvironment(topology, world), ...nodeTuning, FIREDRILL_SITE: area },
+    labels: serviceLabels({ site: area, service: 'client', role: 'client' }),
+    volumes: [secretsMount],
+  }
+}
+
+/** The allocation for a file that is run with compose directly. */
+export function defaultAllocation(networkCount: number): WorldAllocation {
+  const prefixes = Array.from({ length: networkCount + 1 }, (_, index) => `198.18.${index}`)
+  return { world: 'default', creationId: 'by-compose', prefixes, tag: 'latest' }
+}
+
+/**
+ * Adds the testbed to a stack's entries.
+ * @param allocation has one more prefix than the stack requested, for the out-of-band network, because Docker's own
+ *   address pool may be exhausted
+ * @param port the published port of the gateway; null lets Docker choose
+ */
+export function worldComposeFile(
+  topology: Topology,
+  stack: PreparedStack,
+  allocation: WorldAllocation,
+  port: number | null = null,
+): ComposeFile {
+  const { world, creationId, prefixes, tag } = allocation
+  const file = stack.composeFile({ ...allocation, prefixes: prefixes.slice(0, -1) })
+  const settings = worldEnvironment(topology, world)
+  const added: { environment?: Variables; networks?: object; volumes?: readonly string[] } = file.services['wan'] ?? {}
+  const wan = {
+    ...containerDefaults,
+    image: `firedrill-node:${tag}`,
+    command: ['node', 'testbed/wan/main.ts'],
+    cpu_shares: cpuShares.wan,
+    // Root for its tunnel, routes and addresses; DAC_OVERRIDE to write to the stack's volumes; NET_RAW for gratuitous ARP.
+    user: 'root',
+    cap_add: ['DAC_OVERRIDE', 'NET_ADMIN', 'NET_RAW'],
+    devices: ['/dev/net/tun:/dev/net/tun'],
+    sysctls: wanSysctls,
+    ports: [`\${FIREDRILL_PUBLISH:-127.0.0.1}:\${FIREDRILL_PORT:-${port ?? ''}}:${ports.gateway}`],
+    ...added,
+    environment: { ...settings, ...nodeTuning, ...added.environment, ...secretsVariable(stack.secrets) },
+    labels: serviceLabels({ site: null, service: 'wan', role: 'wan' }),
+    volumes: ['secrets:/run/firedrill', 'wan:/var/lib/firedrill/wan', ...(added.volumes ?? [])],
+    networks: { oob: { priority: 1000 }, ...added.networks },
+  }
+  const labels = {
+    [worldLabel]: world,
+    [creationIdLabel]: creationId,
+    [tagLabel]: tag,
+    [prefixesLabel]: prefixes.join(','),
+    ...(stack.fingerprint === '' ? {} : { [fingerprintLabel]: stack.fingerprint }),
+  }
+  const labelled = (entries: Record<string, ComposeEntry & { labels?: object }>): Record<string, ComposeEntry> =>
+    Object.fromEntries(
+      Object.entries(entries).map(([key, each]) => [key, { ...each, labels: { ...each.labels, ...labels } }]),
+    )
+  const ofWan = { labels: { [roleLabel]: 'wan' } }
+  return {
+    ...file,
+    fragments: { container: containerDefaults, settings, 'node-tuning': nodeTuning, labels, ...file.fragments },
+    services: labelled({ ...file.services, wan }),
+    networks: labelled({
+      ...file.networks,
+      oob: { ...ofWan, ipam: { config: [{ subnet: `${prefixes.at(-1)}.0/24` }] } },
+    }),
+    volumes: labelled({ ...file.volumes, secrets: ofWan, wan: ofWan }),
+  }
+}

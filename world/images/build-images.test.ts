@@ -1,0 +1,8 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { requiredImages } from './build-images.ts'
+
+test('a stack needs only its own images, the node image and their parents', () => {
+  assert.deepEqual(requiredImages(['pod']), ['debian', 'runtime', 'node', 'pod'])
+  assert.deepEqual(requiredImages(['kafka']), ['debian', 'runtime', 'node', 'java', 'clock', 'kafka'])
+})
