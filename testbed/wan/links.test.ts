@@ -113,3 +113,21 @@ void test('healing one of two overlapping cuts leaves the other active', () => {
     assert.equal(isUp(), true)
   }
 })
+
+void test('a transition is not missed if the timer fires just before it', (context) => {
+  let nowMs = 0
+  context.mock.timers.enable({ apis: ['setTimeout'] })
+  // Each reading of the clock takes 1 ms.
+  context.mock.method(process.hrtime, 'bigint', () => BigInt(nowMs++) * 1_000_000n)
+  for (const earlyMs of [1, 2, 3, 4]) {
+    const table = new SharedTable(createSharedMemory(sitesOf(standardLayout)))
+    const links = new Links(standardLayout, table, createLog('wan', 'silent', {}))
+    nowMs = 0
+    links.change([{ id: 'flap', from: [a], to: [b], set: { up: false }, turns: { onMs: 1000, offMs: 4000 } }])
+    nowMs = 1000 - earlyMs
+    context.mock.timers.tick(1000)
+    context.mock.timers.tick(10)
+    assert.equal(table.settings[table.activeOffset() + table.flowIndex(0, 1, 0) * settingWidth + settingFields.up], 1)
+    links.heal('flap')
+  }
+})

@@ -65,7 +65,7 @@ export class Links {
   /** Resets the expiry of all remaining changes with this ID. */
   renew(id: string, expiresInMs: number): void {
     this.#layers = renewLayers(this.#layers, id, monotonicMs() + expiresInMs)
-    this.#setTimer()
+    this.#apply()
   }
 
   /** Replaces the set of fenced sites. */
@@ -156,17 +156,17 @@ export class Links {
     )
     const atNs = monotonicNs()
     this.#ended.note(removedIds(before, this.#layers), 'expired', atNs)
-    this.#setTimer()
+    this.#setTimer(nowMs)
     this.#log.debug({ layers: this.#layers.length, fenced: this.#fenced.size }, 'links applied')
     return atNs
   }
 
-  #setTimer(): void {
+  /** @param appliedMs the time for which the table was computed. A later time could skip a transition. */
+  #setTimer(appliedMs: number): void {
     clearTimeout(this.#timer)
-    const nowMs = monotonicMs()
-    const turnAtMs = nextTransitionMs(this.#layers, nowMs)
+    const turnAtMs = nextTransitionMs(this.#layers, appliedMs)
     if (turnAtMs === null) return
-    const inMs = Math.min(Math.max(turnAtMs - nowMs, 0), maxTimerMs)
+    const inMs = Math.min(Math.max(turnAtMs - monotonicMs(), 0), maxTimerMs)
     this.#timer = setTimeout(() => this.#turn(), Math.ceil(inMs))
   }
 
