@@ -64,6 +64,18 @@ void test('the cut of a power loss lasts until the pods have restarted, even if 
   ])
 })
 
+void test('a powered-off service is disconnected before the kill, which briefly thaws its child processes', async () => {
+  const world = plainWorld()
+  const calls: string[] = []
+  const exec: typeof world.exec = (target, argv) => {
+    if (argv[0] === 'firedrill-pod') calls.push(`${argv[1]} ${target.service}: ${world.stateOf(db1)}`)
+    return world.exec(target, argv)
+  }
+  const { entry } = await injectFault({ ...world, exec }, 'drill', spec('power-loss', east))
+  await healFault({ ...world, exec }, entry)
+  assert.deepEqual(calls, ['disconnect pod-db1: paused', 'reconnect pod-db1: exited'])
+})
+
 void test('a pod without routes fails every heal', async () => {
   const world = plainWorld('pod-db2')
   const problem = /traffic of pod-db2\.eu-central-1 may bypass the WAN/

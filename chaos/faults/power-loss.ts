@@ -44,6 +44,20 @@ async function restartPods(world: RunningWorld, id: string, services: readonly S
   await world.start(podsOf(services), 'normal')
 }
 
+/** Blocks or unblocks TCP in the services' running pods. */
+async function switchPods(
+  world: RunningWorld,
+  services: readonly Service[],
+  command: 'disconnect' | 'reconnect',
+): Promise<void> {
+  if (podsOf(services).length === 0) return
+  for (const pod of await inspectContainers(world, podsOf(services))) {
+    if (pod.state !== 'running') continue
+    const { exitCode, stderr } = await world.exec(pod, ['firedrill-pod', command])
+    if (exitCode !== 0) throw new FaultUnproven(`could not ${command} ${targetName(pod)}: ${stderr.trim()}`)
+  }
+}
+
 /** Whether another voting site is running. Its dropped packets are the evidence for the cut. */
 function hasRunningPeer(topology: Topology, facts: readonly ContainerFacts[], region: Region): boolean {
   return facts.some(
@@ -84,6 +98,8 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     // A container that cannot be frozen is already cut off, and is killed with the others.
     const [freezing] = await Promise.allSettled([world.pause(running)])
     const frozenNs = await clockNs(world)
+    // Docker thaws a container to kill it, and child processes would answer the local client until PID 1 has exited.
+    await switchPods(world, targets, 'disconnect')
     // A short fault must be complete before it expires, and a single region has no failover to protect.
     const remainingMs = Number(BigInt(entry.expiresNs) - frozenNs) / 1e6
     if (remainingMs > 3 * killDelayMs && world.topology.regions.length > 1) await world.sleep(killDelayMs)
@@ -117,14 +133,12 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     ]),
 
   async heal(world, entry, claimOwners = noClaims) {
-    const targets = unclaimedTargets(
-      containersOf(world.topology, regionOf(world.topology, entry.target)),
-      'dead',
-      claimOwners,
-    )
+    const all = containersOf(world.topology, regionOf(world.topology, entry.target))
+    const targets = unclaimedTargets(all, 'dead', claimOwners)
     // An interrupted injection leaves frozen containers.
     await thaw(world, targets, claimOwners)
     await restartPods(world, entry.id, targets)
+    await switchPods(world, all, 'reconnect')
     await removeLinkChange(world, entry.id)
     await world.start(targets)
   },
