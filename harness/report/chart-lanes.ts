@@ -54,7 +54,7 @@ export function lanesOf(journal: Journal, frame: ChartFrame): readonly Lane[] {
     const more = [
       ...(fault.background ? ['(background)'] : []),
       ...(fault.outside ? ['(external)'] : []),
-      ...(fault.endedNs === null ? [] : ['ended early']),
+      ...(fault.endedNs === null || fault.expired === true ? [] : ['ended early']),
     ]
     return {
       fromS: secondsOf(fault.firstNs),

@@ -37,7 +37,9 @@ function faults(journal: Journal): string {
     heads: ['fault', 'active', 'took effect', 'healed'],
     rows: journal.faults.map((fault) => [
       textCell(`${faultLabel(fault)}${fault.background ? ' (background)' : fault.outside ? ' (external)' : ''}`),
-      textCell(`${activePeriod(fault)}${fault.endedNs === null ? '' : ', ended early'}${describeMonitoringGap(fault)}`),
+      textCell(
+        `${activePeriod(fault)}${fault.endedNs === null || fault.expired === true ? '' : ', ended early'}${describeMonitoringGap(fault)}`,
+      ),
       textCell(fault.proof),
       textCell(
         [fault.endedBy, fault.healProof ?? 'not healed by the drill'].filter((each) => each !== null).join('; '),

@@ -54,9 +54,17 @@ export function faultEndNs({ firstNs, momentary, endedNs, healedNs }: FaultRecor
   return momentary ? firstNs : (endedNs ?? healedNs)
 }
 
-/** Returns null if the fault was not observed to end before its heal. */
-export function describeEarlyEnd({ kind, target, firstNs, endedNs, endedBy, healBeganNs }: FaultRecord): string | null {
-  if (endedNs === null) return null
+/** Returns null unless the fault was observed to end before both its heal and its stated duration. */
+export function describeEarlyEnd({
+  kind,
+  target,
+  firstNs,
+  endedNs,
+  endedBy,
+  healBeganNs,
+  expired,
+}: FaultRecord): string | null {
+  if (endedNs === null || expired === true) return null
   const early = healBeganNs === null ? '' : `, ${formatMs(sinceMs(BigInt(endedNs), healBeganNs))} before its heal began`
   return `${kind} of ${target} ended after ${formatMs(sinceMs(BigInt(firstNs), endedNs))}${early}: ${endedBy ?? 'cause unknown'}`
 }

@@ -11,6 +11,7 @@ import { historiesOf } from './history.ts'
 import { renderHtml } from './html.ts'
 import { renderJunit } from './junit.ts'
 import { renderMarkdown } from './markdown.ts'
+import { describeEarlyEnd } from './measurement-warnings.ts'
 import { reportInput } from './report-input.ts'
 import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
 
@@ -89,4 +90,11 @@ void test('a failover has a trace with its phases', () => {
     failover?.children.map(({ name }) => name),
     ['elect', 'steer', 'recover'],
   )
+})
+
+void test('a fault that expires after its stated duration is not reported as having ended early', () => {
+  const record = plainRecord()
+  const faults = record.faults.map((fault) => ({ ...fault, endedNs: fault.healedNs, expired: true }))
+  assert.equal(faults.length, 1)
+  assert.deepEqual(faults.map(describeEarlyEnd), [null])
 })

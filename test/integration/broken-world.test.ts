@@ -105,7 +105,10 @@ class BrokenWorld {
     if (act === 'logs') return void response.end(Buffer.from([1, 0, 0, 0, 0, 0, 0, 6, ...Buffer.from('words\n')]))
     if (act === 'archive') {
       const isToken = searchParams.get('path')?.endsWith('token') === true
-      const text = isToken ? 'token' : JSON.stringify({ control: 'x', fence: 'x', postgres: 'x' })
+      const secret = 'x'.repeat(16)
+      const text = isToken
+        ? 'token'
+        : JSON.stringify({ control: secret, fence: secret, provisioner: secret, postgres: secret })
       return void response.end(tarOf(text))
     }
     return void json({ message: `Container ${id} is ${container.state}: ${act} is refused` }, 409)

@@ -151,7 +151,7 @@ describe('a game-day folder', () => {
     const { exitCode, stdout } = await firedrill(['run', runbook, '--dry-run', '--set', 'target=b'], { environment })
     assert.equal(exitCode, 0)
     assert.match(stdout, /^Lose region b \(lose-a-region\): dry run/)
-    assert.match(stdout, /affects: app\.b, postgres\.b/)
+    assert.match(stdout, /affects: etcd\.b, postgres\.b, .*app\.b/)
     assert.match(stdout, /duration +at least .*, plus the time to answer a question/)
   })
 

@@ -20,6 +20,7 @@ const docker = dockerOf(loadHostConfig())
 
 /** Script of a fake drill that locks the world, injects a fault and waits. */
 const drill = (world: string, fault: object): string => `
+import '#cli/stacks.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { openWorld } from '#world/docker/docker-world.ts'
 import { injectFault } from '#chaos/inject.ts'

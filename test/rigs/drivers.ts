@@ -48,6 +48,7 @@ export async function runCli(
 const program = (world: string, mode: 'hold' | 'claim', fault: object | null): string => `
 import '#cli/stacks.ts'
 import { loadHostConfig } from '#runtime/config.ts'
+import '#cli/stacks.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'

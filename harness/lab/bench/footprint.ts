@@ -9,6 +9,7 @@ import type { Verdict } from '#protocol/journal.ts'
 import { runbook } from '#protocol/runbook.ts'
 import { renderTable, sum } from '#harness/report/distribution.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
+import { areasOf } from '#protocol/layout.ts'
 import { pause } from '#runtime/wait.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 import {
@@ -91,7 +92,12 @@ async function underLoad(
   const { world, rate } = options
   const parsed = runbook.parse({
     title: `Steady load of ${rate} operations/s`,
-    load: { rate: `${rate}/s`, reads: 0.5, timeout: `${describeStack(world.topology).defaults.timeout}ms` },
+    load: {
+      rate: `${rate}/s`,
+      reads: 0.5,
+      from: areasOf(world.topology),
+      timeout: `${describeStack(world.topology).defaults.timeout}ms`,
+    },
     'steady-state-hypothesis': longRunHypothesis(world.topology),
     method: [{ hold: `${warmUpMs}ms` }, { hold: `${measuredMs}ms` }],
   })

@@ -1,4 +1,5 @@
 // Counts false failovers under steady load over degraded links.
+import { areasOf } from '#protocol/layout.ts'
 import { runbook } from '#protocol/runbook.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { formatMetric, formatRequestCounts, groupUnknownMetrics } from '#harness/report/format-metrics.ts'
@@ -9,7 +10,7 @@ export async function benchSteady(options: BenchOptions & { readonly durationMs:
   const { topology } = options.world
   const parsed = runbook.parse({
     title: 'Steady load with 10 % jitter and 1 % loss on every link',
-    load: { rate: '100/s' },
+    load: { rate: '100/s', from: areasOf(options.world.topology) },
     'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },
     method: [
       { hold: '6s' },

@@ -47,7 +47,7 @@ async function start(context: TestContext, pointer = '/note/id') {
 
 void test('a write fills the template, and is failed only with a listed status', async (context) => {
   const { app, driver, post } = await start(context)
-  assert.deepEqual((await post('/verify')).json(), { problem: null })
+  assert.deepEqual((await post('/verify', { withSetup: true })).json(), { problem: null })
   assert.partialDeepStrictEqual(await add(driver, 'key'), { outcome: 'ok', id })
   assert.equal(app.note, '{"text":"key=7"}')
   for (const [status, outcome] of Object.entries({ 0: 'unknown', 409: 'unknown', 500: 'unknown', 503: 'failed' })) {
@@ -67,6 +67,6 @@ void test('the final read detects a reused ID, and does not mistake an error for
 
 void test('a wrong ID pointer is a contract problem, reported without secrets', async (context) => {
   const { driver, post } = await start(context, '/hunter2')
-  assert.match((await post('/verify')).body, /"contract".*no ID at \/\*\*\*;/)
+  assert.match((await post('/verify', { withSetup: true })).body, /"contract".*no ID at \/\*\*\*;/)
   assert.match((await add(driver, 'key')).reason ?? '', /no ID at \/\*\*\*;/)
 })
