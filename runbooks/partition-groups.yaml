@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # See partition-groups.md.
 title: Split the world in two
-description: The primary the primary regionnd its clients are partitioned from all other sites.
+description: The primary region and its clients are partitioned from all other sites.
 tags: [any-stack]
 objectives: { from-topology: true }
 stacks:

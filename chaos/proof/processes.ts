@@ -35,8 +35,7 @@ const signalling = `IFS= read -r line </proc/$2/stat && signal=$1 && pid=$2 && s
 /** Lists a container's processes, excluding an init process, zombies and the listing script. */
 export async function processesOf(world: RunningWorld, target: Target): Promise<readonly Process[]> {
   const { stdout } = await world.execWithTools(target, ['sh', '-c', listing])
-  // Command lines can contain passwords, and they are stored in the ledger and the journal.
-  return parseProcessList(stdout).map((each) => ({ ...each, title: world.redact(each.title) }))
+  return parseProcessList(stdout)
 }
 
 export function parseProcessList(text: string): readonly Process[] {
@@ -54,8 +53,9 @@ export async function findTargetProcess(world: RunningWorld, target: Target, wan
     throw new NothingToBreak(`${targetName(target)} is not running`)
   const processes = await processesOf(world, target)
   const victim = findProcess(processes, wanted)
-  if (victim !== null) return victim
-  const titles = [...new Set(processes.map((each) => each.title.slice(0, 60) || each.name))].join('; ')
+  // Titles are stored in the ledger and the journal. Redact after matching, because the password may be `postgres`.
+  if (victim !== null) return { ...victim, title: world.redact(victim.title) }
+  const titles = [...new Set(processes.map((each) => world.redact(each.title).slice(0, 60) || each.name))].join('; ')
   throw new NothingToBreak(
     `no process matches ${JSON.stringify(wanted)} in ${targetName(target)}. Running processes: ${titles || 'none'}`,
   )
@@ -67,8 +67,8 @@ export function findProcess(processes: readonly Process[], wanted: string): Proc
   return found.toSorted((left, right) => left.startedTicks - right.startedTicks || left.pid - right.pid)[0] ?? null
 }
 
-/** The title that a server gives its workers: `SERVER: DUTY` or `SERVER: CLUSTER: DUTY`. */
-export const workerTitle = /^(\w+): (?:\S+: )?(.*)$/
+/** The title that a server gives its workers: `SERVER: DUTY` or `SERVER: CLUSTER: DUTY`. SERVER may be redacted. */
+export const workerTitle = /^([\w*]+): (?:\S+: )?(.*)$/
 
 function isCalled({ name, title }: Process, wanted: string): boolean {
   const [, server, duty] = workerTitle.exec(title) ?? []

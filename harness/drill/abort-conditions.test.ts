@@ -34,6 +34,7 @@ function reached(settings: Record<string, string>, operations: readonly ClientOp
     })),
     areas: [na],
     countedAreas: () => [na],
+    ignoresStaleReads: true,
     isComplete: true,
     fromNs: 0n,
     nowNs: BigInt(ns(nowMs)),
@@ -58,6 +59,11 @@ void test('success-rate is evaluated only once a full window has elapsed', () =>
   )
   assert.equal(reached(settings, failing(0), 20_900), '')
   assert.notEqual(reached(settings, failing(0), 21_000), '')
+})
+
+void test('reads of lost keys do not lower the success rate', () => {
+  const operations = history((atMs) => (atMs % 200 === 0 ? { kind: 'read', outcome: 'failed', stale: true } : {}))
+  assert.equal(reached({ 'success-rate': '< 90% for 20s' }, operations), '')
 })
 
 void test('p99 uses successful operations, and is exceeded if there are none', () => {

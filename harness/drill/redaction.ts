@@ -12,6 +12,12 @@ export function runbookRedactor(runbook: Runbook): Redact {
   return redactor(secrets)
 }
 
+/** Keeps the paths of the runbook and the topology, which may contain a password such as `redis` by coincidence. */
+export function redactCommand(command: string, redact: Redact): string {
+  const parts = command.split(/(^\S+ run \S+| --topology \S+)/)
+  return parts.map((part, index) => (index % 2 === 0 ? redact(part) : part)).join('')
+}
+
 export function redactStep<Step extends SingleStep>(step: Step, redact: Redact): Step {
   const { exec, http, notes, approve } = step
   return { ...step, ...mapStrings({ exec, http, notes, approve }, redact) }

@@ -38,7 +38,8 @@ function load(fields: object): LoadedRunbook {
     'steady-state-hypothesis': hypothesis,
     ...fields,
   })
-  return { name: 'drill', runbook: { ...parsed, topology } } as unknown as LoadedRunbook
+  const locations = { 'method[1]': 'drill.yaml:7:5' }
+  return { name: 'drill', locations, runbook: { ...parsed, topology } } as unknown as LoadedRunbook
 }
 
 /** A partition cuts off db1, which keeps acknowledging its own area's writes and loses them. `promote` promotes db2. */
@@ -109,7 +110,7 @@ function simulate(claimants: string[]) {
   const world: RunningWorld = {
     ...fake,
     name: `test-${randomUUID().slice(0, 8)}`,
-    redact: redactor(['stack-s3cret']),
+    redact: redactor(['stack-s3cret', 'redis']),
     gateway: { ...fake.gateway, tunnels, control },
     exec: async (target, argv) =>
       argv[0] === 'promote' ? { exitCode: 0, stdout: promote(), stderr: '' } : fake.exec(target, argv),
@@ -143,6 +144,7 @@ async function drill(fields: object, claimants = ['db1']) {
     loaded: load(fields),
     drillsFolder,
     seed: 1,
+    command: 'firedrill run redis.yaml --topology redis/ha.yaml --set login=redis',
     progress: { step: (_title, work) => work(() => {}) },
     approve: () => Promise.resolve(true),
     signal: new AbortController().signal,
@@ -177,6 +179,7 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     assert.partialDeepStrictEqual(journal.faults, [
       { target: 'region us-east-1', requestedTarget: 'region of primary', isolatedAreas: ['us-east-1'] },
     ])
+    assert.equal(journal.command, 'firedrill run redis.yaml --topology redis/ha.yaml --set login=***')
     assert.ok(lost.size > 0)
     assert.deepEqual(new Set(journal.lost['database']?.map(({ id }) => id)), lost)
     assert.equal(journal.steps.at(-1)?.skipped, 'unsupported')
@@ -221,7 +224,7 @@ void describe('a drill without epochs', { concurrency: true }, () => {
       { method: [{ fault: { ...cut.fault, id: 'first', target: 'region us-east-1' } }, cut] },
       ['db1', 'db2'],
     )
-    assert.match(journal.interruption ?? '', /2 members claim to be primary/)
+    assert.match(journal.interruption ?? '', /drill.yaml:7:5: 2 members claim to be primary/)
     assert.equal(journal.faults.length, 1)
   })
 

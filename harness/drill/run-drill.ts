@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path'
 import { type DrillRecord, emptyFinalReads } from '#harness/measure/record/record.ts'
 import { mapSteps } from '#harness/runbook/method.ts'
 import { spanOfSteps } from '#harness/runbook/spans.ts'
-import type { DataSetAdapter, FinalState } from '#harness/stack.ts'
+import { type DataSetAdapter, describeStack, type FinalState } from '#harness/stack.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { Check, DataSetMetrics, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
@@ -31,7 +31,7 @@ import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
 import type { Lane } from './awaited-events.ts'
 import type { CountedAreas } from './isolation.ts'
 import { evaluateProbe } from './probes.ts'
-import { redactRunbook, runbookRedactor } from './redaction.ts'
+import { redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import {
   createDrillFolder,
   drillName,
@@ -139,7 +139,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const records = await recordsOf(run, outcome, {
     drill,
     runbookName: loaded.name,
-    command: options.command === undefined ? null : redact(options.command),
+    command: options.command === undefined ? null : redactCommand(options.command, redact),
     environment: await describeEnvironment(world).catch(() => null),
     world: world.name,
     startedAt: startedAt.toISOString(),
@@ -202,6 +202,7 @@ async function prepare({ options, drill, folder: root, live, parts, redact }: Pr
   const steps: StepRunner = new StepRunner({
     ...options,
     runbook,
+    locations: options.loaded.locations,
     redact,
     lanes,
     // An abort condition stops only the method. Final reads and checks still run.
@@ -247,6 +248,7 @@ function createAbortWatch(
         events: collector.events,
         areas,
         countedAreas: (sinceNs) => counted(runbook.load.from, sinceNs),
+        ignoresStaleReads: !describeStack(runbook.topology).hasEpochs,
         isComplete: areas.length === runbook.load.from.length,
         fromNs: collector.loadBeganNs,
         nowNs,

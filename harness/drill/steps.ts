@@ -3,8 +3,9 @@ import { crc32 } from 'node:zlib'
 import type { ExecutedStep } from '#harness/measure/record/record.ts'
 import { branchesOf, methodLeaves, rollbackLeaves, type LeafStep } from '#harness/runbook/method.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
-import { hasRole, resolveAction, resolveTarget } from '#harness/runbook/role-targets.ts'
+import { hasRole, resolveAction, resolveTarget, TargetUnresolved } from '#harness/runbook/role-targets.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { stackOf, waitLimitMs } from '#harness/stack.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
@@ -78,6 +79,7 @@ export interface StepsContext {
   readonly world: RunningWorld
   /** Includes the passwords that the steps need. */
   readonly runbook: Runbook
+  readonly locations?: LoadedRunbook['locations']
   readonly redact: Redact
   /** The first lane records all harness events, and roles refer to its data set. */
   readonly lanes: readonly [Lane, ...Lane[]]
@@ -234,7 +236,8 @@ export class StepRunner {
       )
       if (skipped === undefined) branch.followsFault = step.fault !== undefined
     } catch (error) {
-      failed = messageOf(error)
+      const location = error instanceof TargetUnresolved ? this.#context.locations?.[at] : undefined
+      failed = location === undefined ? messageOf(error) : `${location}: ${messageOf(error)}`
       throw error instanceof Interrupted ? error : new StepFailed(`${title}: ${failed}`)
     } finally {
       const toNs = (await collector.clock.now()).atNs

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { unsupportedFaults } from '#protocol/unsupported-faults.ts'
 import { validRunbookYaml, problems, referenceRunbook } from '#test/fixtures/valid-runbook.ts'
@@ -14,6 +14,14 @@ void test('every built-in runbook is valid, and needs a terminal only if it has 
     const { file } = await loadRunbook(name, { set: [], canApprove: needsApproval })
     assert.ok(existsSync(file.replace(/\.yaml$/, '.md')), `${name} has no documentation page`)
   }
+})
+
+void test('records the file and line of each step', async () => {
+  const { file, runbook, locations } = await loadRunbook('region-loss', { set: [], canApprove: false })
+  const index = runbook.method.findIndex(({ fault }) => fault !== undefined)
+  const [shown, line] = locations?.[`method[${index}]`]?.split(':') ?? []
+  assert.equal(shown, 'runbooks/region-loss.yaml')
+  assert.match(readFileSync(file, 'utf8').split('\n')[Number(line) - 1] ?? '', /- fault:/)
 })
 
 void test('expect is validated, and allowed only in a hold step', () => {

@@ -11,7 +11,7 @@ import { defaultTopology, runbookDefaultsShape, runbookFile, type Runbook } from
 import type { Topology } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { semanticProblems } from './semantics.ts'
-import { formatPath, type Path } from './method.ts'
+import { allLeaves, formatPath, type Path } from './method.ts'
 import { declaredNames, substituteParameters, isDeclared, setParameter, referencedParameters } from './parameters.ts'
 import { formatLocation, sortByLocation } from './locations.ts'
 import { truncate, maxReportedProblems, problemsOf, formatProblem, RunbookInvalid, type Problem } from './problems.ts'
@@ -51,6 +51,8 @@ export interface LoadedRunbook {
   /** Sanitized for printing. */
   readonly file: string
   readonly runbook: Runbook
+  /** The `file:line:column` of each step, by its path. Absent for a generated runbook. */
+  readonly locations?: Readonly<Record<string, string>>
 }
 
 const shippedFolder = join(import.meta.dirname, '..', '..', 'runbooks')
@@ -98,7 +100,7 @@ async function readSource(nameOrPath: string): Promise<Source> {
 
 function parseSource({ file, shown, text }: Source, options: ValidateOptions): LoadedRunbook {
   const name = toPrintable(basename(file).replace(/\.ya?ml$/, '')) || 'runbook'
-  return { name, file: toPrintable(file), runbook: parseRunbook(shown, text, options) }
+  return { name, file: toPrintable(file), ...parseWithLocations(shown, text, options) }
 }
 
 async function readDocument(nameOrPath: string): Promise<ReturnType<typeof readYaml>> {
@@ -148,6 +150,14 @@ export async function loadRunbooks(
  * @throws RunbookInvalid
  */
 export function parseRunbook(file: string, text: string, options: ValidateOptions): Runbook {
+  return parseWithLocations(file, text, options).runbook
+}
+
+function parseWithLocations(
+  file: string,
+  text: string,
+  options: ValidateOptions,
+): Pick<LoadedRunbook, 'runbook' | 'locations'> {
   const lineCounter = new LineCounter()
   const document = readYaml(file, text, lineCounter)
   const used = referencedParameters(document)
@@ -161,14 +171,23 @@ export function parseRunbook(file: string, text: string, options: ValidateOption
     ...applySettings(document, options.set),
   ])
   const { problems: parameterProblems, templates } = substituteParameters(document, used)
-  const { runbook, problems: ownProblems } =
-    stackProblems.length > 0
-      ? { runbook: null, problems: stackProblems }
-      : checkRunbook(toPlain(document, file), whole, options)
+  const {
+    runbook,
+    problems: ownProblems,
+    pathInFile,
+  }: CheckedRunbook = stackProblems.length > 0
+    ? { runbook: null, problems: stackProblems }
+    : checkRunbook(toPlain(document, file), whole, options)
   // A value with an undeclared parameter would also fail the schema, so report only the parameter.
   const unfilled = new Set(parameterProblems.map((each) => formatPath(each.path)))
   const problems = [...parameterProblems, ...ownProblems.filter((each) => !unfilled.has(formatPath(each.path)))]
-  if (runbook !== null && problems.length === 0) return runbook
+  if (runbook !== null && problems.length === 0) {
+    const locations = allLeaves(runbook).map(
+      ({ at, path }) =>
+        [at, formatLocation(file, document, lineCounter, { path: pathInFile?.(path) ?? path })] as const,
+    )
+    return { runbook, locations: Object.fromEntries(locations) }
+  }
   // Locating a problem is linear in the file size, so truncate the list first.
   throw new RunbookInvalid(
     sortByLocation(document, problems.slice(0, maxReportedProblems)).map((problem) => {
@@ -187,12 +206,14 @@ function isMapping(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
+interface CheckedRunbook {
+  readonly runbook: Runbook | null
+  readonly problems: readonly Problem[]
+  readonly pathInFile?: (path: Path) => Path
+}
+
 /** Stops at the first stage that finds a problem. @param whole null if the runbook's `topology` block applies */
-function checkRunbook(
-  plain: unknown,
-  whole: Topology | null,
-  options: ValidateOptions,
-): { readonly runbook: Runbook | null; readonly problems: readonly Problem[] } {
+function checkRunbook(plain: unknown, whole: Topology | null, options: ValidateOptions): CheckedRunbook {
   const blocks = isMapping(plain) ? plain : {}
   if (whole !== null && 'topology' in blocks) {
     const { stack } = defaultTopology
@@ -218,7 +239,7 @@ function checkRunbook(
   // Report a repeated step only for the first round in which it is wrong.
   const byOrigin = [...Map.groupBy(problems, ({ path }) => formatPath(pathInFile(path))).values()]
   const distinct = byOrigin.flatMap((group) => group.filter(({ path }) => path[1] === group[0]?.path[1]))
-  return { runbook, problems: distinct.map((each) => ({ ...each, path: pathInFile(each.path) })) }
+  return { runbook, pathInFile, problems: distinct.map((each) => ({ ...each, path: pathInFile(each.path) })) }
 }
 
 /** Applies `--topology` to the document, and returns each changed path with that option's name. @throws RunbookInvalid */

@@ -36,7 +36,12 @@ export async function createRoleMonitor(
     let wasPrimary = false
     return repeat(async () => {
       const { service, role, problem } = await read(endpoint)
-      const kind = { primary: 'promoted', standby: wasPrimary ? 'demoted' : 'member-up', down: 'member-down' }[role]
+      // A primary that was only unresponsive, or has restarted, was not promoted.
+      const kind = {
+        primary: wasPrimary ? 'member-up' : 'promoted',
+        standby: wasPrimary ? 'demoted' : 'member-up',
+        down: 'member-down',
+      }[role]
       const state = role === 'down' ? `is down: ${problem}` : `reports that it is a ${role}`
       if (previous !== undefined && role !== previous) report(kind, service, `${service} ${state}`)
       previous = role

@@ -16,7 +16,17 @@ function encode(value: unknown): string {
 
 /** A connection that receives a command matching `hangsOn` never answers again. */
 async function fakeRedis(context: TestContext, role = 'master') {
-  const state = { role, error: '', hangsOn: /^$/, hung: 0, keys: new Set<string>(), primary: 0, epoch: 0, peers: 1 }
+  const state = {
+    role,
+    error: '',
+    hangsOn: /^$/,
+    hung: 0,
+    keys: new Set<string>(),
+    primary: 0,
+    epoch: 0,
+    peers: 1,
+    delayMs: 0,
+  }
   function execute([name, ...rest]: string[]): unknown {
     if (name === 'SET') return state.keys.add(rest[0]!) && 'OK'
     if (name === 'MGET') return rest.map((key) => (state.keys.has(key) ? '7' : null))
@@ -35,7 +45,10 @@ async function fakeRedis(context: TestContext, role = 'master') {
       if (words.length < length) return
       isHung = state.hangsOn.test(words[0]!)
       if (isHung) state.hung += 1
-      else socket.write(state.error !== '' && words[0] === 'SET' ? `-${state.error}\r\n` : encode(execute(words)))
+      else {
+        const reply = state.error !== '' && words[0] === 'SET' ? `-${state.error}\r\n` : encode(execute(words))
+        setTimeout(() => socket.write(reply), state.delayMs)
+      }
     })
   })
   const port = await listen(context, server)
@@ -73,6 +86,17 @@ void describe('a database driver', { concurrency: true }, () => {
     assert.partialDeepStrictEqual(await add(driver, 'key', 500), { outcome: 'unknown', reason: 'timeout' })
     next.role = 'master'
     await until(async () => (await add(driver, 'key', 300)).outcome === 'ok', 0.8 * connectTimeoutMs)
+  })
+
+  void it('returns to a nearer server only after that has served a read', async (context) => {
+    const [near, far] = [await fakeRedis(context, 'slave'), await fakeRedis(context)]
+    far.delayMs = 200
+    const driver = await connect(context, `redis://${near.address},${far.address}`)
+    const write = async (): Promise<void> => assert.equal((await add(driver, 'key', 2000)).outcome, 'ok')
+    Object.assign(near, { role: 'master', hangsOn: /SET|MGET/ })
+    await until(() => write().then(() => near.hung > 0))
+    near.hangsOn = /^$/
+    await until(() => write().then(() => near.keys.size > 0))
   })
 
   void it('replaces dead connections through a proxy before they time out', async (context) => {
@@ -129,10 +153,11 @@ void describe('a database driver', { concurrency: true }, () => {
     assert.deepEqual(await roles.read(), [
       { service: 'one', role: 'standby', problem: 'the link to the primary is down' },
     ])
-    for (const [index, change] of [{ role: 'master' }, { hangsOn: /./ }, { hangsOn: /^$/, role: 'slave' }].entries()) {
+    const [down, up] = [{ hangsOn: /./ }, { hangsOn: /^$/ }]
+    for (const [index, change] of [{ role: 'master' }, down, up, down, { ...up, role: 'slave' }].entries()) {
       Object.assign(server, change)
       await until(() => events.length > index)
     }
-    assert.deepEqual(events, ['promoted', 'member-down', 'demoted'])
+    assert.deepEqual(events, ['promoted', 'member-down', 'member-up', 'member-down', 'demoted'])
   })
 })

@@ -33,6 +33,7 @@ export interface Discovery {
 /** The interval between status checks: while writes are not succeeding, under load, and without load. */
 const pollMs = { searching: 100, loaded: 500, idle: 2000 }
 const idleAfterMs = 10_000
+const probeTimeoutMs = 2000
 
 export function createServer(database: Database, address: DatabaseHost): Server {
   return new Endpoint(`${address.host}:${address.port}`, () => database.connect(address), database.poolSize)
@@ -43,6 +44,8 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
   const endpoints = (): Endpoint<unknown>[] => [...(discovery.monitors ?? []), ...discovery.servers()]
   let invokedMs = -Infinity
   let unacknowledgedSinceMs = Infinity
+  let current: Server | undefined
+  let isProbing = false
 
   const timer = setInterval(() => {
     const nowMs = monotonicMs()
@@ -71,6 +74,26 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
     throw new DriverError(`no server accepts writes (${states.join('; ')})`, isRejected ? { cause: 'credentials' } : {})
   }
 
+  /**
+   * Leaves an eligible server for a nearer one only after that has served a read. After a partition, an etcd member
+   * reports a leader for several seconds before it can forward requests.
+   */
+  function selectServer(): Server {
+    const servers = writable()
+    const [nearest] = servers
+    if (current === undefined || !servers.includes(current)) current = nearest
+    if (current !== nearest && !isProbing) {
+      isProbing = true
+      const attempt = new Attempt(probeTimeoutMs)
+      void nearest
+        .use(attempt, (link) => link.find(['probe'], attempt))
+        .then(() => (current = nearest))
+        .catch(() => {})
+        .finally(() => (isProbing = false))
+    }
+    return current
+  }
+
   async function refresh(): Promise<void> {
     await Promise.all((discovery.monitors ?? []).map((each) => each.refresh()))
     await Promise.all(discovery.servers().map((each) => each.refresh()))
@@ -78,7 +101,7 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
 
   function onPrimary<Reply>(attempt: Attempt, work: (link: DatabaseConnection) => Promise<Reply>): Promise<Reply> {
     invokedMs = monotonicMs()
-    return writable()[0].use(attempt, work)
+    return selectServer().use(attempt, work)
   }
 
   async function readFrom(link: DatabaseConnection, keys: readonly string[], attempt: Attempt): Promise<string[]> {
