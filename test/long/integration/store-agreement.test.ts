@@ -58,15 +58,17 @@ describe('the stores of two regions', () => {
       assert.ok(present.has(region), `${host} is not there`)
       return valueForSite({ postgres, redis, kafka }[service], region).port
     }
+    const control = async () => ({ reached: true })
     view = {
       world: {
         gateway: {
+          control,
           forward: async (host: string) => ({ port: portOf(host), close: async () => {} }),
         },
         secrets: { postgres: 'unused' },
         topology: standardLayout,
       },
-      control: async () => ({ reached: true }),
+      control,
       topology: standardLayout,
       dataSet: ordersDataSet,
       entity: orderEntity,

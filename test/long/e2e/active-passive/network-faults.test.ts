@@ -81,7 +81,7 @@ describe('network faults in a world', () => {
   test('cutting one class blocks its TCP handshakes but not those of other classes', async () => {
     const spec = faultSpec.parse({ id: 'cut', kind: 'partition', target: 'b -> c', class: 'replication' })
     const { entry } = await injectFault(world, manualDrill, spec)
-    const source = { site: b, service: 'app' } as const
+    const source = { site: b, service: 'postgres' } as const
     const times = async (host: string, port: number): Promise<number> =>
       (await handshakeTimes(world, { source, host, port, class: 'app' }, { count: 2, pauseMs: 10 })).length
     assert.deepEqual([await times('postgres.c', 9000), await times('gate.c', 9000)], [0, 2])

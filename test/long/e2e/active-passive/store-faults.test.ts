@@ -120,7 +120,7 @@ describe('store faults', () => {
     await place(20)
     await removeWithVolumes(['app.b', 'postgres.c', 'etcd.c'])
     const refused = await firedrill('up', '--world', sharedWorldName)
-    assert.match(refused.stderr, /it is missing app\.b, postgres\.c, etcd\.c; repair it: \.\/firedrill heal/)
+    assert.match(refused.stderr, /it is missing app\.b, etcd\.c, postgres\.c; repair it: \.\/firedrill heal/)
     const { exitCode, stdout, stderr } = await firedrill('heal', '--world', sharedWorldName)
     assert.equal(exitCode, 0, stderr)
     for (const line of [
