@@ -129,7 +129,10 @@ const isApart: Detector = (_, reported, history) => {
   const last = causes.at(-1)
   if (last === undefined || aftermath === null) return false
   const name = nameOf(history, last)
-  if (isUnknown(reported, name)) return true
+  // A planted missing tail may have removed every operation of the outage.
+  const { operations, originNs } = history.record
+  const isRecorded = operations.some(({ intendedNs }) => Number(BigInt(intendedNs) - originNs) >= aftermath.from)
+  if (isUnknown(reported, name) || !isRecorded) return true
   const restored = reported.values[`${name} restoredMs`] ?? Infinity
   return reported.values['has breakdown'] === 1 && restored < (aftermath.from - last.t0) / 1e6 - 30_000
 }
