@@ -26,7 +26,9 @@ export function parseDatabaseUrl(text: string): DatabaseUrl {
   const [, name = '', user = '', password = '', hostList = '', path = '', query] = syntax.exec(text) ?? []
   const scheme = (name === 'postgresql' ? 'postgres' : name) as DatabaseUrl['scheme']
   if (!Object.hasOwn(defaultPorts, scheme))
-    throw new RangeError('the URL must start with postgres://, redis://, redis+sentinel:// or etcd://')
+    throw new RangeError(
+      'the URL must start with postgres://, redis://, redis+sentinel:// or etcd://; other databases need a driver command',
+    )
   const hosts = hostList.split(',').map((authority) => {
     const [, host, port = defaultPorts[scheme]] = /^([\w.-]+)(?::([1-9]\d*))?$/.exec(authority) ?? []
     if (host === undefined || Number(port) > 65_535)

@@ -269,6 +269,8 @@ function summaryMetricRows(journal: Journal): readonly string[] {
   const restored = formatRestored(journal, 'rto', journal.rto)
   const reason = restored.why === null ? '' : ` (${truncate(restored.why, maxSummaryDetailLength)})`
   const firstWrite = journal.rto.incident === null ? '' : `; first write: ${formatFirstWrite(journal).text}`
+  const source =
+    journal.rto.incident === null || firstWriteIncidentSuffix(journal) === '' ? '' : ` (${journal.rto.incident})`
   const losses = storeLosses(journal).map((store) => lossText(journal, store))
   // The top-level metrics cover only the first data set.
   const [dataSet] = Object.keys(journal.dataSets ?? {})
@@ -279,7 +281,7 @@ function summaryMetricRows(journal: Journal): readonly string[] {
   )
   const skipped = new Set(journal.steps.flatMap((step) => (step.skipped === undefined ? [] : step.title)))
   return [
-    row(`RTO${scope}`, `${restored.text}${reason}${firstWrite}`),
+    row(`RTO${scope}`, `${restored.text}${source}${reason}${firstWrite}`),
     row(`RPO${scope}`, `${losses.join('; ')}${bound}`),
     ...(isolated.length === 0 ? [] : [row('Isolated', `clients in ${isolated.join(', ')} (not part of the RTO)`)]),
     ...(skipped.size === 0 ? [] : [row('Skipped', truncate([...skipped].join('; '), maxSummaryDetailLength))]),

@@ -44,7 +44,8 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
   ['a missing compose file', topology('docker-compose', 'absent'), /topology.yaml:1:10: .*does not exist/],
   ['a missing variable', topology('hunter2', '${ABSENT}'), /topology.yaml:6:11: .*ABSENT is not set/],
   ['a host outside the stack', topology('db3/', 'db.example.com/'), /topology.yaml:6:11: .*not a service/],
-  ['an unsupported URL', topology('postgres:', 'mysql:'), /topology.yaml:6:11: /],
+  ['an unsupported URL', topology('postgres:', 'mysql:'), /topology.yaml:6:11: .*driver command/],
+  ['a misspelled {local:}', topology(url, '{ image: x, command: [run, "{locl:db1,db2}"] }'), /write \{local:db1,db2\}/],
   [
     'a command that is not a list',
     topology(url, '{ image: x, command: "postgres://app:hunter2@db1" }'),

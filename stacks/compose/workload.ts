@@ -43,8 +43,14 @@ function requireHost({ file, outline, instances }: Context, host: string, path: 
 /** The workload for a client in or near `region`, with `{region}` and `{local:a,b,c}` replaced. */
 export function localWorkload(context: Context, region: Region): TopologySettings['workload'] {
   const localize = (text: string, path: Path): string =>
-    text.replaceAll('{region}', region).replaceAll(/\{local:([^}]*)\}/g, (_match, list: string) => {
+    text.replaceAll('{region}', region).replaceAll(/\{(\w+):([^{}]*)\}/g, (match, name: string, list: string) => {
       const hosts = list.split(',').map((host) => host.trim())
+      if (name !== 'local') {
+        // Other braces may belong to a script or a query.
+        if (hosts.length < 2 || !hosts.every((host) => context.instances.some(({ service }) => service === host)))
+          return match
+        reject(context.file, path, `${match} is not a placeholder; write {local:${list}}.`)
+      }
       const [local] = hosts.filter((host) => requireHost(context, host, path).some(({ site }) => site === region))
       return local ?? hosts[0] ?? ''
     })
