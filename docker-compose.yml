@@ -805,7 +805,9 @@ services:
       net.ipv4.conf.all.rp_filter: '0'
       net.ipv4.conf.default.rp_filter: '0'
     ports: [ '${FIREDRILL_PUBLISH:-127.0.0.1}:${FIREDRILL_PORT:-}:7000' ]
-    environment: { <<: [ *settings, *node-tuning, *nets ] }
+    environment:
+      <<: [ *settings, *node-tuning, *nets ]
+      FIREDRILL_HOSTS: '{"a":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"dns":[8,"dns"],"gate":[9,"app"]},"b":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"dns":[8,"dns"],"gate":[9,"app"]},"c":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"dns":[8,"dns"],"gate":[9,"app"]},"na":{"client":[1,"app"],"resolver":[2,"dns"],"glb":[3,"app"]},"eu":{"client":[1,"app"],"resolver":[2,"dns"],"glb":[3,"app"]},"ap":{"client":[1,"app"],"resolver":[2,"dns"],"glb":[3,"app"]}}'
     volumes: [ 'secrets:/run/firedrill', 'wan:/var/lib/firedrill/wan' ]
     networks:
       oob: { priority: 1000 }

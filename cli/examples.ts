@@ -15,6 +15,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   compare: [
     'compare region-loss region-partition',
     'compare patterns --runs 5',
+    'compare strategies --only lww,etcd',
     'compare stacks standard examples/patroni/async.yaml',
   ],
   history: ['history region-loss'],

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { Option } from 'commander'
 import { toPrintable, worldNameOf } from '#protocol/names.ts'
-import { load } from '#protocol/runbook.ts'
+import { load } from '#protocol/runbook-load.ts'
 import { parseDuration } from '#protocol/values.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'

@@ -12,7 +12,11 @@ import { WorldManager } from './world-manager.ts'
 /** `ready` starts the world, which is removed however `use` ends. @throws EnvironmentError if the name is taken */
 export async function withTemporaryWorld(
   { name, doing, interrupted }: { name: string; doing: string; interrupted: AbortSignal },
-  use: (ready: (runbook: Runbook) => Promise<RunningWorld>, signal: AbortSignal, lost: AbortSignal) => Promise<void>,
+  use: (
+    ready: (plan: Runbook | Pick<Runbook, 'topology'>) => Promise<RunningWorld>,
+    signal: AbortSignal,
+    lost: AbortSignal,
+  ) => Promise<void>,
 ): Promise<void> {
   const config = hostConfig()
   const engine = await connectEngine(config, printNotice)
@@ -24,7 +28,7 @@ export async function withTemporaryWorld(
   const signal = AbortSignal.any([interrupted, lock.lost])
   try {
     await using manager = new WorldManager({ engine, config, name, signal: interrupted, lock })
-    await use((runbook) => manager.ready(runbook.topology, signal, runbook), signal, lock.lost)
+    await use((plan) => manager.ready(plan.topology, signal, 'method' in plan ? plan : undefined), signal, lock.lost)
   } finally {
     await lock.claim()
     await removeWorld(engine.docker, name)

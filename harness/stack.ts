@@ -15,7 +15,7 @@ import type { Progress } from './drill/progress.ts'
 import type { Analysis } from './measure/analysis.ts'
 import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
 import type { DrillRecord } from './measure/record/record.ts'
-import type { RunbookRules } from './runbook/rules.ts'
+import type { RunbookRules, TopologyRules } from './runbook/rules.ts'
 import type { StackObserver } from './observe/stack-observer.ts'
 import type { ReportAdditions, ReportInput } from './report/report-input.ts'
 
@@ -28,6 +28,8 @@ export interface StackDescription {
   /** The stores whose data loss is measured. The first is the source of truth. `name` is the key in `journal.rpo`. */
   readonly stores: readonly { readonly name: string; readonly label: string }[]
   readonly workloads: readonly WorkloadName[]
+  /** The values of `load.consistency`. The first is the default. */
+  readonly consistencyLevels?: readonly string[] | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
   /** Whether acknowledgements carry an epoch. */
@@ -52,6 +54,7 @@ export interface Roles {
 
 export interface FinalStateContext {
   readonly drill: string
+  /** Empty for a shared workload, whose final values the harness reads itself. */
   readonly operations: readonly Operation[]
   readonly events: DrillRecord['events']
   /** Whether the drill ended early. */
@@ -63,7 +66,7 @@ export interface FinalStateContext {
 }
 
 /** The contents of the stores after a drill. `checks` reports any store that could not be read. */
-export interface FinalState extends Pick<DrillRecord, 'finalReads' | 'checks'> {
+export interface FinalState extends Pick<DrillRecord, 'finalReads' | 'checks' | 'tables'> {
   readonly agreement?: DrillRecord['agreement']
   /** The topology to record, if it omits stores that were stopped on purpose. */
   readonly topology?: Topology
@@ -98,6 +101,7 @@ export interface Stack<T extends Topology = Topology> {
     /** Needs no Docker. @throws RunbookInvalid with the file and line of each problem */
     load(path: string): Promise<T>
   }
+  readonly settings?: TopologyRules<T>
   readonly runbooks?: RunbookRules<T>
   /** Fault kinds in addition to those that fit any stack. */
   readonly faults?: FaultHandlers

@@ -1,5 +1,6 @@
 // The settings of a load client's driver, and the client's routes that use the driver outside a load plan.
 import { z } from 'zod'
+import { workloadNames } from './workload.ts'
 
 /** The URL, the headers and the strings of `json` may use `{key}`, and `{value}` in a write or `{id}` in a read. */
 const httpTemplate = z.object({
@@ -22,12 +23,17 @@ export const driverSettings = z.discriminatedUnion('kind', [
     verify: z.object({ url: z.string(), query: z.string() }).optional(),
   }),
   /** A program in the client's network namespace that speaks JSON lines; see `driverCommandPort`. */
-  z.object({ kind: z.literal('command') }),
+  z.object({ kind: z.literal('command'), workloads: z.array(z.enum(workloadNames)) }),
 ])
 export type DriverSettings = z.infer<typeof driverSettings>
 
 /** Each connection to this loopback port starts the driver command, with the socket as its standard input and output. */
 export const driverCommandPort = 9100
+
+/** etcd's consistency levels. A member serves `serializable` reads from its own data, even without a leader. */
+export const etcdLevels = ['linearizable', 'serializable'] as const
+
+const servers = z.array(z.object({ service: z.string(), url: z.string() }))
 
 /** A load client reads these as JSON from FIREDRILL_CLIENT. They contain passwords. */
 export const clientSettings = z.object({
@@ -36,7 +42,9 @@ export const clientSettings = z.object({
    * The database servers in the client's own region, whose roles it polls. `url` has one host. With a database scheme,
    * the server is queried; with `http:`, status 200 means primary and any other status means standby.
    */
-  members: z.array(z.object({ service: z.string(), url: z.string() })),
+  members: servers,
+  /** With a database URL as the driver, the servers of all regions, each with a URL that bypasses proxies. */
+  replicas: servers,
   /** Strings to remove from every message that the client emits. */
   secrets: z.array(z.string()),
 })

@@ -1,5 +1,6 @@
 // The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
+import { consistency, resultTable } from './consistency.ts'
 import { exportedTail } from './reference/agent.ts'
 import { areaName, regionName } from './sites.ts'
 import { storeNames } from './reference/stores.ts'
@@ -322,6 +323,8 @@ const metrics = {
   requests: z.object({ ok: count, failed: count, unknown: count }),
   duplicates: z.object({ delivered: count, appliedTwice: count }),
   falseFailovers: count,
+  /** Absent for the `set` workload. */
+  consistency: consistency.optional(),
   /** Sorted by start time. */
   incidents: z.array(incident).default([]),
   /** Why a metric is unknown, by its path: `rpo.postgres.lostCount`, `incidents[0].restoredMs`. */
@@ -361,6 +364,7 @@ export const journal = z.object({
   promotions: z.array(z.object({ atNs: z.string(), service: z.string(), region: z.string() })).default([]),
   /** Observations that do not affect the verdict, such as two members that claimed to be primary. */
   notes: z.array(z.string()).default([]),
+  tables: z.array(resultTable).readonly().optional(),
   // The remaining keys are used by reports.
   drill: z.string(),
   title: z.string(),
@@ -391,7 +395,7 @@ export const journal = z.object({
   faults: z.array(faultRecord),
   steps: z.array(stepRecord),
   checks: z.array(check),
-  /** Lost writes by store name. `id` is the key if the final read has no IDs. `region` is null for the first store. */
+  /** Lost writes by store name. `id` is the key if the final read has no IDs, or `KEY TYPE VALUE`. `region` is null for the first store. */
   lost: z.record(z.string(), z.array(z.object({ id: z.string(), region: regionName.nullable() }))),
   /** Events that a region's Kafka holds more than once. */
   duplicated: z.array(z.object({ region: regionName, eventId: z.string(), times: z.number().int() })).default([]),

@@ -154,6 +154,13 @@ export function roundTripMs(layout: Layout, one: Site, other: Site): number {
   return baseDelayMs(layout, one, other) + baseDelayMs(layout, other, one)
 }
 
+/** Sorts regions by their round trip from a site, starting with its nearest region. */
+export function nearestFirst(layout: Layout, site: Site, regions = layout.regions): readonly Region[] {
+  const distance = (region: Region): number =>
+    region === nearestRegion(layout, site) ? 0 : roundTripMs(layout, site, region)
+  return regions.toSorted((left, right) => distance(left) - distance(right))
+}
+
 /** Index of a site in the world's networks, from 0. */
 export function siteIndex(layout: Layout, site: Site): number {
   return sitesOf(layout).indexOf(site)

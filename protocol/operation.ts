@@ -3,8 +3,10 @@ import { z } from 'zod'
 import { drillName } from './names.ts'
 import { nanoseconds, signedNanoseconds } from './nanoseconds.ts'
 import { areaName } from './sites.ts'
-import { workloadNames } from './workload.ts'
+import { readTypes, workloadNames, writeTypes } from './workload.ts'
 import { areaRate, clientTimeoutMs, maxDrillMs, seed, fraction } from './values.ts'
+
+export const defaultKeyCount = 16
 
 /**
  * POST /load starts open-loop load at `startNs`, with Poisson arrivals generated from the seed and the area. It returns
@@ -15,6 +17,10 @@ export const loadPlan = z.strictObject({
   /** The prefix of every key, so it must be unique to the plan. */
   drill: drillName,
   workload: z.enum(workloadNames).default('set'),
+  /** The number of shared keys in use at a time. */
+  keys: z.int().positive().default(defaultKeyCount),
+  /** Passed to the driver with every operation. */
+  consistency: z.string().optional(),
   seed,
   /** Operations per second of this area. */
   rate: areaRate,
@@ -65,9 +71,11 @@ export const operation = z.object({
   area: areaName,
   /** Number of the arrival in its plan, from 0. */
   seq: z.number().int(),
-  /** A planned read becomes a write if the area has no acknowledged write to read yet. */
+  /** In `set`, a planned read becomes a write if the area has no acknowledged write to read yet. */
   kind: z.enum(['write', 'read']),
-  /** The unique key of a write. For a read, the key that was looked up, or the server's ID if the driver reads by ID. */
+  /** Absent in `set`. */
+  type: z.enum([...writeTypes, ...Object.values(readTypes)]).optional(),
+  /** In `set`, each write has a unique key, and a read has the server's ID instead if the driver reads by ID. */
   key: z.string(),
   /**
    * Monotonic times at which the operation was scheduled, started (null if not recorded), written to a connection (null
@@ -80,14 +88,16 @@ export const operation = z.object({
   outcome: z.enum(['ok', 'failed', 'unknown']),
   /** The HTTP status, if the driver uses HTTP. */
   status: z.number().nullable(),
-  /** The ID that the server assigned to the write, if any. For a counter, the ID of the latest write that it includes. */
+  /** The ID that the server assigned to the write, if any. */
   id: z.string().nullable(),
   /** The node and epoch in which the write was accepted, if the driver knows them. */
   node: z.string().nullable(),
   epoch: z.number().nullable(),
-  /** The value returned by a read, if the workload checks it. */
+  /** In a shared workload, the argument of a write or the result of a successful read. */
   value: z.json().optional(),
-  /** Marks a read that found its key absent. */
+  /** The values that the replica held just before it accepted a put, if the driver knows them. */
+  replaced: z.array(z.number()).optional(),
+  /** Marks a read of `set` that found its key absent. */
   stale: z.literal(true).optional(),
   reason: z.string().nullable(),
   /** True if the client itself was at fault: it reached its concurrency or socket limit, or its driver command broke. */

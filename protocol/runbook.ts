@@ -1,25 +1,20 @@
 // The runbook schema. Parsing converts durations to milliseconds. The descriptions are the source of the runbook
 // reference and of runbooks/runbook.schema.json.
 import { z } from 'zod'
+import { anomalyKinds } from './consistency.ts'
 import { faultSpec } from './faults.ts'
-import { areasOf, standardLayout } from './layout.ts'
 import { anyText, lineOfText, nonEmptyText } from './names.ts'
-import { areaName, regionName, regionNameRule } from './sites.ts'
+import { regionName, regionNameRule } from './sites.ts'
 import { referenceTopology } from './reference/topology.ts'
 import { execSpec, httpSpec, probeSpec } from './custom-steps.ts'
 import type { Topology } from './topology.ts'
-import { workloadNames } from './workload.ts'
+import { areaList, load } from './runbook-load.ts'
 import {
   clientTimeoutMs,
   durationPattern,
   durationText as duration,
   durationWithin,
-  minAreaRate,
-  maxInFlightPerArea,
-  maxTotalRate,
-  maxAreaRate,
   parseDuration,
-  fraction,
   positiveDurationText as someTime,
 } from './values.ts'
 
@@ -98,8 +93,9 @@ export const expectation = z
       .nonnegative()
       .optional()
       .meta({ description: 'Maximum number of writes that are both sent and acknowledged during the hold.' }),
+    from: areaList.optional().meta({ description: 'Count exactly these client areas, even if a fault isolates them.' }),
   })
-  .refine((value) => Object.keys(value).length > 0, { message: 'expected at least one of failed, acked' })
+  .refine(({ failed, acked }) => (failed ?? acked) !== undefined, { message: 'expected at least one of failed, acked' })
 
 const awaited = z.strictObject({
   event: z.enum(awaitedEvents).meta({
@@ -222,6 +218,10 @@ const lowerBound = z
   .transform((text) => Number(text.slice(2)))
   .pipe(z.number().min(1, 'expected at least ">= 1" (a bound of 0 is always met)').max(1e9))
 
+const anomalyLimit = z.union([z.number().int().nonnegative(), lowerBound.transform((atLeast) => ({ atLeast }))], {
+  error: 'expected a maximum such as 0, or a minimum such as ">= 1"',
+})
+
 /** The drill's targets. A metric without an objective is still measured and reported. */
 export const objectives = z.strictObject({
   rto: someTime.optional().meta({
@@ -250,6 +250,19 @@ export const objectives = z.strictObject({
   'unexplained-incidents': z.number().int().nonnegative().optional().meta({
     description: 'Maximum number of outages that no fault, action or heal explains. By default none is allowed.',
   }),
+  anomalies: z
+    .partialRecord(z.enum(['lost-updates', ...anomalyKinds]), anomalyLimit)
+    .optional()
+    .meta({
+      description:
+        'Limits by kind of anomaly: a maximum such as `lost-updates: 0`, or a minimum such as `siblings: ">= 1"`.',
+    }),
+  linearizable: z.boolean().optional().meta({
+    description: 'Whether the history of the `register` workload must be linearizable, or must not be.',
+  }),
+  convergence: someTime
+    .optional()
+    .meta({ description: 'Maximum time from a heal until reads reflect all earlier writes.' }),
 })
 export type Objectives = z.infer<typeof objectives>
 
@@ -339,50 +352,6 @@ function lastDuration(text: string): number {
   return parseDuration(text.split(' ').at(-1) ?? '')
 }
 
-/** Operations per second of each area. */
-const rateOfArea = ({ rate, from }: { readonly rate: number; readonly from: readonly string[] }): number =>
-  rate / from.length
-
-export const load = z
-  .strictObject({
-    rate: z
-      .string({ error: 'expected a rate such as "100/s"' })
-      .regex(/^\d+(\.\d+)?\/s$/, 'expected a rate such as "100/s"')
-      .transform((text) => Number.parseFloat(text))
-      .refine((rate) => rate > 0 && rate <= maxTotalRate, {
-        error: `expected a rate above 0/s and at most ${maxTotalRate}/s`,
-        abort: true,
-      })
-      .meta({ description: 'Total operations per second across all client areas, such as `100/s`.' }),
-    workload: z.enum(workloadNames).default('set').meta({
-      description:
-        'The client workload. `set` writes unique keys and reads acknowledged ones back; `counter` increments and reads counters.',
-    }),
-    reads: fraction.default(0.5).meta({ description: 'Fraction of operations that are reads, from 0 to 1.' }),
-    from: z
-      .array(areaName)
-      .min(1, { error: 'expected at least one area', abort: true })
-      .refine((from) => new Set(from).size === from.length, 'expected each area once')
-      .default([...areasOf(standardLayout)])
-      .meta({ description: 'The client areas that generate load. By default, all areas of the topology.' }),
-    timeout: durationWithin(clientTimeoutMs)
-      .prefault('3s')
-      .meta({ description: 'Client timeout for each operation. A topology can change the default.' }),
-  })
-  .refine((load) => rateOfArea(load) <= maxAreaRate, {
-    path: ['rate'],
-    error: `expected at most ${maxAreaRate}/s per client area`,
-    abort: true,
-  })
-  .refine((load) => load.rate >= Number((minAreaRate * load.from.length).toPrecision(12)), {
-    path: ['rate'],
-    error: `expected at least ${minAreaRate}/s per client area to verify the steady state`,
-  })
-  .refine((load) => (rateOfArea(load) * load.timeout) / 1000 <= maxInFlightPerArea, {
-    path: ['rate'],
-    error: `expected at most ${maxInFlightPerArea} concurrent operations per client area (lower load.rate or load.timeout)`,
-  })
-
 export const parameterName = /^[a-z][a-z0-9-]*$/
 
 /** Values for the settings that a runbook omits. Durations are in ms. */
@@ -442,9 +411,10 @@ export const runbookFile = z.strictObject({
     .meta({
       description: 'Named values that replace `${name}` in the runbook. Override them with `--set name=value`.',
     }),
-  topology: referenceTopology
-    .prefault({})
-    .meta({ description: 'The regions, replication and traffic steering of the reference stack.' }),
+  topology: referenceTopology.prefault({}).meta({
+    description:
+      'The regions, replication and traffic steering of the reference stack. With `stack: multi-writer`, the settings of that stack.',
+  }),
   stacks: z
     .record(z.string(), stackOverrides)
     .default({})
@@ -473,7 +443,7 @@ export const runbookFile = z.strictObject({
     .default([])
     .meta({ description: 'Cleanup steps that always run at the end, even after an abort, a failed step or Ctrl-C.' }),
 })
-export type RunbookFile = z.infer<typeof runbookFile>
+export type RunbookFile = Omit<z.infer<typeof runbookFile>, 'topology'>
 
 /** A runbook that leaves nothing for the loader to fill in or unroll. */
 export const runbook = runbookFile.omit({ stacks: true }).extend({

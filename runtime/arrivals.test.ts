@@ -115,7 +115,7 @@ void describe('a schedule', () => {
       ...plan,
       drill: 'd',
       workload: 'set' as const,
-      steering: 'glb' as const,
+      keys: 16,
       startNs: '5000000000',
       timeoutMs: 1,
       maxInFlight: 1,

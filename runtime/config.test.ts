@@ -18,7 +18,7 @@ void test('a process of the reference stack reads its settings from the topology
 
 void test('a client loads the settings of any stack, and its errors do not quote them', () => {
   const topology = { stack: 'other', regions: ['a'], areas: { a: 'a' }, home: 'a' }
-  const client = { driver: { kind: 'command' }, members: [], secrets: ['hunter2'] }
+  const client = { driver: { kind: 'command', workloads: ['set'] }, members: [], replicas: [], secrets: ['hunter2'] }
   const source = { FIREDRILL_TOPOLOGY: JSON.stringify(topology), FIREDRILL_SITE: 'a' }
   assert.deepEqual(loadClientConfig({ ...source, FIREDRILL_CLIENT: JSON.stringify(client) }).client, client)
   assert.throws(

@@ -3,11 +3,13 @@ import { readFileSync } from 'node:fs'
 import { z } from 'zod'
 import { type ClientSettings, clientSettings } from '#protocol/driver.ts'
 import { areasOf, electorateOf } from '#protocol/layout.ts'
+import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
 import { worldName } from '#protocol/names.ts'
 import { type DataSet, dataSetsOf } from '#protocol/reference/data-set.ts'
-import type { AddressPlan } from '#protocol/reference/hosts.ts'
+import type { ReferenceLayout } from '#protocol/reference/hosts.ts'
 import { isReference, type ReferenceTopology, referenceTopology } from '#protocol/reference/topology.ts'
 import { type SharedNetwork, sharedNetwork } from '#protocol/shared-network.ts'
+import { type AddressPlan, hostTable, type SiteNetworks } from '#protocol/site-networks.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
 import { storedTopology, type Topology } from '#protocol/topology.ts'
 
@@ -24,6 +26,7 @@ const environment = z.object({
   FIREDRILL_WORLD: worldName.default('default'),
   FIREDRILL_TOPOLOGY: json.pipe(storedTopology).default(() => referenceTopology.parse({})),
   FIREDRILL_SHARED_NETWORK: json.pipe(sharedNetwork).optional(),
+  FIREDRILL_HOSTS: json.pipe(hostTable).default({}),
   FIREDRILL_CLIENT: json.pipe(clientSettings).optional(),
   /** How long a failover waits for a standby to read a pushed timeline history file. Postgres otherwise fetches it itself. */
   FIREDRILL_TIMELINE_LOOK_MS: z.string().regex(/^\d+$/, 'expected a whole number').transform(Number).default(150),
@@ -51,12 +54,15 @@ export type TestbedConfig = Readonly<{
   topology: Topology
   /** The WAN's address table; null if each site has its own network. */
   sharedNetwork: SharedNetwork | null
+  /** Applies if `sharedNetwork` is null. Only the WAN is given the hosts. */
+  siteNetworks: SiteNetworks
   secretsFile: string
   logLevel: string
 }>
 
 /** The configuration shared by all processes of the reference stack. */
 export type WorldConfig = AddressPlan &
+  ReferenceLayout &
   Pick<TestbedConfig, 'world' | 'secretsFile' | 'logLevel'> &
   Pick<ReferenceTopology, 'home' | 'replicas' | 'app' | 'commit' | 'pattern' | 'backups' | 'attachments' | 'steering'> &
   Readonly<{
@@ -101,6 +107,11 @@ export function loadTestbedConfig(source: Source = process.env): TestbedConfig {
     world: value.FIREDRILL_WORLD,
     topology: value.FIREDRILL_TOPOLOGY,
     sharedNetwork: value.FIREDRILL_SHARED_NETWORK ?? null,
+    siteNetworks: {
+      ...value.FIREDRILL_TOPOLOGY,
+      nets: value.FIREDRILL_NETS.split(','),
+      hostTable: value.FIREDRILL_HOSTS,
+    },
     secretsFile: value.FIREDRILL_SECRETS,
     logLevel: value.FIREDRILL_LOG_LEVEL,
   })
@@ -113,6 +124,12 @@ export function loadClientConfig(
   const config = loadTestbedConfig(source)
   const client = parse(environment, source).FIREDRILL_CLIENT ?? null
   return Object.freeze({ ...config, site: ownSite(source, areasOf(config.topology)), client })
+}
+
+/** Loads the configuration of a process in a region of the multi-writer stack. @throws Error if a variable is invalid */
+export function loadMultiWriterConfig(): TestbedConfig & Readonly<{ topology: MultiWriterTopology; site: Region }> {
+  const { topology, ...config } = loadTestbedConfig()
+  return { ...config, topology: topology as MultiWriterTopology, site: ownSite(process.env, topology.regions) }
 }
 
 /** Loads the configuration of a process in a region. @throws Error if a variable is invalid */

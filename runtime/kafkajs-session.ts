@@ -112,7 +112,8 @@ class KafkajsSession implements KafkaSession {
       check(found?.errorCode ?? 0, topic)
       return Number(found?.offset)
     }
-    return { first: await at(-2), end: await at(-1) }
+    const [first, end] = await Promise.all([at(-2), at(-1)])
+    return { first, end }
   }
 
   async produce(

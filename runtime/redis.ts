@@ -8,7 +8,7 @@ export type RedisPort = Pick<Redis, 'get' | 'hgetall' | 'hset' | 'scard' | 'eval
  * @param database the database number; each data set has its own
  * @param commandTimeoutMs a command that times out may still take effect
  */
-export function connectRedis(authority: string, database: number, commandTimeoutMs: number): RedisPort {
+export function connectRedis(authority: string, database: number, commandTimeoutMs: number): Redis {
   const [host = '', port = ''] = authority.split(':')
   const redis = new Redis({
     host,

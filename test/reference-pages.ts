@@ -45,7 +45,9 @@ const code = (value: unknown): string => `\`${typeof value === 'string' ? value 
 
 /** Returns one table row for each key below `parent`, at any depth, with dotted paths. */
 function keyRows(parent: Schema, prefix: string, include: (path: string) => boolean): readonly string[] {
-  return alternatives(parent).flatMap(({ properties = {}, required = [], items, additionalProperties }) => [
+  // The other stacks' settings have their own pages.
+  const forms = alternatives(parent).slice(0, prefix === 'topology.' ? 1 : undefined)
+  return forms.flatMap(({ properties = {}, required = [], items, additionalProperties }) => [
     ...Object.entries(properties).flatMap(([key, node]) => {
       const path = prefix + key
       if (!include(path)) return []

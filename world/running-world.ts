@@ -111,6 +111,12 @@ export interface EventStream {
 /** `spare`: until it listens, a container gets only the CPU time that running ones leave. `normal` is for containers that someone waits for. */
 export type StartPriority = 'spare' | 'normal'
 
+/**
+ * Runs an image once, without a network. It reads `input` from /input.json and prints its result as JSON.
+ * @throws Error if it fails, exceeds a limit or is interrupted
+ */
+export type Job = (input: unknown, limits: Readonly<{ memoryBytes: number; limitMs: number }>) => Promise<unknown>
+
 export interface RunningWorld<T extends Topology = Topology> extends AsyncDisposable {
   readonly name: string
   readonly topology: T
@@ -145,6 +151,8 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
    * that shares the target's process namespace and may signal its processes.
    */
   execWithTools(target: Target, argv: readonly string[], limitMs?: number): ReturnType<RunningWorld['exec']>
+  /** Builds one of firedrill's images if it is missing. `signal` interrupts the build and the job. */
+  prepareJob(image: string, signal: AbortSignal): Promise<Job>
   /** Replaces the stack's passwords with asterisks. `exec` output must pass through it before being stored. */
   redact(text: string): string
   /** Writes a small file into a container, even a stopped one. The parent folder must exist. */

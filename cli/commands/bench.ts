@@ -3,10 +3,12 @@ import { Argument, type Command, Option } from 'commander'
 import type { BenchOptions, BenchResult } from '#harness/lab/bench/bench.ts'
 import { benchFailover, loadBenchRunbooks } from '#harness/lab/bench/failover.ts'
 import { benchFootprint } from '#harness/lab/bench/footprint.ts'
+import { type BridgeMetrics, compareBridges, measureBridge } from '#stacks/multi-writer/bus/bench-bridge.ts'
 import { asReference, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
 import { benchSteady } from '#stacks/reference/lab/bench-steady.ts'
 import { benchRestore, restoreTopology } from '#stacks/reference/lab/bench-restore.ts'
 import { exitCodes } from '#protocol/journal.ts'
+import { bridgeNames } from '#protocol/multi-writer/topology.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { stateFolder } from '#world/host/checkout.ts'
@@ -31,6 +33,7 @@ import {
   mergeTopologyOptions,
   topologyFromOptions,
 } from '../topology-options.ts'
+import { withTemporaryWorld } from '../temporary-world.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 
 export interface BenchCommandOptions extends OutOptions, RecreateOptions {
@@ -48,11 +51,12 @@ interface KindOptions extends BenchCommandOptions {
   readonly megabytes: readonly number[]
 }
 
-const benchKinds = ['failover', 'footprint', 'steady', 'restore'] as const
+const benchKinds = ['failover', 'footprint', 'steady', 'restore', 'bridge'] as const
 const benchmarkHelp = `  failover   distribution of RTO and RPO over many drills
   footprint  CPU and memory of the stack and of the testbed, idle and under load
   steady     false failovers of the reference stack under steady load
-  restore    cold-standby RTO of the reference stack by data size`
+  restore    cold-standby RTO of the reference stack by data size
+  bridge     lag, CPU and memory of the built-in Kafka bridge and of MirrorMaker 2`
 
 export function registerBench(program: Command): void {
   const command = program
@@ -67,7 +71,7 @@ export function registerBench(program: Command): void {
         .argParser(durationParser('--duration'))
         .default(600_000, '10m'),
     )
-    .option('--rate <number>', 'footprint: operations per second', rateParser(10), 50)
+    .option('--rate <number>', 'footprint: operations per second; bridge: the same, per region', rateParser(10), 50)
     .addOption(
       new Option('--megabytes <numbers>', 'restore: comma-separated data sizes')
         .argParser((text) => text.split(',').map(integerParser('--megabytes', 50, 1_000_000)))
@@ -83,10 +87,11 @@ export function registerBench(program: Command): void {
 }
 
 async function bench(kind: (typeof benchKinds)[number], options: KindOptions): Promise<void> {
-  if ((kind === 'steady' || kind === 'restore') && (options.topology ?? options.pattern) !== undefined)
+  if (kind !== 'failover' && kind !== 'footprint' && (options.topology ?? options.pattern) !== undefined)
     throw new EnvironmentError(
       `${options.topology === undefined ? '--pattern' : '--topology'} applies only to failover, footprint; omit it for bench ${kind}`,
     )
+  if (kind === 'bridge') return benchBridge(options)
   // Validate the input before spending time on starting a world.
   const selection = { ...options, ...(kind === 'restore' && restoreTopology), set: [] }
   const topology = await topologyFromOptions(selection)
@@ -102,6 +107,22 @@ async function bench(kind: (typeof benchKinds)[number], options: KindOptions): P
     return benchRestore({ ...common, world: asReference(common.world), recreate, sizes })
   })
   if (kind === 'failover') printNotice(`results of each run: ${stateFile}`)
+}
+
+/** Gives each bridge a new world, one after the other. */
+async function benchBridge({ world: name, rate, json }: KindOptions): Promise<void> {
+  const interrupted = createInterruptSignal('removing the world')
+  const measured: BridgeMetrics[] = []
+  for (const bridge of bridgeNames) {
+    const topology = await topologyFromOptions({ topology: 'multi-writer', set: [`bridge=${bridge}`] })
+    await withTemporaryWorld({ name, doing: 'bench bridge', interrupted }, async (ready, signal) => {
+      const world = await ready({ topology })
+      measured.push(await drillProgress.step(`Measure the ${bridge} bridge`, () => measureBridge(world, rate, signal)))
+    })
+  }
+  const result = compareBridges(rate, measured[0]!, measured[1]!)
+  print(json === true ? JSON.stringify(result.json, null, 2) : result.screen)
+  process.exitCode = exitCodes[result.verdict]
 }
 
 /** Locks and prepares a world, runs the benchmark in it, prints the result and sets the exit code. */

@@ -3,22 +3,20 @@ import { randomInt } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { runDrill } from '#harness/drill/run-drill.ts'
 import { worstVerdict } from '#harness/lab/bench/failover.ts'
 import { notesOf, renderVariantsHtml, renderVariantsText, roundTripsMs } from '#harness/lab/compare/render.ts'
-import { measureRun, schedule, type Variant } from '#harness/lab/compare/variants.ts'
+import { schedule } from '#harness/lab/compare/variants.ts'
 import { formatFileTimestamp } from '#harness/measure/record/drill-folder.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbook, RunbookInvalid } from '#harness/runbook/validate.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { drillProgress } from '../drill-progress.ts'
-import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
-import { createInterruptSignal, integerParser, print, printNotice, rateParser, worldOption } from '../shared.ts'
-import { withTemporaryWorld } from '../temporary-world.ts'
+import { outOption, type OutOptions } from '../out-option.ts'
+import { integerParser, print, printNotice, rateParser, worldOption } from '../shared.ts'
+import { type PlannedVariant, runVariants } from '../run-variants.ts'
 import { collectRepeatedOption } from '../topology-options.ts'
-import { commandOf, type RunSettings, settingsOf } from './run.ts'
+import { type RunSettings, settingsOf } from './run.ts'
 
 interface Options extends OutOptions, RunSettings {
   readonly world: string
@@ -26,7 +24,6 @@ interface Options extends OutOptions, RunSettings {
   readonly runs: number
   readonly seed?: number
   readonly json?: true
-  readonly html?: string
 }
 
 export function registerCompareStacks(compare: Command): void {
@@ -45,21 +42,21 @@ export function registerCompareStacks(compare: Command): void {
     .option('--json', 'print the results as JSON')
     .action(async (names: readonly string[], _: unknown, command: Command) => {
       const options = command.optsWithGlobals<Options>()
-      await compareVariants('stacks', await loadStacks(names, options), options)
+      await compareStacks(await loadStacks(names, options), options)
     })
 }
 
 /** @throws RunbookInvalid with the problems of all topologies */
-async function loadStacks(names: readonly string[], options: Options): Promise<readonly Variant[]> {
+async function loadStacks(names: readonly string[], options: Options): Promise<readonly PlannedVariant[]> {
   if (new Set(names).size < Math.max(2, names.length))
     throw new EnvironmentError('specify at least two topologies, each once; to repeat a drill, use --runs')
   const settings = { set: settingsOf(options), canApprove: false, allowExec: options.allowExec }
-  const variants: Variant[] = []
+  const variants: PlannedVariant[] = []
   const problems: string[] = []
   for (const name of names)
     try {
       const loaded = await loadRunbook(options.runbook, { ...settings, topology: await loadTopology(name) })
-      variants.push({ name, loaded, runs: [] })
+      variants.push({ name, loaded, runs: [], settings: { ...options, topology: name } })
     } catch (error) {
       if (!(error instanceof RunbookInvalid)) throw error
       problems.push(...error.problems.map((each) => (each.startsWith(name) ? each : `${name}: ${each}`)))
@@ -68,35 +65,18 @@ async function loadStacks(names: readonly string[], options: Options): Promise<r
   return variants
 }
 
-async function compareVariants(kind: string, variants: readonly Variant[], options: Options): Promise<void> {
+async function compareStacks(variants: readonly PlannedVariant[], options: Options): Promise<void> {
   const { runbook, out, seed = randomInt(2 ** 31) } = options
-  if (options.html !== undefined) throw new EnvironmentError(`compare ${kind} writes its page to --out; remove --html`)
-  requireWritableOut(options)
-  const interrupted = createInterruptSignal('healing the injected faults and removing the world')
-  const title = `${runbook} on ${variants.length} ${kind}, seed ${seed}`
-  const folder = join(out, kind, formatFileTimestamp(new Date()))
-  const page = join(folder, `${kind}.html`)
-  const shared = { seed, drillsFolder: out, progress: drillProgress, approve: () => Promise.resolve(false) }
-  const world = { name: options.world, doing: `compare ${kind}`, interrupted }
+  const title = `${runbook} on ${variants.length} stacks, seed ${seed}`
+  const folder = join(out, 'stacks', formatFileTimestamp(new Date()))
+  const page = join(folder, 'stacks.html')
+  const batches = (signal: AbortSignal) => schedule(variants, options.runs, signal).map((each) => [each])
   try {
-    for (const { name, loaded, runs } of schedule(variants, options.runs, interrupted))
-      await withTemporaryWorld(world, async (ready, signal, lost) => {
-        printNotice(`${name}: run ${runs.length + 1} of ${options.runs}`)
-        const drill = {
-          ...shared,
-          loaded,
-          signal,
-          lost,
-          command: commandOf(loaded, { ...options, topology: name }, seed),
-        }
-        const run = await measureRun(async () => runDrill({ ...drill, world: await ready(loaded.runbook) }))
-        if (interrupted.aborted) return
-        lost.throwIfAborted()
-        runs.push(run)
-        printNotice(`${name}: ${[run.verdict.toUpperCase(), ...run.notes].join('; ')}`)
-        makeFolder(folder)
-        await writeFile(page, renderVariantsHtml(title, variants, folder))
-      })
+    const isFinished = await runVariants({ ...options, kind: 'stacks', seed }, batches, async () => {
+      makeFolder(folder)
+      await writeFile(page, renderVariantsHtml(title, variants, folder))
+    })
+    process.exitCode = exitCodes[isFinished ? worstVerdict(variants.flatMap(({ runs }) => runs)) : 'unknown']
   } finally {
     // Print the finished runs even if a world could not be removed.
     if (variants.some(({ runs }) => runs.length > 0)) {
@@ -105,10 +85,9 @@ async function compareVariants(kind: string, variants: readonly Variant[], optio
         roundTripsMs: roundTripsMs(loaded.runbook),
         runs,
       }))
-      const json = { runbook, seed, page, notes: notesOf(variants), [kind]: results }
+      const json = { runbook, seed, page, notes: notesOf(variants), stacks: results }
       print(options.json === true ? JSON.stringify(json, null, 2) : renderVariantsText(title, variants))
       printNotice(`report: ${page}`)
     }
   }
-  process.exitCode = exitCodes[interrupted.aborted ? 'unknown' : worstVerdict(variants.flatMap(({ runs }) => runs))]
 }

@@ -2,15 +2,17 @@ import type { Command } from 'commander'
 import { compareGroups, renderComparisonHtml, renderComparisonText, splitByStack } from '#harness/report/compare.ts'
 import { allDrills, findGroup, findDuplicateGroups } from '#harness/report/find-drills.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
+import { comparisonTables } from '../comparison-tables.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
 import { print, printNotice, writeHtmlReport } from '../shared.ts'
 import { registerComparePatterns } from './compare-patterns.ts'
 import { registerCompareStacks } from './compare-stacks.ts'
+import { registerCompareTable } from './compare-table.ts'
 
 export function registerCompare(program: Command): void {
   const command = program
     .command('compare')
-    .description('compare the results of drills, patterns or stacks')
+    .description('compare drills, patterns, stacks, write strategies or caches')
     .argument(
       '<drills...>',
       "two or more of: a drill, a runbook name, a glob such as '*-region-loss', NAME=drill,drill",
@@ -21,6 +23,7 @@ export function registerCompare(program: Command): void {
     .action(compare)
   registerComparePatterns(command)
   registerCompareStacks(command)
+  for (const table of comparisonTables) registerCompareTable(command, table)
 }
 
 async function compare(

@@ -1,6 +1,5 @@
 import { once } from 'node:events'
 import { Argument, type Command } from 'commander'
-import { isReference } from '#protocol/reference/topology.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -38,7 +37,7 @@ export function registerConnect(program: Command): void {
         throw new EnvironmentError(
           `${name} of world ${options.world} is not running (${state}); run ./firedrill heal --world ${options.world}`,
         )
-      const client = isReference(topology) ? programs[target.service] : undefined
+      const client = topology.stack === 'compose' ? undefined : programs[target.service]
       if (port !== null) await forwardPort(engine, options.world, targetName(target), port)
       else process.exitCode = await runInteractively(docker, id, command.length > 0 ? command : (client ?? ['sh']))
     })

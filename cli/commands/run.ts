@@ -15,7 +15,7 @@ import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
 import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
-import { loadTopology } from '#harness/runbook/topology-file.ts'
+import { loadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { patternNames } from '#protocol/reference/patterns/patterns.ts'
@@ -159,7 +159,7 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
 }
 
 const setsSites = ({ set }: RunSettings): boolean =>
-  set.some((each) => /^topology\.(regions|areas|witness)=/.test(each))
+  set.some((each) => /^topology\.(stack|regions|areas|witness)=/.test(each))
 
 /** Returns the topology of the existing world, or null if there is none or the options override its sites. */
 async function findInheritedTopology(options: RunOptions): Promise<Topology | null> {
@@ -199,7 +199,10 @@ async function loadAll(
 /** Returns the built-in runbooks that support the selected topology and pattern, and prints those it skips. */
 async function listCompatibleRunbooks(loadOptions: Parameters<typeof loadRunbooks>[1]): Promise<readonly string[]> {
   const all = await shippedRunbooks()
-  const pattern = loadOptions.set.filter((each) => each.startsWith('topology.pattern='))
+  const pattern = loadOptions.set.filter((each) => /^topology\.(pattern|stack)=/.test(each))
+  const stack =
+    pattern.findLast((each) => each.includes('.stack='))?.split('=')[1] ??
+    selectedStack(loadOptions.topology ?? loadOptions.world)
   const { regions } = loadOptions.world ?? standardLayout
   // Only a world with the default regions may be replaced for a runbook that defines its own.
   const keepsRegions = loadOptions.topology !== undefined || regions.join() !== standardLayout.regions.join()
@@ -207,6 +210,8 @@ async function listCompatibleRunbooks(loadOptions: Parameters<typeof loadRunbook
   const reasonToSkip = async (name: string): Promise<string | undefined> => {
     // Ignore the other settings here: an invalid one must cause an error later, not skip the runbook.
     const { valid, problems } = await loadRunbooks([name], { ...loadOptions, set: pattern, canApprove: true })
+    const needed = valid[0]?.runbook.topology.stack ?? stack
+    if (needed !== stack) return `it requires the ${needed} stack`
     const own = valid[0]?.runbook.topology.regions.join()
     return problems[0] ?? (keepsRegions && own !== wanted ? `it requires the regions ${own}` : undefined)
   }
@@ -289,7 +294,7 @@ async function printResult({ journal, folder }: DrillResult, options: RunOptions
 
 /** Returns the command line that reproduces the drill. */
 export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string {
-  const isShipped = loaded.file.startsWith(join(checkout, 'runbooks'))
+  const isShipped = dirname(loaded.file) === join(checkout, 'runbooks')
   const isStated = options.topology !== undefined || setsSites(options)
   // Include the sites explicitly, because a different world may be running when the command is repeated.
   const { topology: used } = loaded.runbook
@@ -298,7 +303,12 @@ export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: num
   const topology = options.topology === undefined ? inherited : ['--topology', options.topology]
   const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
   if (options.allowExec === true) argv.push('--allow-exec')
-  return [...argv, ...[...new Set([...sites, ...settingsOf(options)])].flatMap((each) => ['--set', each])]
+  return [
+    ...argv,
+    ...[...new Set([...sites, ...settingsOf(options)])]
+      .filter((each) => !argv.includes(each))
+      .flatMap((each) => ['--set', each]),
+  ]
     .map(shellQuote)
     .join(' ')
 }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
-import { isWholeTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
+import { topologyNotes } from '#harness/runbook/topology-file.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
+import { isReference } from '#protocol/reference/topology.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -33,10 +34,10 @@ export function registerUp(program: Command): void {
 
 async function up(options: UpOptions): Promise<void> {
   const config = hostConfig()
-  // The options cannot express a topology that is defined by a file, so plain `up` keeps that of an existing world.
+  // Plain `up` must not replace a world of another stack with the default one.
   const isPlain = options.topology === undefined && Object.keys(await mergeTopologyOptions(options)).length === 0
   const existing = isPlain ? await readExistingTopology(options.world) : null
-  const topology = isWholeTopology(existing) ? existing : await topologyFromOptions(options)
+  const topology = existing !== null && !isReference(existing) ? existing : await topologyFromOptions(options)
   for (const note of topologyNotes(topology)) printNotice(note)
   if (options.dryRun === true) {
     const engine = await requireEngine(config)

@@ -1,5 +1,5 @@
 // Checks one data set after the load has ended: verifies that the world has recovered and reads the stores.
-import { checkWorldIsFresh, type WorldDifferences } from '#harness/measure/verdict/checks.ts'
+import { checkAllStoresRead, checkWorldIsFresh, type WorldDifferences } from '#harness/measure/verdict/checks.ts'
 import { describeStack, type FinalState, type FinalStateContext, readPrimaries, waitLimitMs } from '#harness/stack.ts'
 import type { Check } from '#protocol/journal.ts'
 import { waitUntil } from '#runtime/wait.ts'
@@ -8,12 +8,14 @@ import { listNonRunningContainers } from '#world/docker/world-containers.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { linkChanges, readLedger } from '#world/wan-calls.ts'
 import type { Lane } from './awaited-events.ts'
+import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
 import type { DataSetBaseline } from './preflight.ts'
 import type { Note } from './progress.ts'
 import type { StepRunner } from './steps.ts'
 
 const recoveryTimeoutMs = 90_000
+const minAgreementMs = 30_000
 
 interface Inspection extends Pick<FinalStateContext, 'drill' | 'progress' | 'signal' | 'isInterrupted'> {
   readonly world: RunningWorld
@@ -26,13 +28,30 @@ export async function inspectFinalState(lane: Lane & DataSetBaseline, context: I
   const fresh = await context.progress.step('Verify that the world has recovered', (note) =>
     checkFresh(lane, context, note),
   )
+  const shared = await readSharedKeys(lane, context, fresh)
   const state = await lane.readFinalState({
     ...context,
-    operations,
+    operations: shared === null ? operations : [],
     events,
     failureOf: (error) => clock.failureOf(error),
   })
-  return { ...state, checks: [...state.checks, fresh] }
+  if (shared === null) return { ...state, checks: [...state.checks, fresh] }
+  const failures = shared.errors.map((reason) => ({ reason, isExcused: true }))
+  const own = checkAllStoresRead(failures, context.isInterrupted)
+  const read = state.checks.find(({ name, status }) => name === own.name && status !== 'pass') ?? own
+  const checks = [read, ...state.checks.filter(({ name }) => name !== own.name), fresh]
+  return { ...state, finalReads: { ...state.finalReads, replicas: shared.replicas }, checks }
+}
+
+async function readSharedKeys({ runbook, dataSet, collector }: Lane, context: Inspection, fresh: Check) {
+  const { workload } = runbook.load
+  if (workload === 'set') return null
+  const keys = new Set(collector.operations.flatMap(({ kind, key }) => (kind === 'write' ? key : [])))
+  // A world that has not recovered has already used up the stack's time limit.
+  const withinMs = fresh.status === 'pass' ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs
+  const dormant = (await dormantTargets(context.world)).flatMap(({ site }) => site ?? [])
+  const source = { ...context, workload, dormant, port: dataSet.clientPort }
+  return context.progress.step('Read every replica', (note) => readFinalValues(source, [...keys], withinMs, note))
 }
 
 /**

@@ -64,11 +64,12 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
     return [...notes, `until ${eventDescriptions[event]}; fails after ${formatExactMs(within)}`]
   }
   if (step.expect !== undefined) {
-    const { failed, acked } = step.expect
+    const { failed, acked, from } = step.expect
     return [
       ...notes,
       ...(failed === undefined ? [] : [`requires: at most ${failed} operations fail during this step`]),
       ...(acked === undefined ? [] : [`requires: at most ${acked} writes are acked during this step`]),
+      ...(from === undefined ? [] : [`counts only the clients in ${from.join(', ')}`]),
     ]
   }
   if (step.action !== undefined)
@@ -107,10 +108,12 @@ function rollbackLines(runbook: Runbook): readonly string[] {
 }
 
 function describeObjectives({ objectives }: Runbook): string {
-  const timed = new Set(['rto', 'rto-first-write', 'rpo', 'longest-gap', 'failback-gap'])
-  const descriptions = Object.entries(objectives).map(([name, value]) =>
-    name === 'lost-writes' ? `${name} >= ${value}` : `${name} ${timed.has(name) ? formatExactMs(value ?? 0) : value}`,
-  )
+  const timed = new Set(['rto', 'rto-first-write', 'rpo', 'longest-gap', 'failback-gap', 'convergence'])
+  const { anomalies, ...others } = objectives
+  const descriptions = Object.entries({ ...others, ...anomalies }).map(([name, value]) => {
+    if (typeof value === 'object') return `${name} >= ${value.atLeast}`
+    return `${name} ${name === 'lost-writes' ? '>= ' : ''}${timed.has(name) ? formatExactMs(Number(value)) : value}`
+  })
   return descriptions.join('; ') || 'none (measure only)'
 }
 
@@ -143,7 +146,7 @@ export function renderPlan({ name, runbook: stated }: LoadedRunbook): string {
     row('world', describeTopology(runbook.topology)),
     row(
       'load',
-      `${load.rate}/s, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}, from ${load.from.join(', ')}; timeout ${formatExactMs(load.timeout)}`,
+      `${load.rate}/s, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}${load.consistency === undefined ? '' : ` at ${load.consistency}`}, from ${load.from.join(', ')}; timeout ${formatExactMs(load.timeout)}`,
     ),
     row(
       'steady state',

@@ -13,7 +13,7 @@ import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { parseOrDefault } from '#chaos/proof/targets.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { Redact } from '#runtime/secrets.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { Job, RunningWorld } from '#world/running-world.ts'
 import { clockNs } from '#world/wan-calls.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { inspectFinalState } from './final-state.ts'
@@ -30,6 +30,7 @@ import { LiveDrillFile, type ConfirmPrompt } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
 import type { Lane } from './awaited-events.ts'
 import type { CountedAreas } from './isolation.ts'
+import { checkLinearizability } from './linearizability.ts'
 import { evaluateProbe } from './probes.ts'
 import { redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import {
@@ -37,6 +38,7 @@ import {
   drillName,
   restoreLineFiles,
   openDrillFolder,
+  writeLines,
   writeRecord,
   writeWorldFiles,
   type DrillFolder,
@@ -44,7 +46,10 @@ import {
 import { checkManifest, writeManifest } from '#harness/measure/record/drill-manifest.ts'
 import { describeEnvironment } from '#harness/measure/record/environment.ts'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { auditOperations } from '#harness/measure/history/collection.ts'
+import { buildHistory } from '#harness/measure/history/history.ts'
+import { measureHistory } from '#harness/measure/measure.ts'
+import { sharedEvidence } from '#harness/workloads/workloads.ts'
 import type { Progress } from './progress.ts'
 import { writeReport } from '#harness/report/write-report.ts'
 import { StallWatch } from './stall-watch.ts'
@@ -104,12 +109,10 @@ interface Run extends ExecutionContext {
  */
 export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const { world, loaded, progress } = options
-  const before = await progress
-    .step('Check that the world is healthy', (note) => runPreflight(world, loaded, note, options.signal))
-    .catch((error: unknown) => {
-      if (!(error instanceof Interrupted)) throw error
-      throw new DrillRefused(`${error.message} before the drill began: nothing was injected`, { cause: error })
-    })
+  const before = await getReady(options).catch((error: unknown) => {
+    if (!(error instanceof Interrupted)) throw error
+    throw new DrillRefused(`${error.message} before the drill began: nothing was injected`, { cause: error })
+  })
   const startedAt = new Date()
   const redactSteps = runbookRedactor(loaded.runbook)
   const redact: Redact = (text) => world.redact(redactSteps(text))
@@ -151,7 +154,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     clock: before.clock,
   })
   const journal = await progress
-    .step('Write the report', (note) => writeAll(run, records, note))
+    .step('Write the report', (note) => writeAll(run, records, before.porcupine, note))
     .catch(async (error: unknown) => {
       const why = messageOf(error)
       await live.close(null, why)
@@ -162,6 +165,14 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     })
   await live.close(journal.verdict, journal.interruption, [...allDataSetRows(journal, run.lanes[0].dataSet.name)])
   return { journal, folder: folder.path }
+}
+
+/** Compiles Porcupine first, so that the build disturbs no measurement and cannot fail after the drill. */
+async function getReady({ world, loaded, progress, signal }: DrillOptions) {
+  const building = loaded.runbook.load.workload === 'register' ? world.prepareJob('porcupine', signal) : undefined
+  const porcupine = await building?.finally(() => throwIfInterrupted(signal))
+  const title = 'Check that the world is healthy'
+  return { porcupine, ...(await progress.step(title, (note) => runPreflight(world, loaded, note, signal))) }
 }
 
 function describeRemainingFaults({ steps, options: { world } }: Run): string {
@@ -302,6 +313,7 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
         faults: place === 0 ? steps.faults : steps.faults.map((fault) => faultForDataSet(dataSet, fault)),
         steps: steps.takenFor(dataSet.name),
         finalReads: finalState.finalReads,
+        tables: finalState.tables,
         agreement: finalState.agreement ?? [],
         unheard: collector.unheard,
         dataSets: {},
@@ -316,14 +328,21 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
 async function writeAll(
   { lanes, options }: Run,
   records: readonly DrillRecord[],
+  porcupine: Job | undefined,
   note: (text: string) => void,
 ): Promise<Journal> {
   const others: Record<string, DataSetMetrics> = {}
   const write = async (place: number): Promise<Journal> => {
     const [lane, own] = [lanes[place], records[place]]
     if (lane === undefined || own === undefined) throw new RangeError(`there is no data set at index ${place}`)
-    const record = place === 0 ? { ...own, dataSets: others } : own
-    const journal = measure(record)
+    const { path } = lane.folder
+    if (porcupine) note('checking linearizability')
+    const linearizability =
+      porcupine && (await checkLinearizability(porcupine, sharedEvidence(own, auditOperations(own)), path))
+    const record = { ...own, linearizability, dataSets: place === 0 ? others : {} }
+    const history = buildHistory(record)
+    const journal = measureHistory(history)
+    if (history.anomalies) await writeLines(join(path, 'anomalies.ndjson'), history.anomalies)
     await writeLane(lane.folder, record, journal, place === 0 ? options.world : null, note)
     return journal
   }

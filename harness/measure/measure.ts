@@ -1,7 +1,7 @@
 // Computes a drill's journal as a pure function of its record. Each stage has a folder here and a section in
 // docs/reference/measuring.md.
 import type { Journal } from '#protocol/journal.ts'
-import { buildHistory } from './history/history.ts'
+import { buildHistory, type History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
 import { computeMetrics } from './metrics/metrics.ts'
 import type { DrillRecord } from './record/record.ts'
@@ -9,7 +9,10 @@ import { addUncertainty } from './uncertainty/uncertainty.ts'
 import { reachVerdict } from './verdict/verdict.ts'
 
 export function measure(record: DrillRecord): Journal {
-  const history = buildHistory(record)
+  return measureHistory(buildHistory(record))
+}
+
+export function measureHistory(history: History): Journal {
   const incidents = findIncidents(history)
   const plainMetrics = computeMetrics(incidents)
   const metrics = addUncertainty(plainMetrics)

@@ -358,9 +358,9 @@ export function renderComparisonHtml(groups: readonly DrillGroup[], compared: re
   ])
 }
 
-export function comparisonPage(title: string, parts: readonly string[]): string {
+export function comparisonPage(title: string, parts: readonly string[], ownStyle = ''): string {
   return `<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><title>${escapeMarkup(title)}</title><style>${style}
+<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><title>${escapeMarkup(title)}</title><style>${style}${ownStyle}
 .row > svg { width: 100%; height: auto; min-height: 14px; border-left: 1px solid; border-bottom: 1px dotted } .dot { fill: var(--blue); fill-opacity: .55 } .median { stroke: var(--ink); stroke-width: 2 } .row > .name { overflow-wrap: anywhere; line-height: 1.2 } .row { margin: .35rem 0; grid-template-columns: min(16rem, 35%) minmax(0, 1fr) }</style></head>
 <body><main><h1>${escapeMarkup(title)}</h1>
 ${parts.join('\n')}

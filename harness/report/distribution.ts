@@ -22,13 +22,15 @@ export function sum(values: readonly number[]): number {
   return values.reduce((all, each) => all + each, 0)
 }
 
-/** Renders a plain-text table with the first column left-aligned and the others right-aligned. */
-export function renderTable(rows: readonly (readonly string[])[]): string {
+/** Renders a plain-text table with the first `leftColumns` left-aligned and the others right-aligned. */
+export function renderTable(rows: readonly (readonly string[])[], leftColumns = 1): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? '').length)))
   return rows
     .map((row) =>
       row
-        .map((cell, column) => (column === 0 ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0)))
+        .map((cell, column) =>
+          column < leftColumns ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0),
+        )
         .join('  ')
         .trimEnd(),
     )

@@ -2,6 +2,7 @@
 import type { FaultRecord, Journal } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { clockOf } from './clock.ts'
+import { renderResultSections } from './consistency.ts'
 import { renderDataSets } from './data-sets-section.ts'
 import { renderReproduction, renderEnvironment } from './environment-section.ts'
 import { escapeMarkup } from './escape.ts'
@@ -64,6 +65,7 @@ function sections(input: ReportInput): readonly string[] {
     section('data-sets', 'Data sets', renderDataSets(journal)),
     section('incidents', 'Incidents', renderIncidents(journal)),
     chart === '' ? '' : section('saw', chartTitle, chart, renderCollection(journal)),
+    ...renderResultSections(journal),
     ...(additions.sections ?? []).map(({ id, title, html }) => section(id, title, html)),
     section(
       'time',

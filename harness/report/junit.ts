@@ -1,5 +1,6 @@
 // Renders junit.xml: one suite per drill, with a test case for each objective, per-incident objective, check and skipped step.
 import type { Journal, ObjectiveResult } from '#protocol/journal.ts'
+import { resultLines } from './consistency.ts'
 import { escapeMarkup } from './escape.ts'
 
 interface Case {
@@ -15,6 +16,7 @@ export interface Suite {
   readonly startedAt: string
   readonly durationMs: number
   readonly cases: readonly Case[]
+  readonly output?: readonly string[]
 }
 
 /** @param changed warnings about files that were modified after the drill */
@@ -45,7 +47,7 @@ export function suiteOf(journal: Journal): Suite {
     ),
   ]
   const { drill, runbook, startedAt, durationMs } = journal
-  return { name: drill, className: runbook, startedAt, durationMs, cases }
+  return { name: drill, className: runbook, startedAt, durationMs, cases, output: resultLines(journal) }
 }
 
 function countsOf(suites: readonly Suite[]): string {
@@ -64,6 +66,7 @@ function suiteLines(suite: Suite): readonly string[] {
     const element = { failed: 'failure', unknown: 'error', skipped: 'skipped' }[each.outcome]
     return `${open}><${element} message="${escapeMarkup(each.message)}"/></testcase>`
   })
+  if (suite.output?.length) lines.push(`    <system-out>${suite.output.map(escapeMarkup).join('\n')}</system-out>`)
   const attributes = `name="${escapeMarkup(suite.name)}" ${countsOf([suite])} timestamp="${escapeMarkup(suite.startedAt)}"`
   return [`  <testsuite ${attributes}>`, ...lines, '  </testsuite>']
 }

@@ -2,6 +2,7 @@
 import type { Journal, Phases } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { clockOf } from './clock.ts'
+import { resultTables } from './consistency.ts'
 import { dataSetHeaders, dataSetRows } from './data-set-rows.ts'
 import {
   formatFailbackGap,
@@ -78,6 +79,19 @@ function incidents(journal: Journal): readonly string[] {
   ]
 }
 
+function results(journal: Journal): readonly string[] {
+  const cells = (row: readonly unknown[]): readonly string[] => row.map(String).map(escapeMarkdown)
+  const page = journal.consistency?.linearizability?.visualization
+  return resultTables(journal)
+    .flatMap(({ title, note, columns, rows }) => [
+      `**${escapeMarkdown(title)}**`,
+      escapeMarkdown(note),
+      '',
+      ...table(cells(columns), rows.map(cells)),
+    ])
+    .concat(page ? [`[Porcupine’s visualization of the history](${encodeURIComponent(page)})`, ''] : [])
+}
+
 /** Caveats about the reliability of the results. */
 function warnings(journal: Journal): readonly string[] {
   const busy = busyMachineWarning(journal)
@@ -136,6 +150,7 @@ function lines(journal: Journal, changed: readonly string[]): readonly string[] 
     '',
     ...dataSets(journal),
     ...incidents(journal),
+    ...results(journal),
     ...table(
       ['step', 'took', 'result'],
       customStepRows(journal).map((cells) => cells.map(escapeMarkdown)),

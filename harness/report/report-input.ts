@@ -3,6 +3,7 @@ import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Sample } from '#protocol/sample.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
+import { nameOfWrite } from '#harness/measure/history/operations.ts'
 import type { IntegrityResult } from '#harness/measure/record/drill-manifest.ts'
 import { stackOf } from '#harness/stack.ts'
 import { lostIds } from './format-metrics.ts'
@@ -60,7 +61,8 @@ export async function reportInput({ operations, ...data }: RawReport): Promise<R
   const lostWrites = new Map<string, Operation>()
   for await (const each of operations) {
     tally.add(each)
-    if (each.kind === 'write' && each.outcome === 'ok' && lostKeys.has(each.key)) lostWrites.set(each.key, each)
+    const name = nameOfWrite(each)
+    if (each.kind === 'write' && each.outcome === 'ok' && lostKeys.has(name)) lostWrites.set(name, each)
   }
   const input = { journal, events, samples, integrity, load: tally.result(), lostWrites, additions: {} }
   return { ...input, additions: (await stackOf(journal.topology).report?.(input)) ?? {} }

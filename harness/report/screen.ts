@@ -6,6 +6,7 @@ import { formatMs } from '#harness/runbook/objectives.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { describeStack } from '#harness/stack.ts'
 import { clockOf } from './clock.ts'
+import { resultLines, summarizeConsistency, summarizeTables } from './consistency.ts'
 import { dataSetHeaders, dataSetRows } from './data-set-rows.ts'
 import {
   formatFailbackGap,
@@ -226,6 +227,7 @@ export function renderTerminalReport(journal: Journal, folder: string, changed: 
     ...describeNotes(journal).map((note) => row('note', note)),
     ...unknownRows(journal),
     ...harnessRows(journal),
+    ...resultLines(journal),
     '',
     row('Files', folder),
     row('Report', `${folder}/report.html`),
@@ -283,6 +285,8 @@ function summaryMetricRows(journal: Journal): readonly string[] {
   return [
     row(`RTO${scope}`, `${restored.text}${source}${reason}${firstWrite}`),
     row(`RPO${scope}`, `${losses.join('; ')}${bound}`),
+    ...summarizeConsistency(journal).map((text) => row('Consistency', `${text}${scope}`)),
+    ...summarizeTables(journal).map(([label, text]) => row(label, text)),
     ...(isolated.length === 0 ? [] : [row('Isolated', `clients in ${isolated.join(', ')} (not part of the RTO)`)]),
     ...(skipped.size === 0 ? [] : [row('Skipped', truncate([...skipped].join('; '), maxSummaryDetailLength))]),
   ]

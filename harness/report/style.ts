@@ -8,7 +8,7 @@ const palette = `
   --blue: #8ab8ff; --blue-tint: #1a2a44; --violet: #d3a6f5; --violet-tint: #d3a6f526; --teal: #6fd0db; --fault: #ff8a8033; --background: #e6b45026 } }`
 
 const text = `
-* { box-sizing: border-box }
+* { box-sizing: border-box } a { color: var(--blue) }
 body { background: var(--page); color: var(--ink); font: 15px/1.55 system-ui, -apple-system, 'Segoe UI', Roboto, sans-serif; margin: 0; overflow-wrap: break-word }
 main { max-width: 1080px; margin: 0 auto; padding: 2rem 1.25rem 1rem }
 section { background: var(--card); border: 1px solid var(--line); border-radius: 10px; padding: 1.25rem 1.5rem 1.5rem; margin: 1.25rem 0 }

@@ -1,6 +1,7 @@
 // Finds the parts of a runbook that its stack does not support.
 import { supportsFault } from '#chaos/library.ts'
 import { describeStack, stackOf } from '#harness/stack.ts'
+import { anomalyKindsOf } from '#protocol/consistency.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -40,6 +41,29 @@ export function unsupportedInStep(
   return null
 }
 
+function* workloadProblems({ topology, load, objectives }: Runbook): Generator<Problem> {
+  const { workload, consistency } = load
+  const { consistencyLevels: levels = [] } = describeStack(topology)
+  if (consistency !== undefined && !levels.includes(consistency)) {
+    const remedy = levels.length === 0 ? 'It has no levels, so remove this key.' : `Use ${levels.join(' or ')}.`
+    yield { path: ['load', 'consistency'], message: `this topology has no consistency level ${consistency}. ${remedy}` }
+  }
+  const misfit = (path: Path, remedy = 'Choose another load.workload'): Problem => ({
+    path,
+    message: `${String(path.at(-1))} does not apply to the ${workload} workload. ${remedy}, or remove this key.`,
+  })
+  if (objectives.linearizable !== undefined && workload !== 'register')
+    yield misfit(['objectives', 'linearizable'], 'Use workload: register')
+  if (workload === 'set') {
+    if (load.keys !== undefined) yield misfit(['load', 'keys'])
+    for (const name of ['anomalies', 'convergence']) if (name in objectives) yield misfit(['objectives', name])
+    return
+  }
+  const kinds = ['lost-updates', ...anomalyKindsOf(workload)]
+  for (const kind of Object.keys(objectives.anomalies ?? {}))
+    if (!kinds.includes(kind)) yield misfit(['objectives', 'anomalies', kind], `Use one of ${kinds.join(', ')}`)
+}
+
 export function capabilityProblems(runbook: Runbook): readonly Problem[] {
   const { topology, load } = runbook
   const { workloads, hasEpochs } = describeStack(topology)
@@ -54,6 +78,7 @@ export function capabilityProblems(runbook: Runbook): readonly Problem[] {
       path: ['load', 'workload'],
       message: `this topology does not support the ${load.workload} workload. Use workload: ${workloads.join(' or ')}.`,
     })
+  else problems.push(...workloadProblems(runbook))
   if (runbook['abort-when']?.epochs !== undefined && !hasEpochs)
     problems.push({
       path: ['abort-when', 'epochs'],

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { baseDelayMs, layoutSchema } from '#protocol/layout.ts'
 import { encodeLinks, linksText } from '#protocol/links.ts'
-import { referenceLinkProblems } from '#stacks/reference/validation/link-limits.ts'
+import { defaultTopology } from '#protocol/runbook.ts'
+import { slowLinkProblems } from './link-limits.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { cloudDelayMs, cloudRegions } from './cloud-latency.ts'
 import { resolveLinks } from './link-problems.ts'
@@ -14,7 +15,12 @@ test('each direction has its own delay, and local areas need no links', () => {
   const { links, problems } = resolveLinks(pair, { 'a -> b': '0.1ms', 'b -> a': '0.5s' })
   const layout = { ...pair, links }
   assert.deepEqual([problems, baseDelayMs(layout, a, b), baseDelayMs(layout, b, a)], [[], 0.1, 500])
-  assert.match(referenceLinkProblems(layout).map(formatProblem).join(), /b -> a.*at most 150ms/)
+  assert.match(
+    slowLinkProblems({ ...defaultTopology, ...layout })
+      .map(formatProblem)
+      .join(),
+    /b -> a.*at most 150ms/,
+  )
 })
 
 for (const [stated, message] of [

@@ -1,6 +1,7 @@
 // Derives the load clients' plans from a runbook.
-import type { LoadPlan } from '#protocol/operation.ts'
+import { defaultKeyCount, type LoadPlan } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
+import { describeStack } from '#harness/stack.ts'
 
 /** Long enough for any step to reach its own timeout first. */
 const longestLoadMs = 24 * 3_600_000
@@ -18,6 +19,8 @@ export function createLoadPlan(runbook: Runbook, drill: string, seed: number, st
   return {
     drill,
     workload: runbook.load.workload,
+    keys: runbook.load.keys ?? defaultKeyCount,
+    consistency: runbook.load.consistency ?? describeStack(runbook.topology).consistencyLevels?.[0],
     seed,
     rate,
     reads: runbook.load.reads,

@@ -20,7 +20,16 @@ const windowMs = 3000
 const operationsInWindow = 5
 
 type Name = keyof Objectives
-const writeObjectives: readonly Name[] = ['rto-first-write', 'rpo', 'lost-writes', 'longest-gap', 'failback-gap']
+const writeObjectives: readonly Name[] = [
+  'rto-first-write',
+  'rpo',
+  'lost-writes',
+  'longest-gap',
+  'failback-gap',
+  'anomalies',
+  'linearizable',
+  'convergence',
+]
 const outageObjectives: readonly Name[] = ['rto', 'rto-first-write']
 const failbackObjectives: readonly Name[] = ['failback-gap', 'failback-failed']
 
@@ -37,7 +46,7 @@ export function measurabilityProblems(runbook: Runbook, totalLoad: Runbook['load
     ...gapProblems(runbook, totalLoad),
     ...recoveryWindowProblems(runbook),
     ...rareOperationProblems(runbook),
-    ...expectationProblems(runbook),
+    ...expectationProblems(runbook, totalLoad),
   ]
 }
 
@@ -70,6 +79,7 @@ function disturbs({ leaf }: PlacedStep): boolean {
 function existenceProblems(runbook: Runbook): readonly Problem[] {
   const steps = stepsOf(runbook)
   const failsBack = steps.some(({ leaf }) => leaf.step.action?.kind === 'failback')
+  const hasFault = steps.some(({ leaf }) => leaf.step.fault?.background === false)
   const writesNothing = runbook.load.reads === 1
   const awaited = steps.filter(({ leaf }) => leaf.step['wait-for']?.event === 'write-acked')
   return [
@@ -81,6 +91,8 @@ function existenceProblems(runbook: Runbook): readonly Problem[] {
     ...(steps.some(disturbs)
       ? []
       : missingFor(outageObjectives, runbook, 'a non-background fault, a switchover or a failover')),
+    ...(hasFault ? [] : missingFor(['convergence'], runbook, 'a non-background fault that is healed')),
+    ...(runbook.load.reads > 0 ? [] : missingFor(['convergence'], runbook, 'reads', 'Raise load.reads')),
     ...(failsBack ? [] : missingFor(failbackObjectives, runbook, 'an action: failback')),
   ]
 }
@@ -316,7 +328,7 @@ function rareOperationProblems(runbook: Runbook): readonly Problem[] {
 const percent = (share: number): number => Number((100 * share).toPrecision(3))
 
 /** An `expect` assertion is meaningful only if its hold step covers enough operations. */
-function expectationProblems(runbook: Runbook): readonly Problem[] {
+function expectationProblems(runbook: Runbook, { from: areas }: Runbook['load']): readonly Problem[] {
   const { load } = runbook
   const steps = stepsOf(runbook)
   const firstRow = steps.find(({ leaf: { step } }) => mayDisturb(step))?.row
@@ -331,7 +343,11 @@ function expectationProblems(runbook: Runbook): readonly Problem[] {
         { path: [...path, 'acked'], message: 'nothing stops writes before this hold. Add a fault or an action first.' },
       ]
     }
-    const perSecond = expect.acked === undefined ? load.rate : load.rate * (1 - load.reads)
+    const idle = expect.from?.find((area) => !areas.includes(area))
+    if (idle !== undefined)
+      return [{ path: [...path, 'from'], message: `${idle} generates no load. Choose from ${areas.join(', ')}.` }]
+    const rate = load.rate * ((expect.from ?? areas).length / areas.length)
+    const perSecond = expect.acked === undefined ? rate : rate * (1 - load.reads)
     const neededMs = ceilMs((1000 * operationsInWindow) / perSecond)
     if (hold >= neededMs) return []
     const subject = expect.acked === undefined ? 'operations' : 'writes'

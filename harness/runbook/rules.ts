@@ -1,4 +1,5 @@
 // Validation that needs knowledge of a stack's design.
+import type { z } from 'zod'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -10,7 +11,7 @@ import type { Problem } from './problems.ts'
 export type TopologySettings = Readonly<Record<string, unknown>>
 
 export interface TopologyDraft {
-  /** The settings, with the defaults that depend on other settings. */
+  /** The settings, with the defaults that depend on other settings, and with paths resolved against the file's folder. */
   readonly settings: TopologySettings
   /** Has the right sites, links and services even if another setting is malformed. */
   readonly topology: Topology
@@ -18,12 +19,18 @@ export interface TopologyDraft {
   readonly problems: readonly Problem[]
 }
 
-/** For a stack that a runbook's `topology` block configures, and whose primary starts in the home region. */
-export interface RunbookRules<T extends Topology = Topology> {
+/** For a stack that a runbook's `topology` block configures. */
+export interface TopologyRules<T extends Topology = Topology> {
+  /** The keys of the block. Parses the settings of a draft into a topology. */
+  readonly schema: z.ZodObject & z.ZodType<T>
   /** Checks the settings against each other. Returns null if the sites are malformed, which the schema reports. */
-  draftTopology(stated: unknown): TopologyDraft | null
+  draftTopology(stated: unknown, folder: string): TopologyDraft | null
   /** The settings that a runbook with the `own` settings takes from a running world. */
   inherit(own: TopologySettings, world: T): TopologySettings
+}
+
+/** For a stack whose primary starts in the home region. */
+export interface RunbookRules<T extends Topology = Topology> {
   /** How to enable an optional service or traffic class, by its name. */
   readonly optionalParts: ReadonlyMap<string, string>
   dataSets(topology: T): readonly { readonly name: string; readonly home: Region }[]

@@ -4,6 +4,7 @@ import { faultExamples } from '#protocol/fault-examples.ts'
 import type { FaultKind } from '#protocol/faults.ts'
 import { defaultTopology, runbookFile } from '#protocol/runbook.ts'
 import { describeFaults } from './fault-descriptions.ts'
+import { configurableStacks } from './topology-file.ts'
 
 type Json = { readonly [key: string]: unknown }
 
@@ -70,7 +71,12 @@ function isDeclaration(key: string, value: unknown): boolean {
 
 /** The content of runbooks/runbook.schema.json. Uses draft 7, which has the widest editor support. */
 export function runbookSchema(): string {
-  const { definitions: plain, ...bare } = z.toJSONSchema(runbookFile, { io: 'input', target: 'draft-7' })
+  const topologies = [...configurableStacks().values()].map(({ schema }) => schema)
+  const topology = z.union(topologies).optional().meta({ description: runbookFile.shape.topology.description })
+  const { definitions: plain, ...bare } = z.toJSONSchema(runbookFile.extend({ topology }), {
+    io: 'input',
+    target: 'draft-7',
+  })
   const generated = allowParameters({ ...bare, definitions: describeKinds(isJson(plain) ? plain : {}) })
   const { $schema, definitions, ...rest } = isJson(generated) ? generated : {}
   const schema = {

@@ -5,7 +5,7 @@ import { targetName } from '#world/running-world.ts'
 import { stackOf } from '#harness/stack.ts'
 import { linkEndpointsOf, parseFaultTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import { faultKinds } from '#protocol/faults.ts'
-import { areasOf, isRegion, isSite, type Layout, sitesOf } from '#protocol/layout.ts'
+import { areasOf, isRegion, isSite, type Layout, siteEntries, sitesOf } from '#protocol/layout.ts'
 import { areaNameRule, regionNameRule } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
@@ -30,6 +30,21 @@ export function unknownRegion(layout: Layout, name: string): Mismatch | null {
 
 function unknownAmong(names: readonly string[], name: string): Mismatch | null {
   return names.includes(name) ? null : { expected: `expected ${oneOf(names)}`, found: JSON.stringify(name) }
+}
+
+/** Checks that each area is a site of its own near a known region. Paths are relative to the topology. */
+export function areaProblems(topology: Layout, hasExplicitAreas: boolean): readonly Problem[] {
+  const areas = siteEntries(topology.areas)
+  const problems = areas.flatMap(([area, nearest]): Problem[] => {
+    const path = ['areas', area]
+    if (isRegion(topology, area))
+      return [{ path, message: `"${area}" is already the name of a region. Rename the area.`, atKey: true }]
+    const unknown = unknownRegion(topology, nearest)
+    return unknown === null ? [] : [{ path, ...unknown }]
+  })
+  if (hasExplicitAreas || problems.length === 0) return problems
+  const message = `the default client areas (${areas.map((pair) => pair.join(': ')).join(', ')}) refer to a region that is not in this list. Set topology.areas, for example to { na: ${topology.regions[0]} }.`
+  return [{ path: ['regions'], message }]
 }
 
 type NameProblem = Mismatch | { readonly message: string }

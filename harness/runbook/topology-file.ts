@@ -1,14 +1,15 @@
 // Topology files for `--topology`. Unless a stack claims the file, it has the keys of a runbook's `topology` block.
+import { dirname } from 'node:path'
 import { LineCounter } from 'yaml'
 import { z } from 'zod'
 import { registeredStacks, stackOf } from '#harness/stack.ts'
 import { electorateOf } from '#protocol/layout.ts'
-import { defaultTopology, runbookDefaultsShape, runbookFile } from '#protocol/runbook.ts'
+import { defaultTopology, runbookDefaultsShape } from '#protocol/runbook.ts'
 import { storedTopology, type Topology } from '#protocol/topology.ts'
 import { type OptionFile, parseAndValidate, readOptionFile, shippedNames } from './option-file.ts'
 import { type Problem, problemsOf } from './problems.ts'
 import { readYaml } from './read-yaml.ts'
-import type { TopologyDraft, TopologySettings } from './rules.ts'
+import type { TopologyDraft, TopologyRules, TopologySettings } from './rules.ts'
 import { withSiteProblems } from './site-names.ts'
 
 const kind: OptionFile = {
@@ -24,7 +25,7 @@ export type { TopologySettings } from './rules.ts'
 /** Whether this is a complete topology that a runbook cannot change, such as one from a `Stack.topologyFile`. */
 export function isWholeTopology(settings: unknown): settings is Topology {
   const name = storedTopology.safeParse(settings).data?.stack
-  return registeredStacks().some(({ deployment, runbooks }) => deployment.name === name && runbooks === undefined)
+  return registeredStacks().some(({ deployment, settings }) => deployment.name === name && settings === undefined)
 }
 
 /** The error for an option that changes a whole topology. */
@@ -32,8 +33,36 @@ export function fixedTopologyMessage({ stack }: Topology, setting: string): stri
   return `cannot set ${setting}, because a ${stack} topology is defined by its file alone. Edit that file, or select the ${defaultTopology.stack} stack with --topology standard.`
 }
 
-export function draftTopology(stated: unknown): TopologyDraft | null {
-  return stackOf(defaultTopology).runbooks?.draftTopology(stated) ?? null
+/** The stacks that a `topology` block can select, by name. */
+export function configurableStacks(): ReadonlyMap<string, TopologyRules> {
+  return new Map(
+    registeredStacks().flatMap(({ deployment, settings }) => (settings ? [[deployment.name, settings]] : [])),
+  )
+}
+
+/** The name of the stack that settings select, whether or not it exists. */
+export function selectedStack(stated: unknown): string {
+  return z.object({ stack: z.string() }).safeParse(stated).data?.stack ?? defaultTopology.stack
+}
+
+/** Assumes that `wrongStackProblems` found nothing. */
+export function rulesFor(stated: unknown): TopologyRules {
+  return stackOf({ stack: selectedStack(stated) }).settings!
+}
+
+/** Reports an unknown stack, or the first setting that belongs to another stack. Paths are relative to the topology. */
+export function wrongStackProblems(stated: unknown): readonly Problem[] {
+  const [stacks, name] = [configurableStacks(), selectedStack(stated)]
+  if (!stacks.has(name))
+    return [
+      { path: ['stack'], expected: `expected one of ${[...stacks.keys()].join(', ')}`, found: JSON.stringify(name) },
+    ]
+  for (const key of Object.keys(stated ?? {})) {
+    const owners = [...stacks].flatMap(([owner, { schema }]) => (Object.hasOwn(schema.shape, key) ? owner : []))
+    const message = `this setting is available in the ${owners[0]} stack, but not in the ${name} stack. Remove it, or set topology.stack to ${owners[0]}.`
+    if (owners.length > 0 && !owners.includes(name)) return [{ path: [key], message, atKey: true }]
+  }
+  return []
 }
 
 /** A preset of links can be resolved only once the sites are known. */
@@ -69,7 +98,10 @@ export async function loadTopology(nameOrPath: string): Promise<TopologySettings
  * @throws RunbookInvalid with a line for each problem
  */
 export function parseTopology(file: string, text: string): TopologySettings {
-  return parseAndValidate(file, text, kind, (stated) => checkSettings(stated).problems) as TopologySettings
+  const folder = dirname(file)
+  const stated = parseAndValidate(file, text, kind, (each) => checkSettings(each, folder).problems) as TopologySettings
+  const resolved = rulesFor(stated).draftTopology(stated, folder)?.settings ?? stated
+  return Object.fromEntries(Object.keys(stated).map((key) => [key, resolved[key]]))
 }
 
 /** Warnings about a valid topology that tolerates fewer failures than one might expect. */
@@ -85,8 +117,6 @@ export function topologyNotes(topology: Topology): readonly string[] {
   ]
 }
 
-const shape = z.object({ topology: runbookFile.shape.topology.unwrap().extend(runbookDefaultsShape) })
-
 /** `topology` is null if there are problems, whose paths are relative to the topology. */
 interface CheckedTopology {
   readonly topology: Topology | null
@@ -97,8 +127,12 @@ export function checkTopology(stated: unknown): CheckedTopology {
   return isWholeTopology(stated) ? { topology: stated, problems: [] } : checkSettings(stated)
 }
 
-function checkSettings(stated: unknown): CheckedTopology {
-  const draft = draftTopology(stated)
+function checkSettings(stated: unknown, folder = '.'): CheckedTopology {
+  const misplaced = wrongStackProblems(stated)
+  if (misplaced.length > 0) return { topology: null, problems: misplaced }
+  const rules = rulesFor(stated)
+  const shape = z.object({ topology: rules.schema.extend(runbookDefaultsShape) })
+  const draft = rules.draftTopology(stated, folder)
   const root = { topology: draft?.settings ?? stated }
   const parsed = shape.safeParse(root)
   const found = withSiteProblems(draft, root, parsed.success ? [] : problemsOf(shape, root, parsed.error))

@@ -29,7 +29,7 @@ void test('expect is validated, and allowed only in a hold step', () => {
   assert.deepEqual(problems(holds), [])
   assert.match(
     problems(holds.replace('failed', 'fail'))[0] ?? '',
-    /7:15: method\[0\]\.expect\.fail: expected one of the keys failed, acked, found the key "fail"/,
+    /7:15: method\[0\]\.expect\.fail: expected one of the keys failed, acked, from, found the key "fail"/,
   )
   assert.match(
     problems(holds.replace('{ failed: 0 }', '{}'))[0] ?? '',

@@ -1,13 +1,13 @@
 // Loads and validates runbooks, reporting every problem with its file, line and column.
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
-import { basename, join, sep } from 'node:path'
+import { basename, dirname, join, sep } from 'node:path'
 import { isMap, isScalar, isSeq, LineCounter, type Document } from 'yaml'
 import { z } from 'zod'
 import { describeStack, stackOf } from '#harness/stack.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { toPrintable } from '#protocol/names.ts'
-import { defaultTopology, runbookDefaultsShape, runbookFile, type Runbook } from '#protocol/runbook.ts'
+import { runbookDefaultsShape, runbookFile, type Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { semanticProblems } from './semantics.ts'
@@ -21,12 +21,14 @@ import { capabilityProblems } from './capabilities.ts'
 import { completeRunbook, completionProblems } from './complete.ts'
 import { selectStack } from './stack-variants.ts'
 import {
-  draftTopology,
   fixedTopologyMessage,
   isWholeTopology,
+  rulesFor,
+  selectedStack,
   type TopologySettings,
   withoutRunbookDefaults,
   withResolvedLinks,
+  wrongStackProblems,
 } from './topology-file.ts'
 
 export interface ValidateOptions {
@@ -109,14 +111,15 @@ async function readDocument(nameOrPath: string): Promise<ReturnType<typeof readY
 }
 
 /**
- * The settings that a runbook inherits from a running world.
+ * The settings that a runbook inherits from a running world; none if it names another stack.
  * @throws RunbookInvalid
  */
 export async function inheritedTopology(nameOrPath: string, world: Topology): Promise<TopologySettings> {
   const document = await readDocument(nameOrPath)
+  if ((document.getIn(['topology', 'stack']) ?? world.stack) !== world.stack) return {}
   selectStack(document, world.stack)
   const own = document.get('topology', true)
-  return stackOf(world).runbooks?.inherit(isMap(own) ? own.toJS(document) : {}, world) ?? world
+  return stackOf(world).settings?.inherit(isMap(own) ? own.toJS(document) : {}, world) ?? world
 }
 
 /**
@@ -163,7 +166,9 @@ function parseWithLocations(
   const used = referencedParameters(document)
   const { topology = {} } = options
   const whole = isWholeTopology(topology) ? topology : null
-  const stackProblems = selectStack(document, (whole ?? defaultTopology).stack)
+  const overridden = options.set.findLast((each) => each.startsWith('topology.stack='))?.split('=')[1]
+  const stack = overridden ?? topology['stack'] ?? document.getIn(['topology', 'stack'])
+  const stackProblems = selectStack(document, selectedStack({ stack }))
   const refused = options.set.find((each) => /^topology[.=]/.test(each))
   if (whole !== null && refused !== undefined) throw new RunbookInvalid([fixedTopologyMessage(whole, refused)])
   const changed = new Map([
@@ -177,7 +182,7 @@ function parseWithLocations(
     pathInFile,
   }: CheckedRunbook = stackProblems.length > 0
     ? { runbook: null, problems: stackProblems }
-    : checkRunbook(toPlain(document, file), whole, options)
+    : checkRunbook(toPlain(document, file), dirname(file), whole, options)
   // A value with an undeclared parameter would also fail the schema, so report only the parameter.
   const unfilled = new Set(parameterProblems.map((each) => formatPath(each.path)))
   const problems = [...parameterProblems, ...ownProblems.filter((each) => !unfilled.has(formatPath(each.path)))]
@@ -213,22 +218,35 @@ interface CheckedRunbook {
 }
 
 /** Stops at the first stage that finds a problem. @param whole null if the runbook's `topology` block applies */
-function checkRunbook(plain: unknown, whole: Topology | null, options: ValidateOptions): CheckedRunbook {
+function checkRunbook(
+  plain: unknown,
+  folder: string,
+  whole: Topology | null,
+  options: ValidateOptions,
+): CheckedRunbook {
   const blocks = isMapping(plain) ? plain : {}
   if (whole !== null && 'topology' in blocks) {
-    const { stack } = defaultTopology
+    const stack = selectedStack(blocks['topology'])
     const message = `this block configures the ${stack} stack, but the topology is a ${whole.stack} stack. Use --topology standard, or move the block to stacks.${stack}.topology.`
     return { runbook: null, problems: [{ path: ['topology'], message, atKey: true }] }
   }
-  const draft = whole === null ? draftTopology(blocks['topology']) : { settings: {}, topology: whole, problems: [] }
+  const misplaced = wrongStackProblems(blocks['topology']).map((each) => ({
+    ...each,
+    path: ['topology', ...each.path],
+  }))
+  if (misplaced.length > 0) return { runbook: null, problems: misplaced }
+  const rules = rulesFor(blocks['topology'])
+  const draft =
+    whole === null ? rules.draftTopology(blocks['topology'], folder) : { settings: {}, topology: whole, problems: [] }
   const stated = statedDefaults.parse(whole === null ? { ...options.topology } : {})
   if (draft !== null) {
     blocks['topology'] = draft.settings
     const timeout = `${stated.timeout ?? describeStack(draft.topology).defaults.timeout}ms`
     if (isMapping(blocks['load'])) blocks['load'] = { from: areasOf(draft.topology), timeout, ...blocks['load'] }
   }
-  const parsed = runbookFile.safeParse(plain)
-  const malformed = withSiteProblems(draft, plain, parsed.success ? [] : problemsOf(runbookFile, plain, parsed.error))
+  const shape = runbookFile.extend({ topology: rules.schema })
+  const parsed = shape.safeParse(plain)
+  const malformed = withSiteProblems(draft, plain, parsed.success ? [] : problemsOf(shape, plain, parsed.error))
   if (!parsed.success || malformed.length > 0) return { runbook: null, problems: malformed }
   const topology = whole ?? withResolvedLinks(parsed.data.topology, draft)
   const incomplete = completionProblems(parsed.data, topology)

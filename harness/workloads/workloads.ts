@@ -1,38 +1,111 @@
-// Each workload defines data loss and its own checks. testbed/client/ generates its operations.
-import type { Check } from '#protocol/journal.ts'
-import type { WorkloadName } from '#protocol/workload.ts'
-import type { History } from '#harness/measure/history/history.ts'
-import { identityOf, type AckedWrite } from '#harness/measure/history/operations.ts'
-import type { FinalReads } from '#harness/measure/record/record.ts'
-import { checkZeroCount, countOrLowerBound } from '#harness/runbook/objectives.ts'
-import { checkCounterTotals } from './counters.ts'
+// Determines what became of a drill's writes, by the rules of its workload. testbed/client/ generates the operations.
+import { type Anomaly, type Consistency, lossKindsOf } from '#protocol/consistency.ts'
+import { describeMissingOperations, loadSpan, type OperationAudit } from '#harness/measure/history/collection.ts'
+import { identityOf, sinceMs, toClientOperation, type AckedWrite } from '#harness/measure/history/operations.ts'
+import { faultEnds, faultSpans } from '#harness/measure/incidents/causes.ts'
+import type { DrillRecord } from '#harness/measure/record/record.ts'
+import { describeStack } from '#harness/stack.ts'
+import { checkConsistency, type ConsistencyInput } from './check.ts'
 
-interface Workload {
-  /** Selects the lost writes, in the same order; null if the final reads cannot decide. */
-  readonly lostWrites: (acks: readonly AckedWrite[], reads: FinalReads) => readonly AckedWrite[] | null
-  /** Keys of writes that took effect although they were reported as failed; null if the final reads cannot decide. */
-  readonly appliedRejections: (history: History) => readonly string[] | null
-  readonly checks: (history: History) => readonly Check[]
+export interface WorkloadResult {
+  /** Sorted by completion time; null if the final reads cannot decide. */
+  readonly lost: readonly AckedWrite[] | null
+  /** For `set`: the keys of writes that took effect although they were reported as failed, if the primary was read. */
+  readonly appliedRejections?: readonly string[]
+  /** For a shared workload: the reason why `lost` is null or may be incomplete. */
+  readonly lossDoubt?: string | undefined
+  readonly consistency?: Consistency
+  readonly anomalies?: readonly Anomaly[]
+}
+
+type Evidence = Omit<ConsistencyInput, 'workload' | 'heals'>
+
+/** Includes operations that were sent just after the load had ended, because the final values reflect them. */
+export function sharedEvidence(record: DrillRecord, account: OperationAudit): Evidence {
+  const late = record.operations.filter(({ area, seq }) => seq >= (record.load?.areas[area]?.planned ?? Infinity))
+  const operations = [...account.operations, ...late.map((each) => toClientOperation(each, record.originNs))]
+  return { operations, replicas: record.finalReads.replicas, missing: describeMissingOperations(account) }
+}
+
+/** The periods without a foreground fault that begin during the method. */
+function healsOf(record: DrillRecord): ConsistencyInput['heals'] {
+  const method = record.steps.filter(({ at }) => at.startsWith('method'))
+  const endMs = Math.max(...method.map(({ toNs }) => sinceMs(record.originNs, toNs)))
+  const ends = new Map(faultEnds(record).map(({ fault, fromMs }) => [fault, fromMs]))
+  const spans = faultSpans(record).filter(({ fault }) => !fault.background)
+  return spans.flatMap(({ fault }) => {
+    const atMs = ends.get(fault) ?? Infinity
+    const remaining = spans.filter((each) => (ends.get(each.fault) ?? Infinity) > atMs)
+    const untilMs = Math.min(loadSpan(record).toMs, ...remaining.map(({ fromMs }) => fromMs))
+    return atMs < Math.min(untilMs, endMs) ? { atMs, untilMs } : []
+  })
+}
+
+/**
+ * A rollback also discards the puts that a lost put had overwritten. On a key with a loss, only the ancestors of the
+ * final value survived. Returns the other puts, or null if the ancestry has a gap.
+ */
+function rolledBack({ operations, replicas }: Evidence, lost: readonly AckedWrite[]) {
+  const keys = new Set(lost.map(({ key }) => key))
+  const puts = new Map(operations.flatMap((put) => (put.type === 'put' && keys.has(put.key) ? [[put.value, put]] : [])))
+  const kept = new Set(
+    [...(replicas?.values() ?? [])].flatMap((all) => [...keys].flatMap((key) => all?.get(key) ?? [])),
+  )
+  for (const value of kept) {
+    const replaced = puts.get(value)?.replaced
+    if (replaced === undefined) return null
+    for (const each of replaced) kept.add(each)
+  }
+  return [...puts.values()].filter(({ value }) => !kept.has(Number(value)))
+}
+
+/** In a linearizable history that includes every final value, each undecided put was legitimately overwritten. */
+function withLinearizability(found: Consistency, { linearizability }: DrillRecord): Consistency {
+  const result = { ...structuredClone(found), ...(linearizability && { linearizability }) }
+  const diverged = found.counts['diverged-keys']
+  if (linearizability?.isLinearizable === true && diverged?.count === 0 && diverged.reason === null)
+    for (const tally of [result.lostUpdates, ...lossKindsOf.register.flatMap((kind) => result.counts[kind] ?? [])])
+      tally.reason = null
+  return result
 }
 
 /** Every write adds a new key, so exactly the executed writes must be present at the end. */
-const set: Workload = {
-  lostWrites(acks, reads) {
-    const present = reads.primary?.ids ?? reads.primary?.keys
-    return present === undefined ? null : acks.filter((ack) => !present.has(identityOf(ack, reads)))
-  },
-  appliedRejections({ operations, record }) {
-    const { primary } = record.finalReads
-    const rejected = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'failed')
-    return primary === null ? null : rejected.map(({ key }) => key).filter((key) => primary.keys.has(key))
-  },
-  checks(history) {
-    const applied = countOrLowerBound(history.missing, set.appliedRejections(history)?.length ?? null)
-    return [checkZeroCount('no rejected write applied', applied, 'rejected writes that were applied')]
-  },
+function checkSet(
+  { finalReads }: DrillRecord,
+  { operations }: OperationAudit,
+  acks: readonly AckedWrite[],
+): WorkloadResult {
+  if (finalReads.primary === null) return { lost: null }
+  const { keys, ids = keys } = finalReads.primary
+  const rejected = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'failed')
+  return {
+    lost: acks.filter((ack) => !ids.has(identityOf(ack, finalReads))),
+    appliedRejections: rejected.map(({ key }) => key).filter((key) => keys.has(key)),
+  }
 }
 
-export const workloads: Readonly<Record<WorkloadName, Workload>> = {
-  set,
-  counter: { ...set, checks: (history) => [checkCounterTotals(history), ...set.checks(history)] },
+export function checkWorkload(
+  record: DrillRecord,
+  account: OperationAudit,
+  acks: readonly AckedWrite[],
+): WorkloadResult {
+  const { workload } = record.runbook.load
+  if (workload === 'set') return checkSet(record, account, acks)
+  const evidence = sharedEvidence(record, account)
+  const { lost, conflicts, anomalies, ...found } = checkConsistency({ ...evidence, workload, heals: healsOf(record) })
+  const consistency = withLinearizability(found.consistency, record)
+  const result = (writes: readonly unknown[], doubt: string | null): WorkloadResult => {
+    const gone = new Set(writes)
+    return { consistency, anomalies, lost: lost && acks.filter((ack) => gone.has(ack)), lossDoubt: doubt ?? undefined }
+  }
+  const { reason } = consistency.lostUpdates
+  if (lost === null) return result([], reason)
+  // Conflicts are normal without a primary. With one, they show that it lost a put.
+  if (workload !== 'register' || !describeStack(record.runbook.topology).hasPrimary) return result(lost, null)
+  const proven = [...lost, ...conflicts]
+  // If no two puts replaced the same value, they fit one log in which unknown puts overwrote the undecided ones.
+  const predecessors = new Set(acks.flatMap(({ key, replaced }) => (replaced ? `${key} ${replaced.join()}` : [])))
+  if (proven.length === 0 && predecessors.size === acks.length) return result([], null)
+  const others = rolledBack(evidence, proven)
+  return result(others ?? proven, reason ?? (others === null ? 'overwritten puts may have been lost too' : null))
 }

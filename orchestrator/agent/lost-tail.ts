@@ -13,7 +13,14 @@ const transactionsQuery = `SELECT xid::text FROM pg_get_wal_records_info($1::pg_
 const walFilesQuery = 'SELECT name FROM pg_ls_waldir()'
 
 /** Rows carry the id of the transaction that wrote them last. */
-const ordersQuery = `SELECT to_jsonb(orders) AS row FROM orders WHERE xmin::text = ANY ($1) ORDER BY created_at, id`
+async function rowsWrittenBy(
+  session: Session,
+  table: string,
+  ids: readonly string[],
+): Promise<Record<string, unknown>[]> {
+  const text = `SELECT to_jsonb(${table}) AS row FROM ${table} WHERE xmin::text = ANY ($1) ORDER BY created_at, id`
+  return (await session.query(text, [ids])).rows.map((row) => row['row'] as Record<string, unknown>)
+}
 
 /** Ids of the transactions that committed between two LSNs; null: Postgres has removed some of that WAL. */
 async function committed(session: Session, fromLsn: string, toLsn: string): Promise<string[] | null> {
@@ -32,7 +39,7 @@ async function committedInRemainingWal(session: Session, toLsn: string): Promise
 }
 
 /**
- * Exports the number of transactions between two LSNs and this node's version of the `orders` rows that they wrote.
+ * Exports the number of transactions between two LSNs and this node's version of their orders and item writes.
  * @returns null if there are none
  */
 export async function exportTail(
@@ -46,7 +53,7 @@ export async function exportTail(
   const all = await committed(session, fromLsn, toLsn)
   const ids = all ?? (await committedInRemainingWal(session, toLsn))
   if (all?.length === 0) return null
-  const orders = await session.query(ordersQuery, [ids])
+  const itemWrites = await rowsWrittenBy(session, 'item_writes', ids)
   const tail: ExportedTail = {
     name: `${region}-epoch-${epoch}-${fromLsn.replace('/', '_')}-${toLsn.replace('/', '_')}`,
     region,
@@ -55,7 +62,8 @@ export async function exportTail(
     toLsn,
     whole: all !== null,
     transactions: ids.length,
-    orders: orders.rows.map((row) => row['row'] as Record<string, unknown>),
+    orders: await rowsWrittenBy(session, 'orders', ids),
+    ...(itemWrites.length > 0 && { itemWrites }),
   }
   await mkdir(exports, { recursive: true })
   await writeDurably(`${exports}/${tail.name}.json`, JSON.stringify(tail, null, 2))

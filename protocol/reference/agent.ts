@@ -163,5 +163,7 @@ export const exportedTail = z.object({
   whole: z.boolean().default(true),
   transactions: z.number(),
   orders: z.array(z.record(z.string(), z.unknown())),
+  /** Rows of `item_writes`, if a shared workload wrote any. */
+  itemWrites: z.array(z.record(z.string(), z.unknown())).optional(),
 })
 export type ExportedTail = z.infer<typeof exportedTail>

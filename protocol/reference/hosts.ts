@@ -1,6 +1,5 @@
-// The hosts of the reference stack and their addresses.
-// Each site has a /24 network. From site k, host h of site j has the last octet 16j+h in k's network.
-import { isRemoteArea, type Layout, siteIndex, sitesOf } from '../layout.ts'
+// The hosts of the reference stack and their host numbers (../site-networks.ts).
+import { isRemoteArea, type Layout, sitesOf } from '../layout.ts'
 import type { LinkClass, Region, Site } from '../sites.ts'
 import type { Placement } from './placement.ts'
 import { type StoreName, storeNames, stores } from './stores.ts'
@@ -36,18 +35,9 @@ export const witnessHosts = { etcd: regionHosts.etcd, controller: regionHosts.co
 /** Host numbers inside a client area. */
 export const areaHosts = { client: 1, resolver: 2, glb: 3 } as const
 
-/** Host numbers that exist in every site: Docker's own bridge (the network's gateway), and the WAN. */
-export const siteHosts = { bridge: 14, wan: 15 } as const
-
-/** Bits of a host's number: a site has 16 addresses in the /24 of each site, so that 15 sites fit into one. */
-export const hostBits = 4
-
 export type RegionHost = keyof typeof regionHosts
 
 export type AreaHost = keyof typeof areaHosts
-
-/** A layout with its addresses. `nets`: the prefix of each site's network, such as `198.18.0`, in the order of `sitesOf`. */
-export type AddressPlan = ReferenceLayout & Readonly<{ nets: readonly string[] }>
 
 export function hasObjectStores({ attachments, backups }: Pick<ReferenceLayout, 'attachments' | 'backups'>): boolean {
   return attachments === true || backups === true
@@ -90,26 +80,6 @@ export function serviceInstances(
   return sitesOf(layout).flatMap((site) =>
     names.filter((name) => name in hostsOf(layout, site)).map((service) => ({ service, site })),
   )
-}
-
-/**
- * Last octet of host `host` of `site`, the same as seen from every site.
- * Errors: RangeError if the host number is outside 1..15.
- */
-export function lastOctet(layout: ReferenceLayout, site: Site, host: number): number {
-  if (!Number.isInteger(host) || host < 1 || host >= 2 ** hostBits)
-    throw new RangeError(`host number ${host} is outside the range 1..15`)
-  return (siteIndex(layout, site) << hostBits) + host
-}
-
-/** The site that an address belongs to, given its last octet; undefined if there is none. */
-export function siteOfOctet(layout: ReferenceLayout, octet: number): Site | undefined {
-  return sitesOf(layout)[octet >> hostBits]
-}
-
-/** The IP address at which the site `seenFrom` reaches host number `host` of `site`. */
-export function addressOf(plan: AddressPlan, viewpoint: Site, site: Site, host: number): string {
-  return `${plan.nets[siteIndex(plan, viewpoint)]}.${lastOctet(plan, site, host)}`
 }
 
 /** The class of one end of a packet. The WAN itself and unknown hosts count as `app`. */

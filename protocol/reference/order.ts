@@ -1,5 +1,6 @@
 // The order service's public HTTP API and the events that it publishes.
 import { z } from 'zod'
+import { itemList } from './items.ts'
 
 /** POST /orders; header `idempotency-key` (8 to 128 printable characters) is required. */
 export const orderRequest = z.strictObject({
@@ -11,9 +12,15 @@ export type OrderRequest = z.infer<typeof orderRequest>
 
 /**
  * Acknowledges a write with 201, or with 200 for a repeated idempotency key. `region` and `epoch` describe this
- * acknowledgement, so for a repeated key they may differ from those stored with the order.
+ * acknowledgement, so for a repeated key they may differ from those stored with the order. Only POST /items returns
+ * `items`; an unrelated field of that name from a custom app is dropped.
  */
-export const orderReply = z.object({ id: z.uuid(), region: z.string(), epoch: z.number() })
+export const orderReply = z.object({
+  id: z.uuid(),
+  region: z.string(),
+  epoch: z.number(),
+  items: itemList.optional().catch(undefined),
+})
 export type OrderReply = z.infer<typeof orderReply>
 
 /**
@@ -29,7 +36,7 @@ const instant = z.string().transform((text, context) => {
 
 /**
  * GET /orders/:id. The header `x-firedrill-source` is `cache`, `app`, or `forwarded` if another region served the read
- * because the local app was unavailable. The header `x-firedrill-forwarded` prevents a second hop.
+ * because the local app was unavailable.
  */
 export const order = orderRequest.extend({
   id: z.uuid(),
@@ -39,8 +46,8 @@ export const order = orderRequest.extend({
 })
 export type Order = z.infer<typeof order>
 
-/** GET /customers/:customer/total: the total quantity ordered and the latest order's ID. Optional for custom apps. */
-export const orderTotal = z.object({ total: z.number().int(), latest: z.uuid().nullable() })
+/** GET /customers/:customer/total: the total quantity ordered. Optional for custom apps. */
+export const orderTotal = z.object({ total: z.number().int() })
 export type OrderTotal = z.infer<typeof orderTotal>
 
 /**
@@ -57,12 +64,14 @@ export const errorReply = z.object({
 })
 export type ErrorReply = z.infer<typeof errorReply>
 
+/** A gate serves a read with this header from its own region, and never forwards it. */
+export const forwardedHeader = 'x-firedrill-forwarded'
+
 /** 421, Misdirected Request (RFC 9110, 15.5.20). */
 export const misdirectedStatus = 421
 
 /** Records have the order ID as key and a JSON `orderEvent` as value. Other event types set the header `event-type`. */
 export const ordersTopic = 'orders'
-export const eventHeaders = { id: 'event-id', origin: 'origin-region', epoch: 'epoch', type: 'event-type' } as const
 export const orderEvent = z.object({ type: z.literal('order-placed'), eventId: z.uuid(), order })
 
 /** Redis keys of a region. */

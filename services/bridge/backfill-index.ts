@@ -1,6 +1,5 @@
 // Tracks the event IDs in the local Kafka during a backfill. Every source has every event, but each is copied only once.
-import { ordersPartitions } from '#protocol/reference/bus.ts'
-import { eventHeaders, ordersTopic } from '#protocol/reference/order.ts'
+import { bridgedPartitions, eventHeaders } from '#protocol/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { KafkaSession } from '#runtime/kafka.ts'
 
@@ -26,12 +25,12 @@ export class BackfillIndex {
   }
 
   /** Starts a backfill from `source`, loading the local event IDs if necessary. */
-  async begin(source: Region, local: KafkaSession, topicId: string): Promise<void> {
+  async begin(source: Region, local: KafkaSession, topic: string, topicId: string): Promise<void> {
     this.#sources.add(source)
     await this.takeTurn()
     try {
       if (this.#topicId === topicId) return
-      this.#ids = await readIds(local)
+      this.#ids = await readIds(local, topic)
       this.#topicId = topicId
     } finally {
       this.endTurn()
@@ -59,12 +58,12 @@ export class BackfillIndex {
   }
 }
 
-async function readIds(local: KafkaSession): Promise<Set<string>> {
+async function readIds(local: KafkaSession, topic: string): Promise<Set<string>> {
   const ids = new Set<string>()
-  for (let partition = 0; partition < ordersPartitions; partition += 1) {
-    const { first, end } = await local.offsets(ordersTopic, partition)
+  for (let partition = 0; partition < bridgedPartitions; partition += 1) {
+    const { first, end } = await local.offsets(topic, partition)
     for (let offset = first; offset < end;) {
-      const [fetched] = await local.fetch(ordersTopic, new Map([[partition, offset]]), 0)
+      const [fetched] = await local.fetch(topic, new Map([[partition, offset]]), 0)
       if (fetched === undefined || fetched.nextOffset === offset) break
       for (const record of fetched.records) ids.add(record.headers[eventHeaders.id] ?? '')
       offset = fetched.nextOffset

@@ -1,5 +1,5 @@
 // Replicates Kafka events into one region, with one copier per source region.
-import type { PositionsReply } from '#protocol/reference/bus.ts'
+import type { PositionsReply } from '#protocol/bridge.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'
@@ -9,9 +9,12 @@ import { BackfillIndex } from './backfill-index.ts'
 
 export interface BridgeOptions {
   readonly region: Region
-  /** The other regions, whose orders are copied. */
+  /** The other regions, whose events are copied. */
   readonly sources: readonly Region[]
+  readonly topic: string
   readonly open: OpenKafka
+  /** Replaces `open` for the brokers of the sources. */
+  readonly openSource?: OpenKafka
   readonly log: Log
   /** Returns the `host:port` of a region's Kafka broker. */
   readonly kafka?: (region: Region) => string
@@ -31,7 +34,9 @@ export class Bridge {
       (source) =>
         new Copier({
           source,
+          topic: options.topic,
           open: options.open,
+          openSource: options.openSource ?? options.open,
           authorities: { source: kafka(source), local: kafka(options.region) },
           knowledge: this.#knowledge,
           held,

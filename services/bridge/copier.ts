@@ -1,6 +1,5 @@
 // Runs the procedure in core/copy-steps.ts against real Kafka brokers.
-import { longPollMs, ordersPartitions, type BridgeSource } from '#protocol/reference/bus.ts'
-import { ordersTopic } from '#protocol/reference/order.ts'
+import { longPollMs, bridgedPartitions, type BridgeSource } from '#protocol/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type FetchedRecord, KafkaError, type KafkaSession, type OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'
@@ -12,7 +11,9 @@ import type { BackfillIndex } from './backfill-index.ts'
 
 export interface CopierOptions {
   readonly source: Region
+  readonly topic: string
   readonly open: OpenKafka
+  readonly openSource: OpenKafka
   readonly authorities: { readonly source: string; readonly local: string }
   readonly knowledge: SharedCopyState
   readonly held: BackfillIndex
@@ -74,32 +75,32 @@ export class Copier {
   }
 
   #commands(): CommandHandlers<CopyCommands<FetchedRecord>> {
-    const { source, open, authorities, held } = this.#options
+    const { source, topic, open, openSource, authorities, held } = this.#options
     const local = (): KafkaSession => opened(this.#local)
     const remote = (): KafkaSession => opened(this.#remote)
     return {
       openLocal: async () => {
         // Closing ends the long poll, so a local broker that has lost its data is refilled without delay.
         this.#local = await open(authorities.local, () => this.#close())
-        await this.#local.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
-        return (await this.#local.topic(ordersTopic))?.id ?? null
+        await this.#local.ensureTopic(topic, { partitions: bridgedPartitions, compacted: false })
+        return (await this.#local.topic(topic))?.id ?? null
       },
       readCheckpoint: () => readCheckpoint(local(), source),
       openSource: async () => {
-        this.#remote = await open(authorities.source)
-        const topic = await this.#remote.topic(ordersTopic)
-        if (topic === null) throw new KafkaError('unknown-topic', `region ${source} has no topic ${ordersTopic} yet`)
-        return { id: topic.id, log: await spansOf(this.#remote, topic.partitions) }
+        this.#remote = await openSource(authorities.source)
+        const found = await this.#remote.topic(topic)
+        if (found === null) throw new KafkaError('unknown-topic', `region ${source} has no topic ${topic} yet`)
+        return { id: found.id, log: await spansOf(this.#remote, topic, found.partitions) }
       },
-      beginFilling: (topicId) => held.begin(source, local(), topicId),
-      fetch: (offsets) => remote().fetch(ordersTopic, offsets, longPollMs),
+      beginFilling: (topicId) => held.begin(source, local(), topic, topicId),
+      fetch: (offsets) => remote().fetch(topic, offsets, longPollMs),
       takeTurn: () => held.takeTurn(),
       produce: async (copies) => {
-        await local().produce(ordersTopic, copies)
+        await local().produce(topic, copies)
       },
       writeCheckpoint: (checkpoint) => writeCheckpoint(local(), checkpoint),
       expectLocal: async () => {
-        await local().topic(ordersTopic)
+        await local().topic(topic)
       },
       pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
     }
@@ -111,6 +112,6 @@ function opened(session: KafkaSession | null): KafkaSession {
   return session
 }
 
-function spansOf(source: KafkaSession, partitions: number): Promise<LogSpan[]> {
-  return Promise.all(Array.from({ length: partitions }, (_, partition) => source.offsets(ordersTopic, partition)))
+function spansOf(source: KafkaSession, topic: string, partitions: number): Promise<LogSpan[]> {
+  return Promise.all(Array.from({ length: partitions }, (_, partition) => source.offsets(topic, partition)))
 }

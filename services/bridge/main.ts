@@ -1,5 +1,6 @@
 // Entry point of the bridge. Copies each data set's events from the other regions and reports its progress.
 import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#protocol/reference/data-set.ts'
+import { ordersTopic } from '#protocol/reference/order.ts'
 import { writeRegion } from '#protocol/reference/permit.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
@@ -17,7 +18,8 @@ const secrets = await loadSecrets(config)
 async function startBridge(dataSet: DataSet): Promise<void> {
   const log = createLog('bridge', config.logLevel, { site, dataSet: dataSet.name })
   const open = withTopicPrefix(topicPrefixOf(dataSet), openKafka)
-  const bridge = new Bridge({ region: site, sources: otherRegions({ regions: dataSet.replicas }, site), open, log })
+  const sources = otherRegions({ regions: dataSet.replicas }, site)
+  const bridge = new Bridge({ region: site, sources, topic: ordersTopic, open, log })
   const control = createControlListener(secrets.control)
   control.get('/positions', async () => bridge.positions())
   control.put('/write-region', async (incoming, reply) => {

@@ -3,7 +3,8 @@ import * as dnsPacket from 'dns-packet'
 import type { Answer, OptAnswer, Packet, PacketOpt, Question, SoaAnswer, StringAnswer } from 'dns-packet'
 import { dnsNamesOf, dnsZone as zone } from '#protocol/dns.ts'
 import { siteIndex } from '#protocol/layout.ts'
-import { type AddressPlan, addressOf, siteOfOctet, regionHosts } from '#protocol/reference/hosts.ts'
+import { regionHosts } from '#protocol/reference/hosts.ts'
+import { type AddressPlan, addressOf, siteOfOctet } from '#protocol/site-networks.ts'
 import { type Region, type Site } from '#protocol/sites.ts'
 
 /** UDP payload that we offer and never exceed (DNS flag day 2020: no fragments). */

@@ -2,15 +2,13 @@
 import { setTimeout } from 'node:timers/promises'
 import { request } from 'undici'
 import { z } from 'zod'
-import { errorReply, misdirectedStatus, orderReply } from '#protocol/reference/order.ts'
+import { errorReply, forwardedHeader, misdirectedStatus, orderReply } from '#protocol/reference/order.ts'
 import { createKeepAlivePool } from '#runtime/http.ts'
 import type { ForwardResult } from './core/gate-commands.ts'
 import { type ReadResponse, toReadResponse, type WriteRequest } from './region-app.ts'
 
 /** Header with the time in ms that the receiving gate may wait to become ready for writes. */
 export const holdHeader = 'x-firedrill-hold-ms'
-/** Marks a forwarded read, which must not be forwarded again. */
-export const forwardedHeader = 'x-firedrill-forwarded'
 /** Delay before also querying the next region. It exceeds a normal cross-region read. */
 const nextAfterMs = 200
 

@@ -1,7 +1,8 @@
 // The region's consumer: applies each event of the region's Kafka exactly once to the projection in the region's Redis.
 // Effect, event id and position change in one Lua call; a Redis without our position has lost its data and is rebuilt.
-import { bridgeHeaders, longPollMs, ordersPartitions, type BusReply } from '#protocol/reference/bus.ts'
-import { eventHeaders, orderEvent, ordersTopic, redisKeys } from '#protocol/reference/order.ts'
+import { type BusReply } from '#protocol/reference/bus.ts'
+import { bridgeHeaders, longPollMs, bridgedPartitions, eventHeaders } from '#protocol/bridge.ts'
+import { orderEvent, ordersTopic, redisKeys } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { KafkaError, type FetchedPartition, type FetchedRecord, type OpenKafka } from '#runtime/kafka.ts'
 import type { Log } from '#runtime/log.ts'
@@ -132,7 +133,7 @@ export class Projection {
     const { openKafka, kafka, log, redis } = this.#options
     const session = await openKafka(kafka)
     this.#close = () => session.close()
-    await session.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
+    await session.ensureTopic(ordersTopic, { partitions: bridgedPartitions, compacted: false })
     const topic = await session.topic(ordersTopic)
     if (topic === null) throw new KafkaError('unknown-topic', `Kafka topic ${ordersTopic} does not exist`)
     const offsets = await redis.eval(beginScript, 2, redisKeys.position, redisKeys.epoch, topic.id, topic.partitions)

@@ -7,7 +7,8 @@ import type { Region } from '#protocol/sites.ts'
 import type { WriteResponse } from './core/gate-commands.ts'
 import type { Readiness } from './core/readiness.ts'
 import { maxForwardedDelayMs } from './core/write-path.ts'
-import { forwardedHeader, holdHeader } from './forward.ts'
+import { holdHeader } from './forward.ts'
+import { forwardedHeader } from '#protocol/reference/order.ts'
 import { type ReadResponse, parseRefusal, type WriteRequest } from './region-app.ts'
 
 export interface ReadResult {

@@ -1,6 +1,7 @@
 // Runs core/relay-steps.ts, which publishes events from the Postgres outbox to the local Kafka.
-import { ordersPartitions, partitionOf, positionsReply, type BusReply } from '#protocol/reference/bus.ts'
-import { eventHeaders, ordersTopic } from '#protocol/reference/order.ts'
+import { partitionOf, type BusReply } from '#protocol/reference/bus.ts'
+import { bridgedPartitions, positionsReply, eventHeaders } from '#protocol/bridge.ts'
+import { ordersTopic } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
 import { call } from '#runtime/http.ts'
@@ -124,7 +125,7 @@ export class Relay {
       openKafka: async () => {
         const { openKafka, kafka } = this.#options
         this.#kafka = await openKafka(kafka)
-        await this.#kafka.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
+        await this.#kafka.ensureTopic(ordersTopic, { partitions: bridgedPartitions, compacted: false })
         return (await this.#kafka.topic(ordersTopic))?.id ?? ''
       },
       areKept: (places) => areRecordsRetained(this.#openKafka(), places),

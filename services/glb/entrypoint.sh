@@ -1,13 +1,14 @@
 #!/bin/sh
-# Generates the HAProxy configuration for one client area and runs HAProxy. /etc/hosts must define gate.<region>.
-#   FIREDRILL_BACKENDS  each data set with its home region and its regions, nearest first (orders:a:b,a,c stock:b:b,c);
-#                       see protocol/reference/data-set.ts for ports
+# Generates the HAProxy configuration for one client area and runs HAProxy. Set one of the first two variables.
+#   FIREDRILL_BACKENDS    each data set with its home region and its regions, nearest first (orders:a:b,a,c stock:b:b,c).
+#                         Routes follow the readiness of gate.<region>; see protocol/reference/data-set.ts for ports.
+#   FIREDRILL_SERVERS     HTTP servers, nearest first (app.b:8080 app.a:8080). The first that passes GET /healthz is used.
+#   FIREDRILL_TIMEOUT_MS  how long a server may take to respond; by default slightly above the gate's 2.5 s write timeout
 set -eu
-: "${FIREDRILL_BACKENDS:?not set; set it to each data set with its home and its regions, such as orders:a:b,a,c}"
+[ -n "${FIREDRILL_SERVERS:-}" ] ||
+  : "${FIREDRILL_BACKENDS:?not set; set it to each data set with its home and its regions, such as orders:a:b,a,c}"
 
 regions_of() { echo "${1##*:}" | tr , ' '; }
-# The first data set is in every region.
-everywhere=$(regions_of "${FIREDRILL_BACKENDS%% *}")
 
 for_each_data_set() { # command
   port=8080
@@ -31,7 +32,6 @@ initial_routes() {
   echo "$name.writes $home"
   echo "$name.reads ${order%% *}"
 }
-for_each_data_set initial_routes >$routes
 
 # A route change closes no connection: a write that is held during a switchover must still be answered.
 proxies() {
@@ -47,6 +47,35 @@ END
   done
 }
 
+# A check must connect within `inter`, which needs only the server's kernel, and then has a second for the response. Two
+# failures in a row therefore detect a lost region in about a second, but tolerate a busy server.
+checked_proxy() {
+  set -- $FIREDRILL_SERVERS
+  cat <<END
+listen regions
+  bind :8080
+  monitor-uri /all-healthy
+  monitor fail if { nbsrv(regions) lt $# }
+  balance first
+  option httpchk GET /healthz
+  timeout check 1s
+END
+  interval=400ms
+  for server; do
+    echo "  server ${server%:*} $server check inter $interval fastinter 100ms fall 2 rise 5"
+    interval=1s
+  done
+}
+
+if [ -n "${FIREDRILL_SERVERS:-}" ]; then
+  lua='' sections=$(checked_proxy)
+else
+  for_each_data_set initial_routes >$routes
+  # The first data set is in every region.
+  lua="lua-load $(dirname "$0")/steering.lua $routes $(regions_of "${FIREDRILL_BACKENDS%% *}")"
+  sections=$(for_each_data_set proxies)
+fi
+
 # Each connection needs two file descriptors, and HAProxy does not start if the limit (sometimes 1,024) is too low.
 connections=4000
 files=$(ulimit -Hn)
@@ -58,7 +87,7 @@ global
   nbthread 1
   maxconn $connections
   stats socket ipv4@127.0.0.1:9999 level operator
-  lua-load $(dirname "$0")/steering.lua $routes $everywhere
+  $lua
 
 defaults
   mode http
@@ -69,8 +98,7 @@ defaults
   # Never retry, so that each operation is exactly one attempt.
   retries 0
   timeout connect 1s
-  # Slightly above the 2.5 s write timeout of the gate.
-  timeout server 2900ms
+  timeout server ${FIREDRILL_TIMEOUT_MS:-2900}ms
   timeout client 10s
   timeout http-request 10s
   timeout http-keep-alive 60s
@@ -84,6 +112,6 @@ $(own_error 502 unknown 'the region closed the connection before responding')
 $(own_error 503 failed 'no connection to the region')
 $(own_error 504 unknown 'the region did not respond in time')
 
-$(for_each_data_set proxies)
+$sections
 END
 exec haproxy -db -f /tmp/haproxy.cfg

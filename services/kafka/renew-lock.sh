@@ -1,7 +1,7 @@
 #!/bin/sh
-# Regenerates jars.lock from pom.xml. Run it after changing a version there. Requires mvn.
+# Regenerates jars.lock from pom.xml in the given folder (default: this one). Run it after changing a version. Requires mvn.
 set -eu
-here=$(cd "$(dirname "$0")" && pwd)
+here=$(cd "${1:-$(dirname "$0")}" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mvn -B -ntp -f "$here/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \

@@ -89,7 +89,7 @@ CREATE TABLE orders (
   touched_at timestamptz NOT NULL DEFAULT now()
 );
 
--- Supports the query for a customer's total.
+-- Supports the query for a customer's total, and moving a user.
 CREATE INDEX ON orders (customer);
 
 -- The content is in the object stores, under a key built from these columns (docs/decisions/016). There is no foreign key
@@ -112,6 +112,53 @@ CREATE TABLE outbox (
   created_at timestamptz NOT NULL DEFAULT now()
 );
 
+-- The data of the shared workloads (protocol/reference/items.ts).
+CREATE TABLE items (
+  id bigint PRIMARY KEY GENERATED ALWAYS AS IDENTITY,
+  key text NOT NULL,
+  item bigint NOT NULL,
+  value bigint NOT NULL,
+  previous bigint,
+  UNIQUE (key, item)
+);
+
+-- Makes writes to items idempotent, because a gate may send a write again during a failover.
+CREATE TABLE item_writes (
+  id uuid PRIMARY KEY DEFAULT gen_random_uuid(),
+  idempotency_key text NOT NULL UNIQUE,
+  key text NOT NULL,
+  action text NOT NULL,
+  items jsonb NOT NULL,
+  replaced jsonb NOT NULL DEFAULT '[]',
+  created_at timestamptz NOT NULL DEFAULT now()
+);
+
+CREATE FUNCTION read_items(of_key text) RETURNS jsonb LANGUAGE sql STABLE
+RETURN (SELECT coalesce(jsonb_agg(ARRAY[item, value] ORDER BY item), '[]') FROM items WHERE key = of_key);
+
+-- A repeated request changes nothing and returns the first result. Rows are locked in a fixed order to avoid deadlocks.
+CREATE FUNCTION write_items(request text, of_key text, verb text, pairs jsonb,
+  OUT write_id uuid, OUT region text, OUT epoch integer, OUT old_items jsonb)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = public, pg_temp AS $$
+BEGIN
+  SELECT begun.region, begun.epoch INTO region, epoch FROM firedrill.begin_write() AS begun;
+  INSERT INTO item_writes (idempotency_key, key, action, items) VALUES (request, of_key, verb, pairs) ON CONFLICT DO NOTHING;
+  IF FOUND AND verb = 'delete' THEN
+    DELETE FROM items WHERE key = of_key AND item IN (SELECT pair[0]::bigint FROM jsonb_array_elements(pairs) AS pair);
+  ELSIF FOUND THEN
+    WITH written AS (
+      INSERT INTO items (key, item, value)
+      SELECT of_key, pair[0]::bigint, pair[1]::bigint FROM jsonb_array_elements(pairs) AS pair ORDER BY 2
+      ON CONFLICT (key, item) DO UPDATE
+      SET value = excluded.value + CASE verb WHEN 'increase' THEN items.value ELSE 0 END, previous = items.value
+      RETURNING item, previous
+    )
+    SELECT jsonb_agg(ARRAY[item, previous]) INTO old_items FROM written WHERE verb = 'put' AND previous IS NOT NULL;
+    UPDATE item_writes SET replaced = old_items WHERE idempotency_key = request AND old_items IS NOT NULL;
+  END IF;
+  SELECT id, replaced INTO write_id, old_items FROM item_writes WHERE idempotency_key = request;
+END $$;
+
 -- Target of the gate's probe commits. A primary is ready for writes once a probe commit reaches a quorum.
 CREATE TABLE firedrill.probe (
   id boolean PRIMARY KEY DEFAULT true CHECK (id),
@@ -124,10 +171,12 @@ GRANT SELECT ON firedrill.epoch TO app, firedrill;
 GRANT SELECT, UPDATE ON firedrill.probe TO firedrill;
 GRANT SELECT, DELETE ON outbox TO firedrill;
 -- For the final reads of a drill.
-GRANT SELECT ON orders, attachments TO firedrill;
+GRANT SELECT ON orders, attachments, items, item_writes TO firedrill;
 -- The app cannot set region or epoch; the database assigns them.
-GRANT SELECT ON orders TO app;
+GRANT SELECT ON orders, items TO app;
 GRANT INSERT (id, idempotency_key, customer, item, quantity), UPDATE (touched_at) ON orders TO app;
 GRANT SELECT (seq), INSERT (event_id, order_id, type, payload) ON outbox TO app;
 GRANT SELECT, INSERT (order_id, sha256), UPDATE (epoch) ON attachments TO app;
+REVOKE EXECUTE ON FUNCTION write_items FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION write_items TO app;
 GRANT USAGE ON SEQUENCE outbox_seq_seq TO app;

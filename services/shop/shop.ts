@@ -11,6 +11,7 @@ import {
   type OrderTotal,
 } from '#protocol/reference/order.ts'
 import { withHomeCheck } from './at-home.ts'
+import { addItems } from './items.ts'
 import type { Pools } from './pools.ts'
 import { throwUnavailable, write } from './write.ts'
 
@@ -26,7 +27,7 @@ UNION ALL SELECT id, customer, NULL, NULL, NULL, NULL, NULL FROM firedrill.moved
 WHERE id = $1 AND NOT firedrill.is_at_home(customer)`
 
 const sumOrders = `
-SELECT coalesce(sum(quantity), 0)::integer AS total, (array_agg(id ORDER BY created_at DESC))[1] AS latest FROM orders
+SELECT coalesce(sum(quantity), 0)::integer AS total FROM orders
 WHERE customer = $1 HAVING firedrill.is_at_home($1)`
 
 // Inserts the order and its event atomically. A repeated idempotency key returns the existing order.
@@ -46,7 +47,10 @@ SELECT placed.id, begun.region, begun.epoch, "isNew", (customer, item, quantity)
 export const warmUpSql = `EXPLAIN (GENERIC_PLAN) ${placeOrder}; SELECT firedrill.begin_write() WHERE pg_is_in_recovery()`
 
 export function createShop({ reads, writes }: Pools): FastifyInstance {
-  const shop = fastify({ ajv: { customOptions: { coerceTypes: false, removeAdditional: false } } })
+  const shop = fastify({
+    routerOptions: { maxParamLength: 500 },
+    ajv: { customOptions: { coerceTypes: false, removeAdditional: false } },
+  })
 
   shop.get('/livez', () => ({ alive: true }))
 
@@ -79,5 +83,6 @@ export function createShop({ reads, writes }: Pools): FastifyInstance {
     }),
   )
 
+  addItems(shop, { reads, writes })
   return shop
 }

@@ -1,8 +1,10 @@
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { globSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { loadRunbooks } from '#harness/runbook/validate.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { loadDefinition } from './definition.ts'
@@ -103,6 +105,32 @@ test('gives each client its local host, and finds the members behind load balanc
     clients[1]?.members.map((each) => [each.service, new URL(each.url).host]),
     [['db2', 'db2:5432']],
   )
+  assert.deepEqual(
+    clients[1]?.replicas.map((each) => new URL(each.url).host),
+    ['db1:5432', 'db2:5432', 'db3:5432'],
+  )
+})
+
+test('the driver determines the workloads and consistency levels', async (context) => {
+  const all = 'set,register,counter,or-set,bank'
+  for (const [workload, expected] of Object.entries({
+    'postgres://db1': [all, ''],
+    'etcd://db1': [all, 'linearizable,serializable'],
+    '{ image: x, command: [x], workloads: [bank], consistency: [QUORUM, ONE] }': ['set,bank', 'QUORUM,ONE'],
+    '{ write: { post: "http://db1/{key}" }, read: { get: "http://db1/{key}" } }': ['set', ''],
+  })) {
+    const folder = writeProject(context, topology(url, `${workload}\nprimary: none\nmembers: [db1, db2]`))
+    const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
+    const { workloads, consistencyLevels } = composeStack.describe(definition.topology)
+    assert.deepEqual([workloads, consistencyLevels].map(String), expected)
+  }
+})
+
+test("the etcd example's runbooks are valid", async () => {
+  const definition = await loadDefinition(join(checkout, 'examples/etcd/topology.yaml'), {})
+  const paths = globSync(join(checkout, 'examples/etcd/runbooks/*.yaml'))
+  const { valid, problems } = await loadRunbooks(paths, { set: [], canApprove: false, topology: definition.topology })
+  assert.deepEqual([valid.length, problems], [2, []])
 })
 
 test('finds passwords in variables, URLs, options and headers', () => {

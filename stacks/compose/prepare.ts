@@ -1,6 +1,7 @@
 // Turns a compose stack's definition into the compose file and the startup procedure of a world.
 import { hash } from 'node:crypto'
 import type { PrepareContext, PreparedStack } from '#world/deployment.ts'
+import { buildImages, imageNames } from '#world/images/build-images.ts'
 import { networkNames } from './addresses.ts'
 import { mountedFileVersions, planCopies } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'
@@ -18,6 +19,9 @@ export async function prepareStack(
   const { docker } = context.engine
   const project = await resolveProject(definition, context)
   const copies = planCopies(project, definition.outline)
+  const named = new Set(Object.values(project.services).map(({ image }) => image))
+  const bundled = imageNames.filter((name) => named.has(`firedrill-${name}`))
+  if (bundled.length > 0) await buildImages(context.engine, context.config, bundled, context.signal)
   const images = await obtainImages(definition, project, context)
   const secrets = [...new Set([...definition.secrets, ...findSecrets(project.services)])]
   const { DockerRootDir: dockerRoot } = (await docker.info()) as { readonly DockerRootDir: string }

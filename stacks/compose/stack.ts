@@ -3,7 +3,7 @@ import type { DataSetAdapter, Stack } from '#harness/stack.ts'
 import { ports } from '#protocol/sites.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 import { loadDefinition } from './definition.ts'
-import { readFinalState } from './final-reads.ts'
+import { readFinalKeys } from '#harness/drill/final-keys.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './startup.ts'
@@ -24,7 +24,7 @@ function adapterFor(world: ComposeWorld): DataSetAdapter {
       return (needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems).map(({ message }) => message)
     },
     roles: async () => ({ members: await readMembers(world) }),
-    beginDrill: () => Promise.resolve((context) => readFinalState(world, context)),
+    beginDrill: () => Promise.resolve((context) => readFinalKeys(world, 'client', context)),
   }
 }
 
@@ -61,7 +61,8 @@ export const composeStack: Stack<ComposeTopology> = {
     label: topology.label,
     summary: summarize(topology),
     stores: [{ name: 'database', label: 'Database' }],
-    workloads: ['set'],
+    workloads: topology.workloads,
+    consistencyLevels: topology.consistencyLevels,
     hasPrimary: topology.roleProbe !== 'none',
     hasEpochs: false,
     commands: [],

@@ -4,6 +4,7 @@ import { lineOfText } from '#protocol/names.ts'
 import { runbookDefaultsShape } from '#protocol/runbook.ts'
 import { areaName, regionName } from '#protocol/sites.ts'
 import { positiveDurationText } from '#protocol/values.ts'
+import { workloadNames } from '#protocol/workload.ts'
 import { permissions } from './outline.ts'
 
 const names = z.array(z.string())
@@ -37,6 +38,8 @@ const httpWorkload = z.strictObject({
 const commandWorkload = z
   .strictObject({
     command: argv,
+    workloads: z.array(z.enum(workloadNames)).default([]),
+    consistency: z.array(lineOfText).default([]),
     image: z.string().optional(),
     service: z.string().optional(),
     build: z.string().optional(),

@@ -3,6 +3,7 @@ import { areasOf } from '#protocol/layout.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
+import type { WorkloadName } from '#protocol/workload.ts'
 import type { Service } from '#world/deployment.ts'
 
 /** One container of the user's compose file. */
@@ -29,6 +30,8 @@ export type ComposeTopology = Topology &
     instances: readonly Instance[]
     /** A database URL's scheme, `http` or `command`. */
     driver: string
+    workloads: readonly WorkloadName[]
+    consistencyLevels: readonly string[]
     /** How a member's role is determined: by the load client in its region, by a command, or not at all. */
     roleProbe: 'client' | 'exec' | 'none'
     defaults: RunbookDefaults

@@ -1,8 +1,9 @@
 // Derives each load client's driver settings, and the database members, from a topology's `workload`.
 import { memberUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
-import type { DriverSettings } from '#protocol/driver.ts'
+import { type DriverSettings, etcdLevels } from '#protocol/driver.ts'
 import { areasOf, type Layout, mapSites, nearestRegion } from '#protocol/layout.ts'
 import type { Area, Region } from '#protocol/sites.ts'
+import { workloadNames } from '#protocol/workload.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Outline } from './outline.ts'
@@ -76,7 +77,7 @@ function driverFor(context: Context, region: Region): DriverSettings {
   if ('command' in workload) {
     if (workload.service !== undefined && !outline.services.has(workload.service))
       reject(file, ['workload', 'service'], `the compose file has no active service "${workload.service}"`)
-    return { kind: 'command' }
+    return { kind: 'command', workloads: workload.workloads }
   }
   const { write, read, verify } = workload
   const template = (name: 'write' | 'read') => {
@@ -140,6 +141,14 @@ function findMembers(context: Context, urls: readonly string[]): readonly Member
   )
 }
 
+/** Every driver runs `set`, because the readiness check uses it. */
+function capabilitiesOf({ workload }: TopologySettings): Pick<ComposeTopology, 'workloads' | 'consistencyLevels'> {
+  if (typeof workload === 'string')
+    return { workloads: workloadNames, consistencyLevels: workload.startsWith('etcd:') ? etcdLevels : [] }
+  if (!('command' in workload)) return { workloads: ['set'], consistencyLevels: [] }
+  return { workloads: [...new Set(['set', ...workload.workloads] as const)], consistencyLevels: workload.consistency }
+}
+
 /** @throws RunbookInvalid */
 export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
   const {
@@ -162,19 +171,24 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     typeof primary === 'object' && 'http' in primary
       ? `http://${host}${primary.http}`
       : memberUrl(url ?? '', host, port)
+  const [first] = drivers
+  const replicas = members.flatMap(({ instance: { service, networkOwner }, port }) =>
+    first?.kind === 'url' ? [{ service, url: memberUrl(first.url, networkOwner, port) }] : [],
+  )
   const clientOf = (area: Area) => ({
+    replicas,
     driver: driverFor(context, nearestRegion(layout, area)),
     members: members
       .filter(({ instance }) => roleProbe === 'client' && String(instance.site) === area)
       .map((member) => ({ service: member.instance.service, url: probeUrl(member) })),
   })
-  const [first] = drivers
   return {
     clients: mapSites(areasOf(layout), clientOf),
     instances: context.instances.map((each): Instance =>
       members.some(({ instance }) => instance === each) ? { ...each, role: 'replica' } : each,
     ),
     driver: first?.kind === 'url' ? parseDatabaseUrl(first.url).scheme : String(first?.kind),
+    ...capabilitiesOf(context.settings),
     roleProbe,
   }
 }

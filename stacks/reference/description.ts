@@ -53,6 +53,7 @@ export function describeReference(topology: ReferenceTopology): StackDescription
       .join('; '),
     stores: storesIn(topology, storeNames).map((name) => ({ name, label: storeLabels[name] })),
     workloads: topology.app === null ? workloadNames : ['set'],
+    consistencyLevels: topology.app === null ? ['local', 'primary'] : [],
     hasPrimary: true,
     hasEpochs: true,
     commands: ['switchover', 'failover', 'failback'],

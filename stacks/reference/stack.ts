@@ -1,6 +1,6 @@
 // The reference stack: an order service on Postgres, Redis and Kafka, with firedrill's own control plane.
 import type { Stack } from '#harness/stack.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { type ReferenceTopology, referenceTopology } from '#protocol/reference/topology.ts'
 import { referenceAnalysis } from './analysis/analysis.ts'
 import { dataSetAdapters, referenceDrillSupport } from './control/adapter.ts'
 import { referenceDeployment } from './deployment/deployment.ts'
@@ -9,10 +9,12 @@ import { referenceFaults } from './faults/handlers.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
 import { referenceFuzzProfile } from './lab/fuzz-profile.ts'
 import { referenceRules } from './validation/rules.ts'
+import { draftTopology, inherit } from './validation/topology-settings.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {
   deployment: referenceDeployment,
   describe: describeReference,
+  settings: { schema: referenceTopology, draftTopology, inherit },
   runbooks: referenceRules,
   dataSets: dataSetAdapters,
   drills: referenceDrillSupport,

@@ -11,6 +11,7 @@ import { isReference } from '#protocol/reference/topology.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { asReference, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { benchCheckers } from './checkers.ts'
 import { benchGate } from './gate.ts'
 import { benchGrowth } from './growth.ts'
 import { benchMoveUser, moveUserTopology } from './move-user.ts'
@@ -33,7 +34,8 @@ interface Options extends BenchCommandOptions {
   readonly kind: readonly string[]
 }
 
-async function bench(name: keyof typeof benches, options: Options): Promise<void> {
+async function bench(name: keyof typeof benches | 'checkers', options: Options): Promise<void> {
+  if (name === 'checkers') return benchCheckers(options.json === true)
   const { run, settings } = benches[name]
   const { duration: durationMs, rate, kind: kinds } = options
   for (const kind of kinds) checkFaultKind(kind)
@@ -56,9 +58,10 @@ async function bench(name: keyof typeof benches, options: Options): Promise<void
   })
 }
 
-const help = Object.entries(benches).map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`)
+const listed = { ...benches, checkers: { summary: 'time to check 100,000 operations (needs no Docker)' } }
+const help = Object.entries(listed).map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`)
 const command = new Command('npm run bench --')
-  .addArgument(new Argument('<kind>', 'benchmark to run').choices(Object.keys(benches)))
+  .addArgument(new Argument('<kind>', 'benchmark to run').choices(Object.keys(listed)))
   .addOption(worldOption())
   .addOption(patternOption())
   .option('--duration <time>', 'growth, objects: duration of the load', durationParser('--duration'), 600_000)

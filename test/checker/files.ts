@@ -17,6 +17,8 @@ const operationLine = z.object({
   sentNs: monotonic.nullable(),
   doneNs: monotonic,
   outcome: z.enum(['ok', 'failed', 'unknown']),
+  type: text.optional(),
+  value: z.unknown().optional(),
   stale: z.boolean().optional(),
   node: text.nullable(),
   id: text.nullable(),
@@ -25,7 +27,11 @@ const operationLine = z.object({
 })
 export type OperationLine = z.infer<typeof operationLine>
 
-const singleStep = z.object({ heal: text.optional(), fault: z.object({ id: text }).optional() })
+const singleStep = z.object({
+  heal: text.optional(),
+  fault: z.object({ id: text }).optional(),
+  expect: z.object({ from: z.array(text).optional() }).optional(),
+})
 const step = singleStep.extend({ parallel: z.array(z.union([singleStep, z.array(singleStep)])).optional() })
 export type MethodStep = z.infer<typeof step>
 
@@ -60,12 +66,12 @@ const recordFile = z.object({
         attachments: z.boolean().optional(),
       })
       .prefault({}),
-    objectives: z.record(text, z.number()).optional(),
+    objectives: z.record(text, z.unknown()).optional(),
     method: z.array(step),
     rollback: z.array(step).optional(),
     'steady-state-hypothesis': z.object({ 'success-rate': z.number(), p99: z.number() }),
     /** Milliseconds after which a client gives up. */
-    load: z.object({ timeout: z.number() }),
+    load: z.object({ timeout: z.number(), workload: text.optional() }),
   }),
   originNs: monotonic,
   load: z
@@ -104,7 +110,29 @@ export type FinalReadsFile = z.infer<typeof finalReadsFile>
 const eventLine = z.object({ atNs: monotonic, kind: text, epoch: z.number().optional() })
 export type EventLine = z.infer<typeof eventLine>
 
+const sharedJournal = z.object({
+  consistency: z.object({ counts: z.record(text, z.object({ count: natural })) }),
+  lost: z.record(text, z.array(z.object({ id: text }))),
+  rpo: z.record(text, z.object({ lostCount: natural.nullable() })),
+  unknown: z.record(text, text),
+})
+
+/**
+ * The findings of a shared workload's checker, which test/consistency/ audits. They are inputs here, so that the metrics
+ * that follow from them can be verified.
+ */
+function sharedFindings({ consistency, lost, rpo, unknown }: z.infer<typeof sharedJournal>) {
+  const [store = ''] = Object.keys(rpo)
+  const reason = unknown[`rpo.${store}.lostCount`]
+  return {
+    lost: new Set(lost[store]?.map(({ id }) => id)),
+    isPartial: reason !== undefined && !/^(not collected|no write was acked)/.test(reason),
+    staleReads: consistency.counts['stale-reads']?.count,
+  }
+}
+
 export interface DrillFiles {
+  readonly shared?: ReturnType<typeof sharedFindings> | undefined
   readonly record: RecordFile
   readonly finalReads: FinalReadsFile
   readonly operations: readonly OperationLine[]
@@ -145,6 +173,7 @@ export function nanoseconds(text: string, origin: bigint): number {
 }
 
 export function toOp(line: OperationLine, origin: bigint): Op {
+  const isShared = line.kind === 'write' && line.type !== undefined
   return {
     area: line.area,
     seq: line.seq,
@@ -157,7 +186,7 @@ export function toOp(line: OperationLine, origin: bigint): Op {
     outcome: line.outcome,
     isStale: line.stale === true,
     node: line.node,
-    id: line.id,
+    id: isShared ? `${line.key} ${line.type} ${JSON.stringify(line.value)}` : line.id,
     epoch: line.epoch,
     shed: line.shed === true,
   }
@@ -203,8 +232,11 @@ export async function readJsonLines<Value>(
 
 /** @throws Error as `readJsonFile` does */
 export async function readDrill(folder: string): Promise<DrillFiles> {
+  const record = await readJsonFile(folder, 'record.json', recordFile)
+  const isSet = (record.runbook.load.workload ?? 'set') === 'set'
   return {
-    record: await readJsonFile(folder, 'record.json', recordFile),
+    record,
+    shared: isSet ? undefined : sharedFindings(await readJsonFile(folder, 'journal.json', sharedJournal)),
     finalReads: await readJsonFile(folder, 'final-reads.json', finalReadsFile),
     operations: await readJsonLines(folder, 'ops.ndjson', operationLine),
     timeline: await readJsonLines(folder, 'timeline.ndjson', eventLine),

@@ -224,8 +224,12 @@ function isOfNext(drill: Drill, op: Op, until: number): boolean {
 }
 
 /** Whether the acks that ended an outage may have been lost unnoticed. */
-export function lacksFinalRead({ files: { finalReads, record }, causes }: Drill): boolean {
-  return finalReads.primary === null && causes.length > 0 && record.runbook.topology.commit !== 'quorum'
+export function lacksFinalRead({ files: { finalReads, record, shared }, causes }: Drill): boolean {
+  return (
+    (shared?.isPartial ?? finalReads.primary === null) &&
+    causes.length > 0 &&
+    record.runbook.topology.commit !== 'quorum'
+  )
 }
 
 /** The isolation that was healed last, for each area that is isolated in the incident. */

@@ -10,6 +10,7 @@ function regionsWith(store: string, placement: StorePlacement): readonly string[
 
 /** The stores that are in some region. The first is the source of truth. */
 export function storesOf(placement: StorePlacement): readonly [string, ...string[]] {
+  if (placement.stack === 'multi-writer') return ['postgres']
   if (placement.stack !== 'reference') return ['database']
   return ['postgres', ...['kafka', 'redis', 'objects'].filter((store) => regionsWith(store, placement).length > 0)]
 }

@@ -47,6 +47,24 @@ type Values = Record<string, number | null>
 
 const ms = (ns: number): number => ns / 1e6
 
+function measuredStores({ record, shared }: DrillFiles): CheckerMetrics['stores'] {
+  const stores = storesOf(record.runbook.topology)
+  return shared === undefined ? stores : [stores[0]]
+}
+
+function nameOf(ack: Ack, { shared, finalReads }: DrillFiles): string {
+  return shared === undefined ? identityOf(ack, finalReads) : (ack.id ?? '')
+}
+
+function lostIn(
+  store: string,
+  acks: readonly Ack[],
+  { shared, finalReads, record }: DrillFiles,
+): readonly Ack[] | null {
+  if (shared !== undefined) return acks.filter(({ id }) => shared.lost.has(id ?? ''))
+  return lostWrites(store, acks, finalReads, record.runbook.topology)
+}
+
 function attribute(
   { record }: DrillFiles,
   lost: readonly Ack[],
@@ -73,8 +91,8 @@ export function indexDrill(files: DrillFiles): Drill {
   const operations = [...areas.values()].flatMap((area) => area.operations)
   const acks = operations.filter((op) => isAck(op))
   const { topology } = record.runbook
-  const lost = lostWrites(storesOf(topology)[0], acks, files.finalReads, topology) ?? []
-  const lostIds = new Set(lost.map((ack) => identityOf(ack, files.finalReads)))
+  const lost = lostIn(storesOf(topology)[0], acks, files) ?? []
+  const lostIds = new Set(lost.map((ack) => nameOf(ack, files)))
   const relevant = (all: readonly Op[]): readonly Op[] =>
     all.filter(({ isStale, key }) => !isStale || !lostIds.has(key))
   const causes = causesOf(files, load.to, relevant(operations))
@@ -102,10 +120,8 @@ function lossValues(
 ): { readonly values: Values; readonly atLeast: Record<string, number> } {
   const values: Values = {}
   const atLeast: Record<string, number> = {}
-  const { finalReads, record } = drill.files
-  const { topology } = record.runbook
-  for (const store of storesOf(topology)) {
-    const lost = drill.acks.length === 0 ? null : lostWrites(store, drill.acks, finalReads, topology)
+  for (const store of measuredStores(drill.files)) {
+    const lost = drill.acks.length === 0 ? null : lostIn(store, drill.acks, drill.files)
     if (isComplete || lost === null) values[`rpo.${store}.lostCount`] = lost?.length ?? null
     else {
       values[`rpo.${store}.lostCount`] = null
@@ -133,10 +149,10 @@ function lossValues(
 }
 
 function splitBrainAcks({ files, acks, causes, lostIds }: Drill): readonly Ack[] {
-  const { record, timeline, finalReads } = files
+  const { record, timeline } = files
   if (hasEpochs(record)) return splitBrain(acks)
-  if (record.runbook.topology.roleProbe === 'none') return []
-  const lost = acks.filter((ack) => lostIds.has(identityOf(ack, finalReads)))
+  if (record.runbook.topology.roleProbe === 'none' || record.runbook.topology.stack === 'multi-writer') return []
+  const lost = acks.filter((ack) => lostIds.has(nameOf(ack, files)))
   const promotions = timeline
     .filter(({ kind }) => kind === 'promoted')
     .map(({ atNs }) => nanoseconds(atNs, BigInt(record.originNs)))
@@ -153,7 +169,7 @@ function ackValues(
     .sort((left, right) => left - right)
   const found = {
     'splitBrain.count': times.length,
-    ...(withEpochs ? { 'shared order ids': countDuplicateIds(drill.acks) } : {}),
+    ...(withEpochs && drill.files.shared === undefined ? { 'shared order ids': countDuplicateIds(drill.acks) } : {}),
   }
   if (isComplete && (withEpochs ? drill.acks : times).length > 0)
     return { values: { ...found, 'splitBrain.ms': ms((times.at(-1) ?? 0) - (times[0] ?? 0)) }, atLeast: {} }
@@ -267,7 +283,7 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
   const drill = indexDrill(files)
   const isComplete = [...drill.areas.values()].every(({ missing }) => missing === 0)
   const incidents = drill.causes.map((cause) => computeIncidentMetrics(drill, cause))
-  const loss = lossValues(drill, isComplete)
+  const loss = lossValues(drill, isComplete && files.shared?.isPartial !== true)
   const acked = ackValues(drill, isComplete)
   const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology)
   return {
@@ -278,7 +294,7 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
       ...acked.values,
       'duplicates.delivered': delivered,
       'duplicates.appliedTwice': appliedTwice,
-      staleReads: isComplete ? staleReads(drill) : null,
+      staleReads: isComplete ? (files.shared?.staleReads ?? staleReads(drill)) : null,
       'refused but present': refusedButPresent(drill),
       'faults ended before their heal': endedEarly(files),
       ...outageValues(drill),
@@ -287,8 +303,8 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
     },
     atLeast: { ...loss.atLeast, ...acked.atLeast },
     lostIds: [...drill.lostIds],
-    lostObjects: lostObjects(drill),
-    stores: storesOf(files.record.runbook.topology),
+    lostObjects: files.shared === undefined ? lostObjects(drill) : null,
+    stores: measuredStores(files),
     hasEpochs: hasEpochs(files.record),
   }
 }

@@ -5,6 +5,7 @@ import type { Span } from './collected.ts'
 import { indexDrill } from './metrics.ts'
 import { nanoseconds, type DrillFiles } from './files.ts'
 import { longestGap } from './gaps.ts'
+import type { Drill } from './incidents.ts'
 
 const text = z.string()
 const ms = z.number().nullable()
@@ -39,7 +40,36 @@ function cleanupHeals({ steps, faults }: DrillFiles['record'], origin: bigint): 
     .filter((at) => at >= end)
 }
 
-/** Returns one line for each `rto` or `longest-gap` verdict that the record does not support. */
+/** Checks each top-level hold with `expect.from` against the operations that it must count and those that it may count. */
+function miscountedHolds(
+  { files: { record }, areas }: Drill,
+  journal: z.infer<typeof journalVerdictsSchema>,
+): readonly string[] {
+  const { method } = record.runbook
+  const timeOf = (index: number, end: 'fromNs' | 'toNs'): number =>
+    nanoseconds(record.steps.find(({ at }) => at === `method[${index}]`)?.[end] ?? '0', BigInt(record.originNs))
+  return method.flatMap(({ expect }, index) => {
+    if (expect?.from === undefined) return []
+    const [from, to] = [timeOf(index, 'fromNs'), timeOf(index, 'toNs')]
+    const firstFault = method.slice(0, index).findLastIndex(({ fault, parallel }) => !fault && !parallel) + 1
+    const since = timeOf(firstFault, 'fromNs')
+    const own = expect.from.flatMap((area) => areas.get(area)?.operations ?? []).filter(({ shed }) => !shed)
+    const failed = own.filter(({ outcome, isVoid }) => outcome !== 'ok' && !isVoid)
+    const acked = own.filter(
+      (op) => op.isWrite && (op.outcome === 'ok' || op.isVoid) && (op.sent ?? 0) >= from && op.done <= to,
+    )
+    const certain = failed.filter(({ intended, done }) => intended >= from && done < to)
+    const possible = failed.filter(({ intended, done }) => intended < to && done >= since)
+    const bounds = { failed: [certain, possible], acked: [acked, acked] } as const
+    return Object.entries(bounds).flatMap(([metric, [{ length: min }, { length: max }]]) => {
+      const name = `step ${index + 1}: ${metric}`
+      const count = Number.parseInt(journal.objectives.find((each) => each.name === name)?.measured ?? '')
+      return count < min || count > max ? `${name}: journal ${count}, checker ${min} to ${max}` : []
+    })
+  })
+}
+
+/** Returns one line for each `rto`, `longest-gap` or `expect.from` verdict that the record does not support. */
 export function unsupportedVerdicts(
   files: DrillFiles,
   samples: Samples,
@@ -50,7 +80,7 @@ export function unsupportedVerdicts(
   const lines: string[] = []
   const auditExcuse = (name: string, measured: string, span: Span, lowMs: number): void => {
     const host = /(\S+) waited .* for a CPU/.exec(measured)?.[1]
-    const excessMs = lowMs - (record.runbook.objectives?.[name] ?? 0)
+    const excessMs = lowMs - Number(record.runbook.objectives?.[name] ?? 0)
     if (host !== undefined && waitOf(samples, host, span, origin) < excessMs)
       lines.push(`${name}: the CPU wait of ${host} cannot explain the miss`)
   }
@@ -64,10 +94,11 @@ export function unsupportedVerdicts(
     if (rto.status === 'met' && cleanupHeals(record, origin).some((at) => at > from && at < from + lowMs * 1e6))
       lines.push(`rto: reported as met, but ${id} lasted until the cleanup`)
   }
-  const { counted, load } = indexDrill(files)
+  const drill = indexDrill(files)
+  const { counted, load } = drill
   const gap = longestGap(counted, load, load.to)
   const { longestMs, resolutionMs } = journal.outage
   if (gap !== null && longestMs !== null)
     auditExcuse('longest-gap', objective('longest-gap')?.measured ?? '', gap, longestMs - (resolutionMs ?? 0))
-  return lines
+  return [...lines, ...miscountedHolds(drill, journal)]
 }

@@ -1,4 +1,4 @@
-// The order service's customer total, on which the `counter` workload is built.
+// The order service's customer total.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { test } from 'node:test'
@@ -20,13 +20,13 @@ test('an order is added to the total of its customer immediately, and a repeated
   try {
     // The pool ignores warm-up errors, so only this test would catch invalid SQL.
     await pools.writes.query(warmUpSql)
-    assert.deepEqual(await total(), { total: 0, latest: null })
+    assert.deepEqual(await total(), { total: 0 })
     await order('Ada', 2)
     await order('Bob', 7)
     const key = randomUUID()
     const latest = await order('Ada', 3, key)
     assert.equal(await order('Ada', 3, key), latest)
-    assert.deepEqual(await total(), { total: 5, latest })
+    assert.deepEqual(await total(), { total: 5 })
   } finally {
     await shop.close()
     await Promise.all([pools.reads.end(), pools.writes.end()])

@@ -18,7 +18,7 @@ import {
 } from '#protocol/reference/agent.ts'
 import type { History, Position } from '#protocol/reference/epoch.ts'
 import { standardLayout } from '#protocol/layout.ts'
-import { lastOctet } from '#protocol/reference/hosts.ts'
+import { lastOctet } from '#protocol/site-networks.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { regionHosts } from '#protocol/reference/hosts.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'

@@ -2,8 +2,9 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { Client, type PoolConfig, type QueryResult } from 'pg'
 import { RandomPortGenerator, Wait } from 'testcontainers'
-import { bridgeHeaders, bridgePositionsTopic, ordersPartitions, partitionOf } from '#protocol/reference/bus.ts'
-import { eventHeaders, ordersTopic } from '#protocol/reference/order.ts'
+import { partitionOf } from '#protocol/reference/bus.ts'
+import { bridgeHeaders, bridgePositionsTopic, bridgedPartitions, eventHeaders } from '#protocol/bridge.ts'
+import { ordersTopic } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { KafkaError, type FetchedRecord, type KafkaSession } from '#runtime/kafka.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
@@ -142,7 +143,7 @@ export class KafkaContainer extends StoreContainer {
     await this.use(async (session) => {
       // A busy broker may not elect the new topic's leader before a single call times out.
       const make = (): Promise<void> =>
-        session.ensureTopic(ordersTopic, { partitions: ordersPartitions, compacted: false })
+        session.ensureTopic(ordersTopic, { partitions: bridgedPartitions, compacted: false })
       await retryUntilSuccess(make, 60_000, new AbortController().signal)
       for (let at = 0; at < ids.length; at += atATime) {
         const records = ids.slice(at, at + atATime).map((id) => {

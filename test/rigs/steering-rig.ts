@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url'
 import { request } from 'undici'
 import { areasOf, standardLayout } from '#protocol/layout.ts'
-import { lastOctet } from '#protocol/reference/hosts.ts'
+import { lastOctet } from '#protocol/site-networks.ts'
 import { type Region, type Site } from '#protocol/sites.ts'
 import { areaHosts, regionHosts } from '#protocol/reference/hosts.ts'
 import { eventually, Rig, type PublishedPort, type RigNetwork, type StartedRigContainer } from './rig.ts'

@@ -2,11 +2,12 @@
 import '#cli/stacks.ts'
 import { fileURLToPath } from 'node:url'
 import { isSite, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { hostsOf, lastOctet } from '#protocol/reference/hosts.ts'
+import { hostsOf } from '#protocol/reference/hosts.ts'
+import { lastOctet } from '#protocol/site-networks.ts'
 import { ports, type Site } from '#protocol/sites.ts'
-import { siteHosts } from '#protocol/reference/hosts.ts'
+import { siteHosts } from '#protocol/site-networks.ts'
 import { wanSysctls } from '#protocol/wan.ts'
-import { topologyVariable } from '../fixtures/layouts.ts'
+import { standardPlan, topologyVariable } from '../fixtures/layouts.ts'
 import { eventually, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
 
 const sites = sitesOf(standardLayout)
@@ -128,6 +129,7 @@ export class WanWorld implements AsyncDisposable {
       .withCommand(['node', 'testbed/wan/main.ts'])
       .withEnvironment({
         ...topologyVariable({}),
+        FIREDRILL_HOSTS: JSON.stringify(standardPlan.hostTable),
         FIREDRILL_NETS: sites.map((site) => this.#network(site).net).join(','),
       })
       .withExposedPorts(ports.gateway)

@@ -31,7 +31,9 @@ async function withImages(unit: TestGroup, { integration, worlds, final }: TestP
   const unbuilt = new AbortController()
   const signal = AbortSignal.any([interrupted, unbuilt.signal])
   const build = (backups: boolean): Promise<unknown> =>
-    buildImages(engine, config, shippedImages(backups), signal).catch((error: unknown) => unbuilt.abort(error))
+    buildImages(engine, config, [...shippedImages(backups), 'porcupine'], signal).catch((error: unknown) =>
+      unbuilt.abort(error),
+    )
   const removeWorlds = async (): Promise<void> => {
     for (const world of await listWorlds(engine.docker))
       if (new RegExp(`^test-.*-${run}[0-9a-z]{3}(-|$)`).test(world)) await removeWorld(engine.docker, world)

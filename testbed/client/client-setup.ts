@@ -7,22 +7,21 @@ import type { Log } from '#runtime/log.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { redactor } from '#runtime/secrets.ts'
-import type { Driver } from './drivers/driver.ts'
-import { createDriver } from './drivers/drivers.ts'
+import { type Driver, finalReadTimeoutMs } from './drivers/driver.ts'
+import { createDriver, createReplicaReader } from './drivers/drivers.ts'
 import { createRoleMonitor } from './roles.ts'
 import { createVerifier } from './verify.ts'
 
 export interface ClientSetup {
   readonly port: number
   readonly dataSet?: string
-  /** Returns the driver for a new load plan. */
+  /** Returns the driver for a new load plan, or for final reads. */
   prepare(): Promise<Driver>
   /** Called when a plan starts. The returned function is called when it ends. */
   watch?(): () => void
   addRoutes?(control: FastifyInstance): void
 }
 
-const finalReadTimeoutMs = 10_000
 const maxMessageLength = 500
 
 export async function configuredClient(
@@ -38,17 +37,24 @@ export async function configuredClient(
   const events = new EventLog('client', area, undefined, log)
   const roles = await createRoleMonitor(settings.members, redact)
   const verify = createVerifier(driver)
-  const invoke: Driver['invoke'] = async (invocation, timeoutMs) => {
-    const { reason = null, node = null, ...rest } = await driver.invoke(invocation, timeoutMs)
-    return { ...rest, reason: reason && redact(reason), node: node && redact(node) }
-  }
+  const reader = await createReplicaReader(settings.replicas)
+  const redacting =
+    (invoke: Driver['invoke']): Driver['invoke'] =>
+    async (invocation, timeoutMs) => {
+      const { reason = null, node = null, ...rest } = await invoke(invocation, timeoutMs)
+      return { ...rest, reason: reason && redact(reason), node: node && redact(node) }
+    }
+  const replicas = async () => new Map(reader.connect().map(([name, invoke]) => [name, redacting(invoke)]))
   return {
     port: ports.control,
-    prepare: async () => ({ invoke }),
+    prepare: async () => ({
+      invoke: redacting(driver.invoke.bind(driver)),
+      ...(settings.replicas.length > 0 && { replicas }),
+    }),
     watch: () => roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service })),
     addRoutes(control) {
       addEventsRoute(control, events)
-      control.addHook('onClose', async () => [driver, roles].forEach((each) => each.close()))
+      control.addHook('onClose', async () => [driver, roles, reader].forEach((each) => each.close()))
       control.get('/roles', async () => ({ members: await roles.read() }))
       control.post('/verify', async ({ body }) => {
         const problem = await verify(expectShape(verifyRequest, body))

@@ -19,6 +19,7 @@ function begin(fields: Partial<LoadPlan> = {}, attempt?: () => Promise<AttemptOu
   const plan: LoadPlan = {
     drill: 'drill',
     workload: 'set',
+    keys: 16,
     seed: 11,
     rate: 500,
     reads: 0,
@@ -46,6 +47,29 @@ function begin(fields: Partial<LoadPlan> = {}, attempt?: () => Promise<AttemptOu
 }
 
 void describe('a load', () => {
+  void it('passes the consistency level on, and records the argument of a write whatever its outcome', async () => {
+    const { load, plan } = begin({ durationMs: 100 })
+    load.endAt(0n)
+    const operations: Operation[] = []
+    const expected: unknown[] = []
+    await startLoad({
+      layout: standardLayout,
+      area: na,
+      plan: { ...plan, workload: 'register', consistency: 'ONE', reads: 0.5 },
+      log: { ...createOperationLog(), append: (each) => operations.push(each) },
+      driver: {
+        async invoke(each) {
+          expected.push([each.type, each.kind === 'write' ? each.value : [3], each.consistency])
+          return each.kind === 'write' ? { outcome: 'unknown', sentNs: 1n } : { outcome: 'ok', value: [3], sentNs: 1n }
+        },
+      },
+    }).ended
+    assert.deepEqual(new Set(operations.map(({ type }) => type)), new Set(['put', 'get']))
+    assert.deepEqual(
+      operations.map(({ type, value }) => [type, value, 'ONE']),
+      expected,
+    )
+  })
   void it('sends exactly the operations scheduled before the earliest end time', async () => {
     const { load, plan, operations } = begin()
     const all = [...arrivals(standardLayout, { ...plan, durationMs: 1000 }, na)]

@@ -4,7 +4,7 @@ import type { LoadPlan, LoadStatus } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { arrivals, type Arrival } from '#runtime/arrivals.ts'
-import type { Completion, Driver } from './drivers/driver.ts'
+import { type Completion, type Driver, isShared } from './drivers/driver.ts'
 import type { OperationLog } from './operation-log.ts'
 import { workloads } from './workloads/workloads.ts'
 
@@ -28,7 +28,7 @@ const unreported = { status: null, node: null, epoch: null, reason: null }
 
 export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Load {
   const startNs = BigInt(plan.startNs)
-  const workload = workloads[plan.workload](plan, area)
+  const workload = workloads[plan.workload](plan, area, layout)
   const source = arrivals(layout, plan, area)
   let upcoming = source.next()
   let untilNs: bigint | null = null
@@ -42,7 +42,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     upcoming.done === true || (untilNs !== null && startNs + upcoming.value.offsetNs >= untilNs)
 
   const perform = async (arrival: Arrival, intendedNs: bigint, startedNs: bigint): Promise<void> => {
-    const invocation = workload.generate(arrival, intendedNs)
+    const invocation = { ...workload.generate(arrival, intendedNs), consistency: plan.consistency }
     const id = invocation.type === 'contains' ? invocation.id : null
     const record = (completion: Completion): void => {
       const { sentNs, cause: _, ...result } = completion
@@ -62,6 +62,8 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
         shed: isClientExhausted(completion),
         ...unreported,
         ...result,
+        ...(isShared(invocation) && { type: invocation.type }),
+        ...(isShared(invocation) && invocation.kind === 'write' && { value: invocation.value }),
       })
     }
     if (inFlight >= plan.maxInFlight)

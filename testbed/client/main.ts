@@ -1,7 +1,9 @@
 // Entry point of an area's load clients, one per data set. Each runs a load plan and logs the outcome of every operation.
 import { randomUUID } from 'node:crypto'
+import type { FastifyInstance } from 'fastify'
 import { areasOf } from '#protocol/layout.ts'
 import { loadEnd, loadPlan, type LoadPlan, type LoadStatus } from '#protocol/operation.ts'
+import { finalValuesRequest } from '#protocol/workload.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { loadClientConfig, loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
@@ -9,6 +11,7 @@ import { createLog } from '#runtime/log.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import { addMetricsRoute } from '#runtime/metrics.ts'
 import type { ClientSetup } from './client-setup.ts'
+import { readReplicas } from './final-values.ts'
 import { startLoad, type Load } from './load.ts'
 import { createClientMetrics } from './metrics.ts'
 import { createOperationLog, maxOperations } from './operation-log.ts'
@@ -22,13 +25,25 @@ const config = loadClientConfig()
 const { site, topology, client: settings } = config
 const secrets = await loadSecrets(config)
 const processLog = createLog('client', config.logLevel, { site })
-const clients =
-  settings === null
-    ? (await import('./drivers/orders/clients.ts')).ordersClients(site)
-    : [await (await import('./client-setup.ts')).configuredClient(settings, site, areasOf(topology).length, processLog)]
+const clients = await loadClients()
 /** The data sets share the container's memory. */
 const maxRetained = Math.floor(maxOperations / clients.length)
 const processSinceNs = monotonicNs().toString()
+
+async function loadClients(): Promise<readonly ClientSetup[]> {
+  if (topology.stack === 'multi-writer')
+    return [(await import('./drivers/multi-writer.ts')).multiWriterClient(site, topology.regions)]
+  if (settings === null) return (await import('./drivers/orders/clients.ts')).ordersClients(site)
+  const { configuredClient } = await import('./client-setup.ts')
+  return [await configuredClient(settings, site, areasOf(topology).length, processLog)]
+}
+
+function addDriverRoutes(control: FastifyInstance, client: ClientSetup): void {
+  client.addRoutes?.(control)
+  control.post('/final-values', async ({ body }) =>
+    readReplicas(await client.prepare(), site, expectShape(finalValuesRequest, body)),
+  )
+}
 
 async function startClient(client: ClientSetup): Promise<void> {
   const log = processLog.child({ dataSet: client.dataSet })
@@ -45,7 +60,7 @@ async function startClient(client: ClientSetup): Promise<void> {
   const metrics = createClientMetrics(status)
   const control = createControlListener(secrets.control)
   addMetricsRoute(control, metrics.registry)
-  client.addRoutes?.(control)
+  addDriverRoutes(control, client)
 
   control.post('/load', async (incoming, reply) => {
     const plan = expectShape(loadPlan, incoming.body)

@@ -2,12 +2,42 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { VerifyProblem, VerifyRequest } from '#protocol/driver.ts'
+import { readTypes, type SharedWorkloadName } from '#protocol/workload.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { Attempt } from './drivers/attempt.ts'
-import { type Completion, type ConfiguredDriver, DriverError, type Invocation } from './drivers/driver.ts'
+import { type Completion, type ConfiguredDriver, DriverError, type Invocation, isShared } from './drivers/driver.ts'
 
 /** The harness waits 15 s. */
 const timeLimitMs = 12_000
+
+/** Too large for 32 bits. */
+const amount = 2 ** 50 + 1
+/** A write of each workload, and the value that it gives a new key. */
+const samples = {
+  register: [{ type: 'put', value: amount }, [amount]],
+  counter: [{ type: 'increment', value: amount }, amount],
+  'or-set': [{ type: 'insert', value: amount }, [amount]],
+  bank: [{ type: 'transfer', value: { from: 0, to: 1, amount } }, [-amount, amount, 0, 0]],
+} as const
+
+async function verifyShared(
+  workload: SharedWorkloadName,
+  invoke: (invocation: Invocation) => Promise<Completion>,
+  visibleWithinMs: number,
+): Promise<void> {
+  const [write, expected] = samples[workload]
+  const key = `${workload}:verify-${randomUUID()}`
+  const read = { kind: 'read', type: readTypes[workload], key, final: true } as const
+  // The driver rejects a malformed value, which is most likely for an unwritten key.
+  await invoke(read)
+  await invoke({ kind: 'write', key, ...write })
+  for (const visibility = new Attempt(visibleWithinMs); ; await setTimeout(100)) {
+    const [found, wanted] = [(await invoke(read)).value, expected].map((each) => JSON.stringify(each))
+    if (found === wanted) return
+    const message = `${read.type} returned ${found} instead of ${wanted} after a test ${write.type}; fix the driver command, or remove ${workload} from its workloads`
+    if (visibility.remainingMs === 0) throw new DriverError(message, { cause: 'contract' })
+  }
+}
 
 /** @param visibleWithinMs how long a write may take to reach the replica that serves reads */
 export function createVerifier(
@@ -20,7 +50,10 @@ export function createVerifier(
     const invoke = async (invocation: Invocation): Promise<Completion> => {
       const result = await driver.invoke(invocation, deadline.remainingMs)
       if (result.outcome === 'ok' || result.stale) return result
-      throw new DriverError(`a test ${invocation.kind} failed: ${result.reason}`, result)
+      throw new DriverError(
+        `a test ${invocation[isShared(invocation) ? 'type' : 'kind']} failed: ${result.reason}`,
+        result,
+      )
     }
     // Once the workload has passed, a missing key indicates replication lag or a failover.
     const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
@@ -46,6 +79,8 @@ export function createVerifier(
         'the final read cannot find a written key; check that verify.query returns the keys',
         missing,
       )
+    const shared = driver.declaredWorkloads?.filter((name) => name !== 'set') ?? []
+    await Promise.all(shared.map((name) => verifyShared(name, invoke, visibleWithinMs)))
     hasPassed = true
   }
 

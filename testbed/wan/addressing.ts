@@ -1,12 +1,19 @@
 // The two ways in which addresses map to sites: a network per site with address rewriting, or a table of shared addresses.
 import { sitesOf } from '#protocol/layout.ts'
-import { addressOf, type AddressPlan, hostBits, hostClass, hostsOf, siteHosts } from '#protocol/reference/hosts.ts'
+import {
+  addressOf,
+  type AddressPlan,
+  hostBits,
+  siteHosts,
+  hostsIn,
+  type SiteNetworks,
+} from '#protocol/site-networks.ts'
 import type { SharedNetwork } from '#protocol/shared-network.ts'
 import { linkClasses, packetClass, type Site } from '#protocol/sites.ts'
 import { ipv4, rewritePacket } from './rewrite.ts'
 import type { SharedTable } from './shared-table.ts'
 
-export type Addressing = AddressPlan | SharedNetwork
+export type Addressing = SiteNetworks | SharedNetwork
 
 /** Prepares an IPv4 packet for delivery and returns its flow index, or -1 if it must not be forwarded. */
 export type Router = (view: DataView, at: number, length: number) => number
@@ -28,8 +35,8 @@ export function hostAddresses(addressing: Addressing): ReadonlyMap<string, strin
   if ('hosts' in addressing) return new Map(addressing.hosts.map(({ name, addresses }) => [name, addresses[0]!]))
   return new Map(
     sitesOf(addressing).flatMap((site) =>
-      Object.entries({ ...hostsOf(addressing, site), wan: siteHosts.wan }).map(
-        ([host, number]) => [`${host}.${site}`, addressOf(addressing, site, site, number)] as const,
+      hostsIn(addressing, site).map(
+        ([host, [number]]) => [`${host}.${site}`, addressOf(addressing, site, site, number)] as const,
       ),
     ),
   )
@@ -55,11 +62,12 @@ function lookupRouter(table: SharedTable, { hosts }: SharedNetwork): Router {
   }
 }
 
-function rewritingRouter(table: SharedTable, plan: AddressPlan): Router {
+function rewritingRouter(table: SharedTable, plan: SiteNetworks): Router {
   const nets = plan.nets.map(netNumber)
-  const classOfOctet = table.sites.flatMap((site) =>
-    Array.from({ length: 2 ** hostBits }, (_, host) => linkClasses.indexOf(hostClass(plan, site, host))),
-  )
+  const classOfOctet = table.sites.flatMap((site) => {
+    const classes = new Map(hostsIn(plan, site).map(([, host]) => host))
+    return Array.from({ length: 2 ** hostBits }, (_, host) => linkClasses.indexOf(classes.get(host) ?? 'app'))
+  })
   // Reused, to avoid an allocation per packet.
   const target = { source: 0, destination: 0, fromNet: 0, toNet: 0 }
   return (view, at, length) => {

@@ -2,7 +2,7 @@
 // site. An accepted command is persisted and applied before the response is sent.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { electorateOf, type Layout } from '#protocol/layout.ts'
-import { siteOfOctet } from '#protocol/reference/hosts.ts'
+import { siteOfOctet } from '#protocol/site-networks.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { fenceRequest, type FenceBreak, type FenceReply, type FenceState } from '#protocol/wan.ts'
 import { monotonicNs } from '#runtime/clock.ts'

@@ -5,8 +5,9 @@ import { Worker } from 'node:worker_threads'
 import { locksFile } from '#protocol/locks.ts'
 import { electorateOf, sitesOf } from '#protocol/layout.ts'
 import { defaultPattern } from '#protocol/reference/patterns/patterns.ts'
+import { isReference } from '#protocol/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
-import { loadSecrets, loadTestbedConfig, loadWorldConfig } from '#runtime/config.ts'
+import { loadSecrets, loadTestbedConfig } from '#runtime/config.ts'
 import { createLog } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { hostAddresses, wanAddress } from './addressing.ts'
@@ -46,7 +47,7 @@ async function start(): Promise<void> {
   const token = createOnce(tokenFile, newSecret, 0o600).trim()
 
   checkSysctls()
-  const addressing = config.sharedNetwork ?? loadWorldConfig()
+  const addressing = config.sharedNetwork ?? config.siteNetworks
   const interfaces = await findInterfaces(addressing, interfacesTimeoutMs)
   const fd = openTun(tunDeviceName)
   configureNetwork(addressing, interfaces)
@@ -61,10 +62,10 @@ async function start(): Promise<void> {
   worker.on('error', (error) => end(`the data plane failed: ${String(error)}`, 1))
   worker.on('exit', () => end('the data plane exited', 1))
 
-  const pattern = 'nets' in addressing ? addressing.pattern : defaultPattern
+  const pattern = isReference(layout) ? layout.pattern : defaultPattern
   const provisioner = new Provisioner({ ...layout, pattern }, `${stateFolder}/provisioner.json`, log)
-  if ('nets' in addressing) {
-    const { fencePath } = addressing
+  if (isReference(layout) && 'nets' in addressing) {
+    const fencePath = layout['fence-path']
     for (const site of sitesOf(layout)) {
       const listener = createFenceListener({ layout, device, links, token: secrets.fence, fencePath })
       await listener.listen({ host: wanAddress(addressing, site), port: ports.control })

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { sitesOf } from '#protocol/layout.ts'
-import { addressOf, hostsOf, siteHosts } from '#protocol/reference/hosts.ts'
+import { addressOf, hostsIn } from '#protocol/site-networks.ts'
 import { wanSysctls } from '#protocol/wan.ts'
 import { type Addressing, wanAddress } from './addressing.ts'
 import { announceAddresses } from './arp.ts'
@@ -35,8 +35,8 @@ function attachmentsOf(addressing: Addressing): readonly Attachment[] {
   return sites.map((site) => ({
     address: wanAddress(addressing, site),
     proxied: sites.flatMap((other) => {
-      const hosts = other === site ? [] : [...Object.values(hostsOf(addressing, other)), siteHosts.wan]
-      return hosts.map((host) => addressOf(addressing, site, other, host))
+      const hosts = other === site ? [] : hostsIn(addressing, other)
+      return hosts.map(([, [host]]) => addressOf(addressing, site, other, host))
     }),
   }))
 }

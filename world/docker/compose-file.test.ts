@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
 import { layoutSchema, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { addressOf, hostsOf } from '#protocol/reference/hosts.ts'
+import { hostsOf } from '#protocol/reference/hosts.ts'
+import { addressOf } from '#protocol/site-networks.ts'
 import { ports, type Site } from '#protocol/sites.ts'
-import { siteHosts } from '#protocol/reference/hosts.ts'
+import { siteHosts } from '#protocol/site-networks.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
 import {
   cloudLayout,

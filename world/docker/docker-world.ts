@@ -22,6 +22,7 @@ import {
   type DockerEvent,
   type EngineFacts,
   type EventStream,
+  type Job,
   type KnownSecrets,
   type ContainerLimits,
   type RunningWorld,
@@ -36,7 +37,8 @@ import { findService, includesTarget, listServices, type Service } from '../depl
 import { redactorOf } from '../redact.ts'
 import { type Redact } from '#runtime/secrets.ts'
 import { pause, pollFor } from '#runtime/wait.ts'
-import { runInToolbox } from './toolbox.ts'
+import { buildImages } from '../images/build-images.ts'
+import { createJob, runInToolbox } from './toolbox.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
@@ -244,6 +246,12 @@ export class DockerWorld implements RunningWorld {
     const { Image: image } = await this.on({ site: target.site, service: pod }, (container) => container.inspect())
     const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
     return this.on(target, ({ id }) => runInToolbox(this.docker, { world: this.name, image, id, argv, what, limitMs }))
+  }
+
+  async prepareJob(image: string, signal: AbortSignal): Promise<Job> {
+    const config = loadHostConfig()
+    const { tag } = await buildImages(await requireEngine(config), config, [image], signal)
+    return createJob(this.docker, this.name, `firedrill-${image}:${tag}`, signal)
   }
 
   async writeFile(target: Target, path: string, text: string): Promise<void> {

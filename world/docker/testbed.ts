@@ -67,6 +67,8 @@ export function worldEnvironment(topology: Topology, world: string): Variables {
   }
 }
 
+export const clientProcess = { command: ['node', 'testbed/client/main.ts'], mem_limit: '1g' }
+
 /** An area's load client, without network settings. */
 export function clientContainer(
   topology: Topology,
@@ -76,8 +78,7 @@ export function clientContainer(
   return {
     ...containerDefaults,
     image: `firedrill-node:${tag}`,
-    command: ['node', 'testbed/client/main.ts'],
-    mem_limit: '1g',
+    ...clientProcess,
     cpu_shares: cpuShares.client,
     environment: { ...worldEnvironment(topology, world), ...nodeTuning, FIREDRILL_SITE: area },
     labels: serviceLabels({ site: area, service: 'client', role: 'client' }),

@@ -1,8 +1,11 @@
-// Runs a command next to a container whose own image may have no shell.
+// Temporary containers: jobs, and commands next to a container whose own image may have no shell.
+import { addAbortListener } from 'node:events'
 import type Dockerode from 'dockerode'
+import { throwIfInterrupted } from '#runtime/wait.ts'
 import { roleLabel } from '../failover-roles.ts'
-import type { RunningWorld } from '../running-world.ts'
+import type { Job, RunningWorld } from '../running-world.ts'
 import { setStreamTimeout } from './docker-client.ts'
+import { writeContainerFile } from './docker-files.ts'
 import { demultiplex } from './docker-output.ts'
 import { worldLabel } from './world-containers.ts'
 
@@ -34,12 +37,41 @@ export async function runInToolbox(docker: Dockerode, run: ToolboxRun): ReturnTy
     },
   })
   try {
-    await toolbox.start()
-    const output = await toolbox.logs({ stdout: true, stderr: true, follow: true })
-    setStreamTimeout(output, run.what, run.limitMs)
-    const [stdout, stderr] = await demultiplex(docker, output)
-    return { exitCode: ((await toolbox.wait()) as { StatusCode: number }).StatusCode, stdout, stderr }
+    return await runToEnd(docker, toolbox, run.what, run.limitMs)
   } finally {
     await toolbox.remove({ force: true })
+  }
+}
+
+async function runToEnd(docker: Dockerode, container: Dockerode.Container, what: string, limitMs: number) {
+  await container.start()
+  const output = await container.logs({ stdout: true, stderr: true, follow: true })
+  setStreamTimeout(output, what, limitMs)
+  const [stdout, stderr] = await demultiplex(docker, output)
+  return { exitCode: ((await container.wait()) as { StatusCode: number }).StatusCode, stdout, stderr }
+}
+
+export function createJob(docker: Dockerode, world: string, image: string, signal: AbortSignal): Job {
+  return async (input, { memoryBytes, limitMs }) => {
+    const memory = { Memory: memoryBytes, MemorySwap: memoryBytes }
+    const container = await docker.createContainer({
+      Image: image,
+      Labels: { [worldLabel]: world, [roleLabel]: 'job' },
+      HostConfig: { ...memory, NetworkMode: 'none', CapDrop: ['ALL'], LogConfig: { Type: 'json-file', Config: {} } },
+    })
+    using _listener = addAbortListener(signal, () => void container.kill().catch(() => {}))
+    try {
+      await writeContainerFile(container, '/input.json', JSON.stringify(input))
+      throwIfInterrupted(signal)
+      const { exitCode, stdout, stderr } = await runToEnd(docker, container, `${image} did not exit`, limitMs)
+      throwIfInterrupted(signal)
+      if (exitCode === 0) return JSON.parse(stdout) as unknown
+      const { OOMKilled } = (await container.inspect()).State
+      throw new Error(
+        OOMKilled ? 'it ran out of memory' : `it exited with code ${exitCode} ${stderr.split('\n', 1)[0]}`,
+      )
+    } finally {
+      await container.remove({ force: true })
+    }
   }
 }

@@ -1,7 +1,7 @@
 // Runs many short drills in one world and reports the distributions of downtime and data loss.
 import { stackOf } from '#harness/stack.ts'
-import { isWholeTopology, type TopologySettings } from '#harness/runbook/topology-file.ts'
-import { defaultTopology, type Step } from '#protocol/runbook.ts'
+import { selectedStack, type TopologySettings } from '#harness/runbook/topology-file.ts'
+import { type Step } from '#protocol/runbook.ts'
 import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { prepareWorld } from '#harness/drill/ready-world.ts'
@@ -24,7 +24,7 @@ export interface FailoverBenchOptions extends BenchOptions {
 }
 
 function defaultRunbooks(topology: TopologySettings): readonly string[] {
-  const { lab } = stackOf(isWholeTopology(topology) ? topology : defaultTopology)
+  const { lab } = stackOf({ stack: selectedStack(topology) })
   return ['region-loss', 'region-partition', 'region-freeze', ...(lab?.benchRunbooks ?? [])]
 }
 

@@ -7,6 +7,7 @@ import { numberCell, section, table, textCell } from '#harness/report/markup.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { isRemoteArea, nearestRegion, roundTripMs } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
+import type { Area } from '#protocol/sites.ts'
 import { type MetricKey, type Variant, verdictsOf } from './variants.ts'
 
 const metrics = [
@@ -45,8 +46,8 @@ export function roundTripsMs({ topology }: Runbook): number[] {
     .sort((left, right) => left - right)
 }
 
-function placement({ topology, load }: Runbook): string {
-  const places = load.from.map((area) => {
+export function placement(topology: Runbook['topology'], areas: readonly Area[]): string {
+  const places = areas.map((area) => {
     const region = nearestRegion(topology, area)
     const distance = isRemoteArea(topology, area) ? `at ${formatMs(roundTripMs(topology, area, region))} from` : 'in'
     return `${distance} ${region === topology.home ? 'the home' : 'another'} region`
@@ -66,8 +67,11 @@ export function notesOf(variants: readonly Variant[]): readonly string[] {
       'WAN delays differ',
       (runbook) => [...new Set(roundTripsMs(runbook))].map((ms) => formatMs(ms)).join(', ') || 'one region',
     ),
-    ...differs('Client placement differs', placement),
+    ...differs('Client placement differs', ({ topology, load }) => placement(topology, load.from)),
     ...differs('Client timeouts differ', ({ load }) => formatMs(load.timeout)),
+    ...variants.flatMap(({ name, runs }) =>
+      runs[0]?.hasMoreDataSets ? `${name}: the metrics cover only the first data set` : [],
+    ),
     ...new Set(
       variants.flatMap(({ name, runs }) => runs.flatMap(({ notes }) => notes.map((note) => `${name}: ${note}`))),
     ),
@@ -101,9 +105,12 @@ export function renderVariantsText(title: string, variants: readonly Variant[]):
     .trimEnd()
 }
 
+export const reportHref = (folder: string, report: string): string =>
+  relative(folder, report).split('/').map(encodeURIComponent).join('/')
+
 /** @param folder the folder of the page, which its links are relative to */
 export function renderVariantsHtml(title: string, variants: readonly Variant[], folder: string): string {
-  const href = (report: string): string => relative(folder, report).split('/').map(encodeURIComponent).join('/')
+  const href = (report: string): string => reportHref(folder, report)
   const links = variants.map(({ runs }) => ({
     html: runs
       .map(({ report }, index) => (report === null ? '' : `<a href="${href(report)}">run ${index + 1}</a>`))

@@ -13,11 +13,13 @@ import { busyMachineWarning } from '#harness/report/format.ts'
 import { operationsOf } from '#harness/report/past-drill.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import type { Verdict } from '#protocol/journal.ts'
+import type { Journal, Verdict } from '#protocol/journal.ts'
+import type { Operation } from '#protocol/operation.ts'
 import { messageOf } from '#runtime/message-of.ts'
 
 export type MetricKey = 'firstWriteMs' | 'restoredMs' | 'lost' | 'lostWindowMs' | 'splitBrain' | 'writeLatencyMs'
-type Metric = FormattedMetric & { readonly value: number | null }
+/** `why` is a caveat, or the reason why the value is unknown. Durations are in ms. */
+export type Metric = FormattedMetric & { readonly value: number | null }
 
 export interface VariantRun {
   readonly verdict: Verdict
@@ -25,6 +27,7 @@ export interface VariantRun {
   /** The report and the metrics are null if the drill did not run. */
   readonly report: string | null
   readonly metrics: Readonly<Record<MetricKey, Metric>> | null
+  readonly hasMoreDataSets?: boolean
 }
 
 export interface Variant {
@@ -33,15 +36,15 @@ export interface Variant {
   readonly runs: VariantRun[]
 }
 
-/** The median latency of the writes that were acknowledged before the first fault, including background faults. */
-async function writeLatency({ journal, folder }: DrillResult): Promise<Metric> {
+/** The median latency of the operations that succeeded before the first fault, including background faults. */
+export function medianLatency(journal: Journal, wanted: Operation['kind'], operations: readonly Operation[]): Metric {
   const starts = [...journal.faults.map(({ firstNs }) => firstNs), ...journal.incidents.map(({ t0 }) => t0.ns)]
   const latencies: number[] = []
-  for await (const { kind, outcome, intendedNs, doneNs } of operationsOf(folder))
-    if (kind === 'write' && outcome === 'ok' && starts.every((ns) => BigInt(doneNs) < BigInt(ns)))
+  for (const { kind, outcome, intendedNs, doneNs } of operations)
+    if (kind === wanted && outcome === 'ok' && starts.every((ns) => BigInt(doneNs) < BigInt(ns)))
       latencies.push(Number(BigInt(doneNs) - BigInt(intendedNs)) / 1e6)
   const value = distribution(latencies)?.median ?? null
-  if (value === null) return { value, text: 'unknown', why: 'no write was acknowledged before the first fault' }
+  if (value === null) return { value, text: 'unknown', why: `no ${wanted} was acknowledged before the first fault` }
   return { value, text: formatMs(value), why: null }
 }
 
@@ -61,24 +64,28 @@ export async function measureRun(drill: () => Promise<DrillResult>): Promise<Var
       lost: metric(`rpo.${store?.name}.lostCount`, store?.lostCount),
       lostWindowMs: metric(`rpo.${store?.name}.windowMs`, store?.windowMs, formatMs),
       splitBrain: metric('splitBrain.count', journal.splitBrain.count),
-      writeLatencyMs: await writeLatency({ journal, folder }),
+      writeLatencyMs: medianLatency(journal, 'write', await Array.fromAsync(operationsOf(folder))),
     }
     const notes = [
       journal.interruption,
       ...objectives.map(({ name, status }) => (status === 'met' ? null : `objective ${name}: ${status}`)),
       ...checks.map(({ name, status, reason }) => (status === 'pass' ? null : `${name}: ${reason}`)),
       ...Object.values(metrics).map(({ text, why }) => (text.startsWith('unknown') ? why : null)),
-      journal.dataSets === undefined ? null : 'the metrics cover only the first data set',
       busyMachineWarning(journal),
     ]
-    return { verdict, notes: notes.filter((each) => each !== null), report: join(folder, 'report.html'), metrics }
+    const [report, hasMoreDataSets] = [join(folder, 'report.html'), journal.dataSets !== undefined]
+    return { verdict, notes: notes.filter((each) => each !== null), report, metrics, hasMoreDataSets }
   } catch (error) {
     return { verdict: 'unknown', notes: [messageOf(error)], report: null, metrics: null }
   }
 }
 
 /** Interleaves the variants, so that machine load affects them equally. Skips those whose first run broke. */
-export function* schedule(variants: readonly Variant[], rounds: number, signal: AbortSignal): Generator<Variant> {
+export function* schedule<V extends Variant>(
+  variants: readonly V[],
+  rounds: number,
+  signal: AbortSignal,
+): Generator<V> {
   for (let round = 0; round < rounds; round += 1)
     for (const each of variants) if (!signal.aborted && each.runs[0]?.report !== null) yield each
 }

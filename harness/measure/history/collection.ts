@@ -77,13 +77,14 @@ function missingHoles(
   return holes
 }
 
-/** Checks that timestamps are ordered, a successful operation was sent, and an acked write has an ID and an epoch if the stack has epochs. */
+/** Checks that timestamps are ordered, a successful operation was sent, and an acked write has an identity and an epoch if the stack has epochs. */
 function isSound({ sentNs, outcome, kind, epoch }: Operation, each: ClientOperation, hasEpochs: boolean): boolean {
   const { intendedMs, startedMs = intendedMs, doneMs } = each
   const sentMs = sentNs === null ? startedMs : each.sentMs
   const isInOrder = intendedMs <= startedMs && startedMs <= sentMs && sentMs <= doneMs
   if (outcome !== 'ok') return isInOrder
-  return isInOrder && sentNs !== null && (kind !== 'write' || !hasEpochs || (each.id !== null && epoch !== null))
+  const isNamed = each.id !== null || each.type !== undefined
+  return isInOrder && sentNs !== null && (kind !== 'write' || !hasEpochs || (isNamed && epoch !== null))
 }
 
 /** Indexes operations by sequence number, dropping invalid records and duplicates that contradict each other. */

@@ -1,14 +1,14 @@
 // Stage 1: the operations that clients performed, and the acknowledged writes that were lost.
 import type { Stall } from '#protocol/journal.ts'
 import { describeStack, stackOf, type StackDescription } from '#harness/stack.ts'
-import { workloads } from '#harness/workloads/workloads.ts'
+import { checkWorkload, type WorkloadResult } from '#harness/workloads/workloads.ts'
 import type { Analysis } from '../analysis.ts'
 import type { DrillRecord } from '../record/record.ts'
 import { spanSince, type Span } from '../span.ts'
 import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
 import { ackedWrites, identityOf, type AckedWrite, type ClientOperation } from './operations.ts'
 
-export interface History {
+export interface History extends WorkloadResult {
   readonly record: DrillRecord
   readonly stack: StackDescription
   readonly analysis: Analysis | undefined
@@ -20,8 +20,6 @@ export interface History {
   readonly operations: readonly ClientOperation[]
   /** Sorted by completion time, like `lost`. */
   readonly acks: readonly AckedWrite[]
-  /** Null if the source of truth was not read. */
-  readonly lost: readonly AckedWrite[] | null
   /** See `Analysis.durableFromEpoch`. */
   readonly durableFromEpoch: number | null
   /** Stalls of the machine or the WAN, in chronological order. */
@@ -56,19 +54,21 @@ export function buildHistory(record: DrillRecord): History {
   const { analysis } = stackOf(runbook.topology)
   const account = auditOperations(record)
   const acks = ackedWrites(account.operations)
-  const lost = workloads[runbook.load.workload].lostWrites(acks, finalReads)
-  const lostIds = new Set(lost?.map((each) => identityOf(each, finalReads)))
+  const result = checkWorkload(record, account, acks)
+  const stack = describeStack(runbook.topology)
+  const lostIds = new Set(result.lost?.map((each) => identityOf(each, finalReads)))
   const stalled = stalledSpans(record.stalls, record.originNs)
   return {
     record,
-    stack: describeStack(runbook.topology),
+    // Shared workloads do not feed the derived stores.
+    stack: result.consistency === undefined ? stack : { ...stack, stores: stack.stores.slice(0, 1) },
     analysis,
     account,
     load: loadSpan(record),
     missing: describeMissingOperations(account),
     operations: account.operations.filter(({ stale, key }) => !(stale && lostIds.has(key))),
     acks,
-    lost,
+    ...result,
     durableFromEpoch: analysis?.durableFromEpoch(runbook.topology, record) ?? null,
     stalled,
     disturbed: inOrder([...stalled, ...lateSpans(account.operations)]),

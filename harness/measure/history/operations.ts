@@ -4,7 +4,9 @@ import type { Area } from '#protocol/sites.ts'
 import type { FinalReads } from '../record/record.ts'
 
 /** One client operation. Times in ms since the drill's origin. */
-export interface ClientOperation extends Readonly<Pick<Operation, 'id' | 'node' | 'epoch' | 'value' | 'stale'>> {
+export interface ClientOperation extends Readonly<
+  Pick<Operation, 'id' | 'node' | 'epoch' | 'type' | 'value' | 'replaced' | 'stale'>
+> {
   readonly area: Area
   readonly kind: 'write' | 'read'
   readonly key: string
@@ -52,7 +54,9 @@ export function toClientOperation(operation: Operation, originNs: bigint): Clien
     id: operation.id,
     node: operation.node,
     epoch: operation.epoch,
+    type: operation.type,
     value: operation.value,
+    replaced: operation.replaced,
     stale: operation.stale,
     shed: operation.shed,
   }
@@ -91,7 +95,12 @@ export function ackedWrites(operations: readonly ClientOperation[]): readonly Ac
   return operations.filter(isAcked).toSorted((left, right) => left.doneMs - right.doneMs)
 }
 
+/** A write's key, followed by its type and value if other writes share the key. */
+export function nameOfWrite({ key, type, value }: Pick<Operation, 'key' | 'type' | 'value'>): string {
+  return type === undefined ? key : `${key} ${type} ${JSON.stringify(value)}`
+}
+
 /** The name under which a write is looked up in the source of truth. */
-export function identityOf({ id, key }: ClientOperation, { primary }: FinalReads): string {
-  return primary?.ids === undefined ? key : (id ?? key)
+export function identityOf(write: ClientOperation, { primary }: FinalReads): string {
+  return (primary?.ids === undefined ? null : write.id) ?? nameOfWrite(write)
 }

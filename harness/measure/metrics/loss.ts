@@ -56,10 +56,10 @@ function summarize(
 type Store = StackDescription['stores'][number]
 
 function primaryLoss(context: MeasurementContext, { name, label }: Store): LossReport {
-  const { lost, lostByCause, record } = context
+  const { lost, lossDoubt, lostByCause, record } = context
   return {
     name,
-    unread: lost === null ? `${label} of the primary was not read` : null,
+    unread: lost === null && lossDoubt === undefined ? `${label} of the primary was not read` : null,
     listed: (lost ?? []).map((each) => ({ id: identityOf(each, record.finalReads), region: null })),
     ...summarize(context, lost === null ? null : lostByCause),
   }

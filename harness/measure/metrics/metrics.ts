@@ -92,6 +92,6 @@ export function computeMetrics({ context, incidents }: Incidents): PlainMetrics 
     gapSpan: longestGap(context.writes(), load.fromMs, load.toMs, true),
     losses: measureLoss(context),
     split: splitBrain(context),
-    staleReads: countStaleReads(context),
+    staleReads: context.consistency?.counts['stale-reads']?.count ?? countStaleReads(context),
   }
 }

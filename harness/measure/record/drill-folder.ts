@@ -171,11 +171,12 @@ export async function restoreLineFiles(folder: string, changed: readonly string[
   for (const name of changed) {
     // Remove the path first, in case it was replaced by a symbolic link.
     await rm(join(folder, name), { recursive: true, force: true })
-    await pipeline(
-      batchesOf(lines[name] ?? []).map((each) => textOf(each)),
-      createWriteStream(join(folder, name)),
-    )
+    await writeLines(join(folder, name), lines[name] ?? [])
   }
+}
+
+export async function writeLines(file: string, lines: readonly unknown[]): Promise<void> {
+  await pipeline(batchesOf(lines).map(textOf), createWriteStream(file))
 }
 
 /** Batching is needed because a long drill's file can exceed the maximum string length. */

@@ -14,6 +14,8 @@ const evidence = [
   'timeline.ndjson',
   'samples.ndjson',
   'final-reads.json',
+  'anomalies.ndjson',
+  'linearizability.html',
   'topology.json',
   'images.json',
 ]

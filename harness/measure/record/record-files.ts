@@ -1,6 +1,7 @@
 // Serializes and parses record.json and final-reads.json, the inputs of `report --recompute`. Operations, timeline
 // events and samples are stored separately as NDJSON.
 import { z } from 'zod'
+import { linearizability, resultTable } from '#protocol/consistency.ts'
 import { check, dataSetMetrics, environment, faultRecord, stackEvidence, stall, stepRecord } from '#protocol/journal.ts'
 import { siteEntries } from '#protocol/layout.ts'
 import { nanoseconds } from '#protocol/nanoseconds.ts'
@@ -8,6 +9,7 @@ import type { Runbook } from '#protocol/runbook.ts'
 import { areaName, regionName } from '#protocol/sites.ts'
 import { storedTopology } from '#protocol/topology.ts'
 import { maxDrillMs, maxTotalRate } from '#protocol/values.ts'
+import { readValue } from '#protocol/workload.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
 import type { DrillRecord, FinalReads } from './record.ts'
 
@@ -60,6 +62,8 @@ const recordFile = z.object({
   faults: z.array(faultRecord),
   steps: z.array(stepRecord.extend({ action: z.enum(['switchover', 'failover', 'failback']).nullable() })),
   ...stackEvidence.shape,
+  linearizability: linearizability.optional(),
+  tables: z.array(resultTable).optional(),
   stalls: z.array(stall),
   unheard: z.array(z.string()),
   wanBytes: z.number().nullable(),
@@ -85,8 +89,14 @@ const storeContents = z
   )
   .transform((each) => ({ ...each, writeIds: new Set(each.writeIds) }))
 const byRegion = z.record(regionName, storeContents).transform((all) => new Map(siteEntries(all)))
+const mapOf = <Value>(value: z.ZodType<Value>) =>
+  z.record(z.string(), value).transform((all) => new Map(Object.entries(all)))
 /** final-reads.json: `FinalReads`, with arrays in read order in place of sets. */
-const finalReadsFile = z.object({ primary: rowsRead.nullable(), derived: z.record(z.string(), byRegion.nullable()) })
+const finalReadsFile = z.object({
+  primary: rowsRead.nullable(),
+  derived: z.record(z.string(), byRegion.nullable()),
+  replicas: mapOf(mapOf(readValue).nullable()).optional(),
+})
 
 export type RecordLines = Pick<DrillRecord, 'operations' | 'events' | 'samples'>
 

@@ -1,4 +1,5 @@
 // The record of a drill: all raw data from which its metrics are computed.
+import type { Linearizability, ResultTable } from '#protocol/consistency.ts'
 import type {
   Check,
   DataSetMetrics,
@@ -13,6 +14,7 @@ import type { Runbook } from '#protocol/runbook.ts'
 import type { Sample } from '#protocol/sample.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
+import type { ReadValue } from '#protocol/workload.ts'
 
 /** An executed step. `action` is null unless the step sent an operator command. */
 export interface ExecutedStep extends StepRecord {
@@ -34,6 +36,8 @@ export interface FinalReads {
   readonly primary: { readonly keys: ReadonlySet<string>; readonly ids?: ReadonlySet<string> } | null
   /** The other stores, by name. An omitted store was not read. */
   readonly derived: Readonly<Record<string, ReadonlyMap<Region, StoreContents> | null>>
+  /** For a shared workload, the value of each written key by replica. */
+  readonly replicas?: ReadonlyMap<string, ReadonlyMap<string, ReadValue> | null> | undefined
 }
 
 export const emptyFinalReads: FinalReads = { primary: null, derived: {} }
@@ -77,6 +81,9 @@ export interface DrillRecord extends StackEvidence {
   /** Executed steps in start order, including the rollback. */
   readonly steps: readonly ExecutedStep[]
   readonly finalReads: FinalReads
+  /** Recorded because the check needs Docker and has a time limit. */
+  readonly linearizability?: Linearizability | undefined
+  readonly tables?: readonly ResultTable[] | undefined
   readonly stalls: readonly Stall[]
   /** One message for each required source whose events were not fully collected. */
   readonly unheard: readonly string[]

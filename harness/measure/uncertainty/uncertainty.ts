@@ -78,9 +78,11 @@ function adjust(context: MeasurementContext, time: PlainTime, byMs: number, area
 }
 
 /** Without a final read, the acks that ended an outage may have been lost. That can only lengthen it. */
-function unlessUnverified({ lost, durableFromEpoch, causes }: MeasurementContext, timing: Timing): Timing {
-  if (lost !== null || durableFromEpoch !== null || causes.length === 0 || timing.ms === null) return timing
-  return { ...unknownTiming('there was no final read to show which acked writes survived'), lowMs: timing.lowMs }
+function unlessUnverified(context: MeasurementContext, timing: Timing): Timing {
+  const { lost, lossDoubt, durableFromEpoch, causes } = context
+  const doubt = lossDoubt ?? (lost === null ? 'there was no final read to show which acked writes survived' : null)
+  if (doubt === null || durableFromEpoch !== null || causes.length === 0 || timing.ms === null) return timing
+  return { ...unknownTiming(doubt), lowMs: timing.lowMs }
 }
 
 function adjustIncident(context: MeasurementContext, incident: PlainIncident): MeasuredIncident {
@@ -116,8 +118,9 @@ function adjustIncident(context: MeasurementContext, incident: PlainIncident): M
 }
 
 /** @param loss the store's total loss, or the part of one incident */
-export function adjustLoss({ missing }: History, { unread }: LossReport, loss: StoreLoss): StoreLossMetrics {
-  const { count, atLeast, unknown } = countOrLowerBound(missing, loss.lostCount, unread ?? 'no write was acked')
+export function adjustLoss(history: History, { unread }: LossReport, loss: StoreLoss): StoreLossMetrics {
+  const doubt = history.missing ?? history.lossDoubt ?? null
+  const { count, atLeast, unknown } = countOrLowerBound(doubt, loss.lostCount, unread ?? 'no write was acked')
   return { lostCount: count, windowMs: count === null ? null : loss.windowMs, atLeast, unknown }
 }
 

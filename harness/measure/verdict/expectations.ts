@@ -64,11 +64,15 @@ function ackedIn(operations: readonly ClientOperation[], span: HoldSpan): readon
 export function evaluateExpectations({ context, excuses }: DrillMetrics): readonly ObjectiveResult[] {
   const { record, account, stalled } = context
   const { disturbedBy, describeWanStall, starvation } = excuses
-  const operations = context.operations.filter(context.isCounted)
+  const counted = context.operations.filter(context.isCounted)
   const p99Ms = record.runbook['steady-state-hypothesis'].p99
   const leaves = methodLeaves(record.runbook)
   return leaves.flatMap((leaf) => {
     const { step } = leaf
+    const from = step.expect?.from
+    const operations = from === undefined ? counted : context.operations.filter(({ area }) => from.includes(area))
+    const audit = { ...account, areas: new Map([...account.areas].filter(([area]) => from?.includes(area) ?? true)) }
+    const scope = `${from === undefined ? '' : `from ${from.join(', ')} `}in this hold`
     const skipped = step.skipped ?? (leaf.before?.fault === undefined ? undefined : leaf.before.skipped)
     const span = holdSpan(record, leaves, leaf)
     const judged = (
@@ -77,7 +81,7 @@ export function evaluateExpectations({ context, excuses }: DrillMetrics): readon
       select: typeof failedIn,
     ): readonly ObjectiveResult[] => {
       if (limit === undefined) return []
-      const target = { name: `${stepName(leaf)}: ${metric}`, demanded: `at most ${limit} in this hold`, incidents: [] }
+      const target = { name: `${stepName(leaf)}: ${metric}`, demanded: `at most ${limit} ${scope}`, incidents: [] }
       if (skipped !== undefined) return [notApplicable(skipped)(target)]
       const isRelevant = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
         span !== null &&
@@ -88,7 +92,7 @@ export function evaluateExpectations({ context, excuses }: DrillMetrics): readon
         (outcome === 'ok' || !stalled.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs))
       const selected = span === null ? [] : select(operations, span, p99Ms)
       const count = operations.some(isRelevant) ? selected.length : null
-      const missing = span === null ? null : missingIn(account, { fromMs: span.sinceFaultMs - p99Ms, toMs: span.toMs })
+      const missing = span === null ? null : missingIn(audit, { fromMs: span.sinceFaultMs - p99Ms, toMs: span.toMs })
       const period = span === null ? null : { fromMs: span.sinceFaultMs, toMs: span.toMs }
       const excuse =
         period === null

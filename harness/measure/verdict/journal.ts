@@ -3,7 +3,6 @@ import { noPhases, type Incident, type Journal, type Phases, type Range, type St
 import { countOrLowerBound, countsTowardsRto } from '#harness/runbook/objectives.ts'
 import { parameterValues } from '#harness/runbook/parameters.ts'
 import { resolutionOf, unknownTiming, worstOf, type Timing } from '#harness/runbook/timing.ts'
-import { workloads } from '#harness/workloads/workloads.ts'
 import { collectionOf } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
 import { sinceMs, type AckedWrite, type ClientOperation } from '../history/operations.ts'
@@ -200,7 +199,7 @@ export function reportDetails({ context, losses, incidents, excuses, staleReads 
     faults: [...record.faults],
     steps: record.steps.map(({ action: _action, ...step }) => step),
     lost: Object.fromEntries(losses.map(({ name, listed }) => [name, listed])),
-    refusedButPresent: [...(workloads[record.runbook.load.workload].appliedRejections(context) ?? [])],
+    refusedButPresent: [...(context.appliedRejections ?? [])],
     command: record.command,
     environment: record.environment,
     machineLoad: record.samples.length === 0 ? null : machineLoadOf(record.samples, excuses.starvation, load),
@@ -236,5 +235,7 @@ export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
     collection: collectionOf(account, record.originNs),
     stalls: [...record.stalls],
     ...describeRoles(context),
+    ...(context.consistency && { consistency: context.consistency }),
+    ...(record.tables && { tables: record.tables }),
   }
 }

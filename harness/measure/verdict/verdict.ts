@@ -2,7 +2,6 @@
 import { exitCodes, type Check, type Journal } from '#protocol/journal.ts'
 import { allLeaves } from '#harness/runbook/method.ts'
 import { checkZeroCount, verdictOf } from '#harness/runbook/objectives.ts'
-import { workloads } from '#harness/workloads/workloads.ts'
 import type { Findings } from '../analysis.ts'
 import { noisyAreas } from '../incidents/breakdowns.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
@@ -16,6 +15,7 @@ import {
   missingChecks,
   recordedChecks,
 } from './checks.ts'
+import { consistencyObjectives, workloadChecks } from './consistency.ts'
 import { withDataSets } from './data-sets.ts'
 import { evaluateExpectations } from './expectations.ts'
 import { journalMetrics, reportDetails } from './journal.ts'
@@ -54,7 +54,7 @@ function checksOf(metrics: DrillMetrics, findings: Findings): Check[] {
     checkLoadAsPlanned(account),
     checkNoDuplicateOperations(account),
     ...checkNoSplitBrain(metrics),
-    ...workloads[record.runbook.load.workload].checks(context),
+    ...workloadChecks(context),
     ...findings.checks,
     checkFaultsStayedActive(record, healed),
     checkNoUnexplainedOutage(metrics),
@@ -72,7 +72,11 @@ export function reachVerdict(metrics: DrillMetrics): Journal {
   const { record, analysis, stack } = metrics.context
   const reasons = new Reasons()
   const findings = analysis?.findings(record.runbook.topology, metrics, reasons) ?? noFindings
-  const objectives = [...objectiveResults(metrics), ...evaluateExpectations(metrics)]
+  const objectives = [
+    ...objectiveResults(metrics),
+    ...consistencyObjectives(metrics.context),
+    ...evaluateExpectations(metrics),
+  ]
   const checks = checksOf(metrics, findings)
   const verdict = verdictOf(objectives, checks)
   const journal: Journal = {

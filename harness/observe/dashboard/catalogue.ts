@@ -47,7 +47,7 @@ function ignoreInvalid(error: unknown): null {
 async function entryOf(name: string, world: Topology): Promise<RunbookEntry | null> {
   const topology = await inheritedTopology(name, world)
   const loaded = await loadRunbook(name, { topology, set: [], canApprove: true }).catch(ignoreInvalid)
-  if (loaded === null) return null
+  if (loaded?.runbook.topology.stack !== world.stack) return null
   return {
     name,
     title: loaded.runbook.title,

@@ -3,9 +3,8 @@
 // A recreated Kafka has also lost the events of its own region, and the outbox no longer has the completed ones.
 // The other regions still do, so a new Kafka is backfilled from their logs. "History" means the records that a source
 // log contains when the backfill starts; these are copied regardless of origin and epoch.
-import { bridgeHeaders, type BridgeCheckpoint, copiesPartition } from '#protocol/reference/bus.ts'
+import { bridgeHeaders, type BridgeCheckpoint, copiesPartition, eventHeaders } from '#protocol/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
-import { eventHeaders } from '#protocol/reference/order.ts'
 
 /** `held`: already in the local Kafka. `foreign`: not produced by the source region. `refused`: from a stale epoch. */
 export type CopyDecision = 'copy' | 'held' | 'foreign' | 'refused'

@@ -1,7 +1,12 @@
-// Copies order events from one source region into the local Kafka until stopped, reconnecting after any failure.
+// Copies events from one source region into the local Kafka until stopped, reconnecting after any failure.
 // A recreated local Kafka is backfilled first (see copy-rules.ts). The bridge and the simulator both run this procedure.
-import { bridgeHeaders, type BridgeCheckpoint, type BridgeSource, copiesPartition } from '#protocol/reference/bus.ts'
-import { eventHeaders } from '#protocol/reference/order.ts'
+import {
+  bridgeHeaders,
+  type BridgeCheckpoint,
+  type BridgeSource,
+  copiesPartition,
+  eventHeaders,
+} from '#protocol/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
 import {

@@ -46,15 +46,16 @@ function findings(topology: ReferenceTopology, metrics: DrillMetrics, reasons: R
   for (const [name, count] of Object.entries(duplicates))
     if (count === null) reasons.unknown[`duplicates.${name}`] = unread
   const exports = discardedByRewinds(record)
-  const accepted = idsOf(acceptedLoss(context))
+  const accepted = acceptedLoss(context)
   const isQuorum = topology.commit === 'quorum'
-  const gone = isQuorum ? accepted : [...idsOf(lost ?? []), ...exports.flatMap(({ orderIds }) => orderIds)]
+  const gone = isQuorum ? idsOf(accepted) : [...idsOf(lost ?? []), ...exports.flatMap(({ orderIds }) => orderIds)]
   const [sharedEpochs, sharedIds] = [countShared(context, 'epoch', 'node'), countShared(context, 'id', 'key')]
+  const uniqueIds = checkZeroCount('one order id per write', sharedIds, 'order IDs returned for more than one write')
   const appliedTwice = countOrLowerBound(null, duplicates.appliedTwice, unread)
   return {
     checks: [
       checkZeroCount('one region per epoch', sharedEpochs, 'epochs in which more than one region acked'),
-      checkZeroCount('one order id per write', sharedIds, 'order IDs returned for more than one write'),
+      ...(context.consistency === undefined ? [uniqueIds] : []),
       ...(isQuorum ? [checkAcksSurvive(metrics, accepted.length)] : []),
       checkZeroCount('events applied once', appliedTwice, 'events applied twice'),
       {

@@ -1,9 +1,8 @@
 // Waits for a world to become ready, and fails early if it cannot.
 import { pollEvery } from '#runtime/poll.ts'
 import type { ReadyOptions } from '#world/deployment.ts'
-import { targetName } from '#world/running-world.ts'
 import { DecisionNeeded } from '#world/existing.ts'
-import { lastLines } from '#world/host/child-process.ts'
+import { findExit } from '#world/find-exit.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 import { waitUntilWorldReady } from '../control/readiness.ts'
 import { acceptLossMessage, needsDataLossApproval } from './lost-disks.ts'
@@ -26,13 +25,6 @@ export async function waitUntilReady(world: ReferenceWorld, options: ReadyOption
   } finally {
     over.abort()
   }
-}
-
-/** Containers are not restarted, so there is no point in waiting after an exit. */
-async function findExit(world: ReferenceWorld): Promise<Error | null> {
-  const ended = (await world.containers()).find(({ state }) => state === 'exited' || state === 'dead')
-  if (ended === undefined) return null
-  return new Error(`${targetName(ended)} exited: ${lastLines(await world.logs(ended), 1).slice(0, 300)}`)
 }
 
 async function findDiskLoss(world: ReferenceWorld): Promise<Error | null> {

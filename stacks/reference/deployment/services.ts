@@ -2,22 +2,20 @@
 import { sitesOf } from '#protocol/layout.ts'
 import { type AreaHost, hostClass, hostsOf, type RegionHost } from '#protocol/reference/hosts.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { ports, type Region, type Site } from '#protocol/sites.ts'
-import type { Service } from '#world/deployment.ts'
+import { ports, type Region } from '#protocol/sites.ts'
 import { cpuShares } from '#world/docker/cpu-shares.ts'
+import type { SiteService } from '#world/docker/site-containers.ts'
 import type { FailoverRole } from '#world/failover-roles.ts'
 
 export type Host = RegionHost | AreaHost
 
-export interface ReferenceService extends Service {
+export interface ReferenceService extends SiteService {
   readonly service: Host
-  readonly site: Site
-  readonly hostNumber: number
 }
 
 /** A delay in these would be measured as network latency or detected as a failure. */
 const critical = cpuShares.client
-const serving = 2048
+const { serving } = cpuShares
 /** No client waits for these. */
 const background = 512
 

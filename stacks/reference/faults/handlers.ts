@@ -2,7 +2,7 @@
 import type { FaultHandlers } from '#chaos/library.ts'
 import { backupsDeleted, badBackup } from './backup-faults.ts'
 import { badDelete, badDeploy } from './operator-errors.ts'
-import { clockSkew } from './clock-skew.ts'
+import { clockSkew } from '#chaos/faults/clock-skew.ts'
 import { diskFull } from './disk-full.ts'
 import { diskLoss } from './disk-loss.ts'
 import { dnsFail } from './dns-fail.ts'

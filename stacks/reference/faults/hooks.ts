@@ -1,6 +1,6 @@
 // The reference stack's additions to the generic faults: its provisioner, its fence device and its status endpoints.
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
-import { regionOf } from '#chaos/proof/targets.ts'
+import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import { repairFenceDevice } from '#world/wan-calls.ts'
 import { readStandbyRegions } from '../control/sizes.ts'
@@ -11,7 +11,13 @@ import { provisionerClaims, standbyConflict } from './standby-claims.ts'
 export const referenceFaultHooks: FaultHooks<ReferenceTopology> = {
   vitalServices: ['postgres', 'app', 'gate', 'controller', 'etcd'],
   controlApiServices: ['gate', 'postgres', 'controller', 'bridge', 'objects', 'dns'],
-  refusal: async (world, spec) => standbyConflict(world.topology, await readStandbyRegions(world), spec),
+  async refusal(world, spec) {
+    const { topology } = world
+    const skewed = spec.kind === 'clock-skew' ? servicesOf(topology, spec.target) : []
+    if (topology.app !== null && skewed.some(({ service }) => service === 'app'))
+      return `the clock of image ${topology.app} cannot be changed. Target gate, controller or postgres instead`
+    return standbyConflict(topology, await readStandbyRegions(world), spec)
+  },
   claims: async (world) => provisionerClaims(world.topology, await readStandbyRegions(world)),
   hasRecovered: async (world, { service, site }) =>
     service === 'postgres'

@@ -4,7 +4,7 @@
 // are kept, to verify that the restarted broker created new topics.
 import { z } from 'zod'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { copiesPartition, positionsReply } from '#protocol/reference/bus.ts'
+import { copiesPartition, positionsReply } from '#protocol/bridge.ts'
 import { topicPrefixOf } from '#protocol/reference/data-set.ts'
 import { ordersTopic } from '#protocol/reference/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'

@@ -1,6 +1,6 @@
 // Reads a workload's topic in one region's Kafka, starting at given offsets.
 import { openRegionKafka, type OpenSession } from '../faults/stores.ts'
-import { eventHeaders } from '#protocol/reference/order.ts'
+import { eventHeaders } from '#protocol/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { FetchedRecord, KafkaSession } from '#runtime/kafka.ts'
 import type { EventTable } from './event-table.ts'

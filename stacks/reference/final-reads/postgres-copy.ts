@@ -15,6 +15,8 @@ export interface Table {
 export const comparedTables = (entity: Entity): readonly Table[] => [
   { name: entity.table, key: 'id', type: 'uuid' },
   { name: 'attachments', key: 'order_id', type: 'uuid' },
+  { name: 'items', key: 'id', type: 'bigint' },
+  { name: 'item_writes', key: 'id', type: 'uuid' },
   { name: 'outbox', key: 'seq', type: 'bigint' },
   { name: 'firedrill.epoch', key: 'epoch', type: 'bigint' },
 ]

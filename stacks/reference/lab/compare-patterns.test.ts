@@ -106,3 +106,26 @@ void test('a recovery by the cleanup is not the RTO of a pattern', () => {
   assert.deepEqual([firstWriteMs, restoredMs], [null, null])
   assert.match(unknown['restoredMs'] ?? '', /cleanup/)
 })
+
+void test('multi-writer runs the same region loss on its own stack, without a failover or an RTO objective', async () => {
+  const { name, runbook } = await loadRegionLossRunbook('multi-writer', 35)
+  const { topology, load, objectives, method } = runbook
+  assert.deepEqual([name, topology.stack, load.rate], ['region-loss-multi-writer', 'multi-writer', 35])
+  assert.deepEqual([objectives.rto, objectives.rpo], [undefined, 0])
+  assert.deepEqual(
+    method.filter(({ skipped }) => skipped === undefined).flatMap((step) => step['wait-for']?.event ?? []),
+    ['steady', 'resynced', 'steady'],
+  )
+})
+
+void test('the multi-writer stack is measured after the patterns of the reference stack', async () => {
+  const measuring = measurePatterns({
+    runs: 1,
+    rate: 20,
+    ready: () => Promise.resolve(createFakeWorld()),
+    drillsFolder: 'unused',
+    progress: { step: () => Promise.reject(new Error('broken')) },
+    signal: new AbortController().signal,
+  })
+  assert.deepEqual(await Array.fromAsync(measuring, ({ pattern }) => pattern), [...patternNames, 'multi-writer'])
+})

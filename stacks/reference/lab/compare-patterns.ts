@@ -1,10 +1,9 @@
 // Runs the same region loss under every pattern, measuring resource usage and recovery time.
-import { asReference } from '../control/data-set-view.ts'
 import { isReference } from '#protocol/reference/topology.ts'
 import type { DrillOptions } from '#harness/drill/run-drill.ts'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { type DataSetMetrics, type Journal, countUnsuccessfulRequests } from '#protocol/journal.ts'
-import { isCold, type PatternName, patternNames } from '#protocol/reference/patterns/patterns.ts'
+import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import type { Runbook, Step } from '#protocol/runbook.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { unknownReason } from '#harness/report/format-metrics.ts'
@@ -15,6 +14,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { runOnce } from '#harness/lab/bench/failover.ts'
 import type { FinishedRun } from '#harness/lab/bench/state.ts'
 import { measureUsage } from './cost/measure-usage.ts'
+import { type ComparedName, comparedNames, multiWriter } from './patterns/compared.ts'
 import type { PatternMeasurement, PatternRun } from './patterns/comparison.ts'
 
 export interface PatternOptions extends Pick<DrillOptions, 'drillsFolder' | 'progress' | 'signal'> {
@@ -35,7 +35,13 @@ const lossless = { rpo: '0s', firstHold: '5s', serviceBack: 'steady', outageHold
 const lossy = { rpo: '5s', firstHold: '10s', serviceBack: 'write-acked', outageHold: '12s' } as const
 
 /** Loads `region-loss` for a pattern, with minimal holds. It has no RTO objective, because the RTO is being compared. */
-export async function loadRegionLossRunbook(pattern: PatternName, rate: number): Promise<LoadedRunbook> {
+export async function loadRegionLossRunbook(pattern: ComparedName, rate: number): Promise<LoadedRunbook> {
+  const name = `region-loss-${pattern}`
+  if (pattern === multiWriter) {
+    // Without a failover, the runbook already waits until service is back.
+    const set = [`topology.stack=${pattern}`, 'objectives={ rpo: 0s }', `load.rate=${rate}/s`]
+    return { ...(await loadRunbook('region-loss', { set, canApprove: false })), name }
+  }
   const load = (...set: string[]): Promise<LoadedRunbook> =>
     loadRunbook('region-loss', { set: [`topology.pattern=${pattern}`, ...set], canApprove: false })
   const { topology } = (await load()).runbook
@@ -53,7 +59,7 @@ export async function loadRegionLossRunbook(pattern: PatternName, rate: number):
   const method = loaded.runbook.method.flatMap((step) =>
     step['wait-for']?.event === 'failover-complete' ? [step, untilBack] : [step],
   )
-  return { ...loaded, name: `region-loss-${pattern}`, runbook: { ...loaded.runbook, method } }
+  return { ...loaded, name, runbook: { ...loaded.runbook, method } }
 }
 
 /**
@@ -147,13 +153,11 @@ export function patternRunOf(run: FinishedRun, journal: Journal | null): Pattern
 export async function* measurePatterns(options: PatternOptions): AsyncGenerator<PatternMeasurement> {
   const { progress, signal, ready, rate } = options
   try {
-    for (const pattern of patternNames) {
+    for (const pattern of comparedNames) {
       const loaded = await loadRegionLossRunbook(pattern, rate)
       const fresh = await ready(loaded.runbook)
       const use = await progress
-        .step(`Measure resource usage under load in ${pattern}`, () =>
-          measureUsage(asReference(fresh), loaded.runbook, signal),
-        )
+        .step(`Measure resource usage under load in ${pattern}`, () => measureUsage(fresh, loaded.runbook, signal))
         .then((regions) => ({ regions }))
         .catch((error: unknown) => ({ unknown: messageOf(error) }))
       signal.throwIfAborted()

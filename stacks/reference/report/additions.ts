@@ -31,11 +31,12 @@ const checked = {
 export function reportAdditions(input: ReportInput): ReportAdditions {
   const { journal, events } = input
   const pattern = patternOf(journal)
+  const losses = { title: 'Lost, duplicated, divergent', checked, html: renderOrderLosses(journal) }
   return {
     label: `pattern ${pattern}`,
     notices: [...describeScaleUps(events), ...describeBackupEvents(events, journal)],
     sections: [{ id: 'capacity', title: 'Capacity over time', html: renderCapacityChart(input) }],
-    losses: { title: 'Lost, duplicated, divergent', checked, html: renderOrderLosses(journal) },
+    ...(journal.consistency === undefined && { losses }),
     topologyNote: describeRecoveryLevel({ ...journal.topology, pattern }),
     replicas: regionsWith(journal.topology, 'postgres'),
     keyEvents,

@@ -85,8 +85,9 @@ export function blockedStepProblems(
       },
     ]
   const unserved = unservedAreas(runbook, lasting)
+  const counted = unserved.filter((area) => step.expect?.from?.some((each) => each === area) ?? true)
   const fewest =
-    step.hold === undefined ? 0 : Math.floor((unserved.length * load.rate * step.hold) / load.from.length / 2000)
+    step.hold === undefined ? 0 : Math.floor((counted.length * load.rate * step.hold) / load.from.length / 2000)
   if (step.expect?.failed !== undefined && step.expect.failed < fewest)
     return [
       {

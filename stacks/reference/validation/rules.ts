@@ -15,7 +15,6 @@ import { loadCapacityProblems } from './capacity.ts'
 import { losesQuorumOfDisks, lostPostgresDisks } from './lost-disks.ts'
 import { minLatencyProblems } from './min-latency.ts'
 import { checkEachHome, unloadedHomeProblems } from './pattern-problems.ts'
-import { draftTopology, inherit } from './topology-settings.ts'
 
 function stepProblems(
   { path, step: { fault, action } }: LeafStep,
@@ -47,8 +46,6 @@ function impossibleLossProblems(runbook: Runbook<ReferenceTopology>): readonly P
 }
 
 export const referenceRules: RunbookRules<ReferenceTopology> = {
-  draftTopology,
-  inherit,
   optionalParts: new Map([['objects', 'object stores (set topology.backups to true)']]),
   dataSets: dataSetsOf,
   isRegionDown: (isStopped) => ['app', 'gate'].some(isStopped) && ['postgres', 'etcd', 'controller'].every(isStopped),

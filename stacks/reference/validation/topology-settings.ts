@@ -2,13 +2,13 @@
 import { resolveLinks } from '#harness/runbook/link-problems.ts'
 import type { Problem } from '#harness/runbook/problems.ts'
 import type { TopologyDraft, TopologySettings } from '#harness/runbook/rules.ts'
-import { unknownRegion } from '#harness/runbook/site-names.ts'
+import { areaProblems, unknownRegion } from '#harness/runbook/site-names.ts'
 import { isRegion, isRemoteArea, regionAt, siteEntries, standardLayout } from '#protocol/layout.ts'
 import { patterns } from '#protocol/reference/patterns/patterns.ts'
 import { type ReferenceTopology, referenceTopology } from '#protocol/reference/topology.ts'
 import { minDiskBytes } from '#protocol/values.ts'
 import { explicitLinks, explicitPlacement } from '../deployment/settings.ts'
-import { referenceLinkProblems } from './link-limits.ts'
+import { slowLinkProblems } from '#harness/runbook/link-limits.ts'
 import { patternProblems, settingsImpliedByPattern } from './pattern-problems.ts'
 import { placementProblems } from './placement-problems.ts'
 
@@ -65,14 +65,7 @@ const checkedKeys = {
 
 /** Checks a topology's settings against each other. Problem paths are relative to the topology. */
 function topologyProblems(topology: ReferenceTopology, hasExplicitAreas: boolean): readonly Problem[] {
-  const { regions, areas, witness, commit } = topology
-  const areaProblems = siteEntries(areas).flatMap(([area, nearest]): Problem[] => {
-    const path = ['areas', area]
-    if (isRegion(topology, area))
-      return [{ path, message: `"${area}" is already the name of a region. Rename the area.`, atKey: true }]
-    const unknown = unknownRegion(topology, nearest)
-    return unknown === null ? [] : [{ path, ...unknown }]
-  })
+  const { regions, witness, commit } = topology
   if (topology.attachments && topology.app !== null)
     return [
       {
@@ -95,7 +88,7 @@ function topologyProblems(topology: ReferenceTopology, hasExplicitAreas: boolean
       },
     ]
   }
-  const problems = hasExplicitAreas ? [...areaProblems] : []
+  const problems: Problem[] = []
   if (commit === 'quorum' && regions.length <= 2 && witness === null)
     problems.push({
       path: ['regions'],
@@ -104,18 +97,8 @@ function topologyProblems(topology: ReferenceTopology, hasExplicitAreas: boolean
           ? 'two regions with commit: quorum need a witness to keep a majority when one fails. Set topology.witness to a name such as w, add a third region, or use commit: async.'
           : 'commit: quorum needs three regions, or two and a witness. For a single region, use commit: async.',
     })
-  if (!hasExplicitAreas && areaProblems.length > 0)
-    problems.push({
-      path: ['regions'],
-      message: `the default client areas (${areasText(areas)}) refer to a region that is not in this list. Set topology.areas, for example to { na: ${regionAt(regions, 0)} }.`,
-    })
-  return problems
+  return [...problems, ...areaProblems(topology, hasExplicitAreas)]
 }
-
-const areasText = (areas: ReferenceTopology['areas']): string =>
-  siteEntries(areas)
-    .map((pair) => pair.join(': '))
-    .join(', ')
 
 /** Tolerates an invalid `home`, so that its error message can list the valid regions. */
 const anyHome = referenceTopology.shape.home.catch(regionAt(standardLayout.regions, 0))
@@ -140,7 +123,7 @@ export function draftTopology(stated: unknown = {}): TopologyDraft | null {
   if (siteProblems.length > 0) return { settings, topology: sites, problems: siteProblems }
   const { links, problems } = resolveLinks(sites, own['links'])
   const topology = { ...sites, links }
-  const linkProblems = problems.length > 0 ? problems : referenceLinkProblems(topology)
+  const linkProblems = problems.length > 0 ? problems : slowLinkProblems(topology)
   return {
     settings,
     topology,

@@ -38,6 +38,18 @@ test("etcd survives the loss of its leader's region", async () => {
   assert.equal(journal.faults[0]?.requestedTarget, 'region of primary')
 })
 
+test('a register stays linearizable while a follower is partitioned', async () => {
+  const { stdout, stderr } = await firedrill('run', 'test/e2e/compose/register.yaml', ...options, '--json')
+  assert.notEqual(stdout, '', stderr)
+  const journal = journalShape.parse(JSON.parse(stdout))
+  assertPassed(journal)
+  assert.partialDeepStrictEqual(journal.consistency, {
+    lostUpdates: { count: 0 },
+    linearizability: { isLinearizable: true },
+  })
+  assert.ok((journal.consistency?.overwritten ?? 0) > 0, 'puts report the values that they replaced')
+})
+
 test('every container, network and volume has its failover role', async () => {
   const { exitCode, stdout, stderr } = await firedrill('lint', '--world', name)
   assert.equal(exitCode, 0, stdout + stderr)

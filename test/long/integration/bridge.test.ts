@@ -3,10 +3,11 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
+import { ordersTopic } from '#protocol/reference/order.ts'
 import { Bridge } from '#services/bridge/bridge.ts'
 import { readCheckpoint } from '#services/bridge/checkpoints.ts'
-import { bridgeHeaders, partitionOf } from '#protocol/reference/bus.ts'
-import { eventHeaders } from '#protocol/reference/order.ts'
+import { partitionOf } from '#protocol/reference/bus.ts'
+import { bridgeHeaders, eventHeaders } from '#protocol/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
 import { openKafka } from '#runtime/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
@@ -41,7 +42,7 @@ describe('the bridge', () => {
   function bridgeOf(region: Region) {
     const sources: Region[] = region === regionA ? [regionB] : [regionA]
     const kafka = (each: Region) => (each === regionA ? a.authority : b.authority)
-    const bridge = new Bridge({ region, sources, open: openKafka, log, kafka })
+    const bridge = new Bridge({ region, sources, topic: ordersTopic, open: openKafka, log, kafka })
     bridge.start()
     return Object.assign(bridge, { [Symbol.asyncDispose]: async () => await bridge.stop() })
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { request } from 'undici'
 import { standardLayout, valueForSite } from '#protocol/layout.ts'
-import { lastOctet } from '#protocol/reference/hosts.ts'
+import { lastOctet } from '#protocol/site-networks.ts'
 import { loadStatus, operation, type LoadPlan, type LoadStatus, type Operation } from '#protocol/operation.ts'
 import { type Region } from '#protocol/sites.ts'
 import { areaHosts, regionHosts } from '#protocol/reference/hosts.ts'
@@ -39,6 +39,7 @@ void describe('the load client', () => {
   const planned = (fields: Partial<LoadPlan> = {}): LoadPlan => ({
     drill: `drill-${(plans += 1)}`,
     workload: 'set',
+    keys: 16,
     seed: 7,
     rate: 50,
     reads: 0,

@@ -6,7 +6,8 @@ import { after, before, beforeEach, describe, test } from 'node:test'
 import type { FastifyInstance } from 'fastify'
 import { Redis } from 'ioredis'
 import { Bridge } from '#services/bridge/bridge.ts'
-import { partitionOf, type PositionsReply } from '#protocol/reference/bus.ts'
+import { partitionOf } from '#protocol/reference/bus.ts'
+import { type PositionsReply } from '#protocol/bridge.ts'
 import { otherRegions, standardLayout, mapSites, valueForSite } from '#protocol/layout.ts'
 import { ordersTopic, redisKeys } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -118,6 +119,7 @@ describe('the bus', () => {
   function bridgeOf(region: Region) {
     const kafka = (each: Region) => (each === regionA ? a.authority : b.authority)
     const bridge = new Bridge({
+      topic: ordersTopic,
       region,
       sources: [region === regionA ? regionB : regionA],
       open: openKafka,

@@ -1,9 +1,10 @@
 // Tracks the deadline of an operation and whether it was sent, which decides between `failed` and `unknown`.
 import type { Dispatcher } from 'undici'
+import type { SharedInvocation } from '#protocol/workload.ts'
 import { type AttemptRequest, attemptRequest } from '#runtime/attempt.ts'
 import { monotonicMs, monotonicNs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { type Driver, DriverError, type Invocation, type Result } from './driver.ts'
+import { type Driver, DriverError, type Invocation, isShared, type Result } from './driver.ts'
 
 /** A Postgres login with TLS takes up to nine round trips of up to 1 s. */
 export const connectTimeoutMs = 10_000
@@ -43,13 +44,16 @@ export class Attempt {
 }
 
 type Handler<Of> = (invocation: Of, attempt: Attempt) => Promise<Result>
-type Handlers = { readonly [Each in Invocation as Each['type']]?: Handler<Each> }
+type Handlers = { readonly [Type in 'add' | 'contains']?: Handler<Invocation & { type: Type }> } & {
+  /** Handles every operation of the shared workloads. */
+  readonly shared?: Handler<Extract<Invocation, SharedInvocation>>
+}
 
-/** Implements `invoke` with one handler per operation type. A write whose handler throws after sending is `unknown`. */
+/** Implements `invoke` with handlers. A write whose handler throws after sending is `unknown`. */
 export function invokeWith(handlers: Handlers): Driver['invoke'] {
   return async (invocation, timeoutMs) => {
     const attempt = new Attempt(timeoutMs)
-    const handler = handlers[invocation.type] as Handler<Invocation> | undefined
+    const handler = handlers[isShared(invocation) ? 'shared' : invocation.type] as Handler<Invocation> | undefined
     try {
       if (handler === undefined) throw new DriverError(`this driver cannot ${invocation.type}`, { shed: true })
       return { ...(await handler(invocation, attempt)), sentNs: attempt.sentNs }

@@ -1,18 +1,21 @@
 import assert from 'node:assert/strict'
 import { createServer, type Socket } from 'node:net'
 import { test, type TestContext } from 'node:test'
+import type { WorkloadName } from '#protocol/workload.ts'
 import { onLines } from '#runtime/lines.ts'
 import { add, listen, until } from '#test/fixtures/drivers.ts'
+import { na } from '#test/fixtures/layouts.ts'
+import { readReplicas } from '../final-values.ts'
 import { createVerifier } from '../verify.ts'
 import { createCommandDriver } from './command.ts'
 
 type Program = (
-  request: { id: number; op: string; key: string },
+  request: { id: number; op: string; key: string; value: number; final?: true },
   print: (fields: object) => void,
   socket: Socket,
 ) => unknown
 
-async function start(context: TestContext, program: Program) {
+async function start(context: TestContext, program: Program, workloads: readonly WorkloadName[] = []) {
   const server = createServer((socket) =>
     onLines(socket, (line) => {
       const request = JSON.parse(line) as Parameters<Program>[0]
@@ -23,7 +26,7 @@ async function start(context: TestContext, program: Program) {
       )
     }),
   )
-  return createCommandDriver(await listen(context, server))
+  return createCommandDriver(await listen(context, server), workloads)
 }
 
 void test('a correct command passes verification and serves final reads', async (context) => {
@@ -52,6 +55,44 @@ void test('replies may arrive in any order', async (context) => {
   const [one, two] = await Promise.all([add(driver, 'one'), add(driver, 'two')])
   assert.deepEqual([one.outcome, one.node, two.outcome], ['ok', 'first', 'failed'])
 })
+
+void test('a put carries its consistency level and reports the replaced values', async (context) => {
+  const requests: object[] = []
+  const driver = await start(context, (request, print) => {
+    requests.push(request)
+    print({ replaced: [1], node: 'one' })
+  })
+  const result = await driver.invoke({ kind: 'write', type: 'put', key: 'k', value: 2, consistency: 'ONE' }, 10_000)
+  assert.partialDeepStrictEqual(result, { outcome: 'ok', replaced: [1], node: 'one' })
+  assert.deepEqual(requests, [{ id: 1, op: 'put', key: 'k', value: 2, consistency: 'ONE' }])
+})
+
+void test('final values are in the order of the keys, and one failed read makes the replica unreadable', async (context) => {
+  const driver = await start(context, ({ key, final }, print) =>
+    print(key === 'broken' ? { outcome: 'failed', error: 'down' } : { value: final ? Number(key) : -1 }),
+  )
+  const values = [...Array(70).keys()]
+  const read = (keys: string[]) => readReplicas(driver, na, { type: 'count', keys })
+  assert.deepEqual(await read(values.map(String)), { isComplete: false, replicas: { [na]: values } })
+  assert.deepEqual((await read(['1', 'broken'])).replicas, { [na]: 'cannot read broken: down' })
+})
+
+const counters: readonly (readonly [string, (stored?: number) => unknown, RegExp])[] = [
+  ['is correct', (stored = 0) => stored, /^passed$/],
+  ['has 32 bits', (stored = 0) => stored % 2 ** 32, /^contract: count returned 1 instead of/],
+  ['starts as null', (stored) => stored ?? null, /^contract: .*answered count with an invalid `value`/],
+]
+for (const [name, count, expected] of counters) {
+  void test(`verification tests a declared counter that ${name}`, async (context) => {
+    const stored = new Map<string, number>()
+    const program: Program = ({ op, key, value }, print) => {
+      if (op === 'write' || op === 'increment') stored.set(key, value)
+      print({ found: stored.has(key), value: count(stored.get(key)) })
+    }
+    const problem = await createVerifier(await start(context, program, ['counter']), 0)()
+    assert.match(problem === null ? 'passed' : `${problem.cause}: ${problem.message}`, expected)
+  })
+}
 
 const faults: Record<string, Program> = {
   exited: (_request, _print, socket) => socket.end(),

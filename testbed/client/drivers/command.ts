@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { z } from 'zod'
+import { accountCount, type WorkloadName } from '#protocol/workload.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
 import { onLines } from '#runtime/lines.ts'
@@ -15,10 +16,15 @@ const reply = z.object({
   id: z.number(),
   outcome: z.enum(['ok', 'failed', 'unknown']),
   found: z.boolean().nullish(),
+  value: z.unknown().optional(),
+  replaced: z.array(z.int()).nullish(),
   node: z.string().nullish(),
   error: z.string().nullish(),
 })
 type Reply = z.infer<typeof reply>
+
+const integers = z.array(z.int())
+const readValues = { get: integers, count: z.int(), members: integers, balances: integers.length(accountCount) }
 
 /** One run of the command. */
 class Session {
@@ -60,7 +66,7 @@ class Session {
   }
 
   /** @throws unless the outcome is `ok` */
-  async request(attempt: Attempt, request: { op: string; key?: string; value?: number }): Promise<Reply> {
+  async request(attempt: Attempt, request: { op: string; [field: string]: unknown }): Promise<Reply> {
     await this.#connected
     if (this.failure !== null) throw this.failure.error
     const response = await attempt.send(() => {
@@ -77,7 +83,7 @@ class Session {
   }
 }
 
-export function createCommandDriver(port: number): ConfiguredDriver {
+export function createCommandDriver(port: number, declaredWorkloads: readonly WorkloadName[]): ConfiguredDriver {
   let latest: Session | null = null
   function session(): Session {
     if (latest === null || monotonicMs() - (latest.failure?.atMs ?? Infinity) > restartAfterMs)
@@ -85,14 +91,25 @@ export function createCommandDriver(port: number): ConfiguredDriver {
     return latest
   }
   const invoke = invokeWith({
-    async add({ key, value }, attempt) {
-      const { node = null } = await session().request(attempt, { op: 'write', key, value })
+    async add({ key, value, consistency }, attempt) {
+      const { node = null } = await session().request(attempt, { op: 'write', key, value, consistency })
       return { outcome: 'ok', node }
     },
-    contains: async ({ key }, attempt) => readResult((await session().request(attempt, { op: 'read', key })).found!),
+    contains: async ({ key, consistency, final }, attempt) =>
+      readResult((await session().request(attempt, { op: 'read', key, consistency, final })).found!),
+    async shared(invocation, attempt) {
+      const { kind: _, type: op, ...fields } = invocation
+      const current = session()
+      const { node = null, value, replaced } = await current.request(attempt, { op, ...fields })
+      if (invocation.kind === 'write') return { outcome: 'ok', node, ...(op === 'put' && replaced && { replaced }) }
+      const { data, error } = readValues[invocation.type].safeParse(value)
+      if (error) throw current.fail(`answered ${op} with an invalid \`value\` (${firstIssue(error)})`)
+      return { outcome: 'ok', node, value: data }
+    },
   })
   return {
     invoke,
+    declaredWorkloads,
     setup: async (timeoutMs) => void (await session().request(new Attempt(timeoutMs), { op: 'setup' })),
     finalRead: (writes, timeoutMs) => readEach({ invoke }, writes, timeoutMs),
     close: () => void latest?.fail('was stopped'),

@@ -2,14 +2,16 @@
 import type { DatabaseHost } from '#protocol/database-url.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Attempt, invokeWith } from './attempt.ts'
-import { type ConfiguredDriver, DriverError, readResult, type Result } from './driver.ts'
+import { type ConfiguredDriver, DriverError, type Invocation, readResult, type Result } from './driver.ts'
 import { byPreference, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
+import { invokeOnItems, type Items } from './items.ts'
 
 export interface DatabaseConnection extends Connection<ServerStatus> {
   setup?(attempt: Attempt): Promise<void>
   add(key: string, value: number, attempt: Attempt): Promise<Result>
   /** Returns the keys that exist. */
-  find(keys: readonly string[], attempt: Attempt): Promise<readonly string[]>
+  find(keys: readonly string[], attempt: Attempt, isLocal?: boolean): Promise<readonly string[]>
+  items(key: string): Items
   /** Runs a user's `verify.query`, which lists the stored keys. */
   query(text: string, attempt: Attempt): Promise<readonly string[]>
 }
@@ -39,10 +41,15 @@ export function createServer(database: Database, address: DatabaseHost): Server 
   return new Endpoint(`${address.host}:${address.port}`, () => database.connect(address), database.poolSize)
 }
 
+function isLocalRead({ kind, consistency }: Invocation): boolean {
+  return kind === 'read' && consistency === 'serializable'
+}
+
 /** @param query replaces the driver's own table in final reads */
 export function createDatabaseDriver(discovery: Discovery, query?: string): ConfiguredDriver {
   const endpoints = (): Endpoint<unknown>[] => [...(discovery.monitors ?? []), ...discovery.servers()]
   let invokedMs = -Infinity
+  let localReadMs = -Infinity
   let unacknowledgedSinceMs = Infinity
   let current: Server | undefined
   let isProbing = false
@@ -52,7 +59,7 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
     const activity = nowMs - unacknowledgedSinceMs > pollMs.loaded ? 'searching' : 'loaded'
     const servers = discovery.servers()
     for (const server of servers.filter(({ status }) => status?.acceptsWrites === false)) {
-      if (servers.length > 1) server.shrink(1)
+      if (servers.length > 1 || nowMs - localReadMs < idleAfterMs) server.shrink(1)
       else {
         // A single host may be a proxy, which routes only new connections to the new primary.
         server.disconnect()
@@ -99,9 +106,19 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
     await Promise.all(discovery.servers().map((each) => each.refresh()))
   }
 
-  function onPrimary<Reply>(attempt: Attempt, work: (link: DatabaseConnection) => Promise<Reply>): Promise<Reply> {
-    invokedMs = monotonicMs()
-    return selectServer().use(attempt, work)
+  function routed<Of extends Invocation>(
+    work: (of: Of, link: DatabaseConnection, attempt: Attempt) => Promise<Result>,
+  ) {
+    return async (invocation: Of, attempt: Attempt): Promise<Result> => {
+      invokedMs = monotonicMs()
+      if (isLocalRead(invocation)) localReadMs = invokedMs
+      if (invocation.kind === 'write') unacknowledgedSinceMs = Math.min(unacknowledgedSinceMs, invokedMs)
+      const candidates = isLocalRead(invocation) ? discovery.servers().filter(({ status }) => status !== null) : []
+      const [server = selectServer()] = candidates.sort(byPreference)
+      const result = await server.use(attempt, (link) => work(invocation, link, attempt))
+      if (invocation.kind === 'write') unacknowledgedSinceMs = Infinity
+      return result
+    }
   }
 
   async function readFrom(link: DatabaseConnection, keys: readonly string[], attempt: Attempt): Promise<string[]> {
@@ -112,19 +129,17 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
 
   return {
     invoke: invokeWith({
-      async add({ key, value }, attempt) {
-        unacknowledgedSinceMs = Math.min(unacknowledgedSinceMs, monotonicMs())
-        const result = await onPrimary(attempt, (link) => link.add(key, value, attempt))
-        unacknowledgedSinceMs = Infinity
-        return result
-      },
-      contains: ({ key }, attempt) =>
-        onPrimary(attempt, async (link) => readResult((await link.find([key], attempt)).length > 0)),
+      add: routed(({ key, value }, link, attempt) => link.add(key, value, attempt)),
+      contains: routed(async (read, link, attempt) =>
+        readResult((await link.find([read.key], attempt, isLocalRead(read))).length > 0),
+      ),
+      shared: routed((each, link, attempt) => invokeOnItems(link.items(each.key), each, attempt, isLocalRead(each))),
     }),
     async setup(timeoutMs) {
       const attempt = new Attempt(timeoutMs)
       await refresh()
-      await onPrimary(attempt, async (link) => link.setup?.(attempt))
+      invokedMs = monotonicMs()
+      await selectServer().use(attempt, async (link) => link.setup?.(attempt))
       discovery.checkReady?.()
     },
     async finalRead(writes, timeoutMs) {

@@ -1,20 +1,31 @@
 // A driver makes one attempt at one operation on the system under test. It never retries.
 import type { VerifyProblem } from '#protocol/driver.ts'
 import type { Operation } from '#protocol/operation.ts'
+import type { SharedInvocation, WorkloadName } from '#protocol/workload.ts'
 
 /** The value of an `add` is an integer below this limit, which has many divisors so that it splits into equal ranges. */
 export const valueLimit = 3600
+export const finalReadTimeoutMs = 10_000
 
-export type Invocation = Readonly<
+type SetInvocation = Readonly<
   | { kind: 'write'; type: 'add'; key: string; value: number; seq: number }
   | { kind: 'read'; type: 'contains'; key: string; id: string | null }
-  | { kind: 'write'; type: 'increment'; key: string; value: number; counter: string }
-  | { kind: 'read'; type: 'count'; key: string }
 >
+
+export type Invocation = (SetInvocation | SharedInvocation) & {
+  /** One of the stack's consistency levels, if it has any. */
+  readonly consistency?: string | undefined
+  /** Marks a read after the drill, which must bypass caches. */
+  readonly final?: true
+}
+
+export function isShared(invocation: Invocation): invocation is Extract<Invocation, SharedInvocation> {
+  return invocation.type !== 'add' && invocation.type !== 'contains'
+}
 
 /** `failed` guarantees that the operation had no effect. Reads have no effect, so they are never `unknown`. */
 export type Result = Pick<Operation, 'outcome'> &
-  Partial<Pick<Operation, 'status' | 'id' | 'node' | 'epoch' | 'value' | 'stale' | 'reason' | 'shed'>> & {
+  Partial<Pick<Operation, 'status' | 'id' | 'node' | 'epoch' | 'value' | 'replaced' | 'stale' | 'reason' | 'shed'>> & {
     /** Default: `unavailable`. */
     readonly cause?: VerifyProblem['cause']
   }
@@ -26,12 +37,16 @@ export interface Driver {
   invoke(invocation: Invocation, timeoutMs: number): Promise<Completion>
   /** Whether the history names a read by the server's ID instead of the key. */
   readonly readsById?: boolean
+  /** For final reads: by replica name, an `invoke` that reads that replica directly. Includes unreachable replicas. */
+  replicas?(): Promise<ReadonlyMap<string, Driver['invoke']>>
 }
 
 export type WrittenKey = Readonly<{ key: string; id: string | null }>
 
 /** A driver that a topology file selects. It also serves POST /verify and POST /final-read. */
 export interface ConfiguredDriver extends Driver {
+  /** The workloads that a user's code claims to implement, which POST /verify tests. */
+  readonly declaredWorkloads?: readonly WorkloadName[]
   /** Idempotent, and safe to run in several clients at once. @throws if the system is not ready */
   setup?(timeoutMs: number): Promise<void>
   /** Returns the keys that exist. @throws if that cannot be determined for every key */
@@ -55,14 +70,19 @@ export function readResult(isFound: boolean): Result {
 
 /** Final reads for a driver that has no batch read. `timeoutMs` applies to each key. */
 export async function readEach(driver: Driver, writes: readonly WrittenKey[], timeoutMs: number): Promise<string[]> {
+  const present = await inBatches(writes, async ({ key, id }) => {
+    const result = await driver.invoke({ kind: 'read', type: 'contains', key, id, final: true }, timeoutMs)
+    if (result.outcome !== 'ok' && !result.stale) throw new DriverError(`cannot read ${key}: ${result.reason}`, result)
+    return result.stale ? [] : [key]
+  })
+  return present.flat()
+}
+
+/** Maps with limited concurrency, and stops at the first error. */
+export async function inBatches<In, Out>(inputs: readonly In[], read: (input: In) => Promise<Out>): Promise<Out[]> {
   const concurrency = 32
-  const present: string[] = []
-  const read = async ({ key, id }: WrittenKey): Promise<void> => {
-    const result = await driver.invoke({ kind: 'read', type: 'contains', key, id }, timeoutMs)
-    if (result.outcome === 'ok') present.push(key)
-    else if (!result.stale) throw new DriverError(`cannot read ${key}: ${result.reason}`, result)
-  }
-  for (let from = 0; from < writes.length; from += concurrency)
-    await Promise.all(writes.slice(from, from + concurrency).map(read))
-  return present
+  const results: Out[] = []
+  for (let from = 0; from < inputs.length; from += concurrency)
+    results.push(...(await Promise.all(inputs.slice(from, from + concurrency).map(read))))
+  return results
 }

@@ -1,9 +1,11 @@
 // Selects a driver. Modules are loaded on demand, so a client holds only the database library that it uses.
 import { type DatabaseUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
-import { driverCommandPort, type DriverSettings } from '#protocol/driver.ts'
-import { createDatabaseDriver, createServer, type Database } from './database.ts'
-import type { ConfiguredDriver } from './driver.ts'
+import { type ClientSettings, driverCommandPort, type DriverSettings } from '#protocol/driver.ts'
+import { invokeWith } from './attempt.ts'
+import { createDatabaseDriver, createServer, type Database, type DatabaseConnection } from './database.ts'
+import type { ConfiguredDriver, Driver } from './driver.ts'
 import type { Connection, ServerStatus } from './endpoint.ts'
+import { invokeOnItems } from './items.ts'
 
 /** Shared by all load clients. The rest of Postgres's default 100 is left for status checks and the stack itself. */
 const postgresConnections = 60
@@ -28,7 +30,8 @@ async function createUrlDriver(text: string, clients: number, query?: string): P
 /** @param clients the number of load clients in the world */
 export async function createDriver(settings: DriverSettings, clients: number): Promise<ConfiguredDriver> {
   if (settings.kind === 'url') return createUrlDriver(settings.url, clients)
-  if (settings.kind === 'command') return (await import('./command.ts')).createCommandDriver(driverCommandPort)
+  if (settings.kind === 'command')
+    return (await import('./command.ts')).createCommandDriver(driverCommandPort, settings.workloads)
   const database = settings.verify && (await createUrlDriver(settings.verify.url, clients, settings.verify.query))
   return (await import('./http.ts')).createHttpDriver(settings, database)
 }
@@ -36,7 +39,36 @@ export async function createDriver(settings: DriverSettings, clients: number): P
 /** Returns a function that connects to the member at `text`. */
 export async function loadRoleProbe(text: string): Promise<() => Connection<ServerStatus>> {
   if (/^https?:/.test(text)) return (await import('./http.ts')).connectHttpProbe.bind(null, text)
+  return loadMember(text)
+}
+
+async function loadMember(text: string): Promise<() => DatabaseConnection> {
   const url = parseDatabaseUrl(text)
   const database = await loadDatabase(url, 1)
   return () => database.connect(url.hosts[0]!)
+}
+
+/** Reads each server's own data. `connect` replaces the previous connections, which a fault may have broken. */
+export async function createReplicaReader(replicas: ClientSettings['replicas']) {
+  const members = await Promise.all(replicas.map(async ({ service, url }) => [service, await loadMember(url)] as const))
+  const links: DatabaseConnection[] = []
+  const close = (): void => links.splice(0).forEach((link) => link.close())
+  function readerOf(link: DatabaseConnection): Driver['invoke'] {
+    links.push(link)
+    const opened = Promise.resolve(link.open?.())
+    opened.catch(() => {})
+    return invokeWith({
+      async shared(invocation, attempt) {
+        await attempt.send(() => opened)
+        return invokeOnItems(link.items(invocation.key), invocation, attempt, true)
+      },
+    })
+  }
+  return {
+    close,
+    connect() {
+      close()
+      return members.map(([service, connect]) => [service, readerOf(connect())] as const)
+    },
+  }
 }

@@ -1,26 +1,71 @@
-// Connections for `etcd:` URLs, through the JSON gateway. Keys have the prefix `firedrill/`. Reads are linearizable.
+// Connections for `etcd:` URLs, through the JSON gateway. Keys have the prefix `firedrill/`. An item is `KEY/ID`.
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { Attempt, connectTimeoutMs } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError } from './driver.ts'
+import type { Items } from './items.ts'
 
 /** The default of etcd's --max-txn-ops. */
 const keysPerTransaction = 128
+const maxSwapAttempts = 10
+
+type KeyValue = Readonly<{ key: string; value: string; mod_revision: string }>
 
 /** The gateway omits fields that are zero or empty. */
 interface Reply {
   readonly header: { readonly member_id: string }
   readonly leader?: string
   readonly token?: string
-  readonly responses?: readonly { readonly response_range: { readonly count?: string } }[]
+  readonly count?: string
+  readonly kvs?: readonly KeyValue[]
+  readonly prev_kv?: KeyValue
+  readonly succeeded?: true
+  readonly responses?: readonly { readonly response_range: Reply }[]
+}
+
+const encodeKey = (key: string): string => btoa(`firedrill/${key}`)
+const numberIn = (stored?: KeyValue): number => (stored === undefined ? 0 : Number(atob(stored.value)))
+
+function itemsOf(post: (attempt: Attempt, path: string, request: object) => Promise<Reply>, name: string): Items {
+  const keyOf = (id: number): string => encodeKey(`${name}/${id}`)
+  // `0` follows `/` in ASCII.
+  const range = { key: encodeKey(`${name}/`), range_end: encodeKey(`${name}0`) }
+  return {
+    async read(attempt, serializable) {
+      const { kvs = [] } = await post(attempt, 'kv/range', { ...range, serializable })
+      return { items: kvs.map((each) => [Number(atob(each.key).split('/').at(-1)), numberIn(each)]) }
+    },
+    async put(attempt, [id, value]) {
+      const { prev_kv: old } = await post(attempt, 'kv/put', { key: keyOf(id), value: btoa(`${value}`), prev_kv: true })
+      return { replaced: old === undefined ? [] : [numberIn(old)] }
+    },
+    delete: (attempt, id) => post(attempt, 'kv/deleterange', { key: keyOf(id) }).then(() => ({})),
+    async increase(attempt, amounts) {
+      // A local read saves a round trip. If it is stale, the comparison fails and returns the current items.
+      let { kvs } = await post(attempt, 'kv/range', { ...range, serializable: true })
+      for (let count = 0; count < maxSwapAttempts; count += 1) {
+        const stored = new Map(kvs?.map((each) => [each.key, each]))
+        const changes = amounts.map(([id, amount]) => ({ key: keyOf(id), amount, old: stored.get(keyOf(id)) }))
+        const { succeeded, responses } = await post(attempt, 'kv/txn', {
+          compare: changes.map(({ key, old }) => ({ key, target: 'MOD', mod_revision: old?.mod_revision ?? '0' })),
+          success: changes.map(({ key, old, amount }) => ({
+            request_put: { key, value: btoa(`${numberIn(old) + amount}`) },
+          })),
+          failure: [{ request_range: range }],
+        })
+        if (succeeded) return {}
+        kvs = responses![0]!.response_range.kvs
+      }
+      throw new DriverError(`compare-and-swap lost ${maxSwapAttempts} times; raise load.keys`, { outcome: 'failed' })
+    },
+  }
 }
 
 export function connectEtcd({ user, password }: DatabaseUrl, { host, port }: DatabaseHost): DatabaseConnection {
   const pool = createConnectionPool(connectTimeoutMs)
   const headers: Record<string, string> = {}
   const common = { origin: `http://${host}:${port}`, method: 'POST', headers } as const
-  const encodeKey = (key: string): string => btoa(`firedrill/${key}`)
   let isTokenExpired = false
 
   async function post(attempt: Attempt, path: string, request: object): Promise<Reply> {
@@ -32,12 +77,12 @@ export function connectEtcd({ user, password }: DatabaseUrl, { host, port }: Dat
     throw new DriverError(message, isRejected ? { outcome: 'failed', cause: 'credentials' } : {})
   }
 
-  async function find(keys: readonly string[], attempt: Attempt): Promise<string[]> {
+  async function find(keys: readonly string[], attempt: Attempt, serializable = false): Promise<string[]> {
     if (keys.length > keysPerTransaction) {
       const parts = [keys.slice(0, keysPerTransaction), keys.slice(keysPerTransaction)]
-      return (await Promise.all(parts.map((part) => find(part, attempt)))).flat()
+      return (await Promise.all(parts.map((part) => find(part, attempt, serializable)))).flat()
     }
-    const success = keys.map((key) => ({ request_range: { key: encodeKey(key), count_only: true } }))
+    const success = keys.map((key) => ({ request_range: { key: encodeKey(key), count_only: true, serializable } }))
     const { responses } = await post(attempt, 'kv/txn', { success })
     return keys.filter((_, index) => responses![index]!.response_range.count === '1')
   }
@@ -59,6 +104,7 @@ export function connectEtcd({ user, password }: DatabaseUrl, { host, port }: Dat
       return { outcome: 'ok' }
     },
     find,
+    items: (key) => itemsOf(post, key),
     query: () => Promise.reject(new DriverError('verify.url must be a Postgres or Redis URL', { cause: 'contract' })),
     isClosed: () => isTokenExpired,
     close: () => void pool.destroy(),

@@ -33,7 +33,7 @@ async function start(context: TestContext, pointer = '/note/id') {
   }
   const read = { method: 'GET' as const, url: `${url}{id}`, headers: {}, absent: [404] }
   const client = await configuredClient(
-    { driver: { kind: 'http', write, read }, members: [], secrets: ['hunter2'] },
+    { driver: { kind: 'http', write, read }, members: [], replicas: [], secrets: ['hunter2'] },
     na,
     3,
     createLog('client', 'silent'),

@@ -1,19 +1,48 @@
-// Connections for `postgres:` URLs. Keys are rows of the table firedrill_set.
+// Connections for `postgres:` URLs. Keys are rows of the table firedrill_set, and items are rows of firedrill_items.
 import { Client, DatabaseError } from 'pg'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError } from './driver.ts'
+import type { Item, Items } from './items.ts'
 
 /** The receiver's status is null for a user without pg_read_all_stats. */
 const statusQuery = `SELECT pg_is_in_recovery(), current_setting('transaction_read_only') = 'off',
   EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')`
-const insert = `INSERT INTO firedrill_set VALUES ($1, $2) RETURNING host(inet_server_addr()) || ':' || inet_server_port()`
+const nodeName = `host(inet_server_addr()) || ':' || inet_server_port()`
+const insert = `INSERT INTO firedrill_set VALUES ($1, $2) RETURNING ${nodeName}`
 /** Concurrent CREATE TABLE IF NOT EXISTS statements can conflict. The block is one transaction, which holds the lock. */
-const createTable = `DO $$ BEGIN PERFORM pg_advisory_xact_lock(hashtext('firedrill_set'));
-  CREATE TABLE IF NOT EXISTS firedrill_set (key text PRIMARY KEY, value integer); END $$`
+const createTables = `DO $$ BEGIN PERFORM pg_advisory_xact_lock(hashtext('firedrill_set'));
+  CREATE TABLE IF NOT EXISTS firedrill_set (key text PRIMARY KEY, value integer);
+  CREATE TABLE IF NOT EXISTS firedrill_items (key text, id bigint, value bigint, previous bigint, PRIMARY KEY (key, id));
+  END $$`
 
-/** Classifies by SQLSTATE: 28 is a rejected login, 42 an invalid or forbidden statement, and 25006 a read-only server. */
+/** Each is one statement, so it needs one round trip. `increase` locks rows in a fixed order to avoid deadlocks. */
+const itemStatements = {
+  read: `SELECT ${nodeName}, json_agg(ARRAY[id, value]) FROM firedrill_items WHERE key = $1`,
+  put: `INSERT INTO firedrill_items AS item VALUES ($1, $2, $3)
+    ON CONFLICT (key, id) DO UPDATE SET value = $3, previous = item.value RETURNING ${nodeName}, previous`,
+  delete: `WITH deleted AS (DELETE FROM firedrill_items WHERE key = $1 AND id = $2) SELECT ${nodeName}`,
+  increase: `INSERT INTO firedrill_items AS item SELECT $1, * FROM unnest($2::bigint[], $3::bigint[]) ORDER BY 2
+    ON CONFLICT (key, id) DO UPDATE SET value = item.value + excluded.value RETURNING ${nodeName}`,
+}
+
+function itemsOf(run: (attempt: Attempt, text: string, values: unknown[]) => Promise<unknown[][]>, key: string): Items {
+  const execute = async (attempt: Attempt, name: keyof Items, ...values: unknown[]) =>
+    (await run(attempt, itemStatements[name], [key, ...values]))[0] as [node: string | null, result: unknown]
+  return {
+    read: (attempt) => execute(attempt, 'read').then(([node, items]) => ({ node, items: (items ?? []) as Item[] })),
+    put: (attempt, item) =>
+      execute(attempt, 'put', ...item).then(([node, old]) => ({ node, replaced: old === null ? [] : [Number(old)] })),
+    delete: (attempt, id) => execute(attempt, 'delete', id).then(([node]) => ({ node })),
+    async increase(attempt, amounts) {
+      const columns = [amounts.map(([id]) => id), amounts.map(([, amount]) => amount)]
+      return { node: (await execute(attempt, 'increase', ...columns))[0] }
+    },
+  }
+}
+
+/** SQLSTATE 28 is a rejected login, 42 an invalid or forbidden statement, 25006 a read-only server and 40001 a rollback. */
 function rethrow(error: unknown): never {
   if (/^Error: SASL.*password/.test(String(error)))
     throw new DriverError('the URL has no password', { cause: 'credentials' })
@@ -21,7 +50,7 @@ function rethrow(error: unknown): never {
   const { code = '', message } = error
   if (/^(28|42501)/.test(code)) throw new DriverError(message, { outcome: 'failed', cause: 'credentials' })
   if (/^(42601|42703)/.test(code)) throw new DriverError(message, { outcome: 'failed', cause: 'contract' })
-  throw /^(42|25006)/.test(code) ? new DriverError(message, { outcome: 'failed' }) : error
+  throw /^(42|25006|40001)/.test(code) ? new DriverError(message, { outcome: 'failed' }) : error
 }
 
 export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): DatabaseConnection {
@@ -62,12 +91,13 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       const problem = isStandby && !isStreaming ? 'not streaming from the primary' : null
       return { role: isStandby ? 'standby' : 'primary', problem, acceptsWrites: isWritable === true }
     },
-    setup: async (attempt) => void (await run(attempt, createTable)),
+    setup: async (attempt) => void (await run(attempt, createTables)),
     async add(key, value, attempt) {
       const [[node] = []] = await run(attempt, insert, [key, value])
       return { outcome: 'ok', node: node as string | null }
     },
     find: (keys, attempt) => firstColumn(attempt, 'SELECT key FROM firedrill_set WHERE key = ANY($1)', [keys]),
+    items: (key) => itemsOf(run, key),
     query: (text, attempt) => firstColumn(attempt, text),
     isClosed: () => isClosed,
     close,

@@ -1,9 +1,10 @@
-// Connections for `redis:` and `redis+sentinel:` URLs. Keys are strings with the prefix `firedrill:`.
+// Connections for `redis:` and `redis+sentinel:` URLs. Keys have the prefix `firedrill:`. Items are fields of a hash.
 import { Redis } from 'ioredis'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError } from './driver.ts'
+import type { Items } from './items.ts'
 
 interface RedisConnection extends DatabaseConnection {
   call<Reply>(attempt: Attempt, ...command: string[]): Promise<Reply>
@@ -15,6 +16,34 @@ function rethrow(error: Error): never {
   if (/^(NOAUTH|NOPERM) /.test(message)) throw new DriverError(message, { outcome: 'failed', cause: 'credentials' })
   const isRefused = /^(READONLY|NOREPLICAS|MASTERDOWN|LOADING|BUSY|OOM|MISCONF|MOVED) /.test(message)
   throw isRefused ? new DriverError(message, { outcome: 'failed' }) : error
+}
+
+function itemsOf(redis: Redis, key: string, node: string | null): Items {
+  async function transact(attempt: Attempt, ...commands: (string | number)[][]): Promise<unknown[]> {
+    const replies = await attempt
+      .send(() => redis.multi(commands).exec())
+      .catch((error: Error & { previousErrors?: Error[] }) => {
+        // If MULTI itself was refused, the commands ran without a transaction.
+        const isDiscarded = error.message.startsWith('EXECABORT Transaction discarded because of previous errors')
+        throw isDiscarded ? new DriverError((error.previousErrors?.[0] ?? error).message, { outcome: 'failed' }) : error
+      })
+    // Redis does not roll back, so an error at this stage leaves the outcome unknown.
+    for (const [error] of replies!) if (error !== null) throw error
+    return replies!.map(([, reply]) => reply)
+  }
+  return {
+    async read(attempt) {
+      const fields = await attempt.send(() => redis.hgetall(key)).catch(rethrow)
+      return { node, items: Object.entries(fields).map(([id, value]) => [Number(id), Number(value)]) }
+    },
+    async put(attempt, [id, value]) {
+      const [old] = await transact(attempt, ['hget', key, id], ['hset', key, id, value])
+      return { node, replaced: old === null ? [] : [Number(old)] }
+    },
+    delete: (attempt, id) => transact(attempt, ['hdel', key, id]).then(() => ({ node })),
+    increase: (attempt, amounts) =>
+      transact(attempt, ...amounts.map((amount) => ['hincrby', key, ...amount])).then(() => ({ node })),
+  }
 }
 
 export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConnection {
@@ -33,6 +62,8 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
   redis.on('error', (error: Error) => (socketError = error))
   const call = <Reply>(attempt: Attempt, name = '', ...rest: string[]): Promise<Reply> =>
     attempt.send(() => redis.call(name, rest) as Promise<Reply>).catch(rethrow)
+  // A host of a redis: URL may be a proxy, so it does not identify the server.
+  const node = url.scheme === 'redis' ? null : `${address.host}:${address.port}`
 
   return {
     call,
@@ -51,13 +82,13 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
     },
     async add(key, value, attempt) {
       await call(attempt, 'SET', `firedrill:${key}`, String(value))
-      // A host of a redis: URL may be a proxy, so it does not identify the server.
-      return { outcome: 'ok', node: url.scheme === 'redis' ? null : `${address.host}:${address.port}` }
+      return { outcome: 'ok', node }
     },
     async find(keys, attempt) {
       const values = await call<unknown[]>(attempt, 'MGET', ...keys.map((key) => `firedrill:${key}`))
       return keys.filter((_, index) => values[index] !== null)
     },
+    items: (key) => itemsOf(redis, `firedrill:${key}`, node),
     query: (text, attempt) => call(attempt, ...text.trim().split(/\s+/)),
     isClosed: () => redis.status !== 'ready',
     close: () => redis.disconnect(),

@@ -1,12 +1,16 @@
 // All workloads, by their names in runbooks.
-import type { LoadPlan } from '#protocol/operation.ts'
+import type { Layout } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
-import { createCounterWorkload } from './counter.ts'
+import type { KeyPlan } from './key-rotation.ts'
 import { createSetWorkload } from './set.ts'
+import { createBankWorkload, createCounterWorkload, createOrSetWorkload, createRegisterWorkload } from './shared.ts'
 import type { Workload } from './workload.ts'
 
-export const workloads: Readonly<Record<WorkloadName, (plan: LoadPlan, area: Area) => Workload>> = {
+export const workloads: Readonly<Record<WorkloadName, (plan: KeyPlan, area: Area, layout: Layout) => Workload>> = {
   set: createSetWorkload,
+  register: createRegisterWorkload,
   counter: createCounterWorkload,
+  'or-set': createOrSetWorkload,
+  bank: createBankWorkload,
 }

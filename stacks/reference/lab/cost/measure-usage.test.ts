@@ -1,10 +1,9 @@
 // Usage measurement in a fake world: the totals are correct, and the load is always stopped.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { referenceRunbook } from '#test/fixtures/valid-runbook.ts'
-import type { ReferenceWorld } from '../../control/data-set-view.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import { loadPlan } from '#protocol/operation.ts'
-import type { PatternName } from '#protocol/reference/patterns/patterns.ts'
+import type { ComparedName } from '../patterns/compared.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { loadRegionLossRunbook } from '../compare-patterns.ts'
 import { measureUsage } from './measure-usage.ts'
@@ -13,15 +12,15 @@ const spans = { warmUpMs: 0, countedMs: 0 }
 const going = new AbortController().signal
 
 /** Readings are one second apart, and each container uses `usedMs` of CPU time between them. */
-async function worldOf(pattern: PatternName, usedMs = 100) {
+async function worldOf(pattern: ComparedName, usedMs = 100) {
   const { runbook } = await loadRegionLossRunbook(pattern, 50)
   const fake = createFakeWorld()
   fake.onExec = () => '2\t/var/lib/firedrill\n'
   const loads: string[] = []
   const readings = new Map<string, number>()
-  const world: ReferenceWorld = {
+  const world: RunningWorld = {
     ...fake,
-    topology: referenceRunbook(runbook).topology,
+    topology: runbook.topology,
     gateway: {
       ...fake.gateway,
       control: async (host, { path, method, body, port, reply }) => {
@@ -97,4 +96,18 @@ void test('an unreadable disk size is an error, not zero', async () => {
   const { fake, world, runbook } = await worldOf('active-passive')
   fake.onExec = () => ''
   await assert.rejects(measureUsage(world, runbook, going, spans), /could not measure the disk of/)
+})
+
+void test('a multi-writer world is loaded from every area, and has no object storage', async () => {
+  const { world, runbook, loadRequests } = await worldOf('multi-writer')
+  const regions = await measureUsage(world, runbook, going, spans)
+  assert.deepEqual(
+    regions.map(({ objectBytes }) => objectBytes),
+    [0, 0, 0],
+  )
+  assert.equal(regions[0]?.diskBytes, 3 * 2048)
+  assert.deepEqual(
+    loadRequests('POST'),
+    runbook.load.from.map((area) => ` client.${area}:9000`),
+  )
 })

@@ -1,6 +1,6 @@
 // Measures each region's steady-state resource usage from two readings of the kernel and WAN counters, plus disk sizes.
-import { portsOf } from '#protocol/reference/data-set.ts'
-import { targetName, type ContainerFacts } from '#world/running-world.ts'
+import { isReference } from '#protocol/reference/topology.ts'
+import { targetName, type ContainerFacts, type RunningWorld } from '#world/running-world.ts'
 import { dataSetSeed } from '#harness/drill/conduct.ts'
 import { startLoad, stopLoad } from '#harness/drill/load.ts'
 import { drillName } from '#harness/measure/record/drill-folder.ts'
@@ -11,11 +11,11 @@ import { storeNames } from '#protocol/reference/stores.ts'
 import type { Counters } from '#protocol/wan.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
-import { loadForHome } from '#stacks/reference/home-load.ts'
+import { dataSetsIn } from '#harness/stack.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { pause } from '#runtime/wait.ts'
 import { storedBytes } from '#stacks/reference/control/object-stores.ts'
-import { dataSetViews, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
+import { asReference } from '#stacks/reference/control/data-set-view.ts'
 import { clockNs, linkCounters } from '#world/wan-calls.ts'
 import type { RegionUsage } from './cost.ts'
 
@@ -32,14 +32,14 @@ const hourMs = 3_600_000
 
 /** Runs `work` under load, and always stops the load. @throws Error if `work` fails or a client cannot start or stop */
 async function underLoad<Value>(
-  world: ReferenceWorld,
+  world: RunningWorld,
   runbook: Runbook,
   durationMs: number,
   work: () => Promise<Value>,
 ): Promise<Value> {
-  const lanes = dataSetViews(world).map(({ dataSet }) => ({
-    port: portsOf(dataSet).control,
-    load: loadForHome({ ...runbook, topology: world.topology }, dataSet.home),
+  const lanes = dataSetsIn(world).map((dataSet) => ({
+    port: dataSet.clientPort,
+    load: dataSet.loadOf?.(runbook) ?? runbook.load,
   }))
   const name = drillName('cost', new Date())
   const startNs = await clockNs(world)
@@ -69,7 +69,7 @@ interface ContainerCounters {
   readonly anonymousBytes: number
 }
 
-async function readCounters(world: ReferenceWorld, container: ContainerFacts): Promise<ContainerCounters> {
+async function readCounters(world: RunningWorld, container: ContainerFacts): Promise<ContainerCounters> {
   const { wallMs, cpuMs, anonymousBytes } = await world.statistics(container)
   if (cpuMs === null || anonymousBytes === null)
     throw new Error(`Docker reports no CPU time or memory for ${targetName(container)}; enable cgroup accounting`)
@@ -86,7 +86,7 @@ function perHour(source: string, increase: number, spanMs: number): number {
 
 /** Memory is read at the end of the period. */
 async function containerUse(
-  world: ReferenceWorld,
+  world: RunningWorld,
   container: ContainerFacts,
   span: () => Promise<void>,
 ): Promise<Pick<ContainerFacts, 'site'> & Pick<RegionUsage, 'processorSecondsPerHour' | 'memoryBytes'>> {
@@ -103,7 +103,7 @@ async function containerUse(
 
 /** @returns a function that gives a region's outgoing traffic in bytes per hour */
 async function wanUse(
-  world: ReferenceWorld,
+  world: RunningWorld,
   span: () => Promise<void>,
 ): Promise<(region: Region, destination: 'clients' | 'regions') => number> {
   const first = await linkCounters(world)
@@ -122,7 +122,7 @@ async function wanUse(
 }
 
 /** Counts allocated blocks, because Kafka's indexes are sparse files. */
-async function diskBytesOf(world: ReferenceWorld, store: ContainerFacts): Promise<number> {
+async function diskBytesOf(world: RunningWorld, store: ContainerFacts): Promise<number> {
   // Ignore the exit code: `du` fails if a file is deleted while it runs, but its total is still valid.
   const { stdout, stderr } = await world.exec(store, ['du', '-sk', `/var/lib/firedrill/${store.service}`])
   const kib = /^\d+/.exec(stdout)?.[0]
@@ -132,7 +132,7 @@ async function diskBytesOf(world: ReferenceWorld, store: ContainerFacts): Promis
 }
 
 async function storedIn(
-  world: ReferenceWorld,
+  world: RunningWorld,
   region: Region,
   containers: readonly ContainerFacts[],
 ): Promise<Pick<RegionUsage, 'diskBytes' | 'objectBytes' | 'unaskedDisks'>> {
@@ -142,7 +142,7 @@ async function storedIn(
   const running = stores.filter(({ state }) => state === 'running')
   return {
     diskBytes: sum(await Promise.all(running.map((store) => diskBytesOf(world, store)))),
-    objectBytes: await storedBytes(world, region),
+    objectBytes: isReference(world.topology) ? await storedBytes(asReference(world), region) : 0,
     unaskedDisks: stores.filter((store) => !running.includes(store)).map(({ service }) => service),
   }
 }
@@ -152,7 +152,7 @@ async function storedIn(
  * @throws Interrupted, or an Error naming the failed measurement; the load is stopped in both cases
  */
 export async function measureUsage(
-  world: ReferenceWorld,
+  world: RunningWorld,
   runbook: Runbook,
   signal: AbortSignal,
   { warmUpMs, countedMs } = defaultPeriods,

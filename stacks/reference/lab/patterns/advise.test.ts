@@ -114,3 +114,18 @@ void test('without a recommendation, ratios are relative to the cheapest pattern
   const lines = formatAdvice(advise([stored], { ...demands, rtoMs: 1 }, testPriceSheet)).split('\n')
   assert.equal(lines[1], 'Cost relative to cold-standby: warm-standby 1.67x, pilot-light 2.50x.')
 })
+
+const withMultiWriter = (cost: number) => [stored, comparisonOf(patternMeasurement('multi-writer', cost, runOf(900)))]
+
+void test('multi-writer comes with its caveats, both as the recommendation and as an equal choice', () => {
+  const [head = ''] = formatAdvice(advise(withMultiWriter(15), demands, testPriceSheet)).split('\n\n')
+  assert.match(head, /^multi-writer is the cheapest.*writes conflict.*never returns/s)
+  assert.match(formatAdvice(advise(withMultiWriter(21), demands, testPriceSheet)), /either will do.*writes conflict/s)
+  assert.doesNotMatch(formatAdvice(advise([stored], demands, testPriceSheet)), /conflict/)
+})
+
+void test('multi-writer is not recommended for an RPO of 0, even if it is the cheapest and lost nothing', () => {
+  const advice = advise(withMultiWriter(15), { ...demands, rpoMs: 0 }, testPriceSheet)
+  assert.equal(advice.advised, 'warm-standby')
+  assert.match(formatAdvice(advice), /^not multi-writer: an RPO of 0 depends on the lost region returning$/m)
+})

@@ -1,10 +1,10 @@
 // Recommends the cheapest pattern that met an RTO and an RPO in every stored drill.
-import { type PatternName, patternNames } from '#protocol/reference/patterns/patterns.ts'
 import { distribution } from '#harness/report/distribution.ts'
 import { formatCount } from '#harness/report/format.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { formatMoney, priceLines } from '../cost/cost.ts'
 import type { PriceSheet } from '../cost/price-sheet.ts'
+import { caveatsOf, type ComparedName, comparedNames, multiWriter } from './compared.ts'
 import { type Comparison, costOf, type PatternRun } from './comparison.ts'
 import { formatCostRatio, isCostWithinNoise } from './differences.ts'
 import { scaleCaveat } from './table.ts'
@@ -17,7 +17,7 @@ export interface Requirements {
 }
 
 export interface Candidate {
-  readonly pattern: PatternName
+  readonly pattern: ComparedName
   readonly drills: number
   /** Drills whose own verdict was not `pass`, for whatever reason. */
   readonly notPassed: number
@@ -28,12 +28,14 @@ export interface Candidate {
   readonly costPerMonth: number | null
   /** Reasons for rejecting the pattern; empty for the recommended one. */
   readonly whyNot: readonly string[]
+  /** Risks that the drills do not measure; empty without drills. */
+  readonly caveats: readonly string[]
 }
 
 export interface Advice {
   readonly demands: Requirements
   readonly prices: PriceSheet
-  readonly advised: PatternName | null
+  readonly advised: ComparedName | null
   readonly candidates: readonly Candidate[]
 }
 
@@ -73,7 +75,7 @@ function missedIn(runs: readonly PatternRun[], { rtoMs, rpoMs }: Requirements): 
 }
 
 function candidateOf(
-  pattern: PatternName,
+  pattern: ComparedName,
   stored: readonly Comparison[],
   demands: Requirements,
   sheet: PriceSheet,
@@ -91,15 +93,17 @@ function candidateOf(
     costPerMonth: cost,
     whyNot: [
       ...missedIn(runs, demands),
+      ...(pattern === multiWriter && demands.rpoMs === 0 ? ['an RPO of 0 depends on the lost region returning'] : []),
       ...(cost === null && runs.length > 0 ? ['its cost is unknown'] : []),
       ...(exceedsBudget ? [`${formatMoney(cost, sheet)} per month is above the budget`] : []),
     ],
+    caveats: runs.length === 0 ? [] : caveatsOf(pattern),
   }
 }
 
 /** @param stored comparisons, oldest first */
 export function advise(stored: readonly Comparison[], demands: Requirements, sheet: PriceSheet): Advice {
-  const all = patternNames.map((pattern) => candidateOf(pattern, stored, demands, sheet))
+  const all = comparedNames.map((pattern) => candidateOf(pattern, stored, demands, sheet))
   const fitting = all.filter(({ whyNot }) => whyNot.length === 0)
   const [cheapest] = fitting.toSorted((left, right) => (left.costPerMonth ?? 0) - (right.costPerMonth ?? 0))
   const candidates = all.map((each) => {
@@ -147,6 +151,7 @@ export function formatAdvice({ demands, prices, advised, candidates }: Advice): 
             : [
                 `But ${chosen.notPassed} of them did not pass; see why: ./firedrill history region-loss-${chosen.pattern}`,
               ]),
+          ...chosen.caveats,
         ]
   const others = candidates.filter((each) => each !== chosen)
   return [
@@ -154,6 +159,7 @@ export function formatAdvice({ demands, prices, advised, candidates }: Advice): 
     '',
     ...others.map(({ pattern, whyNot }) => `not ${pattern}: ${whyNot.join('; ')}`),
     '',
+    ...others.flatMap(({ caveats }) => caveats),
     scaleCaveat,
     ...priceLines(prices),
   ].join('\n')

@@ -4,7 +4,6 @@ import { readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { formatFileTimestamp } from '#harness/measure/record/drill-folder.ts'
-import { patternNames } from '#protocol/reference/patterns/patterns.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -12,6 +11,7 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 import { finishedRun } from '#harness/lab/bench/state.ts'
 import { costPerMonth, regionUsage } from '../cost/cost.ts'
 import type { PriceSheet } from '../cost/price-sheet.ts'
+import { comparedNames } from './compared.ts'
 
 /** Recovery times refer to the data set whose home region was lost. `lost` is the total over all data sets. */
 const patternRun = finishedRun.extend({
@@ -29,7 +29,7 @@ const patternRun = finishedRun.extend({
 export type PatternRun = z.infer<typeof patternRun>
 
 const patternMeasurement = z.object({
-  pattern: z.enum(patternNames),
+  pattern: z.enum(comparedNames),
   /** Operations per second. */
   rate: z.number(),
   use: z.union([z.object({ regions: z.array(regionUsage) }), z.object({ unknown: z.string() })]),

@@ -1,5 +1,4 @@
 // Renders patterns.html, a self-contained page with the plot, the results table and each region's resource usage.
-import { patterns } from '#protocol/reference/patterns/patterns.ts'
 import { distribution } from '#harness/report/distribution.ts'
 import { escapeMarkup } from '#harness/report/escape.ts'
 import { type Cell, definitionList, numberCell, section, table, textCell } from '#harness/report/markup.ts'
@@ -9,39 +8,43 @@ import { formatMs } from '#harness/runbook/objectives.ts'
 import { describeExcludedRuns } from '#harness/lab/bench/failover.ts'
 import { costPerMonth, formatMoney } from '../cost/cost.ts'
 import type { PriceSheet } from '../cost/price-sheet.ts'
+import { compared } from './compared.ts'
 import { type Comparison, costOf, type PatternMeasurement } from './comparison.ts'
-import { type Point, renderScatterPlot, scatterStyle, minPlottedMs } from './scatter.ts'
+import { renderScatterPlot, scatterStyle } from '#harness/report/scatter.ts'
 import { patternNotes, patternRows, patternSummary, patternProblems, wallTimeText } from './table.ts'
 
 /** The plot is rendered at two sizes, because scaling one down would make its text unreadable. */
 const sizes = { broad: { width: 860, height: 400 }, slim: { width: 340, height: 320 } }
+const minPlottedMs = 100
 const ownStyle = `${scatterStyle}
 .slim { display: none; max-width: 460px } td small { display: block } .notes { padding-left: 1.1rem; font-size: .88rem }
 @media screen and (max-width: 820px) { .broad { display: none } .slim { display: block } }
 @media screen and (max-width: 640px) { td small { display: inline } }`
 
 function plot(measured: readonly PatternMeasurement[], sheet: PriceSheet): string {
-  const points = measured.flatMap((each): Point[] => {
+  const points = measured.flatMap((each) => {
     const rtoMs = distribution(each.runs.map(({ restoredMs }) => restoredMs))
     const cost = costOf(each, sheet)
     if (rtoMs === null || cost === null) return []
-    return [{ label: each.pattern, level: patterns[each.pattern].level, cost: cost.world, rtoMs }]
+    return [
+      { name: each.pattern, label: `L${compared[each.pattern].level} ${each.pattern}`, value: cost.world, ms: rtoMs },
+    ]
   })
   const leftOut = measured.flatMap(({ pattern, runs }) => {
-    if (points.every(({ label }) => label !== pattern))
-      return [`Not plotted: ${pattern}, whose cost or RTO is unknown.`]
+    if (points.every(({ name }) => name !== pattern)) return [`Not plotted: ${pattern}, whose cost or RTO is unknown.`]
     const notIn = describeExcludedRuns(runs, 'restoredMs')
     return notIn === '' ? [] : [`Excluded from the point for ${pattern}: ${notIn}.`]
   })
   const caption = [
     'Each point is the median RTO, with a whisker from the minimum to the maximum. L1 to L4 are the DR levels.',
-    ...(points.some(({ rtoMs }) => rtoMs.min < minPlottedMs)
+    ...(points.some(({ ms }) => ms.min < minPlottedMs)
       ? [`Times below ${formatMs(minPlottedMs)} are plotted at that value.`]
       : []),
     ...leftOut,
   ]
+  const axes = { xTitle: 'RTO, restored', yTitle: `${sheet.currency} per month`, minMs: minPlottedMs }
   const charts = Object.entries(points.length === 0 ? {} : sizes).map(
-    ([name, size]) => `<div class="${name}">${renderScatterPlot(points, sheet.currency, size)}</div>`,
+    ([name, size]) => `<div class="${name}">${renderScatterPlot(points, axes, size)}</div>`,
   )
   return `<figure>${charts.join('')}<figcaption>${escapeMarkup(caption.join(' '))}</figcaption></figure>`
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { patternNames } from '#protocol/reference/patterns/patterns.ts'
 import { comparisonOf, patternMeasurement, runOf, testPriceSheet } from '#test/fixtures/comparisons.ts'
+import { comparedNames } from './compared.ts'
 import { patternsHtml } from './page.ts'
 import { formatPatternComparison } from './table.ts'
 
@@ -69,4 +70,15 @@ void test('the output starts with cost ratios and the differences within noise',
     'Within noise: RTO of warm-standby and active-active.',
   ])
   assert.match(patternsHtml(comparison, testPriceSheet), /2\.10x.*Within noise: cost and RTO .*Cost against RTO/s)
+})
+
+void test('multi-writer is priced and plotted, and its RPO is qualified', () => {
+  const all = comparisonOf(...comparedNames.map((each, index) => patternMeasurement(each, 10 + index, runOf(900))))
+  const screen = formatPatternComparison(all, testPriceSheet)
+  assert.match(screen, /^multi-writer +1\.50x$/m)
+  assert.match(screen, /^ +active-passive +active-active +multi-writer$/m)
+  assert.match(screen, /^RPO( +0 ms){3}\n +if region returns$/m)
+  assert.doesNotMatch(screen, /.{131}/)
+  assert.match(patternsHtml(all, testPriceSheet), />L4 multi-writer<.*writes conflict/s)
+  assert.doesNotMatch(formatPatternComparison(mixed, testPriceSheet), /conflict|region returns/)
 })

@@ -1,11 +1,11 @@
 // The pattern comparison table, shared by the terminal output and the HTML page.
-import { patterns } from '#protocol/reference/patterns/patterns.ts'
 import { distribution, renderTable, sum } from '#harness/report/distribution.ts'
 import { formatBytes } from '#harness/report/format.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { describeExcludedRuns, describeRunProblems } from '#harness/lab/bench/failover.ts'
 import { formatMoney, priceLines } from '../cost/cost.ts'
 import type { PriceSheet } from '../cost/price-sheet.ts'
+import { caveatsOf, compared, multiWriter } from './compared.ts'
 import { type Comparison, costOf, type PatternMeasurement, type PatternRun } from './comparison.ts'
 import { costNoiseRatio, formatCostRatio, isCostWithinNoise, isRtoWithinNoise } from './differences.ts'
 
@@ -70,18 +70,21 @@ export function patternRows(
   sheet: PriceSheet,
 ): readonly (readonly [string, readonly Lines[]])[] {
   const rows: Readonly<Record<string, (each: PatternMeasurement) => Lines>> = {
-    'DR level': ({ pattern }) => [`L${patterns[pattern].level}`],
-    'RTO, typical': ({ pattern }) => [patterns[pattern].quoted.rto],
-    'RPO, typical': ({ pattern }) => [patterns[pattern].quoted.rpo],
+    'DR level': ({ pattern }) => [`L${compared[pattern].level}`],
+    'RTO, typical': ({ pattern }) => [compared[pattern].quoted.rto],
+    'RPO, typical': ({ pattern }) => [compared[pattern].quoted.rpo],
     drills: ({ runs }) => [String(runs.length)],
     load: ({ rate }) => [`${rate} operations/s`],
     'RTO, first write': ({ runs }) => spread(runs, 'firstWriteMs', formatMs),
     'RTO, restored': ({ runs }) => spread(runs, 'restoredMs', formatMs),
     'other outage': ({ runs }) => spread(runs, 'otherOutageMs', (ms) => (ms === 0 ? 'none' : formatMs(ms))),
-    RPO: ({ runs }) => spread(runs, 'rpoMs', formatMs),
+    RPO: ({ pattern, runs }) => [
+      ...spread(runs, 'rpoMs', formatMs),
+      ...(pattern === multiWriter ? ['if region returns'] : []),
+    ],
     'acked writes lost': ({ runs }) => spread(runs, 'lost', String),
     'failed elsewhere': ({ pattern, runs }) =>
-      patterns[pattern].usersHaveHomes === true ? spread(runs, 'failedElsewhere', String) : ['-'],
+      compared[pattern].usersHaveHomes === true ? spread(runs, 'failedElsewhere', String) : ['-'],
     'CPU wait': ({ runs }) => {
       const ratios = distribution(runs.map(({ cpuWaitRatio }) => cpuWaitRatio))
       return [ratios === null ? 'unknown' : `${Math.round(100 * ratios.median)} %`]
@@ -91,7 +94,7 @@ export function patternRows(
     'standbys: memory': (each) => standbyUse(each, 'memoryBytes', formatBytes),
     'standbys: CPU cores': (each) =>
       standbyUse(each, 'processorSecondsPerHour', (seconds) => (seconds / 3600).toFixed(2)),
-    'needs a provisioner': ({ pattern }) => [patterns[pattern].standby === null ? 'no' : 'yes'],
+    'needs a provisioner': ({ pattern }) => [compared[pattern].standby === null ? 'no' : 'yes'],
   }
   return Object.entries(rows).map(([title, cell]) => [title, measured.map(cell)])
 }
@@ -109,7 +112,8 @@ export function patternNotes(measured: readonly PatternMeasurement[], sheet: Pri
     'Other outage: a separate outage or slowdown, such as while the lost region rejoined. It is not part of the RTO.',
     'CPU wait: the highest percentage of a drill that one process waited for a CPU. High values inflate the times.',
     'Failed elsewhere: failed requests of users whose home region was not lost.',
-    'Standbys: all regions except the lost one, even if they serve users. Every region always runs etcd and a controller.',
+    'Standbys: all regions except the lost one, even if they serve users. Their cost includes any etcd and controller.',
+    ...measured.flatMap(({ pattern }) => caveatsOf(pattern)),
     ...priceLines(sheet),
     ...(names === ''
       ? []
@@ -141,11 +145,12 @@ function patternTable(measured: readonly PatternMeasurement[], sheet: PriceSheet
   return renderTable([['', ...measured.map(({ pattern }) => pattern)], ...lines])
 }
 
-const columnsInTerminal = 5
+const maxTerminalColumns = 5
 
 export function formatPatternComparison(comparison: Comparison, sheet: PriceSheet): string {
   const measured = comparison.patterns
-  const parts = Map.groupBy(measured, (_, index) => Math.floor(index / columnsInTerminal))
+  const partCount = Math.ceil(measured.length / maxTerminalColumns)
+  const parts = Map.groupBy(measured, (_, index) => Math.floor((index * partCount) / measured.length))
   const { ratios, withinNoise } = patternSummary(measured, sheet)
   return [
     'Cost relative to the cheapest pattern',

@@ -1,5 +1,5 @@
 // Model of a region's Kafka: an event log that can be lost entirely, after which it has a new topic ID.
-import { ordersPartitions } from '#protocol/reference/bus.ts'
+import { bridgedPartitions } from '#protocol/bridge.ts'
 
 export interface KafkaEvent {
   /** Within its partition. */
@@ -9,7 +9,7 @@ export interface KafkaEvent {
   readonly headers: Readonly<Record<string, string>>
 }
 
-const emptyPartitions = (): KafkaEvent[][] => Array.from({ length: ordersPartitions }, () => [])
+const emptyPartitions = (): KafkaEvent[][] => Array.from({ length: bridgedPartitions }, () => [])
 
 export class Kafka {
   readonly region: string

@@ -6,8 +6,8 @@ import {
   type RelayCommands,
   RelaySteps,
 } from '#services/gate/core/relay-steps.ts'
-import type { PositionsReply } from '#protocol/reference/bus.ts'
-import { eventHeaders } from '#protocol/reference/order.ts'
+import type { PositionsReply } from '#protocol/bridge.ts'
+import { eventHeaders } from '#protocol/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
 import { call } from '../calls.ts'

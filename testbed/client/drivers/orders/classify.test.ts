@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { describe, it, test } from 'node:test'
+import { describe, it } from 'node:test'
 import type { AttemptOutcome } from '#runtime/attempt.ts'
-import { classifyRead, classifyTotal, classifyWrite } from './classify.ts'
+import { classifyRead, classifyWrite } from './classify.ts'
 
 const id = '6b1f0b7e-3c0a-4a57-9a9e-0d4cbb2f2d11'
 const accepted = JSON.stringify({ id, region: 'b', epoch: 3 })
@@ -77,19 +77,5 @@ void describe('a read', () => {
       assert.equal(conclusion.stale === true, fields.status === 404)
       assert.equal(conclusion.reason === null, outcome === 'ok')
     })
-  }
-})
-
-void test('reading a total records the value and the latest order; any other response is a failure', () => {
-  const {
-    outcome,
-    value: total,
-    id: orderId,
-  } = classifyTotal(ending({ status: 200, body: JSON.stringify({ total: 7, latest: id }) }))
-  assert.deepEqual([outcome, total, orderId], ['ok', 7, id])
-  for (const wrong of [{ status: 200, body: shown }, { status: 503, body: refusal('failed') }, { error: 'timeout' }]) {
-    const conclusion = classifyTotal(ending(wrong))
-    assert.deepEqual([conclusion.outcome, conclusion.value], ['failed', undefined])
-    assert.notEqual(conclusion.reason, null)
   }
 })

@@ -1,5 +1,5 @@
 // Classifies the result of a request as ok, failed (definitely not applied) or unknown.
-import { errorReply, order, orderReply, orderTotal } from '#protocol/reference/order.ts'
+import { errorReply, order, orderReply } from '#protocol/reference/order.ts'
 import type { AttemptOutcome } from '#runtime/attempt.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import type { Result } from '../driver.ts'
@@ -30,7 +30,7 @@ export function classifyWrite(result: AttemptOutcome): Result {
 }
 
 /** @param otherwise the reason to report if the status was 200 but the body was wrong */
-function failedRead(result: AttemptOutcome, otherwise: string): Result {
+export function failedRead(result: AttemptOutcome, otherwise: string): Result {
   const reason = result.status === 200 ? (result.error ?? otherwise) : describeFailure(result)
   return { ...nothing, outcome: 'failed', reason: result.sentNs === null ? `not sent: ${reason}` : reason }
 }
@@ -46,11 +46,4 @@ export function classifyRead(result: AttemptOutcome, id: string | null): Result 
     id,
     ...(result.status === 404 ? { stale: true } : {}),
   }
-}
-
-/** Classifies a read of a customer's total order quantity. */
-export function classifyTotal(result: AttemptOutcome): Result {
-  const parsed = result.status === 200 ? orderTotal.safeParse(parseJson(result.body)) : null
-  if (!parsed?.success) return failedRead(result, 'success without a total')
-  return { ...nothing, outcome: 'ok', id: parsed.data.latest, value: parsed.data.total, reason: null }
 }

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { na } from '#test/fixtures/layouts.ts'
-import { createCounterWorkload } from '../../workloads/counter.ts'
 import { createSetWorkload } from '../../workloads/set.ts'
 import { createOrdersDriver } from './orders.ts'
 
@@ -12,24 +11,28 @@ void test('the workloads become shop requests, and an order is read no sooner th
     attachments: false,
     locate: async (kind) => kind,
     async attempt({ origin, path, headers, body }) {
-      requests.push([origin, path, headers['idempotency-key'], body?.toString()].join(' ').trim())
+      requests.push(
+        [origin, path, headers['idempotency-key']?.replace(/^.{36}$/, 'UUID'), body?.toString()].join(' ').trim(),
+      )
       return { sentNs: 1n, status: 503, body: '', error: null }
     },
   })
-  const [set, counter] = [createSetWorkload({ drill: 'd' }, na), createCounterWorkload({ drill: 'd' }, na)]
+  const set = createSetWorkload({ drill: 'd' }, na)
   const read = { kind: 'read', seq: 105, pick: 0.7, offsetNs: 0n } as const
   set.completed?.(set.generate(read, 0n), { outcome: 'ok', id: 'first', sentNs: 0n }, 0n)
   for (const each of [
     set.generate(read, 999_999_999n),
     set.generate(read, 1_000_000_000n),
-    counter.generate({ ...read, kind: 'write' }, 0n),
-    counter.generate(read, 0n),
-  ])
+    { kind: 'write', type: 'increment', key: 'k', value: 4 },
+    { kind: 'read', type: 'count', key: 'k', consistency: 'local' },
+    { kind: 'read', type: 'count', key: 'k', consistency: 'primary' },
+  ] as const)
     await driver.invoke(each, 10_000)
   assert.deepEqual(requests, [
     'write /orders d-na-000105 {"customer":"na-5","item":"crucible","quantity":7}',
     'read /orders/first',
-    'write /orders d-70/na-105 {"customer":"d-70","item":"one","quantity":1}',
-    'read /customers/d-70/total',
+    'write /items/k UUID {"action":"increase","items":[[0,4]]}',
+    'read /items/k',
+    'write /items/k UUID {"action":"read","items":[]}',
   ])
 })

@@ -1,14 +1,15 @@
-// The reference stack's driver. Every write places an order, and a counter is the total quantity of one customer.
+// The reference stack's driver. Every write of the `set` workload places an order.
 import type { OrderRequest } from '#protocol/reference/order.ts'
 import { loadCustomer } from '#protocol/reference/own-customers.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { AttemptOutcome, AttemptRequest } from '#runtime/attempt.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { type Completion, type Driver, type Invocation, type Result, valueLimit } from '../driver.ts'
+import { type Completion, type Driver, type Invocation, isShared, type Result, valueLimit } from '../driver.ts'
 import { type ShopRequest, withAttachment } from './attach.ts'
-import { classifyRead, classifyTotal, classifyWrite } from './classify.ts'
+import { classifyRead, classifyWrite } from './classify.ts'
 import type { Locator } from './locate.ts'
+import { classifyShared, sharedRequest } from './shared.ts'
 
 interface OrdersOptions {
   readonly area: Area
@@ -19,8 +20,7 @@ interface OrdersOptions {
 
 const items = ['anvil', 'bellows', 'crucible', 'tongs'] as const
 
-function orderFor(area: Area, write: Extract<Invocation, { kind: 'write' }>): OrderRequest {
-  if (write.type === 'increment') return { customer: write.counter, item: 'one', quantity: write.value }
+function orderFor(area: Area, write: Extract<Invocation, { type: 'add' }>): OrderRequest {
   const below = (limit: number): number => Math.floor((write.value * limit) / valueLimit)
   return { customer: loadCustomer(area, write.seq), item: items[below(items.length)]!, quantity: 1 + below(9) }
 }
@@ -30,10 +30,10 @@ function complete(response: AttemptOutcome, classify: (response: AttemptOutcome)
 }
 
 export function createOrdersDriver({ area, attachments, locate, attempt }: OrdersOptions): Driver {
-  async function sendBy(deadlineMs: number, kind: Invocation['kind'], request: ShopRequest): Promise<AttemptOutcome> {
+  async function sendBy(deadlineMs: number, request: ShopRequest): Promise<AttemptOutcome> {
     let origin: string
     try {
-      origin = await locate(kind)
+      origin = await locate(request.method === 'GET' ? 'read' : 'write')
     } catch (error) {
       return { sentNs: null, status: null, body: null, error: `no address: ${messageOf(error)}` }
     }
@@ -45,10 +45,11 @@ export function createOrdersDriver({ area, attachments, locate, attempt }: Order
   return {
     readsById: true,
     async invoke(invocation, timeoutMs) {
-      const { key, kind } = invocation
-      const send = sendBy.bind(null, monotonicMs() + timeoutMs, kind)
+      const { key } = invocation
+      const send = sendBy.bind(null, monotonicMs() + timeoutMs)
       const get = (path: string): Promise<AttemptOutcome> => send({ method: 'GET', path, headers: {}, body: null })
-      if (invocation.type === 'count') return complete(await get(`/customers/${key}/total`), classifyTotal)
+      if (isShared(invocation))
+        return complete(await send(sharedRequest(invocation)), (response) => classifyShared(response, invocation))
       if (invocation.type === 'contains')
         return complete(await get(`/orders/${invocation.id}`), (response) => classifyRead(response, invocation.id))
       const headers = { 'content-type': 'application/json', 'idempotency-key': key }

@@ -1,0 +1,181 @@
+// Shifts the wall clock of individual processes without changing their monotonic clock. The containers preload
+// libfaketime (docker-compose.yml), which reads the offset from a file once a second.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { z } from 'zod'
+import { pollFor } from '#runtime/wait.ts'
+import { ports } from '#protocol/sites.ts'
+import { clockReply } from '#protocol/wan.ts'
+import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
+import { inspectContainers, hasControlApi } from '../proof/containers.ts'
+import { FaultUnproven, type FaultHandler } from '../fault.ts'
+import { claimOn } from '../claims.ts'
+import { servicesOf } from '../proof/targets.ts'
+import { sendViaGateway } from '#world/site-http.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
+
+const skewFile = '/var/lib/firedrill-clock'
+const skewDetail = z.object({ target: z.string(), byMs: z.number() })
+
+/** Allows for the one-second read interval plus scheduling delays on a busy machine. */
+const verifyTimeoutMs = 8000
+const timeoutMs = 2000
+/** libfaketime reads the file once a second. */
+const readWithinMs = 1500
+
+/** Formats an offset for libfaketime: signed seconds. */
+function skewText(byMs: number): string {
+  return `${byMs < 0 ? '-' : '+'}${Math.abs(byMs) / 1000}\n`
+}
+
+/**
+ * Writes the offset files sequentially, because Docker starts a process for each. Kafka comes last and is given time to
+ * read its file: a broker must not be starved of CPU when its clock jumps (docs/decisions/013).
+ */
+async function write(world: RunningWorld, target: string, byMs: number): Promise<void> {
+  const { kafka = [], others = [] } = Object.groupBy(servicesOf(world.topology, target), ({ service }) =>
+    service === 'kafka' ? 'kafka' : 'others',
+  )
+  for (const each of [...others, ...kafka]) await world.writeFile(each, skewFile, skewText(byMs))
+  if (kafka.length > 0) await sleep(readWithinMs)
+}
+
+const clockCall = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs } as const
+
+/** The WAN's clock is the reference, because Docker may run in a VM whose clock differs from the harness's. */
+function clockOf(world: RunningWorld): Promise<z.output<typeof clockReply>> {
+  return world.gateway.wan(clockCall)
+}
+
+/**
+ * Returns the offset of a process's wall clock from the WAN's, in ms. Request latency does not affect the result, because
+ * both readings include the kernel's monotonic clock. Throws if the two do not share that clock.
+ */
+async function skewOf(world: RunningWorld, target: Target): Promise<number> {
+  const before = await clockOf(world)
+  const observed = await world.gateway.control(targetName(target), clockCall)
+  const after = await clockOf(world)
+  const monotonicNs = BigInt(observed.monotonicNs)
+  if (monotonicNs < BigInt(before.monotonicNs) || monotonicNs > BigInt(after.monotonicNs))
+    throw new FaultUnproven(`the monotonic clock of ${targetName(target)} differs from the kernel's`)
+  const passedMs = Number(monotonicNs - BigInt(before.monotonicNs)) / 1e6
+  return observed.wallMs - (before.wallMs + passedMs)
+}
+
+const psqlCommand = 'psql -h /var/run/postgresql -U agent -d firedrill -Atc'.split(' ')
+/** Commands that print the time in ms, for services without a /clock endpoint. */
+const timeCommands: Partial<Record<Target['service'], readonly string[]>> = {
+  // These two cannot report their time, so run `date` in their containers.
+  app: ['date', '+%s%3N'],
+  kafka: ['date', '+%s%3N'],
+  redis: ['redis-cli', 'EVAL', "local now = redis.call('TIME') return now[1] * 1000 + now[2] / 1000", '0'],
+  postgres: [...psqlCommand, 'SELECT extract(epoch FROM clock_timestamp()) * 1000'],
+}
+
+/** Returns the offset in ms, accurate to half the command's duration, or null if the command fails. */
+async function skewOfProgram(world: RunningWorld, target: Target, command: readonly string[]): Promise<number | null> {
+  const before = await clockOf(world)
+  const { exitCode, stdout } = await world.exec(target, command)
+  const after = await clockOf(world)
+  return exitCode === 0 ? Number(stdout) - (before.wallMs + after.wallMs) / 2 : null
+}
+
+/** etcd's HTTP Date header has a resolution of one second, so poll until it changes. */
+async function skewOfEtcd(world: RunningWorld, target: Target): Promise<number> {
+  const name = targetName(target)
+  const call = { name, method: 'GET', authority: `${name}:${ports.etcd}`, path: '/version', timeoutMs } as const
+  const dateMs = async (): Promise<number> =>
+    Date.parse(String((await sendViaGateway(world.gateway.tunnels, call)).headers['date']))
+  const firstMs = await dateMs()
+  for (;;) {
+    await sleep(100)
+    const observedMs = await dateMs()
+    if (observedMs !== firstMs) return observedMs - (await clockOf(world)).wallMs
+  }
+}
+
+/** The tolerance allows for slow readings, but is at most half the skew so that a small skew is distinguishable from none. */
+function isNear(observedMs: number, wantedMs: number, byMs: number): boolean {
+  return Math.abs(observedMs - wantedMs) < Math.min(2000, Math.abs(byMs) / 2)
+}
+
+async function skewsOf(world: RunningWorld, target: Target): Promise<readonly number[]> {
+  if (target.service === 'etcd') return [await skewOfEtcd(world, target)]
+  // Postgres and its agent are separate processes, so both clocks are read.
+  const own = hasControlApi(world.topology, target) ? [await skewOf(world, target)] : []
+  const command = timeCommands[target.service]
+  if (own.length > 0 && command?.[0] === 'date') return own
+  const programSkew = command === undefined ? null : await skewOfProgram(world, target, command)
+  return programSkew === null ? own : [...own, programSkew]
+}
+
+const seconds = (ms: number): string => `${ms < 0 ? '-' : '+'}${(Math.abs(ms) / 1000).toFixed(1)} s`
+
+async function proveSkew(world: RunningWorld, target: Target, byMs: number): Promise<string> {
+  const usesDate = timeCommands[target.service]?.[0] === 'date' && !hasControlApi(world.topology, target)
+  const who = usesDate ? `date in ${targetName(target)}` : `${targetName(target)} itself`
+  let text = ''
+  const isSkewed = async (): Promise<boolean> => {
+    const observed = await skewsOf(world, target)
+    text = observed.map(seconds).join(' and ')
+    return observed.length > 0 && observed.every((each) => isNear(each, byMs, byMs))
+  }
+  if ((await pollFor(isSkewed, verifyTimeoutMs, 200)) !== null) return `${who} reports ${text}`
+  throw new FaultUnproven(
+    `the wall clock of ${targetName(target)} should be off by ${seconds(byMs)}, but the measured offset is ${text || 'unknown'}`,
+  )
+}
+
+/** Only a stack whose containers preload libfaketime may register this fault. */
+export const clockSkew: FaultHandler<'clock-skew'> = {
+  summary: 'shift the wall clock of services; monotonic clocks are unaffected',
+  expected: (_, spec) =>
+    `${spec.target}: the wall clock is off by ${seconds(spec.by)}; the monotonic clock is unchanged`,
+  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
+  movesRole: 'never',
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('clock')),
+
+  detail: (_, spec) => ({ target: spec.target, byMs: spec.by }),
+
+  inject(world, entry) {
+    const { target, byMs } = skewDetail.parse(entry.detail)
+    return timeOnWanClock(world, () => write(world, target, byMs))
+  },
+
+  async prove(world, entry) {
+    const { target, byMs } = skewDetail.parse(entry.detail)
+    const observed: string[] = []
+    for (const each of servicesOf(world.topology, target)) observed.push(await proveSkew(world, each, byMs))
+    return `${observed.join(', ')}; the monotonic clock is unchanged`
+  },
+
+  async probeEnded(world, entry) {
+    const { target, byMs } = skewDetail.parse(entry.detail)
+    // A stopped container cannot be checked. It reads the offset file when it starts.
+    const running = (await inspectContainers(world, servicesOf(world.topology, target))).filter(
+      (each) => each.state === 'running',
+    )
+    for (const each of running) {
+      const observed = await skewsOf(world, each)
+      if (!observed.every((one) => isNear(one, byMs, byMs)))
+        return `the wall clock of ${each.label} is at ${observed.map(seconds).join(' and ')}`
+    }
+    return null
+  },
+
+  heal(world, entry) {
+    return write(world, skewDetail.parse(entry.detail).target, 0)
+  },
+
+  async isHealed(world, entry) {
+    const { target, byMs } = skewDetail.parse(entry.detail)
+    // A stopped container reads the offset file when it starts.
+    const running = (await inspectContainers(world, servicesOf(world.topology, target))).filter(
+      (each) => each.state === 'running',
+    )
+    for (const each of running) {
+      const observed = await skewsOf(world, each).catch(() => [])
+      if (observed.length === 0 || !observed.every((one) => isNear(one, 0, byMs))) return null
+    }
+    return `${target}: the wall clock is correct${running.length === 0 ? ' as soon as it runs' : ''}`
+  },
+}

@@ -1,0 +1,67 @@
+// The objectives and checks that depend on the workload.
+import type { AnomalyKind, Consistency, Linearizability } from '#protocol/consistency.ts'
+import type { Check, ObjectiveResult } from '#protocol/journal.ts'
+import { checkZeroCount, countOrLowerBound, formatMs, formatRangeMs } from '#harness/runbook/objectives.ts'
+import type { History } from '../history/history.ts'
+
+/** No consistency model allows these, so they fail a drill that has no objective for them. */
+const corruptions = [
+  'duplicated-writes',
+  'resurrected-elements',
+  'broken-totals',
+  'unexpected-values',
+  'diverged-keys',
+] as const
+
+export function formatTally({ count, reason }: Consistency['lostUpdates']): string {
+  return reason === null ? String(count) : `${count === 0 ? 'unknown' : `at least ${count}`} (${reason})`
+}
+
+export function formatConvergence(range: Consistency['convergence']): string {
+  if (range === null) return 'not measured: the method did not heal its faults'
+  if (range.maxMs !== null) return formatRangeMs(range.minMs, range.maxMs)
+  return `${range.minMs === 0 ? 'unknown' : `at least ${formatMs(range.minMs)}`} (${range.reason})`
+}
+
+export function formatLinearizability(result: Linearizability | undefined): string {
+  return `${result?.isLinearizable ?? 'unknown'} (${result?.reason ?? 'the check did not run'})`
+}
+
+export function workloadChecks({ consistency, record, missing, appliedRejections }: History): readonly Check[] {
+  const applied = countOrLowerBound(missing, appliedRejections?.length ?? null)
+  if (!consistency) return [checkZeroCount('no rejected write applied', applied, 'rejected writes that were applied')]
+  return corruptions.flatMap((kind) => {
+    const tally = consistency.counts[kind]
+    if (tally === undefined || record.runbook.objectives.anomalies?.[kind] !== undefined) return []
+    return checkZeroCount(`no ${kind.replace('-', ' ')}`, countOrLowerBound(tally.reason, tally.count), kind)
+  })
+}
+
+export function consistencyObjectives({ consistency, record }: History): readonly ObjectiveResult[] {
+  if (consistency === undefined) return []
+  const { anomalies = {}, linearizable, convergence } = record.runbook.objectives
+  const isFinished = record.interruption === null
+  const results: ObjectiveResult[] = []
+  const add = (name: string, demanded: string, measured: string, isMet: boolean, isMissed: boolean): unknown =>
+    results.push({ name, demanded, measured, status: isMet ? 'met' : isMissed ? 'missed' : 'unknown', incidents: [] })
+  for (const [name, limit] of Object.entries(anomalies)) {
+    const tally = consistency.counts[name as AnomalyKind] ?? consistency.lostUpdates
+    const [{ count }, text, isExact] = [tally, formatTally(tally), tally.reason === null]
+    if (typeof limit === 'number') add(name, `at most ${limit}`, text, isExact && count <= limit, count > limit)
+    else add(name, `at least ${limit.atLeast}`, text, count >= limit.atLeast, isExact && isFinished)
+  }
+  if (linearizable !== undefined) {
+    const [found, text] = [
+      consistency.linearizability?.isLinearizable,
+      formatLinearizability(consistency.linearizability),
+    ]
+    add('linearizable', String(linearizable), text, found === linearizable, found === false || (!!found && isFinished))
+  }
+  if (convergence !== undefined) {
+    const range = consistency.convergence
+    const [isMet, isMissed] = [(range?.maxMs ?? Infinity) <= convergence, (range?.minMs ?? 0) > convergence]
+    const hint = isMet || isMissed || range?.reason !== null ? '' : '; raise load.rate to narrow the range'
+    add('convergence', `at most ${formatMs(convergence)}`, formatConvergence(range) + hint, isMet, isMissed)
+  }
+  return results
+}

@@ -1,0 +1,22 @@
+# yaml-language-server: $schema=../runbook.schema.json
+# See docs/reference/comparisons.md.
+title: Cut off one region and its clients for 30 s
+description: Measures both sides. There are no objectives, because refusing the minority is a valid strategy.
+load: { workload: register, rate: 60/s, reads: 0.5, timeout: 3s }
+steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 1s' }
+method:
+  - hold: 10s
+  - fault: { id: cut, kind: partition, target: 'primary|others' }
+  - hold: 30s
+  - heal: cut
+  - parallel:
+      - wait-for: { event: resynced, within: 120s }
+      - hold: 8s
+  # Health checks can pass long before a member has caught up.
+  - hold: 12s
+    only: compose
+  - action: failback
+    optional: true
+  - hold: 4s
+    only: reference
+  - wait-for: { event: steady, within: 60s }

@@ -1,0 +1,16 @@
+# yaml-language-server: $schema=../runbook.schema.json
+# See docs/reference/comparisons.md.
+title: Lose the leader's or home region for 15 s
+description: The region returns with its disks, whether or not the others have recovered by then.
+load: { workload: register, rate: 60/s, reads: 0.5, timeout: 3s }
+steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 1s' }
+method:
+  - hold: 3s
+  - fault: { id: outage, kind: power-loss, target: region of primary }
+  - hold: 15s
+  - heal: outage
+  - wait-for: { event: resynced, within: 180s }
+  - action: failback
+    optional: true
+  - hold: 7s
+  - wait-for: { event: steady, within: 60s }

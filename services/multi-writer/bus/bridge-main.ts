@@ -1,0 +1,25 @@
+// Entry point of the built-in bridge in the multi-writer stack.
+import { copiesPartition } from '#protocol/bridge.ts'
+import { otherRegions } from '#protocol/layout.ts'
+import { ports } from '#protocol/sites.ts'
+import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
+import { createControlListener } from '#runtime/control-listener.ts'
+import { openKafka } from '#runtime/kafkajs-session.ts'
+import { createLog } from '#runtime/log.ts'
+import { Bridge } from '../../bridge/bridge.ts'
+import { eagerSource } from '../../bridge/eager-source.ts'
+import { changesTopic, ownPartition } from '../change-log.ts'
+
+const config = loadMultiWriterConfig()
+const bridge = new Bridge({
+  region: config.site,
+  sources: otherRegions(config.topology, config.site),
+  topic: changesTopic,
+  open: openKafka,
+  openSource: eagerSource(openKafka, [ownPartition, copiesPartition]),
+  log: createLog('bridge', config.logLevel, { site: config.site }),
+})
+const control = createControlListener((await loadSecrets(config)).control)
+control.get('/positions', () => bridge.positions())
+await control.listen({ host: '0.0.0.0', port: ports.control })
+bridge.start()

@@ -1,0 +1,51 @@
+// Entry point of a region's consumers: one member of each group. Commits travel through the log, like the changes.
+import { randomUUID } from 'node:crypto'
+import { z } from 'zod'
+import { eventId, groupName, groupNames, offsets, sinkHost, syncReply } from '#protocol/multi-writer/delivery.ts'
+import { ports } from '#protocol/sites.ts'
+import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
+import { createControlListener } from '#runtime/control-listener.ts'
+import { call } from '#runtime/http.ts'
+import { createLog } from '#runtime/log.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { repeat } from '#runtime/repeat.ts'
+import { type ChangeLog, openChangeLog } from '../change-log.ts'
+import { Consumer } from './consumer.ts'
+
+const pollEveryMs = 200
+const config = loadMultiWriterConfig()
+const { topology, site: region } = config
+const token = (await loadSecrets(config)).control
+const log = createLog('consumers', config.logLevel, { site: region })
+const commits = openChangeLog({ topology, region, log, channel: 'commit' })
+const member = randomUUID()
+const sink = { authority: `${sinkHost(topology)}:${ports.control}`, token, timeoutMs: 1000 }
+
+const consumers = new Map<string, Consumer>()
+for (const group of groupNames) {
+  const consumer = new Consumer(group, {
+    sync: (state) =>
+      call({ ...sink, method: 'POST', path: '/sync', body: { ...state, region, member }, reply: syncReply }),
+    commit: (upTo) => commits.publish([{ id: randomUUID(), value: Buffer.from(JSON.stringify({ group, upTo })) }]),
+  })
+  consumers.set(group, consumer)
+  const warn = (error: unknown): void => log.warn({ group, reason: messageOf(error) }, 'poll failed')
+  repeat(() => consumer.poll(performance.now()).catch(warn), pollEveryMs)
+}
+
+/** A member has no storage of its own, so it reads the log from the start. */
+function follow<Message>(source: ChangeLog, shape: z.ZodType<Message>, receive: (message: Message) => void): void {
+  source.subscribe({
+    includeOwn: true,
+    loadPosition: async () => null,
+    handle: async (records) => {
+      for (const { origin, value } of records) receive(shape.parse({ ...JSON.parse(String(value)), origin }))
+    },
+  })
+}
+
+follow(commits, z.object({ group: groupName, upTo: offsets }), ({ group, upTo }) =>
+  consumers.get(group)?.learnCommit(upTo),
+)
+follow(openChangeLog({ topology, region, log }), eventId, (event) => consumers.forEach((each) => each.receive(event)))
+await createControlListener(token).listen({ host: '0.0.0.0', port: ports.control })

@@ -1,0 +1,22 @@
+// Entry point of the sink, which runs outside the regions.
+import { groupNames, syncRequest } from '#protocol/multi-writer/delivery.ts'
+import { ports } from '#protocol/sites.ts'
+import { loadSecrets, loadTestbedConfig } from '#runtime/config.ts'
+import { createControlListener } from '#runtime/control-listener.ts'
+import { expectShape } from '#runtime/malformed.ts'
+import { Sink } from './sink.ts'
+
+const config = loadTestbedConfig()
+const sinks = new Map(groupNames.map((group) => [group, new Sink(config.topology)]))
+const reports = Object.fromEntries([...sinks].map(([group, { report }]) => [group, report]))
+const control = createControlListener((await loadSecrets(config)).control)
+control.post('/sync', ({ body }) => {
+  const request = expectShape(syncRequest, body)
+  return sinks.get(request.group)?.sync(request, performance.now())
+})
+control.get('/groups', () => reports)
+control.post('/recording', () => {
+  for (const { report } of sinks.values()) report.effects = []
+  return reports
+})
+await control.listen({ host: '0.0.0.0', port: ports.control })

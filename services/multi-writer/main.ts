@@ -1,0 +1,32 @@
+// Entry point of a region's app in the multi-writer stack.
+import { roundTripMs } from '#protocol/layout.ts'
+import { readReply } from '#protocol/multi-writer/api.ts'
+import { ports } from '#protocol/sites.ts'
+import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
+import { createControlListener } from '#runtime/control-listener.ts'
+import { call } from '#runtime/http.ts'
+import { createLog } from '#runtime/log.ts'
+import { connectRedis } from '#runtime/redis.ts'
+import { createApp } from './app.ts'
+import { openChangeLog } from './change-log.ts'
+
+const cacheTimeoutMs = 200
+const config = loadMultiWriterConfig()
+const { topology, site: region } = config
+const log = createLog('app', config.logLevel, { site: region })
+const control = createControlListener((await loadSecrets(config)).control)
+// A request on a new connection takes two round trips.
+const timeoutMs = 2 * roundTripMs(topology, region, topology.home) + cacheTimeoutMs
+const home = { method: 'GET', authority: `app.${topology.home}:${ports.app}`, reply: readReply, timeoutMs } as const
+const app = await createApp({
+  topology,
+  region,
+  log,
+  control,
+  postgres: { host: `postgres.${region}`, port: ports.postgres, user: 'agent', database: 'firedrill' },
+  redis: connectRedis(`redis.${region}:${ports.redis}`, 0, cacheTimeoutMs),
+  changes: openChangeLog({ topology, region, log }),
+  readHome: (key, type) => call({ ...home, path: `/keys/${key}/${type}` }),
+})
+await control.listen({ host: '0.0.0.0', port: ports.control })
+await app.listen({ host: '0.0.0.0', port: ports.app })

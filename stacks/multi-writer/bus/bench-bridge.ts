@@ -1,0 +1,84 @@
+// Measures the bridges of a new world under a fixed load, and compares the two kinds.
+import { z } from 'zod'
+import type { BenchResult } from '#harness/lab/bench/bench.ts'
+import { containerUsage, footprintBetween } from '#harness/lab/bench/usage.ts'
+import { percentile } from '#harness/measure/incidents/service.ts'
+import { renderTable, sum } from '#harness/report/distribution.ts'
+import { mapSites, otherRegions } from '#protocol/layout.ts'
+import { eventId } from '#protocol/multi-writer/delivery.ts'
+import type { Region } from '#protocol/sites.ts'
+import { pause } from '#runtime/wait.ts'
+import { lastLines } from '#world/host/child-process.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { countDelivery } from './delivery.ts'
+
+/** Not measured: both runtimes are still compiling code. */
+const warmUpS = 20
+const measuredS = 30
+const probeOutput = z.array(eventId.extend({ lagMs: z.number() }))
+
+/** `cores` and `memoryMb` are the average of one bridge. A lag is null if no record arrived. */
+export type BridgeMetrics = Readonly<
+  Record<'cores' | 'memoryMb' | 'delivered' | 'lost' | 'duplicated', number> & Record<'p50Ms' | 'p99Ms', number | null>
+>
+
+/** @param rate records per second from each region @throws EnvironmentError if a probe fails; Interrupted */
+export async function measureBridge(world: RunningWorld, rate: number, signal: AbortSignal): Promise<BridgeMetrics> {
+  const { regions } = world.topology
+  // The extra seconds keep the load running while Docker takes the second reading.
+  const count = Math.ceil(rate * (warmUpS + measuredS + 4))
+  const probe = async (site: Region) => {
+    const command = ['node', 'services/multi-writer/bus/lag-probe.ts', `${rate}`, `${count}`]
+    const { exitCode, stdout, stderr } = await world.exec({ service: 'app', site }, command)
+    if (exitCode !== 0)
+      throw new EnvironmentError(`the lag probe in region ${site} failed; try a lower --rate: ${lastLines(stderr, 8)}`)
+    const arrivals = probeOutput.parse(JSON.parse(stdout.slice(stdout.lastIndexOf('\n'))))
+    const to = mapSites(otherRegions({ regions }, site), () => count)
+    return { arrivals, ...countDelivery({ from: {}, to }, arrivals) }
+  }
+  const usageAt = (seconds: number) => pause(seconds * 1000, signal).then(() => containerUsage(world))
+  const [before, after, ...results] = await Promise.all([
+    usageAt(warmUpS),
+    usageAt(warmUpS + measuredS),
+    ...regions.map(probe),
+  ])
+  const { cores, memoryMb } = footprintBetween(before, after)['bridge']!
+  // Docker's readings delay every container, so the lag is taken between them.
+  const isMeasured = ({ seq }: { seq: number }): boolean =>
+    seq / rate > warmUpS + 3 && seq / rate < warmUpS + measuredS - 3
+  const lags = results.flatMap(({ arrivals }) => arrivals.filter(isMeasured).map(({ lagMs }) => lagMs))
+  return {
+    p50Ms: percentile(lags, 0.5),
+    p99Ms: percentile(lags, 0.99),
+    cores: cores / regions.length,
+    memoryMb: memoryMb / regions.length,
+    delivered: sum(results.map(({ delivered }) => delivered)),
+    lost: sum(results.map(({ lost }) => lost)),
+    duplicated: sum(results.map(({ duplicated }) => duplicated)),
+  }
+}
+
+const metrics = [
+  ['p50Ms', 'lag p50, ms', 1],
+  ['p99Ms', 'lag p99, ms', 1],
+  ['cores', 'CPU per bridge, cores', 3],
+  ['memoryMb', 'memory per bridge, MB', 0],
+  ['delivered', 'records delivered', 0],
+  ['lost', 'records lost', 0],
+  ['duplicated', 'records duplicated', 0],
+] as const
+
+/** Fails if either bridge lost a record. */
+export function compareBridges(rate: number, builtIn: BridgeMetrics, mirrormaker: BridgeMetrics): BenchResult {
+  const rows = metrics.map(([key, label, digits]) => {
+    const [ours, theirs] = [builtIn[key], mirrormaker[key]]
+    const ratio = ours === null || !theirs ? '' : (ours / theirs).toFixed(2)
+    return [label, ...[ours, theirs].map((value) => value?.toFixed(digits) ?? 'unknown'), ratio]
+  })
+  return {
+    screen: renderTable([[`${rate} records/s per region`, 'built-in', 'mirrormaker', 'ratio'], ...rows]),
+    json: { rate, builtIn, mirrormaker },
+    verdict: builtIn.lost + mirrormaker.lost === 0 ? 'pass' : 'fail',
+  }
+}

@@ -1,0 +1,59 @@
+// The containers of the multi-writer stack.
+import { isRegion, nearestFirst, otherRegions, sitesOf } from '#protocol/layout.ts'
+import { sinkHost } from '#protocol/multi-writer/delivery.ts'
+import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import { type Area, ports, type Region } from '#protocol/sites.ts'
+import { cpuShares } from '#world/docker/cpu-shares.ts'
+import { busyNode, clock, type SiteContainer, walSysctls } from '#world/docker/site-containers.ts'
+import { clientProcess } from '#world/docker/testbed.ts'
+import { commitWaitMs } from './settings.ts'
+
+/** By service, in start order. By default, a container runs the `node` image and has a control listener. */
+type Hosts = Readonly<Record<string, Partial<SiteContainer>>>
+
+const busProcess = (name: string) => ({ command: ['node', `services/multi-writer/bus/${name}-main.ts`] })
+const store = (image: 'postgres' | 'redis' | 'kafka') => ({ image, port: ports[image], disk: {} })
+
+function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
+  const environment = { FIREDRILL_SOURCES: otherRegions(topology, region).join(' ') }
+  const bridges = {
+    'built-in': { settings: { ...busProcess('bridge'), sysctls: walSysctls } },
+    mirrormaker: {
+      image: 'mirrormaker',
+      port: null,
+      settings: { environment, mem_limit: '768m', sysctls: walSysctls },
+    },
+  }
+  // The script hands the volume to the user postgres, to whom the init process must forward signals.
+  const postgres = { command: ['sh', '/etc/firedrill/standalone.sh'], cap_add: ['CHOWN', 'KILL', 'SETGID', 'SETUID'] }
+  return {
+    postgres: { ...store('postgres'), role: 'replica', settings: { ...postgres, stop_signal: 'SIGINT' } },
+    redis: store('redis'),
+    app: { settings: { command: [...busyNode, 'services/multi-writer/main.ts'], environment: clock } },
+    kafka: { ...store('kafka'), linkClass: 'replication', settings: { mem_limit: '1g', sysctls: walSysctls } },
+    bridge: { linkClass: 'replication', ...bridges[topology.bridge] },
+    ...(topology.consumers && { consumers: { settings: busProcess('consumers') } }),
+  }
+}
+
+function areaHosts(topology: MultiWriterTopology, area: Area): Hosts {
+  const servers = nearestFirst(topology, area).map((region) => `app.${region}:${ports.app}`)
+  // The load balancer gives up just before a client with the default timeout does.
+  const environment = { FIREDRILL_SERVERS: servers.join(' '), FIREDRILL_TIMEOUT_MS: `${2900 + commitWaitMs(topology)}` }
+  return {
+    glb: { image: 'glb', port: ports.glb, role: 'steering', cpuShares: cpuShares.client, settings: { environment } },
+    client: { kind: 'client', role: 'client', cpuShares: cpuShares.client, settings: clientProcess },
+    ...(topology.consumers && sinkHost(topology) === `sink.${area}` && { sink: { settings: busProcess('sink') } }),
+  }
+}
+
+export function containersOf(topology: MultiWriterTopology): readonly SiteContainer[] {
+  const defaults = { kind: 'stack', role: 'service', linkClass: 'app', image: 'node', port: ports.control } as const
+  return sitesOf(topology).flatMap((site) => {
+    const hosts = isRegion(topology, site) ? regionHosts(topology, site) : areaHosts(topology, site)
+    return Object.entries(hosts).map(([service, own], index) => {
+      const address = { service, site, hostname: `${service}.${site}`, hostNumber: index + 1 }
+      return { ...defaults, ...address, cpuShares: cpuShares.serving, hasSecrets: !own.image, settings: {}, ...own }
+    })
+  })
+}

@@ -1,0 +1,86 @@
+// Reads the results of a drill from every region: its keys, conflicts, late changes and cache hits.
+import type { z } from 'zod'
+import { readFinalKeys } from '#harness/drill/final-keys.ts'
+import type { DataSetAdapter } from '#harness/stack.ts'
+import type { ResultTable } from '#protocol/consistency.ts'
+import type { Check } from '#protocol/journal.ts'
+import { reportReply } from '#protocol/multi-writer/api.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { beginDelivery } from './bus/bus.ts'
+import { readStatus, readStatuses, type Status, type World } from './health.ts'
+
+export type RegionResult = z.infer<typeof reportReply> & Readonly<{ before: Status; after: Status }>
+
+const examplesPerRegion = 3
+
+async function readRegion(world: World, before: Status, drill: string): Promise<RegionResult> {
+  const call = { method: 'GET', path: `/report?drill=${drill}`, reply: reportReply, timeoutMs: 10_000 } as const
+  const report = await world.gateway.control(`app.${before.region}`, call)
+  return { ...report, before, after: await readStatus(world, before.region) }
+}
+
+/** Ignores the changes that earlier drills left unmerged. @param errors one for each region that could not be read */
+export function checkMerged(results: readonly RegionResult[], errors: readonly string[]): Check {
+  const check = { name: 'every change was merged', kind: 'safety' } as const
+  const failures = results.flatMap(({ before, after: { region, unmerged } }) => {
+    const [count, example] = [unmerged.count - before.unmerged.count, unmerged.latest[0]]
+    return count > 0
+      ? `region ${region} keeps ${count} unmerged changes, such as ${example?.key}: ${example?.reason}`
+      : []
+  })
+  if (failures.length > 0) return { ...check, status: 'fail', reason: failures.join('; ') }
+  if (errors.length > 0) return { ...check, status: 'unknown', reason: errors.join('; ') }
+  return { ...check, status: 'pass', reason: 'no region set a change aside' }
+}
+
+function tablesOf(results: readonly RegionResult[], hasCache: boolean): readonly ResultTable[] {
+  const conflicts = {
+    title: 'Conflicts',
+    note: `Up to ${examplesPerRegion} examples from each region's conflict log.`,
+    columns: ['region', 'key', 'local value', 'remote value', 'winner'],
+    rows: results.flatMap(({ after, conflicts: { examples } }) =>
+      examples
+        .slice(0, examplesPerRegion)
+        .map((each) => [after.region, each.key, each.local, each.remote, each.winner]),
+    ),
+  }
+  const replication = {
+    title: 'Replication',
+    note: 'Several regions may log the same conflict. Late changes were delayed, not lost.',
+    columns: ['region', 'conflicts', 'late changes', 'longest delay, ms'],
+    rows: results.map(({ after, conflicts, late }) => [
+      after.region,
+      conflicts.count,
+      late.count,
+      Math.round(late.maxDelayMs),
+    ]),
+  }
+  const cache = {
+    title: 'Cache',
+    note: 'Reads during this drill, or since the app restarted.',
+    columns: ['region', 'hits', 'misses'],
+    rows: results.map(({ before, after: { region, cache } }) => {
+      const earlier = before.cache.sinceMs === cache.sinceMs ? before.cache : { hits: 0, misses: 0 }
+      return [region, cache.hits - earlier.hits, cache.misses - earlier.misses]
+    }),
+  }
+  return [conflicts, replication, ...(hasCache ? [cache] : [])].filter(({ rows }) => rows.length > 0)
+}
+
+/** @throws if a region or the consumer groups are not ready */
+export async function beginDrill(world: World, { load }: Runbook): ReturnType<DataSetAdapter['beginDrill']> {
+  const [statuses, readDelivery] = await Promise.all([readStatuses(world), beginDelivery(world)])
+  return async (context) => {
+    const keys = load.workload === 'set' ? await readFinalKeys(world, 'app', context) : null
+    const delivery = await readDelivery(context)
+    const read = await Promise.all(statuses.map((each) => readRegion(world, each, context.drill).catch(messageOf)))
+    const results = read.filter((each) => typeof each !== 'string')
+    const errors = read.filter((each) => typeof each === 'string')
+    return {
+      finalReads: keys?.finalReads ?? { primary: null, derived: {} },
+      checks: [...(keys?.checks ?? []), checkMerged(results, errors), ...delivery.checks],
+      tables: [...tablesOf(results, world.topology.cache !== 'none'), ...delivery.tables],
+    }
+  }
+}

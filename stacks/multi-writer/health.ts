@@ -1,0 +1,74 @@
+// Determines whether a multi-writer world is healthy and has replicated its changes.
+import type { z } from 'zod'
+import { areasOf } from '#protocol/layout.ts'
+import { statusReply } from '#protocol/multi-writer/api.ts'
+import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import { type Area, ports, type Region } from '#protocol/sites.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { waitUntil } from '#runtime/wait.ts'
+import type { ReadyOptions } from '#world/deployment.ts'
+import { listNonRunningContainers } from '#world/docker/world-containers.ts'
+import { findExit } from '#world/find-exit.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { getFromSite } from '#world/site-http.ts'
+import { busProblems } from './bus/bus.ts'
+
+export type World = RunningWorld<MultiWriterTopology>
+export type Status = z.infer<typeof statusReply> & { readonly region: Region }
+
+const timeoutMs = 2000
+/** Under load some changes are always in flight. A region is in sync if it applies them within this time. */
+const maxLagMs = 1000
+const readyWithinMs = 240_000
+
+/** @throws if the region's app or its Postgres is down */
+export async function readStatus({ gateway }: World, region: Region): Promise<Status> {
+  const call = { method: 'GET', path: '/status', reply: statusReply, timeoutMs } as const
+  return { ...(await gateway.control(`app.${region}`, call)), region }
+}
+
+export function readStatuses(world: World): Promise<readonly Status[]> {
+  return Promise.all(world.topology.regions.map((region) => readStatus(world, region)))
+}
+
+/** Describes the changes that existed in `earlier` and that a region has not applied in `later`. */
+export function missingChanges(earlier: readonly Status[], later: readonly Status[]): readonly string[] {
+  return later.flatMap(({ region, applied }) =>
+    earlier.flatMap(({ region: origin, seq }) => {
+      const behind = origin === region ? 0 : seq - (applied[origin] ?? 0)
+      return behind > 0 ? `region ${region} has not applied ${behind} of the changes from ${origin}` : []
+    }),
+  )
+}
+
+async function replicationProblems(world: World): Promise<readonly string[]> {
+  const earlier = await readStatuses(world)
+  return waitUntil(async () => missingChanges(earlier, await readStatuses(world)), maxLagMs, AbortSignal.any([]))
+}
+
+async function areaProblems(world: World, area: Area): Promise<readonly string[]> {
+  await getFromSite(world, `client.${area}`, ports.control, '/load', timeoutMs)
+  const { status } = await getFromSite(world, `glb.${area}`, ports.glb, '/all-healthy', timeoutMs)
+  return status === 200 ? [] : [`a region is failing the health checks of glb.${area}`]
+}
+
+export async function findProblems(world: World): Promise<readonly string[]> {
+  const stopped = listNonRunningContainers(world.topology, await world.containers())
+  if (stopped.length > 0) return stopped.map((name) => `${name} is not running`)
+  const areas = areasOf(world.topology).map((area) => areaProblems(world, area))
+  const checks = [replicationProblems(world), busProblems(world), ...areas]
+  return (await Promise.all(checks.map((each) => each.catch(messageOf)))).flat()
+}
+
+/** @throws Error on timeout, or if a container exits */
+export async function waitUntilReady(world: World, { signal, note }: ReadyOptions): Promise<void> {
+  const poll = async (): Promise<readonly string[]> => {
+    const exit = await findExit(world)
+    if (exit !== null) throw exit
+    return findProblems(world)
+  }
+  const problems = await waitUntil(poll, readyWithinMs, signal, note, 1000)
+  if (problems.length > 0)
+    throw new EnvironmentError(`not ready after ${readyWithinMs / 1000} s: ${problems.join('; ')}`)
+}

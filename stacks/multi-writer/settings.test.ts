@@ -1,0 +1,87 @@
+import '#cli/stacks.ts'
+import assert from 'node:assert/strict'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { topologyFromOptions } from '#cli/topology-options.ts'
+import { nominalTarget } from '#harness/runbook/role-targets.ts'
+import { parseTopology } from '#harness/runbook/topology-file.ts'
+import { loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
+import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import { defaultTopology } from '#protocol/runbook.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { deploymentOf } from '#world/deployment.ts'
+import { topologyDifferences } from '#world/topology-difference.ts'
+import { containersOf } from './containers.ts'
+
+const options = { set: [], canApprove: true }
+const topologyWith = async (...set: string[]) =>
+  (await topologyFromOptions({ topology: 'multi-writer', set })) as MultiWriterTopology
+const custom = await topologyWith(
+  'regions=[x, y]',
+  'areas={ eu: y }',
+  'links={ x <-> y: 9ms }',
+  'cache=ttl',
+  'cache-ttl=2s',
+)
+
+async function topologyIn(world: Topology, name: string): Promise<MultiWriterTopology> {
+  const { valid, problems } = await loadRunbooks([name], { ...options, world })
+  assert.deepEqual(problems, [])
+  return valid[0]!.runbook.topology as MultiWriterTopology
+}
+
+for (const [text, message] of [
+  ['rules: { a: lww, ab: max }', /^t.yaml:2:18: .*"ab" overlaps "a".*$/],
+  ['rules: { a: newest }', /^t.yaml:2:13: .*expected one of lww, counter.*$/],
+  ['rules: { a: { module: absent.mjs } }', /^t.yaml:2:23: .*expected an existing file.*$/],
+  ['clock: atomic', /^t.yaml:2:8: .*expected one of wall, lamport.*$/],
+  ['commit: async', /^t.yaml:2:1: .*available in the reference stack.*$/],
+  ['regions: [x, y]', /^t.yaml:2:10: .*Set topology.areas.*$/],
+  ['home: z', /^t.yaml:2:7: .*one of a, b, c.*$/],
+] as const)
+  test(`reports one located error for ${text}`, () => {
+    assert.throws(() => parseTopology('t.yaml', `stack: multi-writer\n${text}`), { message })
+  })
+
+test('names the stacks for an unknown stack or a setting of another stack', () => {
+  assert.throws(() => parseTopology('t.yaml', 'bridge: mirrormaker'), /available in the multi-writer stack/)
+  assert.throws(() => parseTopology('t.yaml', 'stack: multi'), /one of reference, multi-writer/)
+})
+
+test('reads a module next to its topology file, and does not treat its text as parameters', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-rule-'))
+  const [module, topology, source] = [join(folder.path, 'rule.mjs'), join(folder.path, 't.yaml'), '`${left}`']
+  writeFileSync(module, source)
+  writeFileSync(topology, 'stack: multi-writer\nrules: { cart: { module: rule.mjs } }')
+  const { rules } = await topologyIn(await topologyFromOptions({ topology, set: [] }), 'region-loss')
+  assert.deepEqual(rules, { cart: { module, source } })
+})
+
+test('the command options reproduce a topology', async () => {
+  const settings = deploymentOf(custom)
+    .commandOptions(custom)
+    .filter((each) => each.includes('='))
+  assert.deepEqual(await topologyWith(...settings), custom)
+})
+
+test('a runbook inherits all settings, only the sites if it names the stack, and nothing from another stack', async () => {
+  assert.deepEqual(topologyDifferences(await topologyIn(custom, 'region-loss'), custom), [])
+  const { regions, cache, clock } = await topologyIn(custom, 'clock-wall')
+  assert.deepEqual([regions, cache, clock], [['x', 'y'], 'none', 'wall'])
+  assert.deepEqual(await topologyIn(defaultTopology, 'clock-hlc'), await topologyWith())
+})
+
+test('every any-stack runbook is valid', async () => {
+  const { valid } = await loadRunbooks(await shippedRunbooks(), options)
+  const names = valid.flatMap(({ name, runbook }) => (runbook.tags.includes('any-stack') ? name : []))
+  assert.ok(names.length > 10)
+  assert.deepEqual((await loadRunbooks(names, { ...options, world: await topologyWith() })).problems, [])
+})
+
+test('load balancers prefer the nearest region, and roles refer to Postgres', () => {
+  const glb = containersOf(custom).find(({ service }) => service === 'glb')
+  assert.equal(glb?.settings.environment?.['FIREDRILL_SERVERS'], 'app.y:8080 app.x:8080')
+  assert.equal(nominalTarget(custom, { kind: 'container-kill', target: 'a standby' }).target, 'postgres.y')
+})

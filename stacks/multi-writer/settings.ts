@@ -1,0 +1,111 @@
+// The `topology` block of the multi-writer stack. docs/reference/multi-writer.md describes each key.
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { z } from 'zod'
+import { slowLinkProblems } from '#harness/runbook/link-limits.ts'
+import { resolveLinks } from '#harness/runbook/link-problems.ts'
+import type { Problem } from '#harness/runbook/problems.ts'
+import type { TopologyDraft, TopologyRules, TopologySettings } from '#harness/runbook/rules.ts'
+import { areaProblems } from '#harness/runbook/site-names.ts'
+import { layoutSchema, regionAt, standardLayout } from '#protocol/layout.ts'
+import { linksInText, linksText } from '#protocol/links.ts'
+import * as names from '#protocol/multi-writer/topology.ts'
+import { regionName } from '#protocol/sites.ts'
+import { durationWithin, positiveDurationText } from '#protocol/values.ts'
+import { mapStrings } from '#runtime/json-strings.ts'
+import { topologyDifferences } from '#world/topology-difference.ts'
+
+type Topology = names.MultiWriterTopology
+
+/** Modules travel in an environment variable, which Linux limits to 128 KiB. */
+const maxModuleKiB = 16
+const isModule = (path: string): boolean =>
+  existsSync(path) && statSync(path).isFile() && statSync(path).size <= maxModuleKiB * 1024
+const userModule = z
+  .strictObject({
+    module: z.string().refine(isModule, `expected an existing file of at most ${maxModuleKiB} KiB`).describe('A path.'),
+  })
+  .transform(({ module }) => ({ module, source: readFileSync(module, 'utf8') }))
+const rule = z.union([z.enum(names.ruleNames), userModule], {
+  error: `expected one of ${names.ruleNames.join(', ')}, or { module: FILE }`,
+})
+
+const schema = z.strictObject({
+  stack: z.literal('multi-writer').describe('Every region accepts writes.'),
+  regions: layoutSchema.shape.regions
+    .min(2, 'expected at least two regions')
+    .default([...standardLayout.regions])
+    .describe('2 to 7 names.'),
+  areas: layoutSchema.shape.areas.default(standardLayout.areas).describe('Each client area and its nearest region.'),
+  witness: z.null('expected no witness in this stack').default(null).describe('This stack holds no elections.'),
+  links: linksInText.optional().describe('One-way delays, such as `a <-> b: 35ms`, or `cloud`.'),
+  home: regionName.default(regionAt(standardLayout.regions, 0)).describe('The region that `primary` refers to.'),
+  clock: z.enum(names.clockNames).default('hlc').describe('The clock that orders the writes to `lww` keys.'),
+  'clock-error': durationWithin(z.number().min(1, 'expected at least 1ms').max(3000, 'expected at most 3s'))
+    .prefault('10ms')
+    .describe("With `clock: truetime`, the stated bound on each clock's error."),
+  rules: z
+    .record(z.string().regex(/^[\w:.-]+$/, 'expected a key prefix such as "cart:"'), rule)
+    .default({ 'counter:': 'counter', 'bank:': 'counter', 'or-set:': 'set' })
+    .describe('The merge rule of each key prefix. Other keys use `lww`.'),
+  'max-siblings': z.number().int().min(2).max(1000).default(16).describe('The limit on concurrent values of a key.'),
+  cache: z.enum(names.cacheModes).default('none').describe('How each region caches reads in Redis.'),
+  'cache-ttl': positiveDurationText.prefault('5s').describe('The lifetime of a cache entry.'),
+  bridge: z.enum(names.bridgeNames).default('built-in').describe('The program that copies changes between regions.'),
+  consumers: z.boolean().default(false).describe('Run three consumer groups with different delivery guarantees.'),
+})
+const defaults = schema.parse({ stack: 'multi-writer' })
+/** The settings that determine which containers exist. */
+const layout = schema.pick({ regions: true, areas: true, links: true, consumers: true }).strip()
+
+function overlaps({ rules }: Topology): readonly Problem[] {
+  return Object.keys(rules).flatMap((prefix, _, all) => {
+    const shorter = all.find((other) => other !== prefix && prefix.startsWith(other))
+    const message = `the prefix "${prefix}" overlaps "${shorter}", so its keys would have two rules. Change or remove one of them.`
+    return shorter === undefined ? [] : [{ path: ['rules', prefix], message, atKey: true }]
+  })
+}
+
+function draftTopology(stated: unknown, folder: string): TopologyDraft | null {
+  // A path from --set is relative to the working directory.
+  const locate = (path: string): string => [resolve(folder, path), resolve(path)].find(existsSync) ?? path
+  const own = mapStrings(stated as TopologySettings, (text, path) => (path[2] === 'module' ? locate(text) : text))
+  const { data } = layout.safeParse(own)
+  if (data === undefined) return null
+  const home = regionAt(data.regions, 0)
+  const settings = { home, ...own }
+  const sites = schema.safeParse(settings).data ?? { ...defaults, ...data, home }
+  const wrongAreas = areaProblems(sites, 'areas' in own)
+  if (wrongAreas.length > 0) return { settings, topology: sites, problems: wrongAreas }
+  const { links, problems } = resolveLinks(sites, own['links'])
+  const topology = { ...sites, links }
+  const wrongLinks = problems.length > 0 ? problems : slowLinkProblems(topology)
+  return { settings, topology, problems: [...wrongLinks, ...overlaps(topology)] }
+}
+
+/** The settings that differ from the defaults, as a user would write them. */
+export function changedSettings(topology: Topology): readonly (readonly [string, unknown])[] {
+  const rules = Object.entries(topology.rules)
+  const written: TopologySettings = {
+    ...topology,
+    links: linksText(topology.links),
+    'clock-error': `${topology['clock-error']}ms`,
+    'cache-ttl': `${topology['cache-ttl']}ms`,
+    rules: Object.fromEntries(rules.map(([key, to]) => [key, typeof to === 'string' ? to : { module: to.module }])),
+  }
+  return topologyDifferences(topology, defaults).map(({ name }) => [name, written[name]])
+}
+
+/** A runbook that names this stack relies on the default settings, so it inherits only the sites. */
+function inherit(own: TopologySettings, world: Topology): TopologySettings {
+  const isInherited = (key: string): boolean =>
+    !(key in own) && !((['regions', 'areas', 'links', 'home'].includes(key) ? 'regions' : 'stack') in own)
+  return { stack: world.stack, ...Object.fromEntries(changedSettings(world).filter(([key]) => isInherited(key))) }
+}
+
+export const multiWriterSettings: TopologyRules<Topology> = { schema, draftTopology, inherit }
+
+/** The time that commit wait adds to a write, ms. */
+export function commitWaitMs(topology: Topology): number {
+  return topology.clock === 'truetime' ? 2 * topology['clock-error'] : 0
+}

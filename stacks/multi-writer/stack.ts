@@ -1,0 +1,115 @@
+// The multi-writer stack: every region accepts every write, and merge rules resolve the conflicts.
+import { clockSkew } from '#chaos/faults/clock-skew.ts'
+import { servicesOf } from '#chaos/proof/targets.ts'
+import type { DataSetAdapter, Member, Stack, StackDescription } from '#harness/stack.ts'
+import { areasOf, isRegion } from '#protocol/layout.ts'
+import { supportedWorkloads } from '#protocol/multi-writer/rules.ts'
+import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import { awaitedEvents, type RunbookDefaults } from '#protocol/runbook.ts'
+import { ports, type Region, type Site } from '#protocol/sites.ts'
+import type { Deployment, StartContext } from '#world/deployment.ts'
+import { siteComposeFile } from '#world/docker/site-containers.ts'
+import { composeKey } from '#world/docker/testbed.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { formatSettingValue } from '#world/topology-difference.ts'
+import { containersOf } from './containers.ts'
+import { beginDrill } from './final-state.ts'
+import { findProblems, readStatus, readStatuses, waitUntilReady, type World } from './health.ts'
+import { changedSettings, commitWaitMs, multiWriterSettings } from './settings.ts'
+
+const ruleCheckLimitMs = 60_000
+
+/** Tests the user's merge rules before the regions start. Their code never runs on the host. */
+async function start(context: StartContext<MultiWriterTopology>): Promise<void> {
+  const { world } = context
+  if (Object.values(world.topology.rules).some((rule) => typeof rule !== 'string')) {
+    const client = { service: 'client', site: areasOf(world.topology)[0]! }
+    await context.up({ services: [composeKey(client)] })
+    const check = await world.exec(client, ['node', 'services/multi-writer/check-rules.ts'], ruleCheckLimitMs)
+    if (check.exitCode !== 0) throw new EnvironmentError(check.stderr.trim() || 'a merge rule ended its process')
+  }
+  await context.up()
+}
+
+const deployment: Deployment<MultiWriterTopology> = {
+  name: 'multi-writer',
+  services: containersOf,
+  images: (topology) => [...new Set(containersOf(topology).map(({ image }) => image))],
+  async prepare(topology) {
+    const siteRole = (site: Site): string => (isRegion(topology, site) ? 'replica' : 'client')
+    const stack = { containers: containersOf(topology), siteRole }
+    const networkCount = topology.regions.length + areasOf(topology).length
+    return {
+      fingerprint: '',
+      secrets: [],
+      networkCount,
+      start,
+      composeFile: (at) => siteComposeFile(topology, at, stack),
+    }
+  },
+  waitUntilReady,
+  commandOptions(topology) {
+    const format = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
+    const settings = changedSettings(topology).flatMap(([key, value]) => ['--set', `topology.${key}=${format(value)}`])
+    return ['--topology', topology.stack, ...settings]
+  },
+  memoryGiB: ({ regions, bridge }) => 1 + (bridge === 'mirrormaker' ? 0.8 : 0.4) * regions.length,
+  records: {
+    noun: 'write',
+    count: async (world) =>
+      (await readStatuses(world).catch(() => null))?.reduce((sum, { seq }) => sum + seq, 0) ?? null,
+  },
+}
+
+function describe(topology: MultiWriterTopology): StackDescription {
+  const waitMs = commitWaitMs(topology)
+  const settings = changedSettings(topology)
+    .filter(([key]) => !['regions', 'areas', 'links', 'clock'].includes(key))
+    .map(([key, value]) => `${key} ${formatSettingValue(value)}`)
+  return {
+    label: topology.stack,
+    summary: [topology.stack, `clock ${topology.clock}`, ...settings].join('; '),
+    stores: [{ name: 'postgres', label: 'Postgres' }],
+    workloads: supportedWorkloads(topology.rules),
+    hasPrimary: false,
+    hasEpochs: false,
+    commands: [],
+    defaults: {
+      objectives: { rto: 8000 + waitMs, rpo: 0 },
+      'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 + waitMs },
+      within: Object.fromEntries(awaitedEvents.map((event) => [event, 120_000])) as RunbookDefaults['within'],
+      timeout: 3000 + waitMs,
+    },
+  }
+}
+
+function adapterFor(world: World): DataSetAdapter {
+  const memberIn = async (site: Region): Promise<Member> => {
+    const status = await readStatus(world, site).catch(() => null)
+    return { service: 'postgres', site, role: status === null ? 'down' : 'primary' }
+  }
+  return {
+    name: 'keys',
+    topology: world.topology,
+    clientPort: ports.control,
+    eventSources: [],
+    problems: () => findProblems(world),
+    roles: async () => ({ members: await Promise.all(world.topology.regions.map(memberIn)) }),
+    beginDrill: (runbook) => beginDrill(world, runbook),
+  }
+}
+
+export const multiWriterStack: Stack<MultiWriterTopology> = {
+  deployment,
+  describe,
+  settings: multiWriterSettings,
+  dataSets: (world) => [adapterFor(world)],
+  faults: { 'clock-skew': clockSkew },
+  faultHooks: {
+    controlApiServices: ['app'],
+    refusal: async ({ topology }, { kind, target }) =>
+      kind === 'clock-skew' && servicesOf(topology, target).some(({ service }) => service !== 'app')
+        ? `only the app's clock orders writes in this stack. Use a target such as app.${topology.home}`
+        : null,
+  },
+}

@@ -1,0 +1,38 @@
+// Times each checker on a simulated history with a partition, clock skew, caches and timeouts.
+import { renderTable } from '#harness/report/distribution.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import { checkConsistency } from '#harness/workloads/check.ts'
+import { sharedWorkloads } from '#test/consistency/audit.ts'
+import { Simulation } from '#test/consistency/store.ts'
+
+const targetMs = 10_000
+const partition = { fromMs: 100_000, toMs: 130_000, drainMs: 1000 }
+/** Slightly more than 100,000 operations, at a rate that fills the keys. */
+const scenario = {
+  order: 'wall',
+  rate: 500,
+  durationMs: 202_000,
+  skewMs: 2000,
+  cacheMs: 1000,
+  errors: 0.02,
+  partition,
+} as const
+
+/** Prints the results, and sets exit code 1 if a checker misses the target. */
+export function benchCheckers(asJson: boolean): void {
+  const results = sharedWorkloads.map((workload) => {
+    const { input } = new Simulation({ workload, ...scenario })
+    const startMs = performance.now()
+    const anomalies = checkConsistency(input).anomalies.length
+    return { workload, operations: input.operations.length, anomalies, elapsedMs: performance.now() - startMs }
+  })
+  const rows = results.map((each) => [
+    each.workload,
+    `${each.operations}`,
+    `${each.anomalies}`,
+    formatMs(each.elapsedMs),
+  ])
+  const header = ['workload', 'operations', 'anomalies', `time (target: ${formatMs(targetMs)})`]
+  console.log(asJson ? JSON.stringify(results) : renderTable([header, ...rows]))
+  if (results.some(({ elapsedMs }) => elapsedMs > targetMs)) process.exitCode = 1
+}

@@ -1,0 +1,48 @@
+// Consumer groups over a region loss with each bridge, and the bridge benchmark. Timing is not asserted.
+import assert from 'node:assert/strict'
+import { afterEach, test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { groupNames } from '#protocol/multi-writer/delivery.ts'
+import { bridgeNames } from '#protocol/multi-writer/topology.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import type { BridgeMetrics } from '#stacks/multi-writer/bus/bench-bridge.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+import { dockerOf } from '#world/docker/docker-engine.ts'
+import { removeWorld } from '#world/down.ts'
+
+const world = testWorldName('bus')
+afterEach(() => removeWorld(dockerOf(loadHostConfig()), world))
+
+for (const bridge of bridgeNames)
+  void test(`every consumer group keeps its guarantee over a region loss with the ${bridge} bridge`, async () => {
+    const settings = [
+      '--set',
+      `topology.bridge=${bridge}`,
+      '--set',
+      'steady-state-hypothesis.p99=<= 2s',
+      '--rate',
+      '30',
+    ]
+    const { stdout, stderr } = await firedrill('run', 'consumer-failover', '--world', world, '--json', ...settings)
+    assert.notEqual(stdout, '', stderr)
+    const { checks, tables, consistency, interruption } = journalShape.parse(JSON.parse(stdout))
+    assert.equal(interruption, null)
+    const rows = tables?.find(({ title }) => title === 'Event delivery')?.rows
+    for (const group of groupNames) {
+      const check = checks.find(({ name }) => name === `${group} delivery`)
+      assert.equal(check?.status, 'pass', check?.reason)
+      const [, delivered = 0, lost = 0] = rows?.find(([name]) => name === group)?.map(Number) ?? []
+      assert.ok(delivered > lost && delivered + lost >= consistency!.writes, JSON.stringify(rows))
+    }
+  })
+
+void test('bench bridge measures both bridges under the same load', async () => {
+  const { exitCode, stdout, stderr } = await firedrill('bench', 'bridge', '--world', world, '--json')
+  assert.equal(exitCode, 0, stderr)
+  const { builtIn, mirrormaker } = JSON.parse(stdout) as Record<'builtIn' | 'mirrormaker', BridgeMetrics>
+  assert.equal(builtIn.delivered, mirrormaker.delivered)
+  for (const { p50Ms, cores, delivered } of [builtIn, mirrormaker])
+    assert.ok(p50Ms !== null && cores > 0 && delivered > 0)
+  assert.ok(builtIn.memoryMb <= mirrormaker.memoryMb / 2, stdout)
+})

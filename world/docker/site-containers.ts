@@ -1,0 +1,133 @@
+// The compose file of a stack in which each site has its own network (protocol/site-networks.ts).
+import { sitesOf } from '#protocol/layout.ts'
+import { addressOf, type AddressPlan, lastOctet, siteHosts, type SiteNetworks } from '#protocol/site-networks.ts'
+import type { Site } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { ComposeEntry, ComposeFile, Service, WorldAllocation } from '../deployment.ts'
+import { roleLabel } from '../failover-roles.ts'
+import * as testbed from './testbed.ts'
+import { siteLabel } from './world-containers.ts'
+
+export interface SiteService extends Service {
+  readonly site: Site
+  /** From 1 to 13, and unique within the site. */
+  readonly hostNumber: number
+}
+
+export interface SiteContainer extends SiteService {
+  /** One of firedrill's images, such as `node`. */
+  readonly image: string
+  /** Overrides the defaults. A user's own `image` gets no Node tuning. */
+  readonly settings: ComposeEntry & { readonly image?: string; readonly environment?: Readonly<Record<string, string>> }
+  readonly hasSecrets: boolean
+  /** The settings of its volume, which is mounted at /var/lib/firedrill/SERVICE. */
+  readonly disk?: ComposeEntry
+}
+
+/** With the 1 MiB young generation of the other services, a busy server spends 10% of its time collecting garbage. */
+export const busyNode = ['node', '--max-semi-space-size=4']
+
+/** The clock-skew fault shifts the wall clock through libfaketime and this file. The monotonic clock is not affected. */
+export const clock = {
+  LD_PRELOAD: '/usr/$$LIB/faketime/libfaketime.so.1',
+  FAKETIME_TIMESTAMP_FILE: '/var/lib/firedrill-clock',
+  FAKETIME_CACHE_DURATION: '1',
+  FAKETIME_DONT_FAKE_MONOTONIC: '1',
+  FAKETIME_DISABLE_SHM: '1',
+  NO_FAKE_STAT: '1',
+}
+
+/** Tuning for streaming over 80 ms links: large initial buffers and no slow start after idle. */
+export const walSysctls = {
+  'net.ipv4.tcp_slow_start_after_idle': '0',
+  'net.ipv4.tcp_no_metrics_save': '1',
+  'net.ipv4.tcp_rmem': '4096 4194304 8388608',
+  'net.ipv4.tcp_wmem': '4096 1048576 8388608',
+}
+
+export function hostTableOf(services: readonly SiteService[]): SiteNetworks['hostTable'] {
+  const table: SiteNetworks['hostTable'] = {}
+  const sorted = services.toSorted((left, right) => left.hostNumber - right.hostNumber)
+  for (const { site, service, hostNumber, linkClass } of sorted) (table[site] ??= {})[service] = [hostNumber, linkClass]
+  return table
+}
+
+function hostNames(plan: AddressPlan, services: readonly SiteService[], viewpoint: Site): readonly string[] {
+  const octet = ({ site, hostNumber }: SiteService): number => lastOctet(plan, site, hostNumber)
+  const names = services
+    .toSorted((left, right) => octet(left) - octet(right))
+    .map(({ hostname, site, hostNumber }) => `${hostname}:${addressOf(plan, viewpoint, site, hostNumber)}`)
+  return [...names, `wan:${addressOf(plan, viewpoint, viewpoint, siteHosts.wan)}`]
+}
+
+/** @param stack `siteRole` gives the `failover_role` of a site's network, and `wan` has additions to the WAN */
+export function siteComposeFile(
+  topology: Topology,
+  allocation: WorldAllocation,
+  stack: Readonly<{ containers: readonly SiteContainer[]; siteRole(site: Site): string; wan?: ComposeEntry }>,
+): ComposeFile {
+  const { containers } = stack
+  const plan = { ...topology, nets: allocation.prefixes }
+  const nets = { FIREDRILL_NETS: plan.nets.join(',') }
+  const bySite = <Value>(prefix: string, valueOf: (site: Site, index: number) => Value): Record<string, Value> =>
+    Object.fromEntries(sitesOf(plan).map((site, index) => [`${prefix}-${site}`, valueOf(site, index)]))
+  const entryOf = (each: SiteContainer): ComposeEntry => {
+    const { service, site, hostNumber, settings } = each
+    const image = `firedrill-${each.image}:${allocation.tag}`
+    const volumes = [
+      ...(each.hasSecrets ? [testbed.secretsMount] : []),
+      ...(each.disk ? [`${testbed.composeKey(each)}:/var/lib/firedrill/${service}`] : []),
+    ]
+    return {
+      ...testbed.containerDefaults,
+      image,
+      ...settings,
+      environment: {
+        ...testbed.worldEnvironment(topology, allocation.world),
+        ...((settings.image ?? image) === image && testbed.nodeTuning),
+        ...nets,
+        FIREDRILL_SITE: site,
+        ...settings.environment,
+      },
+      labels: testbed.serviceLabels(each),
+      cpu_shares: each.cpuShares,
+      extra_hosts: hostNames(plan, containers, site),
+      // Docker 28 would generate a new address at every start, and stale ARP entries must not add to an RTO.
+      mac_address: `02:fd:00:00:00:${lastOctet(plan, site, hostNumber).toString(16).padStart(2, '0')}`,
+      networks: { [`site-${site}`]: { ipv4_address: addressOf(plan, site, site, hostNumber) } },
+      ...(volumes.length > 0 && { volumes }),
+    }
+  }
+  const volumeOf = ({ site, role, disk }: SiteContainer) => ({
+    labels: { [siteLabel]: site, [roleLabel]: role },
+    ...disk,
+  })
+  return {
+    fragments: {
+      nets,
+      clock,
+      'wal-sysctls': walSysctls,
+      ...bySite('hosts', (site) => hostNames(plan, containers, site)),
+    },
+    services: {
+      ...Object.fromEntries(containers.map((each) => [testbed.composeKey(each), entryOf(each)])),
+      wan: {
+        environment: { ...nets, FIREDRILL_HOSTS: JSON.stringify(hostTableOf(containers)) },
+        ...stack.wan,
+        networks: bySite('site', (site) => ({ ipv4_address: addressOf(plan, site, site, siteHosts.wan) })),
+      },
+    },
+    networks: bySite('site', (site, index) => ({
+      internal: true,
+      // The host has no address here, so its other users cannot reach the stores (docs/decisions/003).
+      driver_opts: { 'com.docker.network.bridge.inhibit_ipv4': 'true' },
+      labels: { [siteLabel]: site, [roleLabel]: stack.siteRole(site) },
+      ipam: {
+        config: [{ subnet: `${plan.nets[index]}.0/24`, gateway: addressOf(plan, site, site, siteHosts.bridge) }],
+      },
+    })),
+    volumes: Object.fromEntries(
+      containers.flatMap((each) => (each.disk ? [[testbed.composeKey(each), volumeOf(each)]] : [])),
+    ),
+  }
+}
