@@ -1,5 +1,6 @@
 // Reads the final values of a shared workload from every replica, through the load clients.
 import type { FinalReads } from '#harness/measure/record/record.ts'
+import { stateOf } from '#harness/workloads/check.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { finalValuesReply, readTypes, type ReadValue, type SharedWorkloadName } from '#protocol/workload.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -53,7 +54,7 @@ export async function readFinalValues(
   const latest = new Map<string, readonly { key: string; replica: string; value: ReadValue | string }[]>()
   const isSettled = (key: string): boolean => {
     const values = latest.get(key)?.map(({ value }) => value) ?? []
-    const states = values.map((each) => String(source.workload === 'bank' ? each : [each].flat().map(String).sort()))
+    const states = values.map((each) => stateOf(source.workload, [each].flat()))
     return new Set(states).size === 1 && typeof values[0] !== 'string'
   }
   let pending = keys

@@ -86,3 +86,9 @@ export function renderResultSections(journal: Journal): readonly string[] {
     ...(journal.tables ?? []).map((each, index) => section(`table-${index}`, each.title, renderResultTable(each))),
   ]
 }
+
+/** A suffix for the RPO, which does not count conflicts in a stack without a primary. */
+export function conflictCaveat({ consistency, rpo }: Journal): string {
+  const excluded = (consistency?.lostUpdates.count ?? 0) - (Object.values(rpo)[0]?.lostCount ?? Infinity)
+  return excluded > 0 ? ` (excludes ${excluded} updates lost in conflicts)` : ''
+}

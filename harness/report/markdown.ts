@@ -2,7 +2,7 @@
 import type { Journal, Phases } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { clockOf } from './clock.ts'
-import { resultTables } from './consistency.ts'
+import { conflictCaveat, resultTables } from './consistency.ts'
 import { dataSetHeaders, dataSetRows } from './data-set-rows.ts'
 import {
   formatFailbackGap,
@@ -122,7 +122,7 @@ function metricLines(journal: Journal): readonly string[] {
     `**RTO:** first write ${first.text}, restored ${formatRestored(journal, 'rto', rto).text}${escapeMarkdown(recoveryScopeSuffix(journal))}`,
     ...(phases === '' ? [] : [`**Phases:** ${phases}${escapeMarkdown(firstWriteIncidentSuffix(journal))}`]),
     ...(failbackPhases === '' ? [] : [`**Failback:** ${failbackPhases}; gap ${gap.text}`]),
-    `**RPO (acked writes lost):** ${formatLostWrites(journal, 'rpo', journal.rpo).text}; split brain ${split.text}`,
+    `**RPO (acked writes lost):** ${formatLostWrites(journal, 'rpo', journal.rpo).text}${conflictCaveat(journal)}; split brain ${split.text}`,
     ...(lost === '' ? [] : [`**First lost writes:** ${lost} (details in report.html)`]),
     `**Requests:** ${formatRequestCounts(journal).text}`,
   ]

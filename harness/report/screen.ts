@@ -6,7 +6,7 @@ import { formatMs } from '#harness/runbook/objectives.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { describeStack } from '#harness/stack.ts'
 import { clockOf } from './clock.ts'
-import { resultLines, summarizeConsistency, summarizeTables } from './consistency.ts'
+import { conflictCaveat, resultLines, summarizeConsistency, summarizeTables } from './consistency.ts'
 import { dataSetHeaders, dataSetRows } from './data-set-rows.ts'
 import {
   formatFailbackGap,
@@ -284,7 +284,7 @@ function summaryMetricRows(journal: Journal): readonly string[] {
   const skipped = new Set(journal.steps.flatMap((step) => (step.skipped === undefined ? [] : step.title)))
   return [
     row(`RTO${scope}`, `${restored.text}${source}${reason}${firstWrite}`),
-    row(`RPO${scope}`, `${losses.join('; ')}${bound}`),
+    row(`RPO${scope}`, `${losses.join('; ')}${conflictCaveat(journal)}${bound}`),
     ...summarizeConsistency(journal).map((text) => row('Consistency', `${text}${scope}`)),
     ...summarizeTables(journal).map(([label, text]) => row(label, text)),
     ...(isolated.length === 0 ? [] : [row('Isolated', `clients in ${isolated.join(', ')} (not part of the RTO)`)]),

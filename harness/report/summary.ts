@@ -1,6 +1,7 @@
 // The top of the HTML report: verdict, summary, warnings, key metrics and objectives.
 import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
+import { conflictCaveat } from './consistency.ts'
 import { escapeMarkup } from './escape.ts'
 import {
   formatMetric,
@@ -65,7 +66,7 @@ function tilesOf(journal: Journal): readonly Tile[] {
       formatRestored(journal, 'rto', rto),
     ),
     {
-      name: 'RPO: acknowledged writes lost',
+      name: `RPO: acknowledged writes lost${conflictCaveat(journal)}`,
       ...formatLostWrites(journal, 'rpo', rpo),
     },
     {

@@ -62,6 +62,8 @@ function* workloadProblems({ topology, load, objectives }: Runbook): Generator<P
   const kinds = ['lost-updates', ...anomalyKindsOf(workload)]
   for (const kind of Object.keys(objectives.anomalies ?? {}))
     if (!kinds.includes(kind)) yield misfit(['objectives', 'anomalies', kind], `Use one of ${kinds.join(', ')}`)
+    else if (load.reads === 0 && ['stale-reads', 'read-your-writes', 'monotonic-reads'].includes(kind))
+      yield { path: ['objectives', 'anomalies', kind], message: 'this objective needs reads. Raise load.reads.' }
 }
 
 export function capabilityProblems(runbook: Runbook): readonly Problem[] {

@@ -65,6 +65,8 @@ export interface SubstitutionResult {
   readonly problems: readonly Problem[]
   /** The original text of each substituted value, by formatted path. */
   readonly templates: ReadonlyMap<string, string>
+  /** The formatted paths of values that are unchanged because a parameter is undeclared or has no default. */
+  readonly skipped: readonly string[]
 }
 
 /** The names referenced as `${name}` outside the `parameters` block. */
@@ -89,14 +91,18 @@ export function substituteParameters(document: Document, before: ReadonlySet<str
   const problems: Problem[] = []
   const templates = new Map<string, string>()
   const used = new Set(before)
+  const skipped: string[] = []
   const places: ItemIndexes = new WeakMap()
   visit(document, {
     Scalar(key, node, ancestors) {
       if (key === 'key' || typeof node.value !== 'string' || !node.value.includes('${')) return
       const path = pathOf(key, ancestors, places)
       if (path[0] === 'parameters') return
-      templates.set(formatPath(path), node.value)
+      const template = node.value
+      templates.set(formatPath(path), template)
       problems.push(...fill(node, path, declared, used))
+      if ([...template.matchAll(reference)].some(([, name = '']) => declared.get(name)?.value == null))
+        skipped.push(formatPath(path))
     },
   })
   for (const [name, { value, oneOf }] of declared) {
@@ -116,7 +122,7 @@ export function substituteParameters(document: Document, before: ReadonlySet<str
         found: JSON.stringify(value),
       })
   }
-  return { problems, templates }
+  return { problems, templates, skipped }
 }
 
 function fill(
@@ -138,6 +144,7 @@ function fill(
       },
     ]
   const valueOf = (name: string): unknown => declared.get(name)?.value
+  if (names.some((name) => valueOf(name) == null)) return []
   const [only = ''] = names
   node.value =
     text === `\${${only}}` ? valueOf(only) : text.replaceAll(reference, (_all, name) => String(valueOf(name)))

@@ -175,7 +175,7 @@ function parseWithLocations(
     ...applyTopology(document, whole === null ? withoutRunbookDefaults(topology) : {}),
     ...applySettings(document, options.set),
   ])
-  const { problems: parameterProblems, templates } = substituteParameters(document, used)
+  const { problems: parameterProblems, templates, skipped } = substituteParameters(document, used)
   const {
     runbook,
     problems: ownProblems,
@@ -184,7 +184,7 @@ function parseWithLocations(
     ? { runbook: null, problems: stackProblems }
     : checkRunbook(toPlain(document, file), dirname(file), whole, options)
   // A value with an undeclared parameter would also fail the schema, so report only the parameter.
-  const unfilled = new Set(parameterProblems.map((each) => formatPath(each.path)))
+  const unfilled = new Set([...skipped, ...parameterProblems.map((each) => formatPath(each.path))])
   const problems = [...parameterProblems, ...ownProblems.filter((each) => !unfilled.has(formatPath(each.path)))]
   if (runbook !== null && problems.length === 0) {
     const locations = allLeaves(runbook).map(

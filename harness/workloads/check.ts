@@ -39,17 +39,11 @@ export interface ConsistencyResult {
   readonly conflicts: readonly AckedWrite[]
 }
 
-interface DataType {
-  readonly model: (history: KeyHistory) => Model
-  /** Whether the order of a read's values matters. */
-  readonly isOrdered?: true
-}
-
-const dataTypes: Readonly<Record<SharedWorkloadName, DataType>> = {
-  register: { model: (history) => new RegisterModel(history) },
-  counter: { model: counterModel },
-  'or-set': { model: orSetModel },
-  bank: { model: bankModel, isOrdered: true },
+const models: Readonly<Record<SharedWorkloadName, (history: KeyHistory) => Model>> = {
+  register: (history) => new RegisterModel(history),
+  counter: counterModel,
+  'or-set': orSetModel,
+  bank: bankModel,
 }
 const conflictKinds: readonly AnomalyKind[] = lostUpdateKinds
 const examplesPerKind = 3
@@ -57,13 +51,12 @@ const examplesPerKind = 3
 /** Reports only proven anomalies. The time is linear in the number of operations, because each key has few writes. */
 export function checkConsistency(input: ConsistencyInput): ConsistencyResult {
   const { workload, operations, heals, missing } = input
-  const dataType = dataTypes[workload]
   const sorted = operations.toSorted((left, right) => left.sentMs - right.sentMs)
   const keys = [...Map.groupBy(sorted, ({ key }) => key)].map(([key, ofKey]) => {
     const { history, unreadable } = historyOf(key, ofKey, input)
-    const result = checkKey(history, dataType.model(history), unreadable)
+    const result = checkKey(history, models[workload](history), unreadable)
     const losses = result.fates.flatMap(({ fate }) => (typeof fate === 'object' && 'kind' in fate ? fate : []))
-    const findings = [...losses, ...divergence(history, dataType), ...result.findings]
+    const findings = [...losses, ...divergence(history, workload), ...result.findings]
     return { ...result, unreadable, anomalies: findings.map((finding) => toAnomaly(key, finding)) }
   })
   const anomalies = keys.flatMap((each) => each.anomalies)
@@ -121,8 +114,13 @@ function historyOf(
   return { history, unreadable: writes.length > 0 ? unreadable : null }
 }
 
-function divergence({ finals }: KeyHistory, { isOrdered }: DataType): readonly Finding[] {
-  const states = new Set(finals.map(({ values }) => (isOrdered ? values : values.toSorted((a, b) => a - b)).join()))
+/** Equal for replicas that agree. The order of the values matters only for balances. */
+export function stateOf(workload: SharedWorkloadName, values: readonly (number | string)[]): string {
+  return (workload === 'bank' ? values : values.map(String).sort()).join()
+}
+
+function divergence({ finals }: KeyHistory, workload: SharedWorkloadName): readonly Finding[] {
+  const states = new Set(finals.map(({ values }) => stateOf(workload, values)))
   return states.size > 1 ? [{ kind: 'diverged-keys', summary: 'The final values differ.', steps: finals }] : []
 }
 

@@ -77,6 +77,8 @@ void test('without a primary, conflicts are lost updates and nothing else', asyn
   describeAs(context, { hasPrimary: false })
   const journal = await verified(asRegister(conflicting, { rpo: '0s', anomalies: { 'lost-updates': '>= 50' } }))
   assert.deepEqual([journal.verdict, journal.rto.restoredMs, journal.splitBrain.count], ['pass', 0, null])
+  for (const text of [renderMarkdown(journal), renderTerminalSummary(journal, 'x')])
+    assert.match(text, /RPO.*excludes \d+ updates lost in conflicts/)
 })
 
 void test('undecided puts make RPO and RTO unknown, unless the history is linearizable', async () => {
@@ -184,6 +186,7 @@ void test('settings that do not fit the stack or the workload are rejected', (co
   const counter = 'workload: counter'
   assert.throws(() => parse('workload: bank'), /book.yaml:2.*Use workload: set or counter/)
   assert.throws(() => parse('consistency: TWO'), /no consistency level TWO\. Use ONE or ALL/)
+  assert.throws(() => parse(`${counter}, reads: 0`, 'anomalies: { stale-reads: 0 }'), /needs reads/)
   assert.throws(() => parse('keys: 3'), /keys does not apply to the set workload/)
   assert.throws(() => parse('', 'anomalies: { siblings: 0 }'), /anomalies does not apply/)
   assert.throws(() => parse(counter, 'anomalies: { siblings: 0 }'), /book.yaml:3.*Use one of lost-updates, lost-incr/)

@@ -23,6 +23,8 @@ interface ChangeLogOptions {
   readonly open?: OpenKafka
 }
 
+type Feed = Readonly<{ topic: string; partition: number; isOwn?: true }>
+
 interface Subscriber {
   readonly includeOwn: boolean
   /** Called before each connection. Returns a position that `handle` received, or null for the start of the log. */
@@ -109,7 +111,7 @@ class KafkaChangeLog implements ChangeLog {
   }
 
   /** The partitions to read. MirrorMaker copies region a's topic to `a.changes`. */
-  #feeds(includeOwn: boolean): readonly { topic: string; partition: number; isOwn?: true }[] {
+  #feeds(includeOwn: boolean): readonly Feed[] {
     const { topology, region } = this.#options
     const copies =
       topology.bridge === 'built-in'
@@ -122,20 +124,14 @@ class KafkaChangeLog implements ChangeLog {
   async #follow(subscriber: Subscriber, sessions: KafkaSession[]): Promise<never> {
     const { region, channel } = this.#options
     const position = JSON.parse((await subscriber.loadPosition()) ?? '{}') as Record<string, number>
-    const feeds = []
+    const feeds: (Feed & { session: KafkaSession; key: string })[] = []
     for (const feed of this.#feeds(subscriber.includeOwn)) {
       const session = await this.#connect(feed.topic)
       sessions.push(session)
       // Offsets are stored by topic ID, so a recreated topic is read from its start.
       feeds.push({ ...feed, session, key: `${(await session.topic(feed.topic))?.id}/${feed.partition}` })
     }
-    const poll = async (feed: {
-      session: KafkaSession
-      topic: string
-      partition: number
-      key: string
-      isOwn?: true
-    }) => {
+    const poll = async (feed: (typeof feeds)[number]) => {
       const from = new Map([[feed.partition, position[feed.key] ?? 0]])
       return { feed, fetched: (await feed.session.fetch(feed.topic, from, longPollMs))[0] }
     }

@@ -32,7 +32,13 @@ export function createClock(settings: Pick<MultiWriterTopology, 'clock' | 'clock
     // Corbett et al., "Spanner", 2012, section 4.1.2: stamp with the latest possible time, then wait until the earliest
     // possible time has passed the stamp. A write is visible during its wait, so stamps must also increase monotonically.
     truetime: {
-      next: (highest) => encode(Math.max(wallMs() + errorMs, decode(highest) + 1)),
+      next(highest) {
+        const latest = wallMs() + errorMs
+        // Clocks within the bound differ by at most twice the bound; the rest is a margin.
+        // Waiting for any other clock could take hours.
+        const isPlausible = decode(highest) <= latest + 3 * errorMs
+        return encode(isPlausible ? Math.max(latest, decode(highest) + 1) : latest)
+      },
       commitWaitMs: (stamp) => decode(stamp) + 1 - (wallMs() - errorMs),
     },
   }

@@ -38,7 +38,7 @@ for (const [clock, winner] of [
   ['truetime', 2],
 ] as const)
   test(`with a skewed ${clock} clock, write ${winner} of two causally ordered writes wins`, async () => {
-    const { x, y, read } = await replicas({ clock })
+    const { x, y, read } = await replicas({ clock, 'clock-error': 1000 })
     for (const key of ['other', 'key']) x.write(key, put(1))
     deliver(x.outbox, y)
     assert.deepEqual(y.write('key', put(2)).replaced, [1])
@@ -57,6 +57,11 @@ test('commit wait orders stamps in real time only if the bound covers the error'
     return clockAt(9000 + clockAt(11_000).commitWaitMs!(first)).next(lowestStamp) > first
   }
   assert.deepEqual([1000, 999].map(isOrdered), [true, false])
+})
+
+test('a stamp from a clock far outside the bound does not prolong later commit waits', () => {
+  const clockAt = (wallMs: number) => createClock({ clock: 'truetime', 'clock-error': 10 }, () => wallMs)
+  assert.equal(clockAt(0).commitWaitMs!(clockAt(0).next(clockAt(3_600_000).next(lowestStamp))), 21)
 })
 
 test('lww loses an increment and resurrects an element where the CRDTs do not', async () => {

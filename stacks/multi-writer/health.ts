@@ -1,6 +1,7 @@
 // Determines whether a multi-writer world is healthy and has replicated its changes.
 import type { z } from 'zod'
-import { areasOf } from '#protocol/layout.ts'
+import { positionsReply } from '#protocol/bridge.ts'
+import { areasOf, otherRegions } from '#protocol/layout.ts'
 import { statusReply } from '#protocol/multi-writer/api.ts'
 import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
 import { type Area, ports, type Region } from '#protocol/sites.ts'
@@ -12,7 +13,6 @@ import { findExit } from '#world/find-exit.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { getFromSite } from '#world/site-http.ts'
-import { busProblems } from './bus/bus.ts'
 
 export type World = RunningWorld<MultiWriterTopology>
 export type Status = z.infer<typeof statusReply> & { readonly region: Region }
@@ -45,6 +45,30 @@ export function missingChanges(earlier: readonly Status[], later: readonly Statu
 async function replicationProblems(world: World): Promise<readonly string[]> {
   const earlier = await readStatuses(world)
   return waitUntil(async () => missingChanges(earlier, await readStatuses(world)), maxLagMs, AbortSignal.any([]))
+}
+
+/** The regions from which a bridge has begun to copy since its last start. */
+async function sourcesOf(world: World, site: Region): Promise<readonly string[]> {
+  if (world.topology.bridge === 'built-in') {
+    const call = { method: 'GET', path: '/positions', reply: positionsReply, timeoutMs: 5000 } as const
+    const { sources } = await world.gateway.control(`bridge.${site}`, call)
+    return sources.map(({ source }) => source)
+  }
+  // A dedicated MirrorMaker has no status API.
+  const log = await world.logs({ service: 'bridge', site })
+  return (
+    log.slice(log.lastIndexOf('starting MirrorMaker')).match(/(?<=replicating \d+ topic-partitions )\S+(?=->)/g) ?? []
+  )
+}
+
+/** Never rejects. */
+async function busProblems(world: World): Promise<string[]> {
+  const problems = world.topology.regions.map(async (region) => {
+    const sources = await sourcesOf(world, region).catch((): readonly string[] => [])
+    const missing = otherRegions(world.topology, region).filter((other) => !sources.includes(other))
+    return missing.map((other) => `bridge.${region} is not copying from region ${other}`)
+  })
+  return (await Promise.all(problems)).flat()
 }
 
 async function areaProblems(world: World, area: Area): Promise<readonly string[]> {

@@ -65,7 +65,7 @@ function describe(topology: MultiWriterTopology): StackDescription {
   const waitMs = commitWaitMs(topology)
   const settings = changedSettings(topology)
     .filter(([key]) => !['regions', 'areas', 'links', 'clock'].includes(key))
-    .map(([key, value]) => `${key} ${formatSettingValue(value)}`)
+    .map(([key, value]) => `${key} ${formatSettingValue(value) || 'none'}`)
   return {
     label: topology.stack,
     summary: [topology.stack, `clock ${topology.clock}`, ...settings].join('; '),

@@ -1,7 +1,7 @@
 // Cumulative CPU time and anonymous memory of a world's containers and of the host processes that serve it.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { targetName, type RunningWorld } from '#world/running-world.ts'
+import { targetName, type RunningWorld, type Target } from '#world/running-world.ts'
 
 /** One reading of a container or a host process. */
 export interface ResourceUsage {
@@ -24,15 +24,15 @@ const tickMs = 10
 /** Reads every running container. @throws Error if Docker has no accounting for one of them */
 export async function containerUsage(world: RunningWorld): Promise<readonly ResourceUsage[]> {
   const running = (await world.containers()).filter(({ state }) => state === 'running')
-  return Promise.all(
-    running.map(async (container) => {
-      const id = targetName(container)
-      const { wallMs, cpuMs, anonymousBytes } = await world.statistics(container)
-      if (cpuMs === null || anonymousBytes === null)
-        throw new Error(`Docker reports no CPU time or memory for ${id}; enable cgroup accounting`)
-      return { id, component: container.service, atMs: wallMs, cpuMs, anonymousBytes }
-    }),
-  )
+  return Promise.all(running.map((container) => readUsage(world, container)))
+}
+
+export async function readUsage(world: RunningWorld, container: Target): Promise<ResourceUsage> {
+  const id = targetName(container)
+  const { wallMs, cpuMs, anonymousBytes } = await world.statistics(container)
+  if (cpuMs === null || anonymousBytes === null)
+    throw new Error(`Docker reports no CPU time or memory for ${id}; enable cgroup accounting`)
+  return { id, component: container.service, atMs: wallMs, cpuMs, anonymousBytes }
 }
 
 /** Reads this process, the world's watchdog and dashboard, and a local Docker daemon. Empty on a host without procfs. */

@@ -76,6 +76,8 @@ export function rpo({ journals }: Drill, caveat: string | null): Metric {
   if (vague) return { value: null, ...formatMetric(vague.journal, `rpo.${vague.name}.lostCount`, null) }
   const value = sum(losses.map(({ lostCount }) => lostCount!))
   if (value === 0) return { value, text: '0', why: caveat }
+  if (losses.some(({ windowMs }) => windowMs === null))
+    return { value, text: `${value}`, why: 'no fault explains the loss' }
   return { value, text: `${value} in ${formatMs(Math.max(...losses.map(({ windowMs }) => windowMs ?? 0)))}`, why: null }
 }
 

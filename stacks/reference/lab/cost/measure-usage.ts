@@ -3,6 +3,7 @@ import { isReference } from '#protocol/reference/topology.ts'
 import { targetName, type ContainerFacts, type RunningWorld } from '#world/running-world.ts'
 import { dataSetSeed } from '#harness/drill/conduct.ts'
 import { startLoad, stopLoad } from '#harness/drill/load.ts'
+import { readUsage } from '#harness/lab/bench/usage.ts'
 import { drillName } from '#harness/measure/record/drill-folder.ts'
 import { electorateOf, isRemoteArea } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
@@ -63,19 +64,6 @@ async function underLoad<Value>(
   }
 }
 
-interface ContainerCounters {
-  readonly wallMs: number
-  readonly cpuMs: number
-  readonly anonymousBytes: number
-}
-
-async function readCounters(world: RunningWorld, container: ContainerFacts): Promise<ContainerCounters> {
-  const { wallMs, cpuMs, anonymousBytes } = await world.statistics(container)
-  if (cpuMs === null || anonymousBytes === null)
-    throw new Error(`Docker reports no CPU time or memory for ${targetName(container)}; enable cgroup accounting`)
-  return { wallMs, cpuMs, anonymousBytes }
-}
-
 /** Converts a counter increase to an hourly rate. @throws Error if the counter was reset or no time has passed */
 function perHour(source: string, increase: number, spanMs: number): number {
   if (increase >= 0 && spanMs > 0) return (increase / spanMs) * hourMs
@@ -90,13 +78,13 @@ async function containerUse(
   container: ContainerFacts,
   span: () => Promise<void>,
 ): Promise<Pick<ContainerFacts, 'site'> & Pick<RegionUsage, 'processorSecondsPerHour' | 'memoryBytes'>> {
-  const first = await readCounters(world, container)
+  const first = await readUsage(world, container)
   await span()
-  const last = await readCounters(world, container)
+  const last = await readUsage(world, container)
   const usedSeconds = (last.cpuMs - first.cpuMs) / 1000
   return {
     site: container.site,
-    processorSecondsPerHour: perHour(targetName(container), usedSeconds, last.wallMs - first.wallMs),
+    processorSecondsPerHour: perHour(targetName(container), usedSeconds, last.atMs - first.atMs),
     memoryBytes: last.anonymousBytes,
   }
 }

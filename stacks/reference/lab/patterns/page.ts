@@ -1,8 +1,8 @@
 // Renders patterns.html, a self-contained page with the plot, the results table and each region's resource usage.
+import { comparisonPage } from '#harness/report/compare.ts'
 import { distribution } from '#harness/report/distribution.ts'
 import { escapeMarkup } from '#harness/report/escape.ts'
 import { type Cell, definitionList, numberCell, section, table, textCell } from '#harness/report/markup.ts'
-import { style } from '#harness/report/style.ts'
 import { formatBytes } from '#harness/report/format.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { describeExcludedRuns } from '#harness/lab/bench/failover.ts'
@@ -94,21 +94,19 @@ function usageTable(measured: readonly PatternMeasurement[], sheet: PriceSheet):
 
 export function patternsHtml(comparison: Comparison, sheet: PriceSheet): string {
   const measured = comparison.patterns
-  const title = 'Cost and recovery time by pattern'
   const notes = patternNotes(measured, sheet).map((each) => `<li>${escapeMarkup(each)}</li>`)
+  const list = `<ul class="notes soft">${notes.join('')}</ul>`
   const troubles = patternProblems(measured).map((each) => `<p class="alert">${escapeMarkup(each)}</p>`)
   const prices = Object.entries(sheet.prices).map(([name, price]) => [name, `${price} ${sheet.currency}`] as const)
   const { ratios, withinNoise } = patternSummary(measured, sheet)
   const noise = withinNoise.map((each) => `<p>${escapeMarkup(each)}</p>`)
-  return `<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><title>${title}</title><style>${style}${ownStyle}</style></head>
-<body><main><h1>${title}</h1>
-<p class="meta"><span>${escapeMarkup(comparison.startedAt)}</span><span>took ${wallTimeText(comparison)}</span></p>
-${section('ratios', 'Cost relative to the cheapest pattern', definitionList(ratios), ...noise)}
-${section('plot', 'Cost against RTO', plot(measured, sheet))}
-${section('results', 'Results', resultsTable(measured, sheet), `<ul class="notes soft">${notes.join('')}</ul>`, ...troubles)}
-${section('use', 'Resource usage by region', usageTable(measured, sheet))}
-${section('prices', 'Prices', definitionList([['source', sheet.source], ['date', sheet.date], ...prices]))}
-</main></body></html>
-`
+  const parts = [
+    `<p class="meta"><span>${escapeMarkup(comparison.startedAt)}</span><span>took ${wallTimeText(comparison)}</span></p>`,
+    section('ratios', 'Cost relative to the cheapest pattern', definitionList(ratios), ...noise),
+    section('plot', 'Cost against RTO', plot(measured, sheet)),
+    section('results', 'Results', resultsTable(measured, sheet), list, ...troubles),
+    section('use', 'Resource usage by region', usageTable(measured, sheet)),
+    section('prices', 'Prices', definitionList([['source', sheet.source], ['date', sheet.date], ...prices])),
+  ]
+  return comparisonPage('Cost and recovery time by pattern', parts, ownStyle)
 }
