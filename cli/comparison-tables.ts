@@ -51,8 +51,11 @@ const load = (rate: number): string[] => [`load.rate=${rate}/s`, `load.keys=${2 
 const example = (name: string): string =>
   relative('.', join(checkout, isInstalled ? '..' : '', 'examples', name, 'topology.yaml'))
 
+/** Batching would add staleness that belongs to neither a strategy nor a cache. */
+const shortBatches = 'topology.batch-interval=20ms'
+
 function multiWriter(name: string, workload: string): Strategy {
-  const set = [...load(60), `load.workload=${workload}`]
+  const set = [...load(60), `load.workload=${workload}`, shortBatches]
   return { name, topology: 'multi-writer', set, coordinator: 'nearest', quorumRounds: 0 }
 }
 
@@ -109,7 +112,7 @@ const strategies: Table<Strategy> = {
       ],
     },
     {
-      title: '30 s partition: consistency over the whole drill',
+      title: '30 s partition: consistency observed in this drill, which is not a guarantee',
       runbook: 'minority-partition',
       columns: [
         column('lostUpdates', 'lost updates', cells.anomalies('lost-updates', 'writes')),
@@ -126,7 +129,11 @@ const strategies: Table<Strategy> = {
         column('nearRtoMs', 'RTO, its clients', (drill) => cells.rto(drill, 'affected')),
         column('otherRtoMs', 'RTO, other clients', (drill) => cells.rto(drill, 'others')),
         column<Strategy>('lostWrites', 'RPO, lost writes', (drill, row) => cells.rpo(drill, rpoCaveat(row))),
-        column('divergedKeys', 'diverged keys', cells.anomalies('diverged-keys')),
+        column('divergedKeys', 'diverged keys', (drill) =>
+          drill.load.consistency === 'SERIAL'
+            ? { value: null, text: 'n/a', why: 'final reads use SERIAL, which does not compare the replicas' }
+            : cells.anomalies('diverged-keys')(drill),
+        ),
       ],
     },
   ],
@@ -160,7 +167,14 @@ const caches: Table = {
   rows: ['ttl', 'invalidate', 'hierarchical'].map((name) => ({
     name,
     topology: 'multi-writer',
-    set: [`topology.cache=${name}`, 'topology.cache-ttl=5s', 'load.rate=90/s', 'load.reads=0.9', 'load.keys=16'],
+    set: [
+      `topology.cache=${name}`,
+      'topology.cache-ttl=5s',
+      shortBatches,
+      'load.rate=90/s',
+      'load.reads=0.9',
+      'load.keys=16',
+    ],
     note: 'cache entries expire after 5 s',
   })),
   sections: [

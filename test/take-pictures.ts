@@ -8,7 +8,6 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
-import { comparisonsFolder } from '#stacks/reference/lab/patterns/comparison.ts'
 import {
   isCold,
   type PatternName,
@@ -125,17 +124,17 @@ async function takePattern(browser: Browser, pattern: PatternName): Promise<void
     .screenshot({ path: join(folder, `${pattern}-capacity.png`) })
 }
 
-/** Captures the plot of the latest `compare patterns`. */
-async function takePlot(browser: Browser): Promise<void> {
-  const all = comparisonsFolder(join(checkout, 'drills'))
-  const latest = globSync('*/patterns.html', { cwd: all }).toSorted().at(-1)
+/** Captures the plot of the latest `compare KIND`. */
+async function takePlot(kind: string, browser: Browser): Promise<void> {
+  const all = join(checkout, 'drills', kind)
+  const latest = globSync(`*/${kind}.html`, { cwd: all }).toSorted().at(-1)
   if (latest === undefined) {
-    process.stderr.write('patterns-plot was skipped because there is no comparison; run ./firedrill compare patterns\n')
+    process.stderr.write(`${kind}-plot was skipped because there is no comparison; run ./firedrill compare ${kind}\n`)
     return
   }
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } })
   await page.goto(pathToFileURL(join(all, latest)).href)
-  await page.locator('svg.scatter:visible').screenshot({ path: join(folder, 'patterns-plot.png') })
+  await page.locator('svg.scatter:visible').screenshot({ path: join(folder, `${kind}-plot.png`) })
 }
 
 /** Records the README's runbook as an animated SVG. */
@@ -168,7 +167,7 @@ const takers: Record<string, (browser: Browser) => Promise<void>> = {
 }
 for (const pattern of patternNames)
   if (pattern !== defaultPattern) takers[pattern] = (each) => takePattern(each, pattern)
-takers['patterns-plot'] = takePlot
+for (const kind of ['patterns', 'strategies']) takers[`${kind}-plot`] = (browser) => takePlot(kind, browser)
 
 const [only] = process.argv.slice(2)
 assert.ok(

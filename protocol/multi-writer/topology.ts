@@ -20,6 +20,7 @@ export type MultiWriterTopology = Topology &
     'max-siblings': number
     cache: (typeof cacheModes)[number]
     'cache-ttl': number
+    'batch-interval': number
     bridge: (typeof bridgeNames)[number]
     /** Whether the three consumer groups run. */
     consumers: boolean

@@ -2,6 +2,7 @@
 // record that Kafka loses is resent. Both directions are idle once everything is acknowledged.
 import { randomUUID } from 'node:crypto'
 import { type Progress, progress } from '#protocol/multi-writer/api.ts'
+import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { Log } from '#runtime/log.ts'
@@ -13,11 +14,10 @@ import type { Store } from './store.ts'
 import { decodeRecord, type Incoming } from './transaction.ts'
 
 const progressEveryMs = 1000
-/** The minimum interval between batches, which bounds their CPU cost in every region. */
-const batchEveryMs = 20
 const retryMs = 250
 
 type Parts = Readonly<{
+  topology: Pick<MultiWriterTopology, 'batch-interval'>
   region: string
   peers: readonly string[]
   store: Store
@@ -51,7 +51,7 @@ export class Replication {
 
   /** Retries every failure, and resolves once `signal` is aborted. */
   async run(signal: AbortSignal): Promise<void> {
-    const { changes, store, log } = this.#parts
+    const { changes, store, log, topology } = this.#parts
     changes.subscribe({
       includeOwn: false,
       loadPosition: () => store.transact([], ({ cursor }) => cursor.position),
@@ -66,7 +66,8 @@ export class Replication {
         await store.recover()
         if (this.#hasChanges) await this.#publishChanges()
         if (monotonicMs() >= this.#progressDueMs) await this.#publishProgress()
-        await pause(batchEveryMs)
+        // Each batch costs CPU time in every region.
+        await pause(topology['batch-interval'])
       } catch (error) {
         if (signal.aborted) return
         log.warn({ reason: messageOf(error) }, 'cannot publish the outbox')

@@ -6,7 +6,7 @@ import { type Area, ports, type Region } from '#protocol/sites.ts'
 import { cpuShares } from '#world/docker/cpu-shares.ts'
 import { busyNode, clock, type SiteContainer, walSysctls } from '#world/docker/site-containers.ts'
 import { clientProcess } from '#world/docker/testbed.ts'
-import { commitWaitMs } from './settings.ts'
+import { maxCommitWaitMs } from './settings.ts'
 
 /** By service, in start order. By default, a container runs the `node` image and has a control listener. */
 type Hosts = Readonly<Record<string, Partial<SiteContainer>>>
@@ -39,7 +39,10 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
 function areaHosts(topology: MultiWriterTopology, area: Area): Hosts {
   const servers = nearestFirst(topology, area).map((region) => `app.${region}:${ports.app}`)
   // The load balancer gives up just before a client with the default timeout does.
-  const environment = { FIREDRILL_SERVERS: servers.join(' '), FIREDRILL_TIMEOUT_MS: `${2900 + commitWaitMs(topology)}` }
+  const environment = {
+    FIREDRILL_SERVERS: servers.join(' '),
+    FIREDRILL_TIMEOUT_MS: `${2900 + maxCommitWaitMs(topology)}`,
+  }
   return {
     glb: { image: 'glb', port: ports.glb, role: 'steering', cpuShares: cpuShares.client, settings: { environment } },
     client: { kind: 'client', role: 'client', cpuShares: cpuShares.client, settings: clientProcess },

@@ -24,6 +24,7 @@ const custom = await topologyWith(
   'links={ x <-> y: 9ms }',
   'cache=ttl',
   'cache-ttl=2s',
+  'batch-interval=20ms',
 )
 
 async function topologyIn(world: Topology, name: string): Promise<MultiWriterTopology> {

@@ -44,6 +44,9 @@ const schema = z.strictObject({
   'clock-error': durationWithin(z.number().min(1, 'expected at least 1ms').max(3000, 'expected at most 3s'))
     .prefault('10ms')
     .describe("With `clock: truetime`, the stated bound on each clock's error."),
+  'batch-interval': durationWithin(z.number().min(1, 'expected at least 1ms').max(1000, 'expected at most 1s'))
+    .prefault('250ms')
+    .describe('The minimum time between two batches of changes from one region.'),
   rules: z
     .record(z.string().regex(/^[\w:.-]+$/, 'expected a key prefix such as "cart:"'), rule)
     .default({ 'counter:': 'counter', 'bank:': 'counter', 'or-set:': 'set' })
@@ -90,6 +93,7 @@ export function changedSettings(topology: Topology): readonly (readonly [string,
     ...topology,
     links: linksText(topology.links),
     'clock-error': `${topology['clock-error']}ms`,
+    'batch-interval': `${topology['batch-interval']}ms`,
     'cache-ttl': `${topology['cache-ttl']}ms`,
     rules: Object.fromEntries(rules.map(([key, to]) => [key, typeof to === 'string' ? to : { module: to.module }])),
   }
@@ -105,7 +109,7 @@ function inherit(own: TopologySettings, world: Topology): TopologySettings {
 
 export const multiWriterSettings: TopologyRules<Topology> = { schema, draftTopology, inherit }
 
-/** The time that commit wait adds to a write, ms. */
-export function commitWaitMs(topology: Topology): number {
-  return topology.clock === 'truetime' ? 2 * topology['clock-error'] : 0
+/** The commit wait is twice the bound, plus up to twice more after merging a stamp from a faster clock. */
+export function maxCommitWaitMs(topology: Topology): number {
+  return topology.clock === 'truetime' ? 4 * topology['clock-error'] : 0
 }

@@ -15,7 +15,7 @@ import { formatSettingValue } from '#world/topology-difference.ts'
 import { containersOf } from './containers.ts'
 import { beginDrill } from './final-state.ts'
 import { findProblems, readStatus, readStatuses, waitUntilReady, type World } from './health.ts'
-import { changedSettings, commitWaitMs, multiWriterSettings } from './settings.ts'
+import { changedSettings, maxCommitWaitMs, multiWriterSettings } from './settings.ts'
 
 const ruleCheckLimitMs = 60_000
 
@@ -62,7 +62,7 @@ const deployment: Deployment<MultiWriterTopology> = {
 }
 
 function describe(topology: MultiWriterTopology): StackDescription {
-  const waitMs = commitWaitMs(topology)
+  const waitMs = maxCommitWaitMs(topology)
   const settings = changedSettings(topology)
     .filter(([key]) => !['regions', 'areas', 'links', 'clock'].includes(key))
     .map(([key, value]) => `${key} ${formatSettingValue(value) || 'none'}`)

@@ -17,6 +17,7 @@ const recordedLoad = z.object({
   rate: z.number(),
   reads: z.number(),
   keys: z.number().optional(),
+  consistency: z.string().optional(),
   timeout: z.number(),
 })
 
