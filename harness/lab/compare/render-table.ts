@@ -38,7 +38,7 @@ export function renderTableText(table: Table, rows: readonly RowResult[]): strin
   return [...blocks, wrapped.join('\n')].join('\n\n')
 }
 
-function figure({ plot }: Table, rows: readonly RowResult[]): string {
+function renderPlot({ plot }: Table, rows: readonly RowResult[]): string {
   const points = rows.flatMap(({ name, cells }) => {
     const point = plot?.point(cells)
     return point ? { ...point, name, label: `${name}, ${formatMs(point.ms.median)}` } : []
@@ -62,5 +62,5 @@ export function renderTableHtml(table: Table, rows: readonly RowResult[], folder
   )
   const list = section('notes', 'Notes', `<ul>${notes.map((note) => `<li>${escapeMarkup(note)}</li>`).join('')}</ul>`)
   const style = `${scatterStyle} .scatter { min-width: 700px }`
-  return comparisonPage(`Comparison of ${table.name}`, [figure(table, rows), ...tables, list], style)
+  return comparisonPage(`Comparison of ${table.name}`, [renderPlot(table, rows), ...tables, list], style)
 }

@@ -42,8 +42,14 @@ export function consistencyObjectives({ consistency, record }: History): readonl
   const { anomalies = {}, linearizable, convergence } = record.runbook.objectives
   const isFinished = record.interruption === null
   const results: ObjectiveResult[] = []
-  const add = (name: string, demanded: string, measured: string, isMet: boolean, isMissed: boolean): unknown =>
-    results.push({ name, demanded, measured, status: isMet ? 'met' : isMissed ? 'missed' : 'unknown', incidents: [] })
+  const add = (name: string, target: string, measured: string, isMet: boolean, isMissed: boolean): unknown =>
+    results.push({
+      name,
+      demanded: target,
+      measured,
+      status: isMet ? 'met' : isMissed ? 'missed' : 'unknown',
+      incidents: [],
+    })
   for (const [name, limit] of Object.entries(anomalies)) {
     const tally = consistency.counts[name as AnomalyKind] ?? consistency.lostUpdates
     const [{ count }, text, isExact] = [tally, formatTally(tally), tally.reason === null]
