@@ -16,7 +16,7 @@ x-container: &container
 
 x-settings: &settings
   FIREDRILL_WORLD: default
-  FIREDRILL_TOPOLOGY: '{"stack":"reference","pattern":"active-passive","steering":"glb","commit":"quorum","regions":["a","b","c"],"areas":{"na":"a","eu":"b","ap":"c"},"witness":null,"home":"a","more-data-sets":{},"backups":false,"attachments":false,"failover-region":"most-wal","app":null,"max-loss":5000,"accept-data-loss":false,"fence-path":"in-band","stream-ahead":true,"dns-ttl":30000,"disk":null}'
+  FIREDRILL_TOPOLOGY: '{"stack":"reference","pattern":"active-passive","steering":"glb","commit":"quorum","regions":["a","b","c"],"areas":{"na":"a","eu":"b","ap":"c"},"witness":null,"home":"a","more-data-sets":{},"backups":false,"attachments":false,"failover-region":"most-wal","app":null,"max-loss":5000,"accept-data-loss":false,"fence-path":"in-band","stream-ahead":true,"disk":null}'
   FIREDRILL_LOG_LEVEL: '${FIREDRILL_LOG_LEVEL:-info}'
   NO_PROXY: '*'
   no_proxy: '*'
@@ -33,6 +33,9 @@ x-labels: &labels
   firedrill.prefixes: '198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5,198.18.6'
 
 x-nets: &nets { FIREDRILL_NETS: '198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5' }
+
+x-origins: &origins
+  FIREDRILL_ORIGINS: '{"hosts":{"a":"gate.a","b":"gate.b","c":"gate.c"},"dataSets":[{"name":"orders","home":"a","regions":["a","b","c"],"port":8080}],"healthUrl":null,"timeoutMs":2900}'
 
 x-clock: &clock
   LD_PRELOAD: '/usr/$$LIB/faketime/libfaketime.so.1'
@@ -56,7 +59,6 @@ x-hosts-a: &hosts-a
   - 'etcd.a:198.18.0.5'
   - 'controller.a:198.18.0.6'
   - 'bridge.a:198.18.0.7'
-  - 'dns.a:198.18.0.8'
   - 'gate.a:198.18.0.9'
   - 'app.b:198.18.0.17'
   - 'postgres.b:198.18.0.18'
@@ -65,7 +67,6 @@ x-hosts-a: &hosts-a
   - 'etcd.b:198.18.0.21'
   - 'controller.b:198.18.0.22'
   - 'bridge.b:198.18.0.23'
-  - 'dns.b:198.18.0.24'
   - 'gate.b:198.18.0.25'
   - 'app.c:198.18.0.33'
   - 'postgres.c:198.18.0.34'
@@ -74,17 +75,13 @@ x-hosts-a: &hosts-a
   - 'etcd.c:198.18.0.37'
   - 'controller.c:198.18.0.38'
   - 'bridge.c:198.18.0.39'
-  - 'dns.c:198.18.0.40'
   - 'gate.c:198.18.0.41'
   - 'client.na:198.18.0.49'
-  - 'resolver.na:198.18.0.50'
-  - 'glb.na:198.18.0.51'
+  - 'glb.na:198.18.0.61'
   - 'client.eu:198.18.0.65'
-  - 'resolver.eu:198.18.0.66'
-  - 'glb.eu:198.18.0.67'
+  - 'glb.eu:198.18.0.77'
   - 'client.ap:198.18.0.81'
-  - 'resolver.ap:198.18.0.82'
-  - 'glb.ap:198.18.0.83'
+  - 'glb.ap:198.18.0.93'
   - 'wan:198.18.0.15'
 
 x-hosts-b: &hosts-b
@@ -95,7 +92,6 @@ x-hosts-b: &hosts-b
   - 'etcd.a:198.18.1.5'
   - 'controller.a:198.18.1.6'
   - 'bridge.a:198.18.1.7'
-  - 'dns.a:198.18.1.8'
   - 'gate.a:198.18.1.9'
   - 'app.b:198.18.1.17'
   - 'postgres.b:198.18.1.18'
@@ -104,7 +100,6 @@ x-hosts-b: &hosts-b
   - 'etcd.b:198.18.1.21'
   - 'controller.b:198.18.1.22'
   - 'bridge.b:198.18.1.23'
-  - 'dns.b:198.18.1.24'
   - 'gate.b:198.18.1.25'
   - 'app.c:198.18.1.33'
   - 'postgres.c:198.18.1.34'
@@ -113,17 +108,13 @@ x-hosts-b: &hosts-b
   - 'etcd.c:198.18.1.37'
   - 'controller.c:198.18.1.38'
   - 'bridge.c:198.18.1.39'
-  - 'dns.c:198.18.1.40'
   - 'gate.c:198.18.1.41'
   - 'client.na:198.18.1.49'
-  - 'resolver.na:198.18.1.50'
-  - 'glb.na:198.18.1.51'
+  - 'glb.na:198.18.1.61'
   - 'client.eu:198.18.1.65'
-  - 'resolver.eu:198.18.1.66'
-  - 'glb.eu:198.18.1.67'
+  - 'glb.eu:198.18.1.77'
   - 'client.ap:198.18.1.81'
-  - 'resolver.ap:198.18.1.82'
-  - 'glb.ap:198.18.1.83'
+  - 'glb.ap:198.18.1.93'
   - 'wan:198.18.1.31'
 
 x-hosts-c: &hosts-c
@@ -134,7 +125,6 @@ x-hosts-c: &hosts-c
   - 'etcd.a:198.18.2.5'
   - 'controller.a:198.18.2.6'
   - 'bridge.a:198.18.2.7'
-  - 'dns.a:198.18.2.8'
   - 'gate.a:198.18.2.9'
   - 'app.b:198.18.2.17'
   - 'postgres.b:198.18.2.18'
@@ -143,7 +133,6 @@ x-hosts-c: &hosts-c
   - 'etcd.b:198.18.2.21'
   - 'controller.b:198.18.2.22'
   - 'bridge.b:198.18.2.23'
-  - 'dns.b:198.18.2.24'
   - 'gate.b:198.18.2.25'
   - 'app.c:198.18.2.33'
   - 'postgres.c:198.18.2.34'
@@ -152,17 +141,13 @@ x-hosts-c: &hosts-c
   - 'etcd.c:198.18.2.37'
   - 'controller.c:198.18.2.38'
   - 'bridge.c:198.18.2.39'
-  - 'dns.c:198.18.2.40'
   - 'gate.c:198.18.2.41'
   - 'client.na:198.18.2.49'
-  - 'resolver.na:198.18.2.50'
-  - 'glb.na:198.18.2.51'
+  - 'glb.na:198.18.2.61'
   - 'client.eu:198.18.2.65'
-  - 'resolver.eu:198.18.2.66'
-  - 'glb.eu:198.18.2.67'
+  - 'glb.eu:198.18.2.77'
   - 'client.ap:198.18.2.81'
-  - 'resolver.ap:198.18.2.82'
-  - 'glb.ap:198.18.2.83'
+  - 'glb.ap:198.18.2.93'
   - 'wan:198.18.2.47'
 
 x-hosts-na: &hosts-na
@@ -173,7 +158,6 @@ x-hosts-na: &hosts-na
   - 'etcd.a:198.18.3.5'
   - 'controller.a:198.18.3.6'
   - 'bridge.a:198.18.3.7'
-  - 'dns.a:198.18.3.8'
   - 'gate.a:198.18.3.9'
   - 'app.b:198.18.3.17'
   - 'postgres.b:198.18.3.18'
@@ -182,7 +166,6 @@ x-hosts-na: &hosts-na
   - 'etcd.b:198.18.3.21'
   - 'controller.b:198.18.3.22'
   - 'bridge.b:198.18.3.23'
-  - 'dns.b:198.18.3.24'
   - 'gate.b:198.18.3.25'
   - 'app.c:198.18.3.33'
   - 'postgres.c:198.18.3.34'
@@ -191,17 +174,13 @@ x-hosts-na: &hosts-na
   - 'etcd.c:198.18.3.37'
   - 'controller.c:198.18.3.38'
   - 'bridge.c:198.18.3.39'
-  - 'dns.c:198.18.3.40'
   - 'gate.c:198.18.3.41'
   - 'client.na:198.18.3.49'
-  - 'resolver.na:198.18.3.50'
-  - 'glb.na:198.18.3.51'
+  - 'glb.na:198.18.3.61'
   - 'client.eu:198.18.3.65'
-  - 'resolver.eu:198.18.3.66'
-  - 'glb.eu:198.18.3.67'
+  - 'glb.eu:198.18.3.77'
   - 'client.ap:198.18.3.81'
-  - 'resolver.ap:198.18.3.82'
-  - 'glb.ap:198.18.3.83'
+  - 'glb.ap:198.18.3.93'
   - 'wan:198.18.3.63'
 
 x-hosts-eu: &hosts-eu
@@ -212,7 +191,6 @@ x-hosts-eu: &hosts-eu
   - 'etcd.a:198.18.4.5'
   - 'controller.a:198.18.4.6'
   - 'bridge.a:198.18.4.7'
-  - 'dns.a:198.18.4.8'
   - 'gate.a:198.18.4.9'
   - 'app.b:198.18.4.17'
   - 'postgres.b:198.18.4.18'
@@ -221,7 +199,6 @@ x-hosts-eu: &hosts-eu
   - 'etcd.b:198.18.4.21'
   - 'controller.b:198.18.4.22'
   - 'bridge.b:198.18.4.23'
-  - 'dns.b:198.18.4.24'
   - 'gate.b:198.18.4.25'
   - 'app.c:198.18.4.33'
   - 'postgres.c:198.18.4.34'
@@ -230,17 +207,13 @@ x-hosts-eu: &hosts-eu
   - 'etcd.c:198.18.4.37'
   - 'controller.c:198.18.4.38'
   - 'bridge.c:198.18.4.39'
-  - 'dns.c:198.18.4.40'
   - 'gate.c:198.18.4.41'
   - 'client.na:198.18.4.49'
-  - 'resolver.na:198.18.4.50'
-  - 'glb.na:198.18.4.51'
+  - 'glb.na:198.18.4.61'
   - 'client.eu:198.18.4.65'
-  - 'resolver.eu:198.18.4.66'
-  - 'glb.eu:198.18.4.67'
+  - 'glb.eu:198.18.4.77'
   - 'client.ap:198.18.4.81'
-  - 'resolver.ap:198.18.4.82'
-  - 'glb.ap:198.18.4.83'
+  - 'glb.ap:198.18.4.93'
   - 'wan:198.18.4.79'
 
 x-hosts-ap: &hosts-ap
@@ -251,7 +224,6 @@ x-hosts-ap: &hosts-ap
   - 'etcd.a:198.18.5.5'
   - 'controller.a:198.18.5.6'
   - 'bridge.a:198.18.5.7'
-  - 'dns.a:198.18.5.8'
   - 'gate.a:198.18.5.9'
   - 'app.b:198.18.5.17'
   - 'postgres.b:198.18.5.18'
@@ -260,7 +232,6 @@ x-hosts-ap: &hosts-ap
   - 'etcd.b:198.18.5.21'
   - 'controller.b:198.18.5.22'
   - 'bridge.b:198.18.5.23'
-  - 'dns.b:198.18.5.24'
   - 'gate.b:198.18.5.25'
   - 'app.c:198.18.5.33'
   - 'postgres.c:198.18.5.34'
@@ -269,17 +240,13 @@ x-hosts-ap: &hosts-ap
   - 'etcd.c:198.18.5.37'
   - 'controller.c:198.18.5.38'
   - 'bridge.c:198.18.5.39'
-  - 'dns.c:198.18.5.40'
   - 'gate.c:198.18.5.41'
   - 'client.na:198.18.5.49'
-  - 'resolver.na:198.18.5.50'
-  - 'glb.na:198.18.5.51'
+  - 'glb.na:198.18.5.61'
   - 'client.eu:198.18.5.65'
-  - 'resolver.eu:198.18.5.66'
-  - 'glb.eu:198.18.5.67'
+  - 'glb.eu:198.18.5.77'
   - 'client.ap:198.18.5.81'
-  - 'resolver.ap:198.18.5.82'
-  - 'glb.ap:198.18.5.83'
+  - 'glb.ap:198.18.5.93'
   - 'wan:198.18.5.95'
 
 services:
@@ -292,7 +259,6 @@ services:
       LD_PRELOAD: /usr/local/lib/clock/late-faketime.so
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
-      FIREDRILL_BACKENDS: 'orders:a:a,b,c'
       FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}'
     labels: { <<: *labels, firedrill.site: a, firedrill.service: etcd, failover_role: quorum-member }
     cpu_shares: 4096
@@ -371,19 +337,6 @@ services:
     networks:
       site-a: { ipv4_address: '198.18.0.9' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
-  dns-a:
-    <<: *container
-    image: 'firedrill-node:latest'
-    command: [ node, services/dns/main.ts ]
-    sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
-    labels: { <<: *labels, firedrill.site: a, firedrill.service: dns, failover_role: steering }
-    cpu_shares: 2048
-    extra_hosts: *hosts-a
-    mac_address: '02:fd:00:00:00:08'
-    networks:
-      site-a: { ipv4_address: '198.18.0.8' }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
   bridge-a:
     <<: *container
     image: 'firedrill-node:latest'
@@ -417,7 +370,6 @@ services:
       LD_PRELOAD: /usr/local/lib/clock/late-faketime.so
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
-      FIREDRILL_BACKENDS: 'orders:a:b,a,c'
       FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}'
     labels: { <<: *labels, firedrill.site: b, firedrill.service: etcd, failover_role: quorum-member }
     cpu_shares: 4096
@@ -496,19 +448,6 @@ services:
     networks:
       site-b: { ipv4_address: '198.18.1.25' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
-  dns-b:
-    <<: *container
-    image: 'firedrill-node:latest'
-    command: [ node, services/dns/main.ts ]
-    sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
-    labels: { <<: *labels, firedrill.site: b, firedrill.service: dns, failover_role: steering }
-    cpu_shares: 2048
-    extra_hosts: *hosts-b
-    mac_address: '02:fd:00:00:00:18'
-    networks:
-      site-b: { ipv4_address: '198.18.1.24' }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
   bridge-b:
     <<: *container
     image: 'firedrill-node:latest'
@@ -542,7 +481,6 @@ services:
       LD_PRELOAD: /usr/local/lib/clock/late-faketime.so
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
-      FIREDRILL_BACKENDS: 'orders:a:c,a,b'
       FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}'
     labels: { <<: *labels, firedrill.site: c, firedrill.service: etcd, failover_role: quorum-member }
     cpu_shares: 4096
@@ -621,19 +559,6 @@ services:
     networks:
       site-c: { ipv4_address: '198.18.2.41' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
-  dns-c:
-    <<: *container
-    image: 'firedrill-node:latest'
-    command: [ node, services/dns/main.ts ]
-    sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
-    labels: { <<: *labels, firedrill.site: c, firedrill.service: dns, failover_role: steering }
-    cpu_shares: 2048
-    extra_hosts: *hosts-c
-    mac_address: '02:fd:00:00:00:28'
-    networks:
-      site-c: { ipv4_address: '198.18.2.40' }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
   bridge-c:
     <<: *container
     image: 'firedrill-node:latest'
@@ -658,138 +583,84 @@ services:
     networks:
       site-c: { ipv4_address: '198.18.2.36' }
     volumes: [ 'kafka-c:/var/lib/firedrill/kafka' ]
-  resolver-na:
-    <<: *container
-    image: 'firedrill-resolver:latest'
-    sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
-    environment:
-      <<: [ *settings, *node-tuning, *nets ]
-      FIREDRILL_SITE: na
-      FIREDRILL_REGIONS: 'a,b,c'
-      FIREDRILL_WITNESS: ''
-      FIREDRILL_BACKENDS: 'orders:a:a,b,c'
-    labels: { <<: *labels, firedrill.site: na, firedrill.service: resolver, failover_role: steering }
-    cpu_shares: 4096
-    extra_hosts: *hosts-na
-    mac_address: '02:fd:00:00:00:32'
-    networks:
-      site-na: { ipv4_address: '198.18.3.50' }
-  glb-na:
-    <<: *container
-    image: 'firedrill-glb:latest'
-    environment:
-      <<: [ *settings, *node-tuning, *nets ]
-      FIREDRILL_SITE: na
-      FIREDRILL_REGIONS: 'a,b,c'
-      FIREDRILL_WITNESS: ''
-      FIREDRILL_BACKENDS: 'orders:a:a,b,c'
-    labels: { <<: *labels, firedrill.site: na, firedrill.service: glb, failover_role: steering }
-    cpu_shares: 4096
-    extra_hosts: *hosts-na
-    mac_address: '02:fd:00:00:00:33'
-    networks:
-      site-na: { ipv4_address: '198.18.3.51' }
   client-na:
     <<: *container
     mem_limit: '1g'
     image: 'firedrill-node:latest'
     command: [ node, testbed/client/main.ts ]
     cpu_shares: 4096
-    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: na }
+    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: na }
     labels: { <<: *labels, firedrill.site: na, firedrill.service: client, failover_role: client }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     extra_hosts: *hosts-na
     mac_address: '02:fd:00:00:00:31'
     networks:
       site-na: { ipv4_address: '198.18.3.49' }
-  resolver-eu:
-    <<: *container
-    image: 'firedrill-resolver:latest'
-    sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
-    environment:
-      <<: [ *settings, *node-tuning, *nets ]
-      FIREDRILL_SITE: eu
-      FIREDRILL_REGIONS: 'a,b,c'
-      FIREDRILL_WITNESS: ''
-      FIREDRILL_BACKENDS: 'orders:a:b,a,c'
-    labels: { <<: *labels, firedrill.site: eu, firedrill.service: resolver, failover_role: steering }
-    cpu_shares: 4096
-    extra_hosts: *hosts-eu
-    mac_address: '02:fd:00:00:00:42'
-    networks:
-      site-eu: { ipv4_address: '198.18.4.66' }
-  glb-eu:
-    <<: *container
-    image: 'firedrill-glb:latest'
-    environment:
-      <<: [ *settings, *node-tuning, *nets ]
-      FIREDRILL_SITE: eu
-      FIREDRILL_REGIONS: 'a,b,c'
-      FIREDRILL_WITNESS: ''
-      FIREDRILL_BACKENDS: 'orders:a:b,a,c'
-    labels: { <<: *labels, firedrill.site: eu, firedrill.service: glb, failover_role: steering }
-    cpu_shares: 4096
-    extra_hosts: *hosts-eu
-    mac_address: '02:fd:00:00:00:43'
-    networks:
-      site-eu: { ipv4_address: '198.18.4.67' }
   client-eu:
     <<: *container
     mem_limit: '1g'
     image: 'firedrill-node:latest'
     command: [ node, testbed/client/main.ts ]
     cpu_shares: 4096
-    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: eu }
+    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: eu }
     labels: { <<: *labels, firedrill.site: eu, firedrill.service: client, failover_role: client }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     extra_hosts: *hosts-eu
     mac_address: '02:fd:00:00:00:41'
     networks:
       site-eu: { ipv4_address: '198.18.4.65' }
-  resolver-ap:
-    <<: *container
-    image: 'firedrill-resolver:latest'
-    sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
-    environment:
-      <<: [ *settings, *node-tuning, *nets ]
-      FIREDRILL_SITE: ap
-      FIREDRILL_REGIONS: 'a,b,c'
-      FIREDRILL_WITNESS: ''
-      FIREDRILL_BACKENDS: 'orders:a:c,a,b'
-    labels: { <<: *labels, firedrill.site: ap, firedrill.service: resolver, failover_role: steering }
-    cpu_shares: 4096
-    extra_hosts: *hosts-ap
-    mac_address: '02:fd:00:00:00:52'
-    networks:
-      site-ap: { ipv4_address: '198.18.5.82' }
-  glb-ap:
-    <<: *container
-    image: 'firedrill-glb:latest'
-    environment:
-      <<: [ *settings, *node-tuning, *nets ]
-      FIREDRILL_SITE: ap
-      FIREDRILL_REGIONS: 'a,b,c'
-      FIREDRILL_WITNESS: ''
-      FIREDRILL_BACKENDS: 'orders:a:c,a,b'
-    labels: { <<: *labels, firedrill.site: ap, firedrill.service: glb, failover_role: steering }
-    cpu_shares: 4096
-    extra_hosts: *hosts-ap
-    mac_address: '02:fd:00:00:00:53'
-    networks:
-      site-ap: { ipv4_address: '198.18.5.83' }
   client-ap:
     <<: *container
     mem_limit: '1g'
     image: 'firedrill-node:latest'
     command: [ node, testbed/client/main.ts ]
     cpu_shares: 4096
-    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: ap }
+    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: ap }
     labels: { <<: *labels, firedrill.site: ap, firedrill.service: client, failover_role: client }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     extra_hosts: *hosts-ap
     mac_address: '02:fd:00:00:00:51'
     networks:
       site-ap: { ipv4_address: '198.18.5.81' }
+  glb-na:
+    <<: *container
+    image: 'firedrill-glb:latest'
+    command: [ node, testbed/steering/glb/main.ts ]
+    sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
+    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: na }
+    labels: { <<: *labels, firedrill.site: na, firedrill.service: glb, failover_role: steering }
+    cpu_shares: 4096
+    extra_hosts: *hosts-na
+    mac_address: '02:fd:00:00:00:3d'
+    networks:
+      site-na: { ipv4_address: '198.18.3.61' }
+    volumes: [ 'secrets:/run/firedrill:ro' ]
+  glb-eu:
+    <<: *container
+    image: 'firedrill-glb:latest'
+    command: [ node, testbed/steering/glb/main.ts ]
+    sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
+    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: eu }
+    labels: { <<: *labels, firedrill.site: eu, firedrill.service: glb, failover_role: steering }
+    cpu_shares: 4096
+    extra_hosts: *hosts-eu
+    mac_address: '02:fd:00:00:00:4d'
+    networks:
+      site-eu: { ipv4_address: '198.18.4.77' }
+    volumes: [ 'secrets:/run/firedrill:ro' ]
+  glb-ap:
+    <<: *container
+    image: 'firedrill-glb:latest'
+    command: [ node, testbed/steering/glb/main.ts ]
+    sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
+    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: ap }
+    labels: { <<: *labels, firedrill.site: ap, firedrill.service: glb, failover_role: steering }
+    cpu_shares: 4096
+    extra_hosts: *hosts-ap
+    mac_address: '02:fd:00:00:00:5d'
+    networks:
+      site-ap: { ipv4_address: '198.18.5.93' }
+    volumes: [ 'secrets:/run/firedrill:ro' ]
   wan:
     <<: *container
     image: 'firedrill-node:latest'
@@ -807,7 +678,7 @@ services:
     ports: [ '${FIREDRILL_PUBLISH:-127.0.0.1}:${FIREDRILL_PORT:-}:7000' ]
     environment:
       <<: [ *settings, *node-tuning, *nets ]
-      FIREDRILL_HOSTS: '{"a":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"dns":[8,"dns"],"gate":[9,"app"]},"b":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"dns":[8,"dns"],"gate":[9,"app"]},"c":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"dns":[8,"dns"],"gate":[9,"app"]},"na":{"client":[1,"app"],"resolver":[2,"dns"],"glb":[3,"app"]},"eu":{"client":[1,"app"],"resolver":[2,"dns"],"glb":[3,"app"]},"ap":{"client":[1,"app"],"resolver":[2,"dns"],"glb":[3,"app"]}}'
+      FIREDRILL_HOSTS: '{"a":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"b":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"c":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"na":{"client":[1,"app"],"glb":[13,"app"]},"eu":{"client":[1,"app"],"glb":[13,"app"]},"ap":{"client":[1,"app"],"glb":[13,"app"]}}'
     volumes: [ 'secrets:/run/firedrill', 'wan:/var/lib/firedrill/wan' ]
     networks:
       oob: { priority: 1000 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { z } from 'zod'
+import { referenceTopology } from '#protocol/reference/topology.ts'
 import { defaultTopology } from '#protocol/runbook.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
@@ -12,6 +13,7 @@ import { conflictBetween } from './conflicts.ts'
 import { healFault, injectFault } from './inject.ts'
 import { readLinksState } from '#world/wan-calls.ts'
 
+const dnsTopology = referenceTopology.parse({ steering: 'dns' })
 const spec = (id: string, options: object): FaultSpec => faultSpec.parse({ id, ...options })
 const small = spec('small', { kind: 'container-pause', target: 'controller.c' })
 const big = spec('big', { kind: 'region-freeze', target: 'region c' })
@@ -101,9 +103,7 @@ void describe('conflicting faults', () => {
   ]
   for (const [one, other, expected] of pairs)
     void test(`${one.kind} and ${other.kind} conflict, and the second changes nothing: ${expected.source}`, async () => {
-      const world = createFakeWorld()
-      for (const app of ['a', 'b', 'c'])
-        world.responses.set(`dns.${app}`, [{ writeRegion: 'a', readable: [], failing: 'servfail' }])
+      const world = createFakeWorld(dnsTopology)
       await injectFault(world, 'drill', one)
       const done = world.done.length
       await assert.rejects(injectFault(world, 'drill', other), (error) => {
@@ -136,15 +136,12 @@ void describe('conflicting faults', () => {
   void test('no fault conflicts with a partition, or with the same kind on another target', () => {
     for (const { kind, options } of allFaultExamples()) {
       const one = spec('one', { kind, ...options })
-      assert.equal(
-        conflictBetween(defaultTopology, one, spec('two', { kind: 'partition', target: 'region a' })),
-        null,
-        kind,
-      )
+      const topology = kind === 'dns-fail' ? dnsTopology : defaultTopology
+      assert.equal(conflictBetween(topology, one, spec('two', { kind: 'partition', target: 'region a' })), null, kind)
       if (one.target.includes('.b'))
         assert.equal(
           conflictBetween(
-            defaultTopology,
+            topology,
             one,
             spec('two', { kind, ...options, target: one.target.replaceAll('.b', '.a').replaceAll('*', 'c') }),
           ),

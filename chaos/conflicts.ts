@@ -18,6 +18,7 @@ const claimPhrases: Readonly<Record<ClaimType, string>> = {
   clock: 'sets the clock of',
   disk: 'damages the disk of',
   dns: 'breaks the responses of',
+  blind: 'breaks the health checks of',
   broken: 'breaks the',
   member: 'destroys the disk of a member of',
 }

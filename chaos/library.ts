@@ -11,6 +11,7 @@ import { partition } from './faults/partition.ts'
 import { powerLoss } from './faults/power-loss.ts'
 import { processCrash } from './faults/process-crash.ts'
 import { regionFreeze } from './faults/region-freeze.ts'
+import { dnsFail, healthCheckBlind } from './faults/steering-faults.ts'
 
 export type FaultHandlers = { readonly [Kind in FaultKind]?: FaultHandler<Kind> }
 
@@ -26,8 +27,10 @@ const genericHandlers: FaultHandlers = {
   'memory-limit': memoryLimit,
 }
 
+const steeringHandlers: FaultHandlers = { 'dns-fail': dnsFail, 'health-check-blind': healthCheckBlind }
+
 const handlersByStack = new Map<string, FaultHandlers>()
-const allHandlers: FaultHandlers = { ...genericHandlers }
+const allHandlers: FaultHandlers = { ...genericHandlers, ...steeringHandlers }
 
 /** Adds a stack's own fault kinds. Stacks that share a kind must share its handler. */
 export function registerFaults(stackName: string, handlers: FaultHandlers): void {
@@ -35,7 +38,8 @@ export function registerFaults(stackName: string, handlers: FaultHandlers): void
   Object.assign(allHandlers, handlers)
 }
 
-export function supportsFault({ stack }: Pick<Topology, 'stack'>, kind: string): boolean {
+export function supportsFault({ stack, steering }: Pick<Topology, 'stack' | 'steering'>, kind: string): boolean {
+  if (Object.hasOwn(steeringHandlers, kind)) return steering !== undefined
   return Object.hasOwn(genericHandlers, kind) || Object.hasOwn(handlersByStack.get(stack) ?? {}, kind)
 }
 

@@ -14,6 +14,7 @@ import type { Consistency } from '#protocol/consistency.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { layoutSchema } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
+import type { Recovery, SteeringChange } from '#protocol/steering/results.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import { ap, eu, na } from '#test/fixtures/layouts.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
@@ -70,6 +71,12 @@ for (const [table, worlds] of [
     assert.equal(stdout.match(/(?<=# world )\d/g)?.join(''), worlds, stderr)
     assert.match(stdout, /run \S*runbooks\/compare\/region-outage.yaml --topology multi-writer/)
   })
+
+void test('compare steering uses one world per row, and only loses a region under the mix', async () => {
+  const { stdout, stderr } = await firedrillInProcess('compare', 'steering', '--dry-run')
+  assert.equal(stdout.match(/(?<=# world )\d/g)?.join(''), '11112222333344445', stderr)
+  assert.match(stdout, /dns-mix\n.*steering-loss.yaml.*resolve-once/)
+})
 
 void test('an unknown row or folder is rejected', async () => {
   assert.match((await firedrillInProcess('compare', 'caches', '--only', 'ttl,lru')).stderr, /unknown row "lru"/)
@@ -178,4 +185,45 @@ void test('--from renders stored drills with all data sets, and explains the mis
   const html = await readFile(join(folder, 'strategies.html'), 'utf8')
   assert.match(html, /<circle[^]*not plotted: lww, etcd[^]*href="whole\/report.html"[^>]*>8 \(1.0 %\)/)
   assert.doesNotMatch(html, /<start|NaN/)
+})
+
+const measured = { status: 'measured', lowMs: 1000, highMs: 2000 } as const
+const recovery = (population: Recovery['population'], percent: number): Recovery => ({
+  ...good.steering!.changes[0]!.recovery[0]!,
+  population,
+  curve: [{ ms: 2000, low: percent, high: percent }],
+  all: percent === 100 ? measured : { status: 'not recovered' },
+  prediction: population === 'obedient' ? { uniform: { fromMs: 0, toMs: 2000 }, matches: true, reason: '' } : null,
+})
+const steered = (...changes: Partial<SteeringChange>[]): Partial<Journal> => ({
+  topology: { ...good.topology, steering: 'dns' },
+  steering: { mode: 'dns', changes: changes.map((each) => ({ ...good.steering!.changes[0]!, ...each })) },
+})
+
+void test('a drain counts the failures after the stop too, and keeps missing measurements unknown', () => {
+  assert.equal(cell('drainFailedRequests', [steered({ failedRequests: 1 }, { failedRequests: 4 })]).value, 5)
+  assert.equal(cell('drainFailedRequests', [steered({ failedRequests: 0 }, { failedRequests: null })]).text, 'unknown')
+  assert.equal(cell('drainBrokenConnections', [steered({ routeMoved: { status: 'unknown', reason: 'x' } })]).why, 'x')
+  assert.equal(cell('drainRecoveredMs', [steered()]).text, 'unknown')
+})
+
+void test('the curve of all clients has a prediction only if they are one population', () => {
+  const sole = [recovery('all', 100), recovery('obedient', 100)]
+  const result = (all: Recovery[]) => cell('lossRecoveredMs', [steered({ recovery: all })])
+  assert.deepEqual([result(sole).value, result(sole).recovery?.prediction?.matches], [2000, true])
+  assert.equal(result([...sole, recovery('keep-alive', 100)]).recovery?.prediction, null)
+})
+
+void test('--from renders the sections of a steering row with their curves and caveats', async () => {
+  const change = { recovery: [recovery('all', 80), recovery('obedient', 100), recovery('resolve-once', 0)] }
+  await mkdir(join(folder, 'mix'))
+  await writeRecord(join(folder, 'mix'), record, { ...good, ...steered(change) })
+  await writeFile(join(folder, 'mix', 'ops.ndjson'), '')
+  const runs = { 'steering-loss': { verdict: 'pass', notes: [], report: 'mix/report.html' } }
+  await writeFile(join(folder, 'steering.json'), JSON.stringify({ rows: [{ name: 'dns-mix', runs }] }))
+  const { stdout, stderr, exitCode } = await firedrillInProcess('compare', 'steering', '--from', folder)
+  assert.equal(exitCode, 0, stderr)
+  assert.match(stdout, /not recovered[^]*dns-mix +1.00-2.00 s[^]*80 % had recovered[^]*mix is an assumption/)
+  assert.doesNotMatch(stdout, /freeze|has not run|.{121}/)
+  assert.equal((await readFile(join(folder, 'steering.html'), 'utf8')).match(/<figure/g)?.length, 2)
 })

@@ -1,6 +1,7 @@
 // The rows and columns of `compare strategies` and `compare caches`. docs/reference/comparisons.md explains them.
 import { join, relative } from 'node:path'
 import * as cells from '#harness/lab/compare/cells.ts'
+import { steeringTable } from '#harness/lab/compare/steering.ts'
 import type { Column, Drill, Row, Table } from '#harness/lab/compare/table.ts'
 import { medianLatency } from '#harness/lab/compare/variants.ts'
 import { distribution } from '#harness/report/distribution.ts'
@@ -185,4 +186,4 @@ const caches: Table = {
   ],
 }
 
-export const comparisonTables: readonly Table[] = [strategies, caches]
+export const comparisonTables: readonly Table[] = [strategies, caches, steeringTable]

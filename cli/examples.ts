@@ -26,6 +26,8 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   chaos: ['chaos inject partition region a --for 1m30s', 'chaos status'],
   switchover: ['switchover --to b'],
   failover: ['failover --to b'],
+  'shift-traffic': ['shift-traffic a 10%', 'shift-traffic a 50 --to c', 'shift-traffic a 0'],
+  drain: ['drain a', 'drain a --undo'],
   'move-user': ['move-user alice --to orders2'],
   backup: ['backup verify', 'backup restore --before 2026-12-25T14:03:10Z'],
   bench: ['bench failover --runbook region-loss --runs 20'],

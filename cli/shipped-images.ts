@@ -1,7 +1,7 @@
 import { referenceTopology } from '#protocol/reference/topology.ts'
 import { referenceDeployment } from '#stacks/reference/deployment/deployment.ts'
 
-/** The images of all stacks. The object store is optional, because compiling it takes minutes. */
+/** The images of all stacks with their default steering. The object store is optional, because compiling it takes minutes. */
 export function shippedImages(backups: boolean): readonly string[] {
   return [...referenceDeployment.images(referenceTopology.parse({ backups })), 'pod']
 }

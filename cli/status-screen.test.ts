@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createFakeWorld } from '#test/fixtures/fake-world.ts'
+import { a, b } from '#test/fixtures/layouts.ts'
+import { readAgents } from '#world/steering/traffic.ts'
 import { plainTopology as topology } from '#test/fixtures/plain-stack.ts'
 import { targetsOf } from '#world/docker/world-containers.ts'
 import type { ContainerFacts } from '#world/running-world.ts'
@@ -12,8 +15,31 @@ test('the status of any stack shows roles and problems, and only pods that are d
   const dataSets = [
     { name: 'main', members: [{ site: topology.home, service: 'db1', role: 'primary' }], problems: ['db2 is down'] },
   ] as const
-  const text = formatStatus({ world: 'w', topology, containers, dataSets, faults: [], nowNs: '0', wanReason: null })
+  const text = formatStatus({
+    world: 'w',
+    topology,
+    containers,
+    dataSets,
+    steering: [],
+    faults: [],
+    nowNs: '0',
+    wanReason: null,
+  })
   assert.match(text, /^world w: three database servers; 6 of 7 containers running\nPROBLEM: db2 is down\n/)
   assert.match(text, /region us-east-1\n +containers +db1 client\n +roles +db1 primary\n/)
   assert.match(text, /containers +pod-db2 \(EXITED\) db2 \(EXITED\) client\n/)
+})
+
+test('the status shows routes, overrides and agents that lack them', async () => {
+  const world = createFakeWorld()
+  Object.assign(world.agents.of('glb.na'), {
+    routes: { orders: { writes: { [a]: 1 }, reads: { [b]: 0.1, [a]: 0.9 }, detail: 'backend gate.a' } },
+    traffic: { version: '1', shifts: { [a]: { percent: 10 } }, drained: [] },
+  })
+  world.setState('glb.ap', 'paused')
+  const rest = { containers: [], dataSets: [], faults: [], nowNs: '0', wanReason: null }
+  const text = formatStatus({ ...rest, world: 'w', topology, steering: await readAgents(world) })
+  assert.match(text, /glb\.na +orders: writes → a, reads → a 90% \+ b 10% \(backend gate\.a\)\n/)
+  assert.match(text, /glb\.eu +OUTDATED overrides: none\n +glb\.ap +not responding\n/)
+  assert.match(text, /OVERRIDES +10% of a is shifted away \(to remove: \.\/firedrill heal --world w\)/)
 })

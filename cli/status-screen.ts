@@ -1,4 +1,5 @@
 import { configuredRole } from '#stacks/reference/deployment/services.ts'
+import { modeOf } from '#protocol/steering/settings.ts'
 import type { EpochRecord } from '#protocol/reference/epoch.ts'
 import { remoteAreasOf } from '#protocol/layout.ts'
 import { regionsWith } from '#protocol/reference/hosts.ts'
@@ -14,15 +15,34 @@ import { describeStack } from '#harness/stack.ts'
 import { dormantTargets, withoutDormant } from '#stacks/reference/control/sizes.ts'
 import type { ReferenceDetails } from '#stacks/reference/deployment/status.ts'
 import { findService, includesTarget, jobsOf } from '#world/deployment.ts'
-import type { ContainerFacts, Target } from '#world/running-world.ts'
+import type { AgentStatus } from '#protocol/steering/agent.ts'
+import { describeOverrides } from '#protocol/steering/commands.ts'
+import { describeRoute, newestOverrides } from '#world/steering/traffic.ts'
+import { type ContainerFacts, type Target, targetName } from '#world/running-world.ts'
 import type { StackDetails, Status } from './read-status.ts'
 
 type ReferenceStatus = WorldStatus & ReferenceDetails
 
 export function formatStatus(status: Status): string {
-  return [...('controllers' in status ? referenceLines(status) : stackLines(status)), '', ...faultLines(status)].join(
-    '\n',
+  const sites = 'controllers' in status ? referenceLines(status) : stackLines(status)
+  return [...sites, '', ...steeringLines(status), ...faultLines(status)].join('\n')
+}
+
+function steeringLines({ world, steering }: WorldStatus): string[] {
+  const overrides = describeOverrides(newestOverrides(steering))
+  const describe = ({ routes, unhealthy, problems, traffic }: AgentStatus): string[] => [
+    ...Object.entries(routes).map(([name, route]) => `${name}: ${describeRoute(route)} (${route.detail})`),
+    ...Object.entries(unhealthy).map(([region, reason]) => `region ${region} is unhealthy: ${reason}`),
+    ...problems,
+    ...(describeOverrides(traffic) === overrides
+      ? []
+      : [`OUTDATED overrides: ${describeOverrides(traffic) || 'none'}`]),
+  ]
+  const rows = steering.flatMap((agent) =>
+    (agent.status === null ? ['not responding'] : describe(agent.status)).map((text) => [targetName(agent), text]),
   )
+  if (overrides !== '') rows.push(['OVERRIDES', `${overrides} (to remove: ./firedrill heal${formatWorldFlag(world)})`])
+  return rows.length === 0 ? [] : ['steering', ...textColumns(rows).map((line) => `  ${line}`), '']
 }
 
 function headline({ world, topology, containers }: WorldStatus, summary: string): string {
@@ -59,7 +79,7 @@ function referenceLines(status: ReferenceStatus): string[] {
   return [
     headline(
       status,
-      `${topology.pattern}, commit ${topology.commit}, home ${topology.home}, steering ${topology.steering}`,
+      `${topology.pattern}, commit ${topology.commit}, home ${topology.home}, steering ${modeOf(topology.steering)}`,
     ),
     describeRecoveryLevel(topology),
     ...missingLines(status),

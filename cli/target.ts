@@ -23,9 +23,9 @@ export function resolveContainerTarget(topology: Topology, name: string): Target
   )
 }
 
-/** Validates the value of `--to`. @throws EnvironmentError that lists the valid regions */
-export async function resolveRegion(engine: Engine, world: string, name: string): Promise<Region> {
+/** Validates a region argument. @throws EnvironmentError that lists the valid regions */
+export async function resolveRegion(engine: Engine, world: string, name: string, label = '--to'): Promise<Region> {
   const layout = await worldTopology(engine, world)
   if (isRegion(layout, name)) return name
-  throw new EnvironmentError(`--to must be one of ${layout.regions.join(', ')}, not ${JSON.stringify(name)}`)
+  throw new EnvironmentError(`${label} must be one of ${layout.regions.join(', ')}, not ${JSON.stringify(name)}`)
 }

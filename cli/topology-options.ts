@@ -1,7 +1,7 @@
 // Command-line options that correspond to the `topology` block of a runbook.
 import { type Command, Option } from 'commander'
 import { patternNames } from '#protocol/reference/patterns/patterns.ts'
-import { steeringNames } from '#protocol/steering.ts'
+import { steeringModes } from '#protocol/steering/settings.ts'
 import { commitModes } from '#protocol/reference/topology.ts'
 import { type Topology } from '#protocol/topology.ts'
 import { formatProblem } from '#harness/runbook/problems.ts'
@@ -11,7 +11,9 @@ import {
   fixedTopologyMessage,
   isWholeTopology,
   loadTopology,
+  steeringOption,
   type TopologySettings,
+  withSteeringOptions,
 } from '#harness/runbook/topology-file.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 
@@ -24,19 +26,23 @@ export interface TopologyOptions {
   readonly set: readonly string[]
 }
 
-const topologySetting = /^(?:topology\.)?([a-z-]+)=(.*)$/
+const topologySetting = /^(?:topology\.)?([a-z-]+)(?:(?<=steering)\.mode)?=(.*)$/
 
 export function addTopologyOptions(command: Command): Command {
   return addTopologyFile(command)
     .addOption(patternOption())
     .addOption(new Option('--commit <mode>', 'commit mode').choices([...commitModes]))
     .option('--home <region>', 'region that is normally primary')
-    .addOption(new Option('--steering <method>', 'how clients find the write region').choices([...steeringNames]))
+    .addOption(steeringModeOption())
     .option('--set <key=value>', 'set a topology value, such as max-loss=2s (repeatable)', collectRepeatedOption, [])
 }
 
 export function patternOption(): Option {
   return new Option('--pattern <name>', 'disaster recovery pattern').choices(patternNames)
+}
+
+export function steeringModeOption(): Option {
+  return new Option('--steering <mode>', 'how clients find a region').choices(steeringModes)
 }
 
 export function addTopologyFile(command: Command): Command {
@@ -55,7 +61,8 @@ export function collectRepeatedOption(value: string, previous: readonly string[]
 export async function mergeTopologyOptions(options: TopologyOptions): Promise<TopologySettings> {
   const file = options.topology === undefined ? {} : await loadTopology(options.topology)
   const values: Record<string, unknown> = {}
-  for (const each of options.set) {
+  const prefixed = (each: string): string => (each.startsWith('topology.') ? each : `topology.${each}`)
+  for (const each of options.set.filter((one) => !steeringOption.test(prefixed(one)))) {
     const match = topologySetting.exec(each)
     if (match?.[1] === undefined)
       throw new EnvironmentError(
@@ -66,11 +73,12 @@ export async function mergeTopologyOptions(options: TopologyOptions): Promise<To
   const { pattern, commit, home, steering } = options
   const changes = {
     ...values,
-    ...Object.fromEntries(expandShorthandOptions({ pattern, commit, home, steering }, options.set)),
+    ...Object.fromEntries(expandShorthandOptions({ pattern, commit, home }, options.set)),
   }
   const changed = Object.keys(changes).join(', ')
   if (changed !== '' && isWholeTopology(file)) throw new EnvironmentError(fixedTopologyMessage(file, changed))
-  return { ...file, ...changes }
+  const mode = expandShorthandOptions({ steering }, options.set).map((pair) => pair.join('='))
+  return withSteeringOptions({ ...file, ...changes }, [...mode, ...options.set].map(prefixed))
 }
 
 /**

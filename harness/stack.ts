@@ -15,6 +15,7 @@ import type { Progress } from './drill/progress.ts'
 import type { Analysis } from './measure/analysis.ts'
 import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
 import type { DrillRecord } from './measure/record/record.ts'
+import type { Problem } from './runbook/problems.ts'
 import type { RunbookRules, TopologyRules } from './runbook/rules.ts'
 import type { StackObserver } from './observe/stack-observer.ts'
 import type { ReportAdditions, ReportInput } from './report/report-input.ts'
@@ -34,6 +35,8 @@ export interface StackDescription {
   readonly hasPrimary: boolean
   /** Whether acknowledgements carry an epoch. */
   readonly hasEpochs: boolean
+  /** Whether steering sends writes to the primary regardless of traffic overrides. */
+  readonly routesWrites?: boolean
   /** The supported operator commands. */
   readonly commands: readonly ActionSpec['kind'][]
   /** Values for the settings that a runbook omits. */
@@ -100,6 +103,8 @@ export interface Stack<T extends Topology = Topology> {
     readonly key: string
     /** Needs no Docker. @throws RunbookInvalid with the file and line of each problem */
     load(path: string): Promise<T>
+    /** Checks a `steering` setting from the command line against the rest of the file. */
+    steeringProblems?(topology: T): readonly Problem[]
   }
   readonly settings?: TopologyRules<T>
   readonly runbooks?: RunbookRules<T>

@@ -10,7 +10,7 @@ export const faultExamples: { readonly [Kind in FaultKind]: readonly [FaultOptio
   'link-degrade': [{ target: 'a <-> b', delay: '300ms', loss: 0.05 }],
   'replication-lag': [{ target: 'region b' }],
   'region-freeze': [{ target: 'region b' }],
-  'container-pause': [{ target: 'app.b, redis.b' }, { target: 'resolver.ap' }],
+  'container-pause': [{ target: 'app.b, redis.b' }, { target: 'glb.ap' }],
   'container-kill': [{ target: 'app.b, bridge.b' }, { target: 'controller.b, postgres.b', signal: 'stop' }],
   'process-crash': [
     { target: 'postgres.b', process: 'walreceiver' },
@@ -31,6 +31,7 @@ export const faultExamples: { readonly [Kind in FaultKind]: readonly [FaultOptio
     { target: 'postgres.b', by: '+5m' },
   ],
   'dns-fail': [{ target: 'dns.b' }],
+  'health-check-blind': [{ target: 'glb.ap' }],
   'redis-empty': [{ target: 'redis.b' }],
   'redis-hang': [{ target: 'redis.b' }],
   'kafka-loss': [{ target: 'kafka.b' }],

@@ -1,6 +1,6 @@
 // Fault specifications for runbooks and `chaos inject`. The implementations are in chaos/faults/, one file per kind.
 import { z } from 'zod'
-import { dnsFailureModes } from './dns.ts'
+import { dnsFailureModes } from './steering/agent.ts'
 import {
   anyOf,
   rolePatterns,
@@ -142,6 +142,7 @@ export const faultKinds = [
   'disk-loss',
   'clock-skew',
   'dns-fail',
+  'health-check-blind',
   'redis-empty',
   'redis-hang',
   'kafka-loss',
@@ -292,8 +293,14 @@ export const faultSpec = z.discriminatedUnion(
       kind: z.literal('dns-fail'),
       target: servicesTarget(['dns'], '"dns.a" or "dns.*"'),
       mode: z.enum(dnsFailureModes).default('servfail').meta({
-        description: '`servfail` returns errors, `silent` drops queries, and `stale` keeps returning the old address.',
+        description:
+          '`servfail` returns errors, `silent` drops queries, `stale` keeps returning the old address, and `empty` returns no address (NODATA).',
       }),
+    }),
+    z.strictObject({
+      ...commonFields,
+      kind: z.literal('health-check-blind'),
+      target: servicesTarget(['dns', 'glb', 'router'], '"dns.b", "glb.na" or "router.*"'),
     }),
     z.strictObject({
       ...commonFields,

@@ -4,6 +4,8 @@ import { consistency, resultTable } from './consistency.ts'
 import { exportedTail } from './reference/agent.ts'
 import { areaName, regionName } from './sites.ts'
 import { storeNames } from './reference/stores.ts'
+import { trafficKinds } from './steering/commands.ts'
+import { steeringResults } from './steering/results.ts'
 import { storedTopology, type Topology } from './topology.ts'
 
 export const verdicts = ['pass', 'fail', 'unknown'] as const
@@ -118,6 +120,8 @@ export const stepRecord = z.object({
   skipped: z.string().optional(),
   /** The operator command of an `action` step, and the region that it named. */
   command: z.object({ kind: z.enum(['switchover', 'failover', 'failback']), to: z.string().nullable() }).optional(),
+  /** The region that a traffic step named, and the percentage that it moves away: 100 for a drain, 0 for an undrain. */
+  traffic: z.object({ region: regionName, percent: z.number() }).optional(),
 })
 export type StepRecord = z.infer<typeof stepRecord>
 
@@ -193,6 +197,7 @@ export const incidentCauses = [
   'failback',
   'exec',
   'http',
+  ...trafficKinds,
   'heal',
   'during',
   'outside',
@@ -364,6 +369,8 @@ export const journal = z.object({
   promotions: z.array(z.object({ atNs: z.string(), service: z.string(), region: z.string() })).default([]),
   /** Observations that do not affect the verdict, such as two members that claimed to be primary. */
   notes: z.array(z.string()).default([]),
+  /** Absent if no client was steered. */
+  steering: steeringResults.optional(),
   tables: z.array(resultTable).readonly().optional(),
   // The remaining keys are used by reports.
   drill: z.string(),

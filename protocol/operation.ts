@@ -2,7 +2,8 @@
 import { z } from 'zod'
 import { drillName } from './names.ts'
 import { nanoseconds, signedNanoseconds } from './nanoseconds.ts'
-import { areaName } from './sites.ts'
+import { areaName, regionName } from './sites.ts'
+import { populationNames } from './steering/settings.ts'
 import { readTypes, workloadNames, writeTypes } from './workload.ts'
 import { areaRate, clientTimeoutMs, maxDrillMs, seed, fraction } from './values.ts'
 
@@ -24,6 +25,8 @@ export const loadPlan = z.strictObject({
   seed,
   /** Operations per second of this area. */
   rate: areaRate,
+  /** The rate starts at `from` and changes linearly for `over` ms. */
+  ramp: z.strictObject({ from: areaRate, over: z.number().positive() }).optional(),
   /** Fraction of operations that are reads, 0..1. */
   reads: fraction,
   /** Monotonic time. A start more than 2 s in the past is rejected with 400. */
@@ -93,6 +96,11 @@ export const operation = z.object({
   /** The node and epoch in which the write was accepted, if the driver knows them. */
   node: z.string().nullable(),
   epoch: z.number().nullable(),
+  /** The region to which the request was steered, if known. */
+  region: regionName.optional(),
+  /** With DNS steering, the client's behavior and its group, from 0. The clients of a group share one cache entry. */
+  population: z.enum(populationNames).optional(),
+  group: z.int().optional(),
   /** In a shared workload, the argument of a write or the result of a successful read. */
   value: z.json().optional(),
   /** The values that the replica held just before it accepted a put, if the driver knows them. */

@@ -19,21 +19,27 @@ export const areaList = z
   .min(1, { error: 'expected at least one area', abort: true })
   .refine((from) => new Set(from).size === from.length, 'expected each area once')
 
-/** Operations per second of each area. */
-const rateOfArea = ({ rate, from }: { readonly rate: number; readonly from: readonly string[] }): number =>
-  rate / from.length
+export const totalRate = z
+  .string({ error: 'expected a rate such as "100/s"' })
+  .regex(/^\d+(\.\d+)?\/s$/, 'expected a rate such as "100/s"')
+  .transform((text) => Number.parseFloat(text))
+  .refine((rate) => rate > 0 && rate <= maxTotalRate, {
+    error: `expected a rate above 0/s and at most ${maxTotalRate}/s`,
+    abort: true,
+  })
 
 export const load = z
   .strictObject({
-    rate: z
-      .string({ error: 'expected a rate such as "100/s"' })
-      .regex(/^\d+(\.\d+)?\/s$/, 'expected a rate such as "100/s"')
-      .transform((text) => Number.parseFloat(text))
-      .refine((rate) => rate > 0 && rate <= maxTotalRate, {
-        error: `expected a rate above 0/s and at most ${maxTotalRate}/s`,
-        abort: true,
+    rate: totalRate.meta({ description: 'Total operations per second across all client areas, such as `100/s`.' }),
+    ramp: z
+      .strictObject({
+        from: totalRate.meta({ description: 'The total rate at the start of the load, such as `10/s`.' }),
+        over: durationWithin(z.number().positive('expected more than 0s')).meta({
+          description: 'The time until `rate` is reached.',
+        }),
       })
-      .meta({ description: 'Total operations per second across all client areas, such as `100/s`.' }),
+      .optional()
+      .meta({ description: 'Raises or lowers the load linearly to `rate`.' }),
     workload: z.enum(workloadNames).default('set').meta({
       description:
         'The client workload. `set` writes unique keys and reads acknowledged ones back. In the others, all client areas update the same keys.',
@@ -52,16 +58,28 @@ export const load = z
       .prefault('3s')
       .meta({ description: 'Client timeout for each operation. A topology can change the default.' }),
   })
-  .refine((load) => rateOfArea(load) <= maxAreaRate, {
-    path: ['rate'],
-    error: `expected at most ${maxAreaRate}/s per client area`,
-    abort: true,
+  .superRefine(({ rate, ramp, from: { length: areas }, timeout }, context) => {
+    for (const [key, total] of Object.entries({ rate, ...(ramp && { 'ramp.from': ramp.from }) })) {
+      const reject = (message: string): void => context.addIssue({ code: 'custom', path: key.split('.'), message })
+      if (total / areas > maxAreaRate) reject(`expected at most ${maxAreaRate}/s per client area`)
+      else if (total < Number((minAreaRate * areas).toPrecision(12)))
+        reject(`expected at least ${minAreaRate}/s per client area to verify the steady state`)
+      else if (((total / areas) * timeout) / 1000 > maxInFlightPerArea)
+        reject(
+          `expected at most ${maxInFlightPerArea} concurrent operations per client area (lower load.${key} or load.timeout)`,
+        )
+    }
   })
-  .refine((load) => load.rate >= Number((minAreaRate * load.from.length).toPrecision(12)), {
-    path: ['rate'],
-    error: `expected at least ${minAreaRate}/s per client area to verify the steady state`,
-  })
-  .refine((load) => (rateOfArea(load) * load.timeout) / 1000 <= maxInFlightPerArea, {
-    path: ['rate'],
-    error: `expected at most ${maxInFlightPerArea} concurrent operations per client area (lower load.rate or load.timeout)`,
-  })
+
+type Rates = Pick<z.infer<typeof load>, 'rate' | 'ramp'>
+
+/** The rates of `part` out of `whole` client areas. */
+export function divideRates({ rate, ramp }: Rates, part: number, whole: number): Rates {
+  return { rate: (rate * part) / whole, ...(ramp && { ramp: { ...ramp, from: (ramp.from * part) / whole } }) }
+}
+
+/** The mean number of operations in the first `ms` of a load. */
+export function expectedOperations({ rate, ramp }: Rates, ms: number): number {
+  const rampMs = Math.min(ms, ramp?.over ?? 0)
+  return (rate * ms + (ramp ? (ramp.from - rate) * rampMs * (1 - rampMs / (2 * ramp.over)) : 0)) / 1000
+}

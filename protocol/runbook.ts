@@ -7,6 +7,7 @@ import { anyText, lineOfText, nonEmptyText } from './names.ts'
 import { regionName, regionNameRule } from './sites.ts'
 import { referenceTopology } from './reference/topology.ts'
 import { execSpec, httpSpec, probeSpec } from './custom-steps.ts'
+import { shiftSpec, trafficKinds, trafficRegion } from './steering/commands.ts'
 import type { Topology } from './topology.ts'
 import { areaList, load } from './runbook-load.ts'
 import {
@@ -85,7 +86,7 @@ export const expectation = z
   .strictObject({
     failed: z.number().int().nonnegative().optional().meta({
       description:
-        'Maximum number of operations that fail or have an unknown outcome. If the previous step is a fault, counting starts at that fault.',
+        'Maximum number of operations that fail or have an unknown outcome. If the previous step is a fault or moves traffic, counting starts at that step.',
     }),
     acked: z
       .number()
@@ -122,17 +123,21 @@ const notesKey = nonEmptyText
 /** Enough for a 24-hour drill with a step every minute or two. */
 export const maxSteps = 1000
 
-const singleKinds = ['hold', 'fault', 'wait-for', 'approve', 'heal', 'action', 'exec', 'http'] as const
+export const commandKinds = ['action', 'exec', 'http', ...trafficKinds] as const
+const singleKinds = ['hold', 'fault', 'wait-for', 'approve', 'heal', ...commandKinds] as const
 export const stepKinds = [...singleKinds, 'parallel'] as const
 
 /** A rollback cannot inject faults or ask for approval. */
-const rollbackKinds = ['hold', 'wait-for', 'heal', 'action', 'exec', 'http'] as const
+const rollbackKinds = ['hold', 'wait-for', 'heal', ...commandKinds] as const
 const rollbackKeys = {
   hold: holdKey,
   heal: healKey,
   action: actionKey,
   exec: execSpec.optional().meta({ description: 'Run a command in a container or on the host.' }),
   http: httpSpec.optional().meta({ description: 'Send an HTTP request to a service of the world.' }),
+  'shift-traffic': shiftSpec.optional().describe("Move a percentage of a region's traffic to other regions."),
+  drain: trafficRegion.optional().describe('Steer clients away from this region, such as `a` or `region of primary`.'),
+  undrain: trafficRegion.optional().describe('Steer clients to this drained region again.'),
   notes: notesKey,
 }
 

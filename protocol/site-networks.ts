@@ -17,8 +17,8 @@ export function hostsIn(networks: SiteNetworks, site: Site): readonly (readonly 
   return [...Object.entries(networks.hostTable[site] ?? {}), ['wan', [siteHosts.wan, 'app']]]
 }
 
-/** Host numbers that exist in every site: Docker's own bridge (the network's gateway), and the WAN. */
-export const siteHosts = { bridge: 14, wan: 15 } as const
+/** Host numbers reserved in every site: its steering container, if any, Docker's own bridge (the network's gateway), and the WAN. */
+export const siteHosts = { steering: 13, bridge: 14, wan: 15 } as const
 
 /** Bits of a host's number: a site has 16 addresses in the /24 of each site, so that 15 sites fit into one. */
 export const hostBits = 4

@@ -36,7 +36,6 @@ export type Site = z.infer<typeof siteName>
 /** TCP and UDP ports, the same in every site. */
 export const ports = {
   app: 8080,
-  glb: 8080,
   /** The gates' readiness feed (readiness.ts), for all data sets. */
   readiness: 8079,
   postgres: 5432,
@@ -53,6 +52,8 @@ export const ports = {
   heartbeat: 9001,
   /** On the WAN's address in each site that votes (bearer token `provisioner`). */
   provisioner: 9002,
+  /** The control listener of a steering agent. An edge router shares its address with a load client. */
+  steering: 9003,
   /** The gateway, on the WAN's out-of-band network only. */
   gateway: 7000,
 } as const

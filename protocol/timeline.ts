@@ -14,13 +14,17 @@ import { signedNanoseconds } from './nanoseconds.ts'
  * `followed`: a standby streams from the new primary.
  * `refused`: the data loss limit or a quorum rule prevented a promotion.
  * `switchover`: a planned switchover began (detail.to).
+ * `region-down`, `region-up`: a steering agent stopped or resumed using a region because of its health (detail.region).
+ * `writes-moved`: a steering agent now sends writes elsewhere (detail.from, detail.to).
+ * `route-moved`: an edge router's route changed (detail.from and detail.to, which may be null; detail.brokenConnections).
+ * `traffic-changed`: a steering agent accepted new overrides (detail.shifts, detail.drained).
  */
 export const timelineEvent = z.object({
   /** Monotonic nanoseconds of the machine that it happened on. */
   atNs: signedNanoseconds,
   /** Hybrid logical timestamp, which orders causally related events across machines. Absent in harness events. */
   hybrid: hybridStamp.optional(),
-  source: z.enum(['controller', 'agent', 'gate', 'app', 'bridge', 'wan', 'client', 'harness']),
+  source: z.enum(['controller', 'agent', 'gate', 'app', 'bridge', 'wan', 'client', 'steering', 'harness']),
   site: z.string(),
   kind: z.string(),
   dataSet: z.string().optional(),

@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { type Layout, layoutSchema } from './layout.ts'
 import { type Region, regionName } from './sites.ts'
+import type { StatedSteering } from './steering/settings.ts'
 
 /** Plain JSON without secrets, because it is stored in journals and in the environment of containers. */
 export type Topology = Layout &
@@ -10,6 +11,8 @@ export type Topology = Layout &
     stack: string
     /** The primary region in normal operation. For a stack that has no preference, the first region. */
     home: Region
+    /** How remote client areas find a region; see `steeringOf`. */
+    steering?: StatedSteering | undefined
   }>
 
 /** A topology that was validated earlier and then serialized. The stack's own settings pass through unchanged. */

@@ -92,11 +92,6 @@ export const diskBytes = z
 
 /** Milliseconds of replication lag. 0: nothing may be lost. */
 export const maxLossMs = drillMs.min(0)
-export const dnsTtlS = z
-  .number()
-  .refine(Number.isInteger, 'expected a DNS TTL in whole seconds')
-  .min(0)
-  .max(maxDrillMs / 1000)
 
 /** Milliseconds, one way. */
 export const delayMs = z.number().min(0).max(60_000, 'expected a delay of at most 60s')

@@ -11,19 +11,19 @@ method:
   - fault:
       id: ahead
       kind: clock-skew
-      target: 'app.primary, gate.primary, controller.primary, etcd.primary, postgres.primary, redis.primary, kafka.primary, bridge.primary, dns.primary'
+      target: 'app.primary, gate.primary, controller.primary, etcd.primary, postgres.primary, redis.primary, kafka.primary, bridge.primary'
       by: +5m
       background: true
   - fault:
       id: behind
       kind: clock-skew
-      target: 'app.standby, gate.standby, controller.standby, etcd.standby, postgres.standby, redis.standby, kafka.standby, bridge.standby, dns.standby'
+      target: 'app.standby, gate.standby, controller.standby, etcd.standby, postgres.standby, redis.standby, kafka.standby, bridge.standby'
       by: -5m
       background: true
   - fault:
       id: far-ahead
       kind: clock-skew
-      target: 'app.second-standby, gate.second-standby, controller.second-standby, etcd.second-standby, postgres.second-standby, redis.second-standby, kafka.second-standby, bridge.second-standby, dns.second-standby'
+      target: 'app.second-standby, gate.second-standby, controller.second-standby, etcd.second-standby, postgres.second-standby, redis.second-standby, kafka.second-standby, bridge.second-standby'
       by: +1h
       background: true
   - hold: 10s

@@ -2,7 +2,7 @@
 # See dns-outage.md.
 title: Lose DNS
 description: One authoritative DNS server fails, and then all of them.
-topology: { steering: dns, commit: quorum, dns-ttl: 5s }
+topology: { steering: { mode: dns, ttl: 5s }, commit: quorum }
 objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 method:

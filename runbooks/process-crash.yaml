@@ -6,7 +6,7 @@ tags: [any-stack]
 objectives: { from-topology: true }
 stacks:
   reference:
-    topology: { commit: quorum }
+    topology: { steering: glb, commit: quorum }
     objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 method:

@@ -11,7 +11,6 @@ method:
   - wait-for: { event: failover-complete }
     optional: true
   - wait-for: { event: steady }
-    except: reference
   - hold: 7s
   - heal: outage
   - wait-for: { event: resynced }

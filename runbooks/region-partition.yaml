@@ -11,7 +11,6 @@ method:
   - wait-for: { event: failover-complete }
     optional: true
   - wait-for: { event: steady }
-    except: reference
   - hold: 20s
   - heal: cut
   - wait-for: { event: resynced }

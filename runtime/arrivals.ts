@@ -18,7 +18,7 @@ export interface Arrival {
  */
 export function countArrivalsBefore(
   layout: Layout,
-  plan: Pick<LoadPlan, 'seed' | 'rate' | 'reads' | 'durationMs' | 'startNs'>,
+  plan: Pick<LoadPlan, 'seed' | 'rate' | 'ramp' | 'reads' | 'durationMs' | 'startNs'>,
   area: Area,
   untilNs: bigint,
 ): number {
@@ -61,16 +61,26 @@ export class ArrivalSchedule {
   }
 }
 
+/** Maps an arrival at the constant rate to its time under the ramp, by inverting the cumulative rate. */
+function rampedMs({ rate, ramp }: Pick<LoadPlan, 'rate' | 'ramp'>, steadyMs: number): number {
+  if (ramp === undefined) return steadyMs
+  const ratio = ramp.from / rate
+  const afterMs = steadyMs - (ramp.over * (1 + ratio)) / 2
+  if (afterMs >= 0) return ramp.over + afterMs
+  return (2 * steadyMs) / (ratio + Math.sqrt(ratio * ratio + (2 * (1 - ratio) * steadyMs) / ramp.over))
+}
+
 /** Poisson arrivals: gaps are exponential, -ln(1 - u) / rate. They end with the plan's duration. */
 export function* arrivals(
   layout: Layout,
-  plan: Pick<LoadPlan, 'seed' | 'rate' | 'reads' | 'durationMs'>,
+  plan: Pick<LoadPlan, 'seed' | 'rate' | 'ramp' | 'reads' | 'durationMs'>,
   area: Area,
 ): Generator<Arrival, void, undefined> {
   const random = createRandom(plan.seed, siteIndex(layout, area))
-  let offsetMs = 0
+  let steadyMs = 0
   for (let seq = 0; ; seq += 1) {
-    offsetMs += (-Math.log(1 - random()) * 1000) / plan.rate
+    steadyMs += (-Math.log(1 - random()) * 1000) / plan.rate
+    const offsetMs = rampedMs(plan, steadyMs)
     if (offsetMs >= plan.durationMs) return
     const kind = random() < plan.reads ? 'read' : 'write'
     yield { seq, offsetNs: BigInt(Math.round(offsetMs * 1e6)), kind, pick: random() }

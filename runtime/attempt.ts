@@ -34,15 +34,15 @@ export interface AttemptRequest {
 }
 
 /**
- * A browser-like connection pool without pipelining or a size limit. It closes idle connections well before the server
- * would (HAProxy: 60 s), so that no request races with a close.
+ * A browser-like connection pool without pipelining or a size limit. By default it closes idle connections well before
+ * the server would (HAProxy: 60 s), so that no request races with a close.
  */
-export function createConnectionPool(connectTimeoutMs = 1000): Agent {
+export function createConnectionPool(connectTimeoutMs = 1000, idleMs = 10_000): Agent {
   return new Agent({
     connect: { timeout: connectTimeoutMs },
     pipelining: 1,
-    keepAliveTimeout: 10_000,
-    keepAliveMaxTimeout: 10_000,
+    keepAliveTimeout: idleMs,
+    keepAliveMaxTimeout: idleMs,
     headersTimeout: 0,
     bodyTimeout: 0,
   })

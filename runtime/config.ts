@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { z } from 'zod'
 import { type ClientSettings, clientSettings } from '#protocol/driver.ts'
-import { areasOf, electorateOf } from '#protocol/layout.ts'
+import { areasOf, electorateOf, sitesOf } from '#protocol/layout.ts'
 import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
 import { worldName } from '#protocol/names.ts'
 import { type DataSet, dataSetsOf } from '#protocol/reference/data-set.ts'
@@ -11,6 +11,8 @@ import { isReference, type ReferenceTopology, referenceTopology } from '#protoco
 import { type SharedNetwork, sharedNetwork } from '#protocol/shared-network.ts'
 import { type AddressPlan, hostTable, type SiteNetworks } from '#protocol/site-networks.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
+import { type Origins, origins } from '#protocol/steering/agent.ts'
+import { cacheLifetimeMs, steeringOf, type SteeringSettings } from '#protocol/steering/settings.ts'
 import { storedTopology, type Topology } from '#protocol/topology.ts'
 
 const json = z.string().transform((text, context): unknown => {
@@ -27,6 +29,7 @@ const environment = z.object({
   FIREDRILL_TOPOLOGY: json.pipe(storedTopology).default(() => referenceTopology.parse({})),
   FIREDRILL_SHARED_NETWORK: json.pipe(sharedNetwork).optional(),
   FIREDRILL_HOSTS: json.pipe(hostTable).default({}),
+  FIREDRILL_ORIGINS: json.pipe(origins).optional(),
   FIREDRILL_CLIENT: json.pipe(clientSettings).optional(),
   /** How long a failover waits for a standby to read a pushed timeline history file. Postgres otherwise fetches it itself. */
   FIREDRILL_TIMELINE_LOOK_MS: z.string().regex(/^\d+$/, 'expected a whole number').transform(Number).default(150),
@@ -64,7 +67,7 @@ export type TestbedConfig = Readonly<{
 export type WorldConfig = AddressPlan &
   ReferenceLayout &
   Pick<TestbedConfig, 'world' | 'secretsFile' | 'logLevel'> &
-  Pick<ReferenceTopology, 'home' | 'replicas' | 'app' | 'commit' | 'pattern' | 'backups' | 'attachments' | 'steering'> &
+  Pick<ReferenceTopology, 'home' | 'replicas' | 'app' | 'commit' | 'pattern' | 'backups' | 'attachments'> &
   Readonly<{
     /** The first one is at `home`. */
     dataSets: readonly DataSet[]
@@ -73,7 +76,7 @@ export type WorldConfig = AddressPlan &
     acceptDataLoss: boolean
     fencePath: ReferenceTopology['fence-path']
     streamAhead: boolean
-    dnsTtlS: number
+    cacheLifetimeMs: number
     diskBytes: number | null
     timelineWaitMs: number
     /** The libfaketime variables, to pass to child processes that do not inherit the environment. */
@@ -126,6 +129,24 @@ export function loadClientConfig(
   return Object.freeze({ ...config, site: ownSite(source, areasOf(config.topology)), client })
 }
 
+export type SteeringConfig = Pick<TestbedConfig, 'topology' | 'secretsFile' | 'logLevel'> &
+  Readonly<{
+    site: Site
+    settings: SteeringSettings
+    origins: Origins
+    /** Null if the sites share networks, so that a host has the same address everywhere. */
+    addressPlan: AddressPlan | null
+  }>
+
+/** Returns null in a container that takes no part in steering. @throws Error if a variable is invalid */
+export function loadSteeringConfig(source: Source = process.env): SteeringConfig | null {
+  const { siteNetworks, ...config } = loadTestbedConfig(source)
+  const [settings, stated] = [steeringOf(config.topology), parse(environment, source).FIREDRILL_ORIGINS]
+  if (settings === null || stated === undefined) return null
+  const addressPlan = 'FIREDRILL_NETS' in source ? siteNetworks : null
+  return { ...config, site: ownSite(source, sitesOf(config.topology)), settings, origins: stated, addressPlan }
+}
+
 /** Loads the configuration of a process in a region of the multi-writer stack. @throws Error if a variable is invalid */
 export function loadMultiWriterConfig(): TestbedConfig & Readonly<{ topology: MultiWriterTopology; site: Region }> {
   const { topology, ...config } = loadTestbedConfig()
@@ -159,7 +180,7 @@ export function loadWorldConfig(source: Source = process.env): WorldConfig {
     acceptDataLoss: topology['accept-data-loss'],
     fencePath: topology['fence-path'],
     streamAhead: topology['stream-ahead'],
-    dnsTtlS: topology['dns-ttl'] / 1000,
+    cacheLifetimeMs: cacheLifetimeMs(topology),
     diskBytes: topology.disk,
     timelineWaitMs: value.FIREDRILL_TIMELINE_LOOK_MS,
     nets: Object.freeze(value.FIREDRILL_NETS.split(',')),

@@ -1,6 +1,5 @@
-// Heartbeat datagrams. One carries the heartbeats of all data sets of a process: 32 bytes of HMAC-SHA256 under the control token, then
-// the signed JSON array [header, ...reports].
-import { createHmac, timingSafeEqual } from 'node:crypto'
+// Heartbeat datagrams. One carries the heartbeats of all data sets of a process: the array [header, ...reports], signed with the
+// control token.
 import { createSocket, type Socket } from 'node:dgram'
 import {
   heartbeat,
@@ -9,6 +8,7 @@ import {
   type ControllerHeartbeat,
 } from '#protocol/reference/heartbeat.ts'
 import { hybridClock } from './hybrid-clock.ts'
+import { signDatagram, verifyDatagram } from './signed-datagram.ts'
 
 /** The fields that all heartbeats in a datagram share. */
 export type HeartbeatHeader = Pick<Heartbeat, 'from' | 'region' | 'incarnation' | 'seq' | 'hybrid'>
@@ -21,20 +21,15 @@ export type HeartbeatReport =
 
 /** Small enough to avoid IP fragmentation, which would make heartbeat loss more likely. */
 export const maxDatagramBytes = 1400
-const macBytes = 32
-
-function sign(body: Buffer, key: string): Buffer {
-  return createHmac('sha256', key).update(body).digest()
-}
 
 /**
  * @returns one datagram, or several if the reports together exceed `maxDatagramBytes`
  * @throws RangeError if a single report does not fit
  */
 export function encodeHeartbeats(header: HeartbeatHeader, reports: readonly HeartbeatReport[], key: string): Buffer[] {
-  const body = Buffer.from(JSON.stringify([header, ...reports]))
-  const bytes = macBytes + body.length
-  if (bytes <= maxDatagramBytes) return [Buffer.concat([sign(body, key), body])]
+  const datagram = signDatagram([header, ...reports], key)
+  const bytes = datagram.length
+  if (bytes <= maxDatagramBytes) return [datagram]
   if (reports.length <= 1)
     throw new RangeError(`a heartbeat of ${bytes} bytes exceeds the limit of ${maxDatagramBytes} bytes`)
   const half = Math.ceil(reports.length / 2)
@@ -43,10 +38,10 @@ export function encodeHeartbeats(header: HeartbeatHeader, reports: readonly Hear
 
 /** Returns the heartbeats in a datagram, or none if it is malformed or not signed with `key`. The receiver checks their order. */
 export function decodeHeartbeats(datagram: Buffer, key: string): Heartbeat[] {
-  const body = datagram.subarray(macBytes)
-  if (body.length === 0 || !timingSafeEqual(sign(body, key), datagram.subarray(0, macBytes))) return []
+  const body = verifyDatagram(datagram, key)
+  if (body === null) return []
   try {
-    const [header, ...reports] = JSON.parse(body.toString()) as [HeartbeatHeader, ...HeartbeatReport[]]
+    const [header, ...reports] = body as [HeartbeatHeader, ...HeartbeatReport[]]
     return reports.map((report) => {
       if ('status' in report) Object.assign(report.status, { region: header.region, incarnation: header.incarnation })
       return heartbeat.parse(Object.assign(report, header))

@@ -14,7 +14,7 @@ const exemptFiles = ['protocol/layout.ts', 'protocol/fault-examples.ts', 'cli/st
 
 const anyOf = (words: readonly string[]): string => `(?:${words.join('|')})`
 const site = anyOf(sitesOf(standardLayout))
-const host = anyOf(Object.keys({ ...regionHosts, ...areaHosts }))
+const host = anyOf([...Object.keys({ ...regionHosts, ...areaHosts }), 'glb', 'dns', 'resolver', 'router', 'edge'])
 const inRow = (names: readonly string[]): string => `\\b${names.join(`['"]?[, |]*['"]?`)}\\b`
 const literals = [
   `(?<![\\w.])${host}[.-]${site}(?![\\w(-])`,

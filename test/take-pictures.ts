@@ -134,7 +134,10 @@ async function takePlot(kind: string, browser: Browser): Promise<void> {
   }
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } })
   await page.goto(pathToFileURL(join(all, latest)).href)
-  await page.locator('svg.scatter:visible').screenshot({ path: join(folder, `${kind}-plot.png`) })
+  await page
+    .locator('svg.scatter:visible, .curves')
+    .first()
+    .screenshot({ path: join(folder, `${kind}-plot.png`) })
 }
 
 /** Records the README's runbook as an animated SVG. */
@@ -167,7 +170,7 @@ const takers: Record<string, (browser: Browser) => Promise<void>> = {
 }
 for (const pattern of patternNames)
   if (pattern !== defaultPattern) takers[pattern] = (each) => takePattern(each, pattern)
-for (const kind of ['patterns', 'strategies']) takers[`${kind}-plot`] = (browser) => takePlot(kind, browser)
+for (const kind of ['patterns', 'strategies', 'steering']) takers[`${kind}-plot`] = (browser) => takePlot(kind, browser)
 
 const [only] = process.argv.slice(2)
 assert.ok(

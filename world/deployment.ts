@@ -23,6 +23,8 @@ export interface Service extends Target {
   readonly hostname: string
   /** The pod, in the same site, whose network namespace it uses. Assume that its own image has no shell or tools. */
   readonly pod?: string
+  /** A container in the same site, other than a pod, whose network namespace it uses. */
+  readonly sharesNetworkWith?: string
   /** Its `cpu_shares`. Only a container that states them is started at a lower priority. */
   readonly cpuShares?: number
 }

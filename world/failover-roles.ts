@@ -53,8 +53,10 @@ function expectedRole(resource: Resource, topology: Topology): DesignedRole | nu
   const { kind, name, service, site } = resource
   const ofWan = { service: ['wan'], network: ['oob'], volume: ['wan', 'secrets'] }[kind]
   if (ofWan.includes(service ?? name)) return { role: 'wan', why: 'part of wan' }
-  const listed = listServices(topology).find((each) => each.service === service && each.site === site)
-  const own = listed === undefined ? null : { role: listed.role, why: `part of ${service}` }
+  const listed = listServices(topology).find((each) =>
+    service === null ? `${each.service}-${each.site}` === name : each.service === service && each.site === site,
+  )
+  const own = listed === undefined ? null : { role: listed.role, why: `part of ${listed.service}` }
   return deploymentOf(topology).designedRole?.(resource, topology) ?? own
 }
 

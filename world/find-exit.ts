@@ -1,9 +1,12 @@
+import { includesTarget } from './deployment.ts'
 import { lastLines } from './host/child-process.ts'
-import { type RunningWorld, targetName } from './running-world.ts'
+import { EnvironmentError } from './host/environment-error.ts'
+import { type RunningWorld, type Target, targetName } from './running-world.ts'
 
-/** Containers are not restarted, so there is no point in waiting after an exit. */
-export async function findExit(world: RunningWorld): Promise<Error | null> {
-  const ended = (await world.containers()).find(({ state }) => state === 'exited' || state === 'dead')
+/** Containers are not restarted, so there is no point in waiting after an exit. @param among by default, all */
+export async function findExit(world: RunningWorld, among?: readonly Target[]): Promise<Error | null> {
+  const all = await world.containers()
+  const ended = all.find((each) => ['exited', 'dead'].includes(each.state) && includesTarget(among ?? all, each))
   if (ended === undefined) return null
-  return new Error(`${targetName(ended)} exited: ${lastLines(await world.logs(ended), 1).slice(0, 300)}`)
+  return new EnvironmentError(`${targetName(ended)} exited: ${lastLines(await world.logs(ended), 1).slice(0, 900)}`)
 }

@@ -14,8 +14,8 @@ import { waitForWan } from './reach-wan.ts'
 import { recreateCommand } from './topology-environment.ts'
 import { isUnfinished } from './unfinished.ts'
 import { missingContainers, readInventory, targetsOf, worldLabel } from './docker/world-containers.ts'
-import { targetName } from './running-world.ts'
-import { deploymentOf, includesTarget, jobsOf, listServices } from './deployment.ts'
+import { targetName, type ContainerFacts } from './running-world.ts'
+import { deploymentOf, findService, includesTarget, jobsOf, listServices } from './deployment.ts'
 import { readComposeRoles } from './docker/compose-roles.ts'
 import {
   composeKey,
@@ -113,8 +113,7 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
     const allocation = { world, creationId, tag, prefixes: prefixes.split(',') }
     await saveComposeFile(world, worldComposeFile(topology, stack, allocation, config.port))
   }
-  // Compose would try to start paused containers, which Docker rejects.
-  for (const { id, state } of containers) if (state === 'paused') await docker.getContainer(id).unpause()
+  await prepareForCompose(docker, topology, containers)
   const project = labels[projectLabel] ?? (await freeProjectName(docker, world))
   const composing = { ...context, isRepair, project, onLine: () => undefined }
   // Start the WAN first. Competing with all other containers, it could exceed their startup timeouts.
@@ -136,6 +135,17 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
     revived: containers
       .filter((each) => each.state !== 'running' && !includesTarget(jobsOf(topology), each))
       .map((each) => `${targetName(each)} (${each.state}) resumed`),
+  }
+}
+
+/** Compose cannot start a paused container, nor move one into the new network namespace of its owner. */
+async function prepareForCompose(docker: Dockerode, topology: Topology, all: readonly ContainerFacts[]): Promise<void> {
+  const running = all.filter(({ state }) => state === 'running')
+  for (const each of all) {
+    const container = docker.getContainer(each.id)
+    if (each.state === 'paused') await container.unpause()
+    const { sharesNetworkWith: service, pod } = findService(topology, each) ?? {}
+    if (service && !pod && !includesTarget(running, { ...each, service })) await container.remove({ force: true })
   }
 }
 

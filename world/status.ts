@@ -6,6 +6,7 @@ import { clockReply, type LedgerEntry, ledgerReply } from '#protocol/wan.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import type { ContainerFacts, RunningWorld } from './running-world.ts'
 import { requireInventory } from './docker/world-containers.ts'
+import { type AgentReading, readAgents } from './steering/traffic.ts'
 
 const timeoutMs = 2500
 
@@ -13,6 +14,8 @@ export interface WorldStatus {
   readonly world: string
   readonly topology: Topology
   readonly containers: readonly ContainerFacts[]
+  /** Empty if the WAN is not running. */
+  readonly steering: readonly AgentReading[]
   /** Null if the WAN, which keeps the ledger, is unreachable. */
   readonly faults: readonly LedgerEntry[] | null
   /** Current time on the clock that the ledger uses. Null if the WAN is unreachable. */
@@ -35,11 +38,12 @@ export async function readWorldStatus<Details>(
   const wanState = wan === undefined ? 'the WAN container is missing' : `the WAN is ${wan.state}`
   const wanReason = `${wanState}; start it: ./firedrill heal --world ${name}`
   await using world = wan?.state === 'running' ? await openWorldOn(docker, name) : null
-  const [details, ledger] = await Promise.all([
+  const [details, ledger, steering] = await Promise.all([
     readDetails(topology, world, wanState),
     world === null ? { faults: null, nowNs: null, wanReason } : queryLedger(world),
+    world === null ? [] : readAgents(world),
   ])
-  return { world: name, topology, containers, ...ledger, ...details }
+  return { world: name, topology, containers, steering, ...ledger, ...details }
 }
 
 async function queryLedger(world: DockerWorld): Promise<Pick<WorldStatus, 'faults' | 'nowNs' | 'wanReason'>> {

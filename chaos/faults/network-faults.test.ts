@@ -1,7 +1,6 @@
-// Link, replication and DNS faults in a fake world: WAN requests, failed verification, and healing.
+// Link and replication faults in a fake world: WAN requests, failed verification, and healing.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import * as dnsPacket from 'dns-packet'
 import type { AgentStatus } from '#protocol/reference/agent.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -172,43 +171,4 @@ void test('a lag is healed when the standby has caught up, or when there is noth
   assert.equal(await isHealed(world, entry), null)
   world.responses.set('postgres.b', [standby, standby, { reached: true }])
   assert.match((await isHealed(world, entry)) ?? '', /caught up with a at 0\/200$/)
-})
-
-const reply = (code: number, address: string | null): string =>
-  dnsPacket
-    .encode({
-      type: 'response',
-      id: 7,
-      flags: code,
-      questions: [],
-      answers: address === null ? [] : [{ type: 'A', name: 'orders.firedrill.test', data: address }],
-    })
-    .toString('hex')
-const dnsStatus = (failing: string | null) => ({ writeRegion: 'a', readable: ['a'], failing })
-
-void test('dns-fail is verified by real queries, not only by the reported status', async () => {
-  const world = createFakeWorld()
-  world.responses.set('dns.a', [dnsStatus('servfail')])
-  const { entry } = await injectFault(world, 'd', specOf({ kind: 'dns-fail', target: 'dns.a' }))
-  world.onExec = () => reply(2, null)
-  assert.match(await proveFault(world, entry), /dns\.a returns SERVFAIL/)
-  world.onExec = () => reply(0, '198.18.0.1')
-  await assert.rejects(
-    proveFault(world, entry),
-    unproven(/returned NOERROR with 198\.18\.0\.1 although its failure mode is servfail/),
-  )
-})
-
-void test('a DNS server that was restarted, or does not run, has nothing left to heal', async () => {
-  const world = createFakeWorld()
-  world.responses.set('dns.a', [dnsStatus('silent')])
-  world.responses.set('dns.b', [dnsStatus('silent')])
-  const options = { kind: 'dns-fail', target: 'dns.a, dns.b', mode: 'silent' }
-  const { entry } = await injectFault(world, 'd', specOf(options))
-  const isHealed: FaultHandler['isHealed'] = (...of) => handlerOf('dns-fail').isHealed(...of)
-  world.onExec = () => reply(0, '198.18.0.1')
-  assert.equal(await isHealed(world, entry), null)
-  world.responses.set('dns.a', [dnsStatus(null)])
-  world.setState('dns.b', 'exited')
-  assert.equal(await healFault(world, entry), 'dns.a returns NOERROR with 198.18.0.1 again; dns.b is not running')
 })

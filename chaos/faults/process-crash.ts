@@ -86,7 +86,8 @@ export const processCrash: FaultHandler<'process-crash'> = {
         const victim = victims[targetName(each)]
         if (victim !== undefined && victim.pid !== 1) {
           const atMs = await signalProcess(world, each, victim, 'KILL')
-          return each.pod === undefined ? wallMs : atMs
+          // The other containers can have a skewed clock.
+          return each.pod !== undefined || each.role === 'steering' ? atMs : wallMs
         }
         // The kernel ignores a SIGKILL for PID 1 that comes from its own namespace.
         await world.kill([each])

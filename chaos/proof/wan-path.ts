@@ -1,5 +1,6 @@
 // Verifies that traffic between sites crosses the WAN. A pod without its routes would reach its peers directly,
 // without delay and through every partition.
+import { packetClass } from '#protocol/sites.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { listServices, type Service } from '#world/deployment.ts'
@@ -36,10 +37,10 @@ export async function proveWanPath(world: RunningWorld): Promise<string> {
     services
       .flatMap(({ kind, site, hostname }) =>
         kind === 'client' && site !== null && pod.site !== null && site !== pod.site
-          ? [{ pod, hostname, link: { from: pod.site, to: site } }]
+          ? [{ pod, hostname, link: { from: pod.site, to: site }, linkClass: packetClass(pod.linkClass, 'app') }]
           : [],
       )
-      .filter(({ link }) => isUsable(effectiveLinkSetting(links, link, 'app')))
+      .filter(({ link, linkClass }) => isUsable(effectiveLinkSetting(links, link, linkClass)))
       .slice(0, 1),
   )
   await Promise.all(
@@ -53,12 +54,11 @@ export async function proveWanPath(world: RunningWorld): Promise<string> {
   let uncounted = probes
   const isCounted = await pollFor(async () => {
     const now = await linkCounters(world)
-    uncounted = probes.filter(({ link }) => {
+    uncounted = probes.filter(({ link, linkClass }) => {
       const growth = (field: 'packets' | 'dropped'): number =>
-        linkCounterValue(now, link, 'app', field) - linkCounterValue(before, link, 'app', field)
-      return (
-        growth('packets') + growth('dropped') < probes.filter((each) => linkName(each.link) === linkName(link)).length
-      )
+        linkCounterValue(now, link, linkClass, field) - linkCounterValue(before, link, linkClass, field)
+      const sent = probes.filter((each) => linkName(each.link) === linkName(link) && each.linkClass === linkClass)
+      return growth('packets') + growth('dropped') < sent.length
     })
     return uncounted.length === 0
   }, countedWithinMs)

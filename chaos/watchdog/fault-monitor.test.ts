@@ -7,6 +7,7 @@ import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import { clockReply, type LedgerEntry } from '#protocol/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { isMomentary } from '../fault.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
 import { allFaultExamples } from '#protocol/fault-examples.ts'
 import { healFault, injectFault } from '../inject.ts'
 import { handlerOf } from '../library.ts'
@@ -206,8 +207,7 @@ void describe('detecting the end of a fault', () => {
   })
 
   void test('restarting a DNS server ends dns-fail', async () => {
-    const world = createFakeWorld()
-    world.responses.set('dns.a', [{ writeRegion: 'a', readable: [], failing: 'servfail' }])
+    const world = createFakeWorld(referenceTopology.parse({ steering: 'dns' }))
     const rig = await watched(spec({ kind: 'dns-fail', target: 'dns.a' }), world)
     world.emit('dns.a', 'die')
     await rig.monitor.poll()

@@ -6,7 +6,7 @@ import type { Command } from 'commander'
 import { z } from 'zod'
 import { worstVerdict } from '#harness/lab/bench/failover.ts'
 import { renderTableHtml, renderTableText } from '#harness/lab/compare/render-table.ts'
-import { measureRow, type Row, type RowResult, type Table } from '#harness/lab/compare/table.ts'
+import { drillsOf, measureRow, type Row, type RowResult, type Table } from '#harness/lab/compare/table.ts'
 import { formatFileTimestamp } from '#harness/measure/record/drill-folder.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
@@ -51,11 +51,11 @@ function rowsToRun({ rows }: Table, { only, from }: Options): readonly Row[] {
   throw new EnvironmentError(`unknown row ${JSON.stringify(wrong)} in --only; choose from ${known.join(', ')}`)
 }
 
-/** One batch per world. Each runbook runs for all rows before the next, so region losses come last. */
-async function plan({ sections }: Table, rows: readonly Row[]): Promise<PlannedVariant[][]> {
+/** One batch per world. Each runbook runs for all rows before the next. */
+async function plan(table: Table, rows: readonly Row[]): Promise<PlannedVariant[][]> {
   const variants: PlannedVariant[] = []
-  for (const runbook of new Set(sections.map((each) => each.runbook)))
-    for (const row of rows) {
+  for (const runbook of new Set(table.sections.map((each) => each.runbook)))
+    for (const row of rows.filter(({ name }) => drillsOf(table, name).has(runbook))) {
       const file = relative('.', join(checkout, 'runbooks', 'compare', `${runbook}.yaml`))
       const options = { set: row.set, canApprove: false, topology: await loadTopology(row.topology) }
       variants.push({ name: row.name, loaded: await loadRunbook(file, options), settings: row, runs: [] })
@@ -104,8 +104,8 @@ async function compareTable(table: Table, options: Options): Promise<void> {
     if (batches.length === 0) await save()
     const isFinished =
       batches.length === 0 || (await runVariants({ ...options, kind: table.name, seed }, () => batches, save))
-    const all = rows.flatMap(({ runs }) =>
-      table.sections.map(({ runbook }) => runs[runbook] ?? { verdict: 'unknown' as const }),
+    const all = rows.flatMap(({ name, runs }) =>
+      [...drillsOf(table, name).keys()].map((runbook) => runs[runbook] ?? { verdict: 'unknown' as const }),
     )
     process.exitCode = exitCodes[isFinished ? worstVerdict(all) : 'unknown']
   } finally {

@@ -12,7 +12,7 @@ import { registerCompareTable } from './compare-table.ts'
 export function registerCompare(program: Command): void {
   const command = program
     .command('compare')
-    .description('compare drills, patterns, stacks, write strategies or caches')
+    .description('compare drills, patterns, stacks, strategies, caches, steering')
     .argument(
       '<drills...>',
       "two or more of: a drill, a runbook name, a glob such as '*-region-loss', NAME=drill,drill",

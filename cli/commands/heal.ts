@@ -16,6 +16,7 @@ import { markCreationFinished } from '#world/unfinished.ts'
 import { reconnect } from '#world/reconnect.ts'
 import { hasVolumes, describeRecreated, recreateMissingContainers } from '#world/recreate-containers.ts'
 import { findContainer, listContainers } from '#world/docker/world-containers.ts'
+import { convergeOverrides, newestOverrides, readAgents } from '#world/steering/traffic.ts'
 import { startWan } from '#world/wan-start.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, print, printNotice, worldOption } from '../shared.ts'
@@ -30,7 +31,7 @@ interface HealOptions {
 export function registerHeal(program: Command): void {
   program
     .command('heal')
-    .description('heal faults, restart containers and stop leftover load')
+    .description('heal faults, restart containers, stop load and reset traffic')
     .addArgument(new Argument('[fault]', 'heal only this fault, even during a drill; "chaos status" lists the IDs'))
     .addOption(worldOption())
     .option('--all', 'heal all faults (the default)')
@@ -121,4 +122,6 @@ async function healOne(docker: Engine['docker'], name: string, fault: string): P
     throw new EnvironmentError(`world ${name} has no fault ${JSON.stringify(fault)}; active faults: ${activeIds}`)
   }
   print(`healed: ${entry.kind} of ${entry.target}: ${await healFault(world, entry)}`)
+  const traffic = newestOverrides(await readAgents(world))
+  if (traffic.version !== '0') for (const line of (await convergeOverrides(world, traffic)).left) printNotice(line)
 }

@@ -45,7 +45,12 @@ import {
   formatWorldFlag,
 } from '../shared.ts'
 import { shellQuote } from '#world/topology-environment.ts'
-import { addTopologyFile, collectRepeatedOption, expandShorthandOptions } from '../topology-options.ts'
+import {
+  addTopologyFile,
+  collectRepeatedOption,
+  expandShorthandOptions,
+  steeringModeOption,
+} from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 
 interface RunOptions extends OutOptions, RecreateOptions {
@@ -54,6 +59,7 @@ interface RunOptions extends OutOptions, RecreateOptions {
   readonly set: readonly string[]
   readonly pattern?: string
   readonly commit?: string
+  readonly steering?: string
   readonly rate?: number
   readonly seed?: number
   readonly all?: true
@@ -67,7 +73,10 @@ interface RunOptions extends OutOptions, RecreateOptions {
   readonly dashboard: boolean
 }
 
-export type RunSettings = Pick<RunOptions, 'topology' | 'set' | 'pattern' | 'commit' | 'rate' | 'allowExec'>
+export type RunSettings = Pick<
+  RunOptions,
+  'topology' | 'set' | 'pattern' | 'commit' | 'steering' | 'rate' | 'allowExec'
+>
 
 export function registerRun(program: Command): void {
   const command = program
@@ -84,6 +93,7 @@ export function registerRun(program: Command): void {
     )
     .addOption(new Option('--pattern <name>', 'short for --set topology.pattern=<name>').choices(patternNames))
     .addOption(new Option('--commit <mode>', 'short for --set topology.commit=<mode>').choices([...commitModes]))
+    .addOption(steeringModeOption())
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
     .option('--seed <number>', 'random seed for the load (default: generated)', integerParser('--seed', 0, 2 ** 31 - 1))
     .option('--dry-run', 'print the steps, their targets and the duration; does not need Docker')
@@ -199,7 +209,7 @@ async function loadAll(
 /** Returns the built-in runbooks that support the selected topology and pattern, and prints those it skips. */
 async function listCompatibleRunbooks(loadOptions: Parameters<typeof loadRunbooks>[1]): Promise<readonly string[]> {
   const all = await shippedRunbooks()
-  const pattern = loadOptions.set.filter((each) => /^topology\.(pattern|stack)=/.test(each))
+  const pattern = loadOptions.set.filter((each) => /^topology\.(pattern|stack|steering)=/.test(each))
   const stack =
     pattern.findLast((each) => each.includes('.stack='))?.split('=')[1] ??
     selectedStack(loadOptions.topology ?? loadOptions.world)
@@ -212,6 +222,7 @@ async function listCompatibleRunbooks(loadOptions: Parameters<typeof loadRunbook
     const { valid, problems } = await loadRunbooks([name], { ...loadOptions, set: pattern, canApprove: true })
     const needed = valid[0]?.runbook.topology.stack ?? stack
     if (needed !== stack) return `it requires the ${needed} stack`
+    if (valid[0]?.runbook.tags.includes('expected-to-fail')) return 'it is expected to fail'
     const own = valid[0]?.runbook.topology.regions.join()
     return problems[0] ?? (keepsRegions && own !== wanted ? `it requires the regions ${own}` : undefined)
   }
@@ -224,17 +235,20 @@ async function listCompatibleRunbooks(loadOptions: Parameters<typeof loadRunbook
   return fit
 }
 
-export function settingsOf({ pattern, commit, rate, set }: RunSettings): readonly string[] {
+export function settingsOf({ pattern, commit, steering, rate, set }: RunSettings): readonly string[] {
   const rateSettings = rate === undefined ? [] : [`load.rate=${rate}/s`]
   const conflict = set.find((each) => each.startsWith('load.rate='))
   if (rate !== undefined && conflict !== undefined)
     throw new EnvironmentError(`--rate conflicts with --set ${conflict}; remove one of them`)
   // Without `topology.` a setting names a parameter.
   const short = expandShorthandOptions(
-    { pattern, commit },
+    { pattern, commit, steering },
     set.filter((each) => each.startsWith('topology.')),
   )
-  return [...set, ...rateSettings, ...short.map(([key, value]) => `topology.${key}=${value}`)]
+  const expanded = short.map(([key, value]) => `topology.${key}=${value}`)
+  // The mode comes before its settings, since selecting it discards those of other modes.
+  const mode = steering === undefined ? [] : expanded.splice(-1)
+  return [...mode, ...set, ...rateSettings, ...expanded]
 }
 
 /** Fails early, instead of after an hour of drills. @throws EnvironmentError */

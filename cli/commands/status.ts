@@ -8,7 +8,7 @@ import { formatStatus } from '../status-screen.ts'
 export function registerStatus(program: Command): void {
   program
     .command('status')
-    .description('show containers, roles, epochs, replication and faults')
+    .description('show containers, roles, epochs, replication, routes and faults')
     .addOption(worldOption())
     .option('--json', 'print the result as JSON')
     .action(async (options: { readonly world: string; readonly json?: true }) => {

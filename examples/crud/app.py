@@ -64,6 +64,8 @@ class Notes(BaseHTTPRequestHandler):
 
     def route(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if self.path == "/healthz":
+            return 200, {}
         if not re.fullmatch("/notes" if self.command == "POST" else r"/notes/\d+", self.path):
             return 404, {"error": "no such route"}
         try:

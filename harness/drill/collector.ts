@@ -6,6 +6,7 @@ import type { Sample } from '#protocol/sample.ts'
 import type { Area } from '#protocol/sites.ts'
 import { eventsReply, type TimelineEvent } from '#protocol/timeline.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { steeringEventSources } from '#world/steering/agents.ts'
 import { clockNs } from '#world/wan-calls.ts'
 import { countArrivalsBefore } from '#runtime/arrivals.ts'
 import { CpuWaitReader } from './cpu-wait-reader.ts'
@@ -77,7 +78,8 @@ export class Collector {
    */
   start(sinceNs: bigint, hasAbortConditions = false): void {
     this.#sinceNs = sinceNs
-    this.#eventReaders = new Map(this.#dataSet.eventSources.map((source) => [source, this.#eventReaderOf(source)]))
+    const sources = [...this.#dataSet.eventSources, ...steeringEventSources(this.#world.topology)]
+    this.#eventReaders = new Map(sources.map((source) => [source, this.#eventReaderOf(source)]))
     this.#machine.start()
     const { signal } = this.#stopping
     // Not awaited: `finish` reads the remaining events itself instead of waiting for the long polls.

@@ -4,6 +4,7 @@ import type { Runbook } from '#protocol/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { LoadPlan } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
+import { noOverrides } from '#protocol/steering/commands.ts'
 import { countArrivalsBefore } from '#runtime/arrivals.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Lane } from './awaited-events.ts'
@@ -80,7 +81,8 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       laneLoads.map(({ lane, plan }) => startLoad(world, lane.runbook.load.from, plan, lane.dataSet.clientPort)),
     )
     const of = lanes.length > 1 && lanes[0].runbook.load.rate === load.rate ? ' per data set' : ''
-    await collector.note('load', `${load.rate} operations per second${of} from ${load.from.join(', ')}, seed ${seed}`)
+    const rate = load.ramp ? `${load.ramp.from} ramping to ${load.rate}` : load.rate
+    await collector.note('load', `${rate} operations per second${of} from ${load.from.join(', ')}, seed ${seed}`)
     for (const abortWatch of abortWatches) abortWatch.start()
     await steps.method()
   } catch (error) {
@@ -98,6 +100,8 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       if (healErrors.length > 0) interruption = [interruption, ...healErrors].filter((each) => each !== null).join('; ')
       await steps.waitForCommands()
       ended = await endLoad(run, laneLoads)
+      // Only now, so that the returning traffic is not measured.
+      await steps.syncTraffic(note, noOverrides)
       for (const each of ended.flatMap((one) => Object.values(one?.areas ?? {})))
         if (each.reason !== null) note(each.reason)
     })

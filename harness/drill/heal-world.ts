@@ -1,8 +1,10 @@
-// Removes the faults and the load that a killed drill has left in a world.
+// Removes the faults, the load and the traffic overrides that a user or a killed drill has left in a world.
 import { dataSetsIn } from '#harness/stack.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { noOverrides } from '#protocol/steering/commands.ts'
+import { convergeOverrides } from '#world/steering/traffic.ts'
 import { healAll, type HealReport } from '#chaos/heal.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { loadedAreas, stopLoad } from './load.ts'
@@ -13,9 +15,8 @@ const listensWithinMs = 30_000
 
 /** Failures are returned in `left`, not thrown. */
 export async function healWorld(world: RunningWorld): Promise<HealReport> {
-  const faults = await healAll(world)
-  const load = await endLoad(world, listensWithinMs)
-  return { healed: [...faults.healed, ...load.healed], left: [...faults.left, ...load.left] }
+  const all = [await healAll(world), await endLoad(world, listensWithinMs), await convergeOverrides(world, noOverrides)]
+  return { healed: all.flatMap(({ healed }) => healed), left: all.flatMap(({ left }) => left) }
 }
 
 /** Stops all load. Clients that do not respond in time are reported in `left`. */

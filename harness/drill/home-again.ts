@@ -1,7 +1,7 @@
 // Determines whether the primary should be in the home region at the end of a drill. Pure.
 import type { Runbook } from '#protocol/runbook.ts'
 import type { ExecutedStep } from '#harness/measure/record/record.ts'
-import { allLeaves, mayDisturb } from '#harness/runbook/method.ts'
+import { allLeaves, mayDisturb, trafficCommandOf } from '#harness/runbook/method.ts'
 
 /**
  * True if the last step that can move the primary was a successful failback that the drill waited for. A failback
@@ -12,7 +12,8 @@ export function expectsHomePrimary(runbook: Runbook, taken: readonly ExecutedSte
   const steps = new Map(allLeaves(runbook).map(({ at, step }) => [at, step]))
   const last = taken.findLast(({ at }) => {
     const step = steps.get(at)
-    return step !== undefined && step.skipped === undefined && mayDisturb(step) && step.fault?.background !== true
+    if (step === undefined || trafficCommandOf(step) !== undefined) return false
+    return step.skipped === undefined && mayDisturb(step) && step.fault?.background !== true
   })
   const command = last === undefined ? undefined : steps.get(last.at)?.action
   return last?.failed === null && command?.kind === 'failback' && command.wait

@@ -146,7 +146,7 @@ export function renderPlan({ name, runbook: stated }: LoadedRunbook): string {
     row('world', describeTopology(runbook.topology)),
     row(
       'load',
-      `${load.rate}/s, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}${load.consistency === undefined ? '' : ` at ${load.consistency}`}, from ${load.from.join(', ')}; timeout ${formatExactMs(load.timeout)}`,
+      `${load.rate}/s${load.ramp ? ` (ramping from ${load.ramp.from}/s over ${formatExactMs(load.ramp.over)})` : ''}, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}${load.consistency === undefined ? '' : ` at ${load.consistency}`}, from ${load.from.join(', ')}; timeout ${formatExactMs(load.timeout)}`,
     ),
     row(
       'steady state',

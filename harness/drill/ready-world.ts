@@ -25,7 +25,8 @@ export async function prepareWorld<World extends RunningWorld>(
   options: ReadyOptions<World>,
 ): Promise<World> {
   const { progress, signal, recreate, runbook } = options
-  const { left } = await healWorld(world)
+  const { healed, left } = await healWorld(world)
+  if (healed.length > 0) await progress.step(`Clean up: ${healed.join('; ')}`, () => Promise.resolve())
   const { drills } = stackOf(world.topology)
   const title = `Wait for a healthy world${drills === undefined ? '' : ' with the home region as primary'}`
   const failed = await progress

@@ -9,6 +9,7 @@ import type { Failure } from '#runtime/failure.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { Check, DataSetMetrics, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
+import { expectedOperations } from '#protocol/runbook-load.ts'
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { parseOrDefault } from '#chaos/proof/targets.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -118,8 +119,8 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const redact: Redact = (text) => world.redact(redactSteps(text))
   const runbook = redactRunbook(loaded.runbook, redact)
   const parts = before.dataSets.map((each, place) => ({ ...each, runbook: runbookFor(runbook, each.dataSet, place) }))
-  const rate = parts.reduce((sum, each) => sum + each.runbook.load.rate, 0)
-  const bytes = recordBaseBytes + Math.ceil((rate * spanOfSteps(runbook).minMs) / 1000) * operationBytes
+  const count = parts.reduce((sum, each) => sum + expectedOperations(each.runbook.load, spanOfSteps(runbook).minMs), 0)
+  const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
   const folder = await createDrillFolder(options.drillsFolder, drillName(loaded.name, startedAt), bytes)
   const drill = basename(folder.path)
   const originNs = await clockNs(world)

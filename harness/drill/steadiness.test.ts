@@ -74,3 +74,10 @@ void test('with commit: async, reads of lost orders do not prevent a steady stat
   assert.match(missing(withReads(503), 0, '<= 500ms', 'async'), /15 of 30/)
   assert.match(missing(withReads(404)), /15 of 30/)
 })
+
+void test('an area is not steady while the last request of a DNS client group, even before the window, has failed', () => {
+  const withGroup = (seqs: readonly number[]) =>
+    all.slice(0, 90).map((each): Operation => ({ ...each, population: 'obedient', group: Number(seqs.includes(each.seq)), outcome: each.seq === 10 ? 'failed' : 'ok' }))
+  assert.match(missing(withGroup([10])), /na: the last write of obedient client group 1 failed/)
+  assert.equal(missing(withGroup([10, 20])), '')
+})

@@ -33,6 +33,15 @@ export interface SteadyStateInput {
   readonly disturbedNs: bigint | null
 }
 
+const groupLookbackMs = 20_000
+
+/** A DNS client group may send nothing during a window, so its latest read and write must have succeeded as well. */
+function lastFailures(operations: readonly Operation[]): readonly Operation[] {
+  const steered = operations.filter(({ group }) => group !== undefined).toSorted((left, right) => left.seq - right.seq)
+  const latest = new Map(steered.map((each) => [[each.area, each.population, each.group, each.kind].join(), each]))
+  return [...latest.values()].filter(({ outcome }) => outcome !== 'ok')
+}
+
 /** @returns one message for each area that is not in steady state */
 export function unmetSteadyStateConditions({
   endedSince,
@@ -50,8 +59,12 @@ export function unmetSteadyStateConditions({
   if (disturbedNs !== null && disturbedNs > atNs(fromMs))
     return [`${windowMs / 1000} s of operations since the last fault or operator command`]
   // Clients keep reading keys that were lost in a failover. The final reads count each such loss once.
-  const ended = endedSince(atNs(fromMs)).filter(({ stale }) => forbidsStaleReads || stale !== true)
+  const isCounted = ({ stale }: Operation): boolean => forbidsStaleReads || stale !== true
+  const ended = endedSince(atNs(fromMs)).filter(isCounted)
+  const failing = ended.some(({ group }) => group !== undefined) ? lastFailures(endedSince(atNs(-groupLookbackMs)).filter(isCounted)) : []
   return countedAreas(atNs(fromMs)).flatMap((area) => {
+    const stuck = failing.find((each) => each.area === area)
+    if (stuck) return [`${area}: the last ${stuck.kind} of ${stuck.population} client group ${stuck.group} failed`]
     const since = ended.filter((each) => each.area === area && BigInt(each.intendedNs) >= atNs(fromMs))
     const recent = since.filter((each) => BigInt(each.intendedNs) < atNs(untilMs))
     const hanging = hangingIn(area, atNs(fromMs), atNs(-hangThresholdMs(runbook)))

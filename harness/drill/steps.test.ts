@@ -314,3 +314,17 @@ void test('timestamps a command after finding a responsive controller, and sends
   assert.match(reasonsOf(await steps.rollback(AbortSignal.abort(new Error('taken over')))).join(), /taken over/)
   assert.deepEqual(requests, [])
 })
+
+void test('parallel traffic steps add up, and a heal updates the agent that missed them', async () => {
+  const { steps, fake } = createRig(
+    runbookWith([
+      { fault: { id: 'down', kind: 'container-kill', target: 'glb.ap' } },
+      { parallel: [{ drain: 'home' }, { 'shift-traffic': { from: 'b', percent: 10, to: 'c' } }] },
+      { heal: 'down' },
+    ]),
+  )
+  await steps.method()
+  const { shifts, drained } = fake.agents.of('glb.ap').traffic
+  assert.deepEqual([shifts, drained], [{ b: { percent: 10, to: c } }, [a]])
+  assert.deepEqual(steps.takenFor('orders').find(({ kind }) => kind === 'drain')?.traffic, { region: a, percent: 100 })
+})

@@ -1,25 +1,35 @@
 // Executes a runbook's method and rollback, and records the start and end time of each step.
 import { crc32 } from 'node:zlib'
 import type { ExecutedStep } from '#harness/measure/record/record.ts'
-import { branchesOf, methodLeaves, rollbackLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { branchesOf, methodLeaves, rollbackLeaves, type LeafStep, trafficCommandOf } from '#harness/runbook/method.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
-import { hasRole, resolveAction, resolveTarget, TargetUnresolved } from '#harness/runbook/role-targets.ts'
+import {
+  hasRole,
+  resolveAction,
+  resolveTarget,
+  resolveTraffic,
+  TargetUnresolved,
+} from '#harness/runbook/role-targets.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { stackOf, waitLimitMs } from '#harness/stack.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
+import type { Overrides, TrafficCommand } from '#protocol/steering/commands.ts'
+import { isRegion } from '#protocol/layout.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { createRandom } from '#runtime/random.ts'
 import { Interrupted, toInterruptedError, pause, throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { convergeOverrides } from '#world/steering/traffic.ts'
 import { AwaitedEvents, type Baseline, type Lane } from './awaited-events.ts'
 import { type CustomStep, prepareExec, prepareHttp, runCustomStep, type TargetScope } from './custom-steps.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
+import { moveTraffic } from './move-traffic.ts'
 import { type Note, runBranches, type Progress } from './progress.ts'
 import { redactStep } from './redaction.ts'
 import type { OperatorCommand } from './stack-support.ts'
@@ -101,13 +111,15 @@ export class StepRunner {
   readonly #events: AwaitedEvents
   /** When each command or custom step was sent. The steady-state check before it takes seconds. */
   readonly #startedNs = new Map<string, bigint>()
-  readonly #commands = new Map<string, ExecutedStep['command']>()
+  readonly #commands = new Map<string, Pick<ExecutedStep, 'command' | 'traffic'>>()
   readonly #taken = new Map<string, ExecutedStep>()
   readonly #faults: LiveFaults
   readonly #pendingCommands: PendingCommand[] = []
   /** Progress of each operator command, by step path and then by data set. */
   readonly #commandProgress = new Map<string, ReadonlyMap<string, CommandProgress>>()
   #disturbed = false
+  /** The result of the traffic steps so far. They queue on it, because each modifies the overrides of the last. */
+  #overrides: Promise<Overrides | null> = Promise.resolve(null)
   /** State of the method's main branch. The rollback inherits it, so that it can wait for effects of the method. */
   #last: Pick<Branch, 'before' | 'disturbedNs' | 'isUnsettled'>
 
@@ -249,7 +261,7 @@ export class StepRunner {
         toNs: toNs.toString(),
         failed,
         action,
-        ...(this.#commands.has(at) ? { command: this.#commands.get(at) } : {}),
+        ...this.#commands.get(at),
         ...(skipped === undefined ? {} : { skipped }),
       })
       watcher.ended(at, failed, skipped !== undefined)
@@ -279,7 +291,7 @@ export class StepRunner {
     const { dataSet } = lanes.find((each) => each.dataSet.name === action['data-set']) ?? lanes[0]
     const { to = null } =
       action.to === 'standby' ? resolveAction(dataSet.topology, action, await dataSet.roles()) : action
-    this.#commands.set(at, { kind: action.kind, to })
+    this.#commands.set(at, { command: { kind: action.kind, to } })
     return { kind: action.kind, to, acceptDataLoss: action['accept-data-loss'], dataSet: action['data-set'] }
   }
 
@@ -307,9 +319,40 @@ export class StepRunner {
     return this.#faults.healRest(note)
   }
 
+  /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
+  async syncTraffic(note: Note, wanted?: Overrides): Promise<void> {
+    const current = await this.#overrides
+    if (current !== null)
+      (await convergeOverrides(this.#context.world, wanted ?? current)).left.forEach((line) => note(line))
+  }
+
+  async #moveTraffic(
+    { at, step }: LeafStep,
+    stated: TrafficCommand<string>,
+    branch: Branch,
+    note: Note,
+  ): Promise<void> {
+    const { world, dataSet, collector } = this.#context
+    await this.#beforeDisturbance(branch, branch.isUnsettled, note)
+    const isNamed = [stated.from, stated.to ?? stated.from].every((name) => isRegion(world.topology, name))
+    const roles = isNamed ? { members: [] } : await dataSet.roles()
+    const command = resolveTraffic({ ...this.scopeOf(at), topology: world.topology, roles }, stated)
+    const { kind, from: region, percent = kind === 'drain' ? 100 : 0 } = command
+    this.#commands.set(at, { traffic: { region, percent } })
+    const begin = async () => this.#startedNs.set(at, await collector.note(kind, titleOf(step), { ...command }))
+    const previous = this.#overrides
+    const moved = previous.then(() => moveTraffic(world, command, begin))
+    this.#overrides = moved.then(({ overrides }) => overrides).catch(() => previous)
+    const { summary } = await moved
+    branch.disturbedNs = await collector.note('answered', summary)
+    note(summary)
+  }
+
   async #do(leaf: LeafStep, branch: Branch, note: Note): Promise<void> {
     const { at, step } = leaf
     const { exec, http } = step
+    const traffic = trafficCommandOf(step)
+    if (traffic !== undefined) await this.#moveTraffic(leaf, traffic, branch, note)
     if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)
     if (http !== undefined) await this.#runCustom(leaf, () => prepareHttp(this.scopeOf(at), http), branch, note)
     if (step.hold !== undefined) await pause(step.hold, branch.signal)
@@ -321,6 +364,7 @@ export class StepRunner {
     if (step.action?.wait === false) await this.#startCommand(at, step.action, branch, note)
     if (step.heal !== undefined) {
       await this.#faults.heal(step.heal, note)
+      await this.syncTraffic(note)
       branch.isUnsettled = false
       if (branch.rollingBack && !this.#faults.isKnown(step.heal)) note('skipped: the fault was not injected')
     }

@@ -1,4 +1,5 @@
 // Lanes above the plots: primary region, faults, operator commands, incidents and load deviations.
+import { commandKinds } from '#protocol/runbook.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { siteKeys } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
@@ -65,7 +66,7 @@ export function lanesOf(journal: Journal, frame: ChartFrame): readonly Lane[] {
     }
   })
   const commands = journal.steps
-    .filter((step) => ['action', 'exec', 'http'].includes(step.kind) && step.skipped === undefined)
+    .filter((step) => commandKinds.some((kind) => kind === step.kind) && step.skipped === undefined)
     .map((step): Bar => ({
       fromS: secondsOf(step.fromNs),
       toS: secondsOf(step.toNs),

@@ -8,6 +8,7 @@ import { clockOf } from './clock.ts'
 import { renderTable } from './distribution.ts'
 import { escapeMarkup } from './escape.ts'
 import { numberCell, section, table, textCell } from './markup.ts'
+import { steeringTables, summarizeSteering } from './steering.ts'
 
 function metricsTable({ consistency }: Journal): ResultTable | null {
   if (consistency === undefined) return null
@@ -36,17 +37,19 @@ function timelines(journal: Journal): readonly (ResultTable & { readonly isFirst
   }))
 }
 
-/** The metrics, one example of each kind of anomaly, and the stack's tables. */
+/** The metrics, one example of each kind of anomaly, the stack's tables and the steering results. */
 export function resultTables(journal: Journal): readonly ResultTable[] {
   return [
     metricsTable(journal) ?? [],
     timelines(journal).filter((each) => each.isFirstOfKind),
     journal.tables ?? [],
+    steeringTables(journal),
   ].flat()
 }
 
 export function resultLines(journal: Journal): readonly string[] {
-  return resultTables(journal).flatMap(({ title, note, columns, rows }) => {
+  const steering = summarizeSteering(journal).length > 0 ? journal.steering : undefined
+  return resultTables({ ...journal, steering }).flatMap(({ title, note, columns, rows }) => {
     const lines = renderTable([columns, ...rows.map((row) => row.map(String))], columns.length).split('\n')
     return ['', `  ${title}`, ...[note, ...lines].map((line) => `    ${line}`)]
   })
@@ -68,7 +71,7 @@ export function summarizeConsistency({ consistency }: Journal): readonly string[
   return [[...linearizable, `lost-updates ${formatTally(lostUpdates)}`, ...found].join('; ')]
 }
 
-function renderResultTable({ note, columns, rows }: ResultTable): string {
+export function renderResultTable({ note, columns, rows }: ResultTable): string {
   const cell = (value: string | number) => (typeof value === 'number' ? numberCell(String(value)) : textCell(value))
   return table({ caption: note, heads: columns, rows: rows.map((row) => row.map(cell)) })
 }

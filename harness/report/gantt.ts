@@ -1,5 +1,6 @@
 // Renders the recovery phases of each incident as a Gantt chart.
-import type { Incident, IncidentCause, Journal, Phases } from '#protocol/journal.ts'
+import { commandKinds } from '#protocol/runbook.ts'
+import type { Incident, Journal, Phases } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { ticksRow, xOf, type Axis } from './chart.ts'
 import { escapeMarkup } from './escape.ts'
@@ -52,7 +53,7 @@ interface Move {
   readonly sums: readonly Span[]
 }
 
-const commandCauses: ReadonlySet<IncidentCause> = new Set(['switchover', 'failover', 'failback', 'exec', 'http'])
+const commandCauses: ReadonlySet<string> = new Set(['switchover', 'failover', 'failback', ...commandKinds])
 
 function describeT0(t0: Journal['t0']): string {
   return t0 === null || t0.widthMs === 0 ? 't0' : `t0; injecting it took ${formatMs(t0.widthMs)}`

@@ -13,6 +13,7 @@ import { renderAreas, renderCollection, renderIncidents } from './incidents-sect
 import { renderLosses, renderOtherMetrics } from './losses.ts'
 import { section, table, textCell } from './markup.ts'
 import type { ReportInput } from './report-input.ts'
+import { renderSteering } from './steering-section.ts'
 import { style } from './style.ts'
 import { renderObjectives, renderSummary } from './summary.ts'
 import { renderTimeline } from './timeline-list.ts'
@@ -74,6 +75,7 @@ function sections(input: ReportInput): readonly string[] {
       renderAreas(journal),
       renderOtherMetrics(journal),
     ),
+    section('steering', 'Traffic steering', ...renderSteering(input)),
     section('topology', 'Topology', renderTopology(input)),
     section('loss', additions.losses?.title ?? 'Data loss', ...renderLosses(input)),
     journal.faults.length === 0 ? '' : section('faults', 'Faults', faults(journal)),

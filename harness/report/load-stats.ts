@@ -30,6 +30,8 @@ interface Throughput {
   readonly toS: number
   /** `served` counts successes within the p99 limit. Null if operations from this slice are missing. */
   readonly perSecond: { readonly offered: number; readonly served: number } | null
+  /** Each region's fraction of the requests with a known region. Null if there are none, or some are missing. */
+  readonly byRegion: Readonly<Record<Region, number>> | null
 }
 
 export type WriteRegionByArea = Readonly<Record<Area, Region>>
@@ -45,6 +47,7 @@ export interface LoadStats {
 interface Bucket {
   all: number
   readonly latenciesMs: number[]
+  readonly regions: Region[]
 }
 
 interface Tally {
@@ -109,10 +112,11 @@ export class LoadTally {
     this.#areas.set(each.area, tally)
     if (!tally.taken.add(each.seq)) return
     const index = Math.floor(intendedMs / this.#sliceMs)
-    const bucket = tally.buckets.get(index) ?? { all: 0, latenciesMs: [] }
+    const bucket = tally.buckets.get(index) ?? { all: 0, latenciesMs: [], regions: [] }
     tally.buckets.set(index, bucket)
     tally.all += 1
     bucket.all += 1
+    if (each.region !== undefined) bucket.regions.push(each.region)
     if (each.outcome !== 'ok') return
     tally.ok += 1
     bucket.latenciesMs.push(sinceMs(this.#fromNs, each.doneNs) - intendedMs)
@@ -150,7 +154,12 @@ export class LoadTally {
       const seconds = (toMs - fromMs) / 1000
       const isMissing = this.#missing.some((span) => span.fromMs < toMs && span.toMs >= fromMs)
       const perSecond = isMissing ? null : { offered: offered / seconds, served: served / seconds }
-      return { fromS: fromMs / 1000, toS: toMs / 1000, perSecond }
+      const regions = isMissing ? [] : buckets.flatMap((bucket) => bucket.regions)
+      const split = [...Map.groupBy(regions, String)].map(
+        ([region, { length }]) => [region, length / regions.length] as const,
+      )
+      const byRegion = split.length === 0 ? null : Object.fromEntries(split)
+      return { fromS: fromMs / 1000, toS: toMs / 1000, perSecond, byRegion }
     })
   }
 

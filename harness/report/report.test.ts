@@ -54,8 +54,11 @@ void test('link names do not wrap, and settings use runbook syntax', async () =>
     describeTopology(topology),
     /^pattern active-passive; steering glb; commit quorum; home a; fence-path in-band$/,
   )
-  const async = { ...topology, commit: 'async', steering: 'dns', disk: 2 ** 29 }
-  assert.match(describeTopology(async), /max-loss 5\.00 s; accept-data-loss false; .*dns-ttl 30\.00 s; disk 512 MiB$/)
+  const async = { ...topology, commit: 'async', steering: { mode: 'dns', ttl: '5s' }, disk: 2 ** 29 } as const
+  assert.match(
+    describeTopology(async),
+    /steering mode:dns,ttl:5s; .*max-loss 5\.00 s; accept-data-loss false; .*disk 512 MiB$/,
+  )
 })
 
 void test('the maps show every region and area at a distinct position', async () => {

@@ -7,6 +7,7 @@ import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { describeStack } from '#harness/stack.ts'
 import { clockOf } from './clock.ts'
 import { conflictCaveat, resultLines, summarizeConsistency, summarizeTables } from './consistency.ts'
+import { summarizeSteering } from './steering.ts'
 import { dataSetHeaders, dataSetRows } from './data-set-rows.ts'
 import {
   formatFailbackGap,
@@ -286,6 +287,7 @@ function summaryMetricRows(journal: Journal): readonly string[] {
     row(`RTO${scope}`, `${restored.text}${source}${reason}${firstWrite}`),
     row(`RPO${scope}`, `${losses.join('; ')}${conflictCaveat(journal)}${bound}`),
     ...summarizeConsistency(journal).map((text) => row('Consistency', `${text}${scope}`)),
+    ...summarizeSteering(journal).map((text) => row('Steering', text)),
     ...summarizeTables(journal).map(([label, text]) => row(label, text)),
     ...(isolated.length === 0 ? [] : [row('Isolated', `clients in ${isolated.join(', ')} (not part of the RTO)`)]),
     ...(skipped.size === 0 ? [] : [row('Skipped', truncate([...skipped].join('; '), maxSummaryDetailLength))]),

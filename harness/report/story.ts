@@ -1,4 +1,5 @@
 // Summarizes a drill in a few sentences for the top of the report.
+import { commandKinds } from '#protocol/runbook.ts'
 import type { AreaRto, Journal } from '#protocol/journal.ts'
 import { formatMetric, firstWriteIncidentSuffix, unknownReason, formatRestored, storeLosses } from './format-metrics.ts'
 import { faultLabel, formatCount } from './format.ts'
@@ -9,7 +10,7 @@ function opening({ faults, steps }: Journal): string {
   const background = faults.filter((fault) => fault.background)
   const during = background.length === 0 ? '' : ` (under ${background.map(faultLabel).join(', ')})`
   if (measured.length > 0) return `Injected: ${measured.map(faultLabel).join(', then ')}${during}.`
-  const command = steps.find((step) => ['action', 'exec', 'http'].includes(step.kind) && step.skipped === undefined)
+  const command = steps.find((step) => commandKinds.some((kind) => kind === step.kind) && step.skipped === undefined)
   return command === undefined
     ? `This drill injected no faults and sent no operator commands${during}.`
     : `${command.title}; no faults were injected${during}.`

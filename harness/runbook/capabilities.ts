@@ -4,9 +4,12 @@ import { describeStack, stackOf } from '#harness/stack.ts'
 import { anomalyKindsOf } from '#protocol/consistency.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
+import { applyCommand, commandProblem, noOverrides, type TrafficCommand } from '#protocol/steering/commands.ts'
+import { modeOf, type SteeringMode, steeringModes } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
-import { allLeaves, type Path } from './method.ts'
+import { modes } from '#world/steering/modes.ts'
+import { allLeaves, type Path, trafficCommandOf } from './method.ts'
 import type { Problem } from './problems.ts'
 
 interface Unsupported {
@@ -15,7 +18,22 @@ interface Unsupported {
   readonly message: string
 }
 
+const requiredModes = new Map<string, readonly SteeringMode[]>([
+  ['dns-fail', ['dns']],
+  ['shift-traffic', steeringModes.filter((mode) => modes[mode].canShiftTraffic)],
+  ...['health-check-blind', 'drain', 'undrain'].map((kind) => [kind, steeringModes] as const),
+])
+
+/** Returns why the topology's steering mode lacks this kind of fault or step, or null. */
+export function unsupportedBySteering({ steering }: Topology, kind: string): string | null {
+  const [required, mode] = [requiredModes.get(kind), steering && modeOf(steering)]
+  if (required === undefined || required.some((each) => each === mode)) return null
+  return `${kind} requires steering: ${required.join(' or ')}, but this topology has ${mode ?? 'none'}`
+}
+
 export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupported | null {
+  const message = unsupportedBySteering(topology, fault.kind)
+  if (message !== null) return { path: ['kind'], message }
   if (!supportsFault(topology, fault.kind))
     return { path: ['kind'], message: `the ${topology.stack} stack does not support the fault ${fault.kind}` }
   const wanted = 'class' in fault ? fault.class : undefined
@@ -24,10 +42,14 @@ export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupp
   return { path: ['class'], message: `this topology has no ${needed ?? `traffic of the class ${wanted}`}` }
 }
 
-export function unsupportedInStep(
-  topology: Topology,
-  { fault, action, 'wait-for': awaited }: SingleStep,
-): Unsupported | null {
+export function unsupportedInStep(topology: Topology, step: SingleStep): Unsupported | null {
+  const { fault, action, 'wait-for': awaited } = step
+  const { kind } = trafficCommandOf(step) ?? {}
+  if (kind !== undefined) {
+    const message =
+      topology.regions.length === 1 ? `${kind} needs a second region` : unsupportedBySteering(topology, kind)
+    return message === null ? null : { path: [kind], message }
+  }
   const ofFault = fault === undefined ? null : unsupportedInFault(topology, fault)
   if (ofFault !== null) return { ...ofFault, path: ['fault', ...ofFault.path] }
   const { commands, hasEpochs, hasPrimary } = describeStack(topology)
@@ -66,6 +88,19 @@ function* workloadProblems({ topology, load, objectives }: Runbook): Generator<P
       yield { path: ['objectives', 'anomalies', kind], message: 'this objective needs reads. Raise load.reads.' }
 }
 
+/** Applies the traffic steps in file order. A role matches no region here, and is checked when its step runs. */
+function* trafficProblems(runbook: Runbook): Generator<Problem> {
+  const { topology } = runbook
+  let overrides = noOverrides
+  for (const { path, step } of allLeaves(runbook)) {
+    const command = trafficCommandOf(step) as TrafficCommand | undefined
+    if (command === undefined || unsupportedInStep(topology, step) !== null) continue
+    const problem = commandProblem(topology.regions, overrides, command)
+    if (problem !== null) yield { path: [...path, command.kind], message: `${problem}.` }
+    else overrides = topology.regions.includes(command.from) ? applyCommand(overrides, command) : noOverrides
+  }
+}
+
 export function capabilityProblems(runbook: Runbook): readonly Problem[] {
   const { topology, load } = runbook
   const { workloads, hasEpochs } = describeStack(topology)
@@ -86,5 +121,5 @@ export function capabilityProblems(runbook: Runbook): readonly Problem[] {
       path: ['abort-when', 'epochs'],
       message: `the ${topology.stack} stack has no epochs. Remove this condition.`,
     })
-  return problems
+  return [...problems, ...trafficProblems(runbook)]
 }

@@ -36,7 +36,7 @@ void test('compound durations, days and a bare 0 are accepted throughout a runbo
   const set = [
     'method[0].hold=1m30s',
     'objectives.rpo=0',
-    'topology.dns-ttl=1d',
+    'topology.max-loss=1d',
     'steady-state-hypothesis.p99=<= 1s500ms',
     'abort-when.p99=> 2s500ms for 1m10s',
     'abort-when.success-rate=< 50% for 1m5s',
@@ -49,6 +49,6 @@ void test('compound durations, days and a bare 0 are accepted throughout a runbo
     'steady-state-hypothesis': steady,
     'abort-when': abort,
   } = referenceRunbook(runbook)
-  assert.deepEqual([method[0]?.hold, objectives.rpo, topology['dns-ttl'], steady.p99], [90_000, 0, 86_400_000, 1500])
+  assert.deepEqual([method[0]?.hold, objectives.rpo, topology['max-loss'], steady.p99], [90_000, 0, 86_400_000, 1500])
   assert.deepEqual([abort?.p99?.aboveMs, abort?.p99?.forMs, abort?.['success-rate']?.forMs], [2500, 70_000, 65_000])
 })

@@ -6,7 +6,7 @@ import type { Topology } from '#protocol/topology.ts'
 
 /** About halfway around the earth. The timeouts of health checks and the control plane assume this maximum. */
 const maxDelayMs = 150
-/** Maximum one-way delay to an area's nearest region, whose loss the load balancer must detect soonest (services/glb). */
+/** Maximum one-way delay to an area's nearest region, whose loss the load balancer must detect soonest (testbed/steering). */
 const reachMs = 100
 
 /** Assumes that `resolveLinks` found no problem. Problem paths are relative to the topology. */

@@ -1,6 +1,7 @@
 // Derives the load clients' plans from a runbook.
 import { defaultKeyCount, type LoadPlan } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
+import { divideRates } from '#protocol/runbook-load.ts'
 import { describeStack } from '#harness/stack.ts'
 
 /** Long enough for any step to reach its own timeout first. */
@@ -15,18 +16,18 @@ function inFlightLimit(ratePerSecond: number, timeoutMs: number): number {
 }
 
 export function createLoadPlan(runbook: Runbook, drill: string, seed: number, startNs: bigint): LoadPlan {
-  const rate = runbook.load.rate / runbook.load.from.length
+  const rates = divideRates(runbook.load, 1, runbook.load.from.length)
   return {
     drill,
     workload: runbook.load.workload,
     keys: runbook.load.keys ?? defaultKeyCount,
     consistency: runbook.load.consistency ?? describeStack(runbook.topology).consistencyLevels?.[0],
     seed,
-    rate,
+    ...rates,
     reads: runbook.load.reads,
     startNs: startNs.toString(),
     durationMs: longestLoadMs,
     timeoutMs: runbook.load.timeout,
-    maxInFlight: inFlightLimit(rate, runbook.load.timeout),
+    maxInFlight: inFlightLimit(Math.max(rates.rate, rates.ramp?.from ?? 0), runbook.load.timeout),
   }
 }

@@ -1,10 +1,11 @@
 // Rejects objectives and abort conditions that the drill cannot measure, for example because the load is too low.
 // The metrics are defined in docs/reference/measuring.md.
 import type { Objectives, Runbook } from '#protocol/runbook.ts'
+import { expectedOperations } from '#protocol/runbook-load.ts'
 import { maxDrillMs, maxTotalRate, maxAreaRate } from '#protocol/values.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { formatMs } from './objectives.ts'
-import { mayDisturb, methodLeaves, type Path } from './method.ts'
+import { mayDisturb, methodLeaves, type Path, trafficCommandOf } from './method.ts'
 import type { Problem } from './problems.ts'
 import { spanAfter, durationOf, rowsOf, spanOfSteps, type PlacedStep } from './spans.ts'
 
@@ -70,6 +71,7 @@ function disturbs({ leaf }: PlacedStep): boolean {
   const { fault, action, exec, http } = leaf.step
   return (
     (exec ?? http) !== undefined ||
+    (leaf.path[0] === 'method' && trafficCommandOf(leaf.step) !== undefined) ||
     fault?.background === false ||
     action?.kind === 'switchover' ||
     action?.kind === 'failover'
@@ -112,7 +114,7 @@ function contradictions(runbook: Runbook): readonly Problem[] {
 function lossProblems(runbook: Runbook): readonly Problem[] {
   const { load, objectives } = runbook
   if (load.reads === 1) return []
-  const writes = (load.rate * (1 - load.reads) * spanOfSteps(runbook).watchedMs) / 1000
+  const writes = expectedOperations(load, spanOfSteps(runbook).watchedMs) * (1 - load.reads)
   const min = objectives['lost-writes']
   const needed = { rpo: operationsInWindow, 'lost-writes': Math.max(operationsInWindow, min ?? 0) }
   const isBroken = stepsOf(runbook).some(({ leaf }) => mayDisturb(leaf.step))
@@ -186,7 +188,7 @@ function unreachableLimitProblems(runbook: Runbook): readonly Problem[] {
       (['failed', 'acked'] as const).map((name) => [[...leaf.path, 'expect', name], leaf.step.expect?.[name]] as const),
     ),
   ]
-  const max = Math.ceil((load.rate * maxMs) / 1000)
+  const max = Math.ceil(expectedOperations(load, maxMs))
   return [
     ...times
       .filter(([, limit]) => (limit ?? 0) > maxMs)
@@ -263,17 +265,20 @@ function gapProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Pro
       meanGaps({ load: { ...load, rate: rate * share } })[isOfArea ? 'ofAreaMs' : 'ofWritesMs']
     const minTargetAt = (rate: number): number => minTargetMs(name, gapAt(rate), lengthMs)
     const isMeasurable = (rate: number): boolean => targetMs >= minTargetAt(rate) - roundingMs
-    if (isMeasurable(totalLoad.rate)) return []
+    // The longest gap is taken over the whole load, including the start of a ramp.
+    const lowest = Math.min(totalLoad.rate, name === 'longest-gap' && totalLoad.ramp ? totalLoad.ramp.from : Infinity)
+    const key = lowest < totalLoad.rate ? 'load.ramp.from' : 'load.rate'
+    if (isMeasurable(lowest)) return []
     const maxRate = Math.min(maxTotalRate, maxAreaRate * totalLoad.from.length)
     const rate = minSufficientRate(isMeasurable, maxRate)
     const subject = isOfArea ? 'operations in an area' : 'writes'
-    const minMs = ceilMs(minTargetAt(totalLoad.rate))
+    const minMs = ceilMs(minTargetAt(lowest))
     // Suggest a higher rate only if an allowed rate is sufficient.
-    const help = rate === null ? '' : ` (or set load.rate >= ${rate}/s)`
+    const help = rate === null ? '' : ` (or set ${key} >= ${rate}/s)`
     return [
       {
         path,
-        message: `${formatExactMs(targetMs)} is too short to measure at load.rate ${totalLoad.rate}/s, where ${subject} are ${formatMs(gapAt(totalLoad.rate))} apart on average. Use at least ${formatExactMs(minMs)}${help}.`,
+        message: `${formatExactMs(targetMs)} is too short to measure at ${key} ${lowest}/s, where ${subject} are ${formatMs(gapAt(lowest))} apart on average. Use at least ${formatExactMs(minMs)}${help}.`,
       },
     ]
   })

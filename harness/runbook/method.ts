@@ -1,5 +1,6 @@
 // Flattens a runbook's steps, including those in parallel branches, and records their paths.
 import type { Runbook, SingleStep, Step } from '#protocol/runbook.ts'
+import type { TrafficCommand } from '#protocol/steering/commands.ts'
 
 export type Path = readonly (string | number)[]
 
@@ -55,8 +56,18 @@ export function allLeaves(runbook: Runbook): readonly LeafStep[] {
   return [...methodLeaves(runbook), ...rollbackLeaves(runbook)]
 }
 
-export function mayDisturb({ fault, action, exec, http }: SingleStep): boolean {
-  return (fault ?? action ?? exec ?? http) !== undefined
+export function trafficCommandOf({
+  'shift-traffic': shift,
+  drain,
+  undrain,
+}: SingleStep): TrafficCommand<string> | undefined {
+  if (drain !== undefined) return { kind: 'drain', from: drain }
+  if (undrain !== undefined) return { kind: 'undrain', from: undrain }
+  return shift && { kind: 'shift-traffic', ...shift }
+}
+
+export function mayDisturb(step: SingleStep): boolean {
+  return (step.fault ?? step.action ?? step.exec ?? step.http ?? trafficCommandOf(step)) !== undefined
 }
 
 /** Transforms every leaf of a method. */

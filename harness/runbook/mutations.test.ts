@@ -37,7 +37,9 @@ rollback:
 }
 
 async function validRunbooks(): Promise<readonly RunbookSource[]> {
-  const shipped = (await shippedRunbooks()).map(async (name) => ({
+  // A twin repeats the text of its outage.
+  const names = (await shippedRunbooks()).filter((name) => !name.endsWith('-fixed'))
+  const shipped = names.map(async (name) => ({
     name,
     text: await readFile(join(checkout, 'runbooks', `${name}.yaml`), 'utf8'),
   }))

@@ -24,7 +24,7 @@ void test('rejects a wait or expectation that the earlier steps cannot satisfy',
   assertRunbookRejected({ method: ['hold: 9s\n    expect: { acked: 0 }'] }, /nothing stops writes before this hold/)
   assertRunbookRejected(
     { method: ['fault: { id: f, kind: dns-fail, target: dns.a }'] },
-    /expected topology\.steering: dns for dns-fail/,
+    /dns-fail requires steering: dns, but this topology has glb/,
   )
 })
 

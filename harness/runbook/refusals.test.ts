@@ -36,7 +36,7 @@ for (const [load, home, commit, minMs, operation] of [
 void test('rejects values that a container or the WAN would reject, and accepts a max-loss of zero', () => {
   const slow = (delay: string): string => `fault: { id: slow, kind: link-degrade, target: 'a <-> b', delay: ${delay} }`
   const check = (set: string, method = 'hold: 1s'): string => problems({ method: [method] }, [set]).join('\n')
-  assert.match(check('topology.dns-ttl=500ms'), /topology\.dns-ttl: expected a DNS TTL in whole seconds/)
+  assert.match(check('topology.steering={ mode: dns, ttl: 500ms }'), /topology\.steering\.ttl: expected whole seconds/)
   assert.match(check('topology.disk=65GiB'), /topology\.disk: expected .*64GiB/)
   assert.match(check('load.seed=1', slow('2m')), /method\[0\]\.fault\.delay: expected .*60s/)
   assert.equal(check('topology.max-loss=0s'), '')
@@ -223,7 +223,7 @@ void test('the suggested minimum hold duration is accepted', () => {
 for (const fault of [
   'kind: process-crash, target: app.na, process: node',
   'kind: redis-empty, target: redis.eu',
-  'kind: dns-fail, target: dns.ap',
+  'kind: health-check-blind, target: glb.a',
 ])
   void test(`reports a service that does not exist in its site: ${fault}`, () => {
     const method = [`fault: { id: f, ${fault} }`, 'hold: 9s']

@@ -6,6 +6,7 @@ import { targetsServices } from '#protocol/faults.ts'
 import { electorateOf, nearestRegion, otherRegions, remoteAreasOf } from '#protocol/layout.ts'
 import type { ActionSpec } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
+import type { TrafficCommand } from '#protocol/steering/commands.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { UserError } from '#runtime/user-error.ts'
@@ -177,6 +178,15 @@ export function resolveService(topology: Topology, name: string, roles: Roles, r
 /** Resolves `to: standby`. @throws TargetUnresolved */
 export function resolveAction(topology: Topology, action: ActionSpec, roles: Roles): ActionSpec {
   return action.to === 'standby' ? { ...action, to: standbyRegion({ topology, roles, random: () => 0 }) } : action
+}
+
+export function isRegionRole(name: string): boolean {
+  return anyOf(rolePatterns.region, 'home|primary|standby|second-standby').test(name)
+}
+
+/** Replaces the roles in a validated traffic step. @throws TargetUnresolved */
+export function resolveTraffic(scope: Scope, { from, to, ...rest }: TrafficCommand<string>): TrafficCommand {
+  return { ...rest, from: siteOf(scope, from), to: to && siteOf(scope, to) } as TrafficCommand
 }
 
 /** The roles to assume before a world exists: the primary is in the home region, if that has a member. */

@@ -9,9 +9,11 @@ import { areasOf, isRegion, isSite, type Layout, siteEntries, sitesOf } from '#p
 import { areaNameRule, regionNameRule } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
+import { unsupportedBySteering } from './capabilities.ts'
+import { modes } from '#world/steering/modes.ts'
 import { formatPath, type Path } from './method.ts'
 import type { Problem, SchemaProblem } from './problems.ts'
-import { nominalRoles, nominalTarget, resolveService, TargetUnresolved } from './role-targets.ts'
+import { isRegionRole, nominalRoles, nominalTarget, resolveService, TargetUnresolved } from './role-targets.ts'
 import type { TopologyDraft } from './rules.ts'
 
 type Mismatch = Pick<SchemaProblem, 'expected' | 'found'>
@@ -28,7 +30,7 @@ export function unknownRegion(layout: Layout, name: string): Mismatch | null {
   return unknownAmong(layout.regions, name)
 }
 
-function unknownAmong(names: readonly string[], name: string): Mismatch | null {
+export function unknownAmong(names: readonly string[], name: string): Mismatch | null {
   return names.includes(name) ? null : { expected: `expected ${oneOf(names)}`, found: JSON.stringify(name) }
 }
 
@@ -61,7 +63,7 @@ function unlessUnresolved(check: () => Mismatch | null): NameProblem | null {
 /** Checks that the sites and services in a fault target exist. An unsupported kind is reported elsewhere. */
 export function findUnknownSiteInTarget(topology: Topology, kind: unknown, target: string): NameProblem | null {
   const supported = faultKinds.find((each) => each === kind && supportsFault(topology, each))
-  if (supported === undefined) return null
+  if (supported === undefined || unsupportedBySteering(topology, supported) !== null) return null
   return unlessUnresolved(() => unknownInTarget(topology, nominalTarget(topology, { kind: supported, target }).target))
 }
 
@@ -78,6 +80,13 @@ function unknownInTarget(topology: Topology, target: string): Mismatch | null {
   return { expected: `expected sites among ${sitesOf(topology).join(', ')}`, found: `${unknown} in ${found}` }
 }
 
+function steeringWith(service: string): readonly string[] {
+  const owners = Object.entries(modes).filter(([, { area, region }]) =>
+    [area.service, region?.service].includes(service),
+  )
+  return owners.map(([mode]) => `topology.steering: ${mode}`)
+}
+
 function unknownService(topology: Topology, target: string): Mismatch | null {
   try {
     servicesOf(topology, target)
@@ -86,7 +95,7 @@ function unknownService(topology: Topology, target: string): Mismatch | null {
     const [expected = '', found = ''] = (error as Error).message.split(', found ')
     const [needed] = servicesInTarget(target)
       .filter(({ service }) => !listServices(topology).some((each) => each.service === service))
-      .flatMap(({ service }) => stackOf(topology).runbooks?.optionalParts.get(service) ?? [])
+      .flatMap(({ service }) => stackOf(topology).runbooks?.optionalParts.get(service) ?? steeringWith(service))
     return { expected: needed === undefined ? expected : `expected a world with ${needed}`, found }
   }
 }
@@ -112,6 +121,8 @@ function unknownAt(topology: Topology, { path, text, kind }: Text): NameProblem 
   if (block === 'topology' && key === 'home') return unknownRegion(topology, text)
   if (block === 'load' && key === 'from') return unknownAmong(areasOf(topology), text)
   if (place === 'action.to' && text !== 'standby') return unknownRegion(topology, text)
+  if (/^(shift-traffic\.(from|to)|\d+\.(un)?drain)$/.test(place) && !isRegionRole(text))
+    return unknownRegion(topology, text)
   if (place === 'exec.in')
     return unlessUnresolved(() => {
       resolveService(topology, text, nominalRoles(topology), () => 0)

@@ -18,6 +18,10 @@ export function titleOf(step: SingleStep): string {
     return `Run ${step.exec.in === undefined ? 'on the host' : `in ${step.exec.in}`}: ${command}`
   }
   if (step.http !== undefined) return `${step.http.method} ${step.http.url}`
+  if (step.drain !== undefined) return `Drain ${step.drain}`
+  if (step.undrain !== undefined) return `Undrain ${step.undrain}`
+  const shift = step['shift-traffic']
+  if (shift) return `Shift ${shift.percent}% of the traffic from ${shift.from}${shift.to ? ` to ${shift.to}` : ''}`
   const { kind, to } = step.action ?? { kind: 'failback', to: undefined }
   const dataSet = step.action?.['data-set']
   const title = `Request a ${kind}${dataSet === undefined ? '' : ` of ${dataSet}`}${to === undefined ? '' : ` to ${to}`}`

@@ -5,12 +5,14 @@ import { z } from 'zod'
 import { registeredStacks, stackOf } from '#harness/stack.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { defaultTopology, runbookDefaultsShape } from '#protocol/runbook.ts'
+import { statedSteering } from '#protocol/steering/settings.ts'
 import { storedTopology, type Topology } from '#protocol/topology.ts'
 import { type OptionFile, parseAndValidate, readOptionFile, shippedNames } from './option-file.ts'
-import { type Problem, problemsOf } from './problems.ts'
-import { readYaml } from './read-yaml.ts'
+import { formatProblem, type Problem, problemsOf, RunbookInvalid } from './problems.ts'
+import { parseValueOrText, readYaml } from './read-yaml.ts'
 import type { TopologyDraft, TopologyRules, TopologySettings } from './rules.ts'
 import { withSiteProblems } from './site-names.ts'
+import { overrideSteering, steeringSettingProblems } from './steering-setting.ts'
 
 const kind: OptionFile = {
   label: 'a topology',
@@ -31,6 +33,25 @@ export function isWholeTopology(settings: unknown): settings is Topology {
 /** The error for an option that changes a whole topology. */
 export function fixedTopologyMessage({ stack }: Topology, setting: string): string {
   return `cannot set ${setting}, because a ${stack} topology is defined by its file alone. Edit that file, or select the ${defaultTopology.stack} stack with --topology standard.`
+}
+
+/** Matches a `--set` for the steering, which is the one setting that can be changed in every stack. */
+export const steeringOption = /^topology\.steering((?:\.[\w-]+)*)=(.*)$/s
+
+/** Applies those `--set` options that match `steeringOption`. @throws RunbookInvalid if a whole topology becomes invalid */
+export function withSteeringOptions<T extends TopologySettings>(settings: T, options: readonly string[]): T {
+  let steering: unknown = settings['steering']
+  for (const [, path, text = ''] of options.map((each) => steeringOption.exec(each) ?? []))
+    if (path !== undefined) steering = overrideSteering(steering, path.split('.').slice(1), parseValueOrText(text))
+  if (steering === settings['steering']) return settings
+  if (!isWholeTopology(settings)) return { ...settings, steering }
+  const shape = z.object({ steering: statedSteering })
+  const { data, error } = shape.safeParse({ steering })
+  const topology = { ...settings, ...data }
+  const wrong = error ? problemsOf(shape, { steering }, error) : steeringSettingProblems(topology, steering)
+  const problems = wrong.length > 0 ? wrong : (stackOf(topology).topologyFile?.steeringProblems?.(topology) ?? [])
+  if (problems.length > 0) throw new RunbookInvalid(problems.map(formatProblem))
+  return topology
 }
 
 /** The stacks that a `topology` block can select, by name. */

@@ -5,10 +5,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { stringify } from 'yaml'
 import type { z } from 'zod'
+import { referenceTopology } from '#protocol/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { NothingToBreak } from '#chaos/fault.ts'
 import { injectFault } from '#chaos/inject.ts'
-import { dnsFailure } from '#protocol/dns.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import { loadPlan } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
@@ -156,9 +156,8 @@ function generateRunbook(random: SeededRandom): string {
   const topology = {
     commit: random.pick(['quorum', 'async']),
     home: random.pick(['a', 'b', 'c']),
-    steering: random.pick(['glb', 'dns']),
+    steering: random.pick(['glb', { mode: 'dns', ...maybe(random, 'ttl', durations) }]),
     ...maybe(random, 'max-loss', durations),
-    ...maybe(random, 'dns-ttl', durations),
     ...maybe(random, 'disk', sizes),
     'accept-data-loss': random.withProbability(0.5),
     'fence-path': random.pick(['in-band', 'out-of-band']),
@@ -204,10 +203,7 @@ function strictWorld(world: FakeWorld): RunningWorld {
       assert.ok(encodeURIComponent(id).length <= 100, `${id} is too long for a path segment`)
     }
     if (call.path === '/fence/break') fenceBreak.parse(call.body)
-    if (request === 'PUT /failure') dnsFailure.parse(call.body)
   }
-  for (const region of ['a', 'b', 'c'])
-    world.responses.set(`dns.${region}`, [{ writeRegion: 'a', readable: ['a'], failing: 'servfail' }])
   for (const name of ['postgres.a', 'postgres.b', 'postgres.c']) world.responses.delete(name)
   const paused = new Set<string>()
   return {
@@ -240,7 +236,7 @@ function strictWorld(world: FakeWorld): RunningWorld {
 async function faultsRun(runbook: Runbook): Promise<void> {
   for (const { step } of methodLeaves(runbook)) {
     if (step.fault === undefined) continue
-    const world = strictWorld(createFakeWorld())
+    const world = strictWorld(createFakeWorld(referenceTopology.parse({ steering: runbook.topology.steering })))
     await injectFault(world, drillName('火'.repeat(80), new Date(0)), step.fault).catch((error: unknown) => {
       if (!(error instanceof NothingToBreak)) throw error
     })

@@ -387,7 +387,7 @@ void test('a branch can heal earlier faults but not those of a parallel branch; 
   ])
   assert.match(
     problems(branched.replace('heal: second', 'approve: Really?')).join('\n'),
-    /^book\.yaml:13:5: rollback\[0\]\.approve: expected one of the keys hold, heal, action, exec, http, notes, wait-for, optional, only, except, found the key "approve"$/,
+    /^book\.yaml:13:5: rollback\[0\]\.approve: expected one of the keys hold, heal, action, exec, http, shift-traffic, drain, undrain, notes, wait-for, optional, only, except, found the key "approve"$/,
   )
   assert.match(
     problems(branched.replace('- heal: outage\n      -', '- parallel: [{ hold: 1s }, { hold: 1s }]\n      -')).join(

@@ -20,14 +20,17 @@ import { withSiteProblems } from './site-names.ts'
 import { capabilityProblems } from './capabilities.ts'
 import { completeRunbook, completionProblems } from './complete.ts'
 import { selectStack } from './stack-variants.ts'
+import { overrideSteering } from './steering-setting.ts'
 import {
   fixedTopologyMessage,
   isWholeTopology,
   rulesFor,
   selectedStack,
+  steeringOption,
   type TopologySettings,
   withoutRunbookDefaults,
   withResolvedLinks,
+  withSteeringOptions,
   wrongStackProblems,
 } from './topology-file.ts'
 
@@ -165,15 +168,16 @@ function parseWithLocations(
   const document = readYaml(file, text, lineCounter)
   const used = referencedParameters(document)
   const { topology = {} } = options
-  const whole = isWholeTopology(topology) ? topology : null
+  const whole = isWholeTopology(topology) ? withSteeringOptions(topology, options.set) : null
+  const set = options.set.filter((each) => whole === null || !steeringOption.test(each))
   const overridden = options.set.findLast((each) => each.startsWith('topology.stack='))?.split('=')[1]
   const stack = overridden ?? topology['stack'] ?? document.getIn(['topology', 'stack'])
   const stackProblems = selectStack(document, selectedStack({ stack }))
-  const refused = options.set.find((each) => /^topology[.=]/.test(each))
+  const refused = set.find((each) => /^topology[.=]/.test(each))
   if (whole !== null && refused !== undefined) throw new RunbookInvalid([fixedTopologyMessage(whole, refused)])
   const changed = new Map([
     ...applyTopology(document, whole === null ? withoutRunbookDefaults(topology) : {}),
-    ...applySettings(document, options.set),
+    ...applySettings(document, set),
   ])
   const { problems: parameterProblems, templates, skipped } = substituteParameters(document, used)
   const {
@@ -315,6 +319,7 @@ function applyOne(document: Document, path: Path, text: string, setting: string)
   }
   try {
     if (isParameter) setParameter(document, String(name), text)
+    else if (name === 'topology' && rest[0] === 'steering') return setSteering(document, path, parseValueOrText(text))
     else {
       checkPath(document, path)
       document.setIn(path, parseValueOrText(text))
@@ -328,6 +333,19 @@ function applyOne(document: Document, path: Path, text: string, setting: string)
     ])
   }
   return isParameter ? `parameters.${String(name)}` : formatPath(path)
+}
+
+/** Unlike other settings, `steering` can be a mode's name or a mapping. @returns the path of the changed value */
+function setSteering(document: Document, path: Path, value: unknown): string {
+  const [root, below] = [path.slice(0, 2), path.slice(2)]
+  const node = document.getIn(root)
+  const isMode = (below[0] ?? 'mode') === 'mode'
+  checkPath(document, isMap(node) ? path : root)
+  // Editing a mapping in place keeps the line numbers of its other keys.
+  if (isMap(node) && !isMode) document.setIn(path, value)
+  else
+    document.setIn(root, document.createNode(overrideSteering(isMap(node) ? node.toJS(document) : node, below, value)))
+  return formatPath(isMode ? root : path)
 }
 
 /** @throws RangeError if a list index is out of range or the path does not match the document's structure */

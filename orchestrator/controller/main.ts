@@ -24,7 +24,7 @@ import { Controller } from './controller.ts'
 import { createServer } from './server.ts'
 
 const config = loadElectorConfig()
-const { site: region, regions } = config
+const { site: region } = config
 const secrets = await loadSecrets(config)
 const incarnation = randomUUID()
 // Try the local etcd member first.
@@ -68,7 +68,6 @@ async function createController(dataSet: DataSet): Promise<Controller> {
     calls,
     store: new EpochStore(etcd, settings.dataSet, members),
     publisher: new Publisher({
-      regions,
       dataSet,
       token: secrets.control,
       connections,

@@ -1,7 +1,7 @@
-// Publishes the write region to gates, bridges and DNS servers concurrently, so that a hung one does not delay the rest.
+// Publishes the write region to gates and bridges concurrently, so that a hung one does not delay the rest.
 import { type DataSet, portsOf } from '#protocol/reference/data-set.ts'
 import { otherRegions } from '#protocol/layout.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import { type RegionHost } from '#protocol/reference/hosts.ts'
 import { call, type WarmConnections } from '#runtime/http.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -9,8 +9,6 @@ import { z } from 'zod'
 import { callTimeouts } from './core/settings.ts'
 
 export interface PublishOptions {
-  /** All regions, because even those without a replica have a DNS server. */
-  readonly regions: readonly Region[]
   readonly dataSet: DataSet
   readonly token: string
   readonly connections: WarmConnections
@@ -30,8 +28,8 @@ export class Publisher {
     const { dataSet } = this.#options
     const body = { dataSet: dataSet.name, epoch, region }
     const taken = (): void => this.#options.onAcknowledged(epoch, region)
-    for (const site of [region, ...otherRegions(this.#options, region)])
-      for (const host of dataSet.replicas.includes(site) ? (['gate', 'bridge', 'dns'] as const) : (['dns'] as const))
+    for (const site of [region, ...otherRegions({ regions: dataSet.replicas }, region)])
+      for (const host of ['gate', 'bridge'] as const)
         this.#put(
           host,
           site,
@@ -50,9 +48,7 @@ export class Publisher {
     timeoutMs: number,
     taken: (() => void) | null,
   ): void {
-    // One DNS server answers for all data sets.
-    const port = host === 'dns' ? ports.control : portsOf(this.#options.dataSet).control
-    const authority = `${host}.${site}:${port}`
+    const authority = `${host}.${site}:${portsOf(this.#options.dataSet).control}`
     const { token, connections } = this.#options
     const request = { method: 'PUT', authority, path, token, body, connections: connections.ready } as const
     call({ ...request, reply: z.unknown(), timeoutMs }).then(

@@ -1,4 +1,5 @@
 // The settings of the multi-writer stack. docs/reference/multi-writer.md describes them.
+import type { StatedSteering } from '../steering/settings.ts'
 import type { Topology } from '../topology.ts'
 
 export const clockNames = ['wall', 'lamport', 'hlc', 'vector', 'truetime'] as const
@@ -12,6 +13,7 @@ export type RuleSetting = (typeof ruleNames)[number] | Readonly<{ module: string
 /** Durations are in ms. */
 export type MultiWriterTopology = Topology &
   Readonly<{
+    steering: StatedSteering
     clock: (typeof clockNames)[number]
     /** The stated bound on each clock's error, for `truetime`. */
     'clock-error': number
@@ -24,4 +26,7 @@ export type MultiWriterTopology = Topology &
     bridge: (typeof bridgeNames)[number]
     /** Whether the three consumer groups run. */
     consumers: boolean
+    /** Requests per second in each region; unlimited if absent. */
+    capacity?: number | undefined
+    'load-shedding'?: boolean
   }>

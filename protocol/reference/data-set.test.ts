@@ -15,13 +15,14 @@ const shared: readonly (keyof Ports)[] = [
   'provisioner',
   'gateway',
   'readiness',
+  'steering',
 ]
 
 void test('each data set has unique ports, except for shared services', () => {
   const all = Array.from({ length: maxAdditionalDataSets + 1 }, (_, place) => portsOf({ place }))
   const own = all.flatMap((ports) => Object.entries(ports).filter(([name]) => !shared.includes(name as keyof Ports)))
   // Ports must be unique across services too, because several listeners share a host.
-  assert.equal(new Set(own.map(([, port]) => port)).size, own.length - all.length, 'app and glb are on other hosts')
+  assert.equal(new Set(own.map(([, port]) => port)).size, own.length)
   for (const name of shared) assert.equal(new Set(all.map((ports) => ports[name])).size, 1, name)
   const used = new Set(shared.map((name) => all[0]?.[name]))
   assert.ok(own.every(([, port]) => !used.has(port)))

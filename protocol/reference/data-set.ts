@@ -68,7 +68,6 @@ export function portsOf({ place }: Pick<DataSet, 'place'>): Ports {
   return {
     ...ports,
     app: ports.app + shift,
-    glb: ports.glb + shift,
     postgres: ports.postgres + shift,
     control: ports.control + shift,
   }

@@ -23,7 +23,6 @@ export const regionHosts = {
   etcd: 5,
   controller: 6,
   bridge: 7,
-  dns: 8,
   gate: 9,
   /** In a world with backups or attachments only. */
   objects: 10,
@@ -33,7 +32,7 @@ export const regionHosts = {
 export const witnessHosts = { etcd: regionHosts.etcd, controller: regionHosts.controller } as const
 
 /** Host numbers inside a client area. */
-export const areaHosts = { client: 1, resolver: 2, glb: 3 } as const
+export const areaHosts = { client: 1 } as const
 
 export type RegionHost = keyof typeof regionHosts
 
@@ -84,7 +83,7 @@ export function serviceInstances(
 
 /** The class of one end of a packet. The WAN itself and unknown hosts count as `app`. */
 export function hostClass(layout: ReferenceLayout, site: Site, host: number): LinkClass {
-  if (isRemoteArea(layout, site)) return host === areaHosts.resolver ? 'dns' : 'app'
+  if (isRemoteArea(layout, site)) return 'app'
   switch (host) {
     case regionHosts.controller:
     case regionHosts.etcd:
@@ -97,8 +96,6 @@ export function hostClass(layout: ReferenceLayout, site: Site, host: number): Li
       return 'kafka'
     case regionHosts.objects:
       return 'objects'
-    case regionHosts.dns:
-      return 'dns'
     default:
       return 'app'
   }

@@ -1,4 +1,4 @@
-// Commands from an epoch's leader to gates, bridges and DNS servers (on ports.control, with the bearer token `control`).
+// Commands from an epoch's leader to gates and bridges (on ports.control, with the bearer token `control`).
 import { z } from 'zod'
 import { lsn } from './epoch.ts'
 import { regionName } from '../sites.ts'
@@ -23,7 +23,7 @@ export const permit = z.strictObject({
 })
 export type Permit = z.infer<typeof permit>
 
-/** PUT /write-region: announces the write region to every gate, bridge and DNS server. Returns 409 for a stale epoch. */
+/** PUT /write-region: announces the write region to every gate and bridge. Returns 409 for a stale epoch. */
 export const writeRegion = z.strictObject({
   dataSet: z.string(),
   epoch: z.number().int().positive(),

@@ -8,10 +8,10 @@ import { linksInText } from '../links.ts'
 import { patternNames, defaultPattern } from './patterns/patterns.ts'
 import { replicasSchema, storesSchema } from './placement.ts'
 import { type Region, regionName } from '../sites.ts'
-import { steeringNames } from '../steering.ts'
+import { statedSteering } from '../steering/settings.ts'
 import type { Topology } from '../topology.ts'
 import { mapStores, storeNames } from './stores.ts'
-import { diskBytes, dnsTtlS, durationText, durationWithin, maxLossMs, memorySize } from '../values.ts'
+import { diskBytes, durationWithin, maxLossMs, memorySize } from '../values.ts'
 
 export const commitModes = ['quorum', 'async'] as const
 export type CommitMode = (typeof commitModes)[number]
@@ -40,9 +40,7 @@ export const referenceTopology = z.strictObject({
     .enum(patternNames)
     .default(defaultPattern)
     .meta({ description: 'The disaster recovery pattern, which determines the services that standby regions run.' }),
-  steering: z.enum(steeringNames).default('glb').meta({
-    description: 'How clients reach the write region: through a global load balancer (`glb`) or through DNS (`dns`).',
-  }),
+  steering: statedSteering.prefault('glb'),
   commit: z.enum(commitModes).default('quorum').meta({
     description:
       'When a write is acknowledged. `quorum` waits for a majority of regions, so a failover loses no writes. `async` waits only for the primary, so a failover can lose the latest writes.',
@@ -110,11 +108,6 @@ export const referenceTopology = z.strictObject({
     description:
       'Let agents request WAL from a new primary before Postgres does, which saves round trips during a failover. Set to false for standard Postgres behavior.',
   }),
-  /** In milliseconds; always a multiple of 1000. */
-  'dns-ttl': durationText
-    .pipe(z.number().refine((ms) => dnsTtlS.safeParse(ms / 1000).success, 'expected a DNS TTL in whole seconds'))
-    .prefault('30s')
-    .meta({ description: 'How long resolvers may cache DNS records, in whole seconds.' }),
   disk: memorySize.pipe(diskBytes).nullable().default(null).meta({
     description:
       'Give each Postgres an in-memory disk of this size, such as `256MiB`. Required by the `disk-full` fault. By default Postgres uses the host disk without a limit.',

@@ -45,6 +45,7 @@ export interface GateOptions {
   readonly others: readonly Region[]
   readonly dataSet: DataSet
   readonly commit: CommitMode
+  readonly cacheLifetimeMs?: number
   readonly token: string
   readonly log: Log
   /** Opens a session as the gate's database role. `duty` becomes part of its application_name. */
@@ -120,6 +121,7 @@ export class Gate implements PublicHandlers, ControlHandlers {
       region,
       dataSet: dataSet.name,
       commit,
+      cacheLifetimeMs: this.#options.cacheLifetimeMs,
       run: randomUUID(),
       nowNs: monotonicNs,
       nowMs: () => performance.now(),

@@ -30,6 +30,7 @@ async function startGate(dataSet: DataSet): Promise<void> {
     others: otherRegions({ regions: dataSet.replicas }, site),
     dataSet,
     commit: config.commit,
+    cacheLifetimeMs: config.cacheLifetimeMs,
     token: secrets.control,
     log,
     openPostgres: async (duty) =>

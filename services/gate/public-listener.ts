@@ -2,7 +2,7 @@
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { maxRequestBodyBytes } from '#protocol/reference/attachments.ts'
-import type { ReadHealth } from '#protocol/reference/readiness.ts'
+import type { ReadHealth } from '#protocol/steering/readiness.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { WriteResponse } from './core/gate-commands.ts'
 import type { Readiness } from './core/readiness.ts'

@@ -1,7 +1,7 @@
-// Server side of the readiness feed (protocol/reference/readiness.ts).
+// Server side of the readiness feed (protocol/steering/readiness.ts).
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
-import { formatReadiness, type RegionReadiness } from '#protocol/reference/readiness.ts'
+import { formatReadiness, type RegionReadiness } from '#protocol/steering/readiness.ts'
 import { onLines } from '#runtime/lines.ts'
 
 /** Heartbeat intervals are rounded down to a multiple of this, so that one wake-up serves all subscribers. */

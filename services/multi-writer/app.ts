@@ -12,6 +12,7 @@ import type { Log } from '#runtime/log.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import { pause } from '#runtime/wait.ts'
 import { Cache, type CacheOptions, type Reader } from './cache.ts'
+import { limitCapacity } from './capacity.ts'
 import type { ChangeLog } from './change-log.ts'
 import { createClock } from './clocks.ts'
 import { readEntry } from './core/rule.ts'
@@ -69,6 +70,8 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
     reply.code(error instanceof MalformedRequest ? 400 : statusCode)
     return { outcome: error instanceof UnknownOutcome ? 'unknown' : 'failed', reason }
   })
+  limitCapacity(app, topology)
+  app.get('/healthz/shallow', async () => ({ node: region }))
   app.get('/healthz', () => store.checkWritable().then(() => ({ node: region })))
   app.get('/keys/:key/:type', async ({ params, headers }) => {
     const { key, type } = expectShape(readParams, params)

@@ -1,5 +1,6 @@
 // Entry point of a region's app in the multi-writer stack.
-import { roundTripMs } from '#protocol/layout.ts'
+import { z } from 'zod'
+import { otherRegions, roundTripMs } from '#protocol/layout.ts'
 import { readReply } from '#protocol/multi-writer/api.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
@@ -28,5 +29,10 @@ const app = await createApp({
   changes: openChangeLog({ topology, region, log }),
   readHome: (key, type) => call({ ...home, path: `/keys/${key}/${type}` }),
 })
+const probe = { method: 'GET', path: '/healthz/shallow', reply: z.unknown(), timeoutMs: 1000 } as const
+// This check depends on something that all regions share; see runbooks/backbone-loss.md.
+app.get('/healthz/backbone', () =>
+  Promise.any(otherRegions(topology, region).map((peer) => call({ ...probe, authority: `app.${peer}:${ports.app}` }))),
+)
 await control.listen({ host: '0.0.0.0', port: ports.control })
 await app.listen({ host: '0.0.0.0', port: ports.app })

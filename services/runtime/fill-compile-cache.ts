@@ -14,7 +14,9 @@ function evaluate(statements: readonly string[], cwd: string): void {
 
 // A module graph is compiled completely before any of it runs. The first import exits, so no service starts.
 const exit = "data:text/javascript,import{flushCompileCache}from'node:module';flushCompileCache();process.exit(0)"
-const entries = globSync('/firedrill/{testbed,services,orchestrator}/*/{main,data-plane}.ts')
+const entries = globSync(
+  '/firedrill/{testbed,testbed/steering,services,orchestrator}/*/{main,data-plane,router,edge}.ts',
+)
 // The load client imports its drivers on demand.
 const drivers = globSync('/firedrill/testbed/client/**/*.ts').filter((file) => !file.endsWith('.test.ts'))
 evaluate(

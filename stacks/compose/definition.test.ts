@@ -17,8 +17,15 @@ import { membersOf } from './topology.ts'
 const topology = (from: string | RegExp, to: string) => ({ 'topology.yaml': threeRegions.replace(from, to) })
 const compose = (more: string) => ({ 'docker-compose.yml': `${threeDatabases}${more}\n` })
 const url = /postgres:.*/
+const steered = (host: string, more: string) =>
+  topology(url, `{ write: { put: "${host}/{key}" }, read: { get: "${host}/{key}" } }\nprimary: none\n${more}\nmembers: [db1]`)
+const [local, area] = ['http://{local:db1,db2}', 'areas: { far: east }']
 
 const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] = [
+  ['steering to one region', steered('http://db1', 'steering: dns'), /topology.yaml:8:.*at least two regions/],
+  ['steering of TLS', steered('https://{local:db1,db2}', 'steering: dns'), /topology.yaml:8:.*http:\/\/ host/],
+  ['steering without a remote area', steered(local, 'steering: dns'), /topology.yaml:8:.*areas: /],
+  ['steering without a health URL', steered(local, `steering: dns\n${area}`), /topology.yaml:8:.*health check/],
   ['an unplaced service', compose('  cache: { image: redis }'), /topology.yaml:3:.*not placed: cache/],
   ['a service placed twice', topology('[db3]', '[db3, db1]'), /topology.yaml:5:16: .*already placed in regions.east/],
   ['an unknown service', topology('[db3]', '[db33]'), /topology.yaml:5:11: .*did you mean/],
@@ -150,7 +157,7 @@ test('finds passwords in variables, URLs, options and headers', () => {
 
 test('every example topology is valid, and init guesses the same members', async (context) => {
   const paths = globSync(join(checkout, 'examples/{patroni,sentinel,etcd,crud}/*.yaml'))
-  assert.equal(paths.length, 7)
+  assert.equal(paths.length, 8)
   const guessed = join(writeProject(context, {}), 'topology.yaml')
   for (const path of paths) {
     const { topology: stated, outline, settings } = await loadDefinition(path, {})

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, parse, resolve } from 'node:path'
 import { resolveLinks } from '#harness/runbook/link-problems.ts'
 import { type Problem, problemsOf, RunbookInvalid } from '#harness/runbook/problems.ts'
+import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
 import type { ClientSettings } from '#protocol/driver.ts'
 import { type Layout, regionAt, siteEntries, siteKeys } from '#protocol/layout.ts'
 import { mergeRunbookDefaults, type RunbookDefaults } from '#protocol/runbook.ts'
@@ -14,6 +15,7 @@ import { placeInstances } from './placement.ts'
 import { findSecrets } from '#runtime/secrets.ts'
 import { displayPath, interpolate, readSourceFile, reject, type SourceFile, type Variables } from './source-file.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
+import { steeringObstacles } from './steering.ts'
 import { topologySchema, type TopologySettings } from './topology-schema.ts'
 import type { ComposeTopology } from './topology.ts'
 import { resolveWorkload } from './workload.ts'
@@ -84,7 +86,10 @@ export async function loadDefinition(
     label: settings.name ?? defaultLabel(file.path),
     ...resolved,
     defaults: mergeRunbookDefaults(defaults, settings),
+    ...(settings.steering && { steering: settings.steering }),
   }
+  const problems = [...steeringSettingProblems(layout, settings.steering), ...steeringObstacles(topology)]
+  if (problems.length > 0) throw new RunbookInvalid(problems.map((each) => file.describe(each)))
   const secrets = findSecrets([settings, used, Object.fromEntries(outline.services)])
   return { topology, file, settings, outline, clients, secrets }
 }

@@ -1,19 +1,23 @@
 // The compose stack: whatever a user's compose file runs, spread over regions by a topology file.
 import type { DataSetAdapter, Stack } from '#harness/stack.ts'
 import { ports } from '#protocol/sites.ts'
+import { modeOf } from '#protocol/steering/settings.ts'
+import { steeringProblems } from '#world/steering/agents.ts'
+import { steeringContainers } from '#world/steering/modes.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 import { loadDefinition } from './definition.ts'
 import { readFinalKeys } from '#harness/drill/final-keys.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './startup.ts'
+import { dataSetName, servingRegions, steeringObstacles } from './steering.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 
 function adapterFor(world: ComposeWorld): DataSetAdapter {
   const { topology } = world
   const probing = topology.roleProbe === 'client' ? topology.regions : []
   return {
-    name: 'database',
+    name: dataSetName,
     topology,
     clientPort: ports.control,
     eventSources: probing.map((region) => ({ host: `client.${region}`, port: ports.control, isRequired: false })),
@@ -21,7 +25,8 @@ function adapterFor(world: ComposeWorld): DataSetAdapter {
       const problems = await findHealthProblems(world)
       // Without a built-in role probe, only a write shows that a member has rejoined.
       const needsWrite = problems.length === 0 && topology.roleProbe !== 'client'
-      return (needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems).map(({ message }) => message)
+      const own = needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems
+      return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))
     },
     roles: async () => ({ members: await readMembers(world) }),
     beginDrill: () => Promise.resolve((context) => readFinalKeys(world, 'client', context)),
@@ -32,19 +37,24 @@ function summarize(topology: ComposeTopology): string {
   const members = membersOf(topology).map(({ service }) => service)
   const outside = topology.instances.flatMap(({ site, role, service }) => (site || role === 'job' ? [] : service))
   const caveat = outside.length === 0 ? '' : `; traffic through ${outside.join(', ')} bypasses the WAN`
-  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${caveat}`
+  const steering = topology.steering ? `; steering ${modeOf(topology.steering)}` : ''
+  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${caveat}`
 }
 
 export const composeStack: Stack<ComposeTopology> = {
-  topologyFile: { key: 'compose', load: async (path) => (await loadDefinition(path)).topology },
+  topologyFile: {
+    key: 'compose',
+    load: async (path) => (await loadDefinition(path)).topology,
+    steeringProblems: steeringObstacles,
+  },
   deployment: {
     name: 'compose',
     services: composeServices,
-    images: () => ['node', 'pod'],
+    images: (topology) => [...new Set(['node', 'pod', ...steeringContainers(topology).map(({ image }) => image)])],
     async prepare(topology, context) {
       const definition = await loadDefinition(topology.file)
-      // The topology may have been inherited from a running world.
-      if (topologyDifferences(definition.topology, topology).length > 0)
+      // The topology may have been inherited from a running world, and its steering may come from the command line.
+      if (topologyDifferences({ ...definition.topology, steering: topology.steering }, topology).length > 0)
         reject(
           definition.file,
           [],
@@ -52,10 +62,14 @@ export const composeStack: Stack<ComposeTopology> = {
         )
       // The watchdog and most commands do not need the build tools.
       const { prepareStack } = await import('./prepare.ts')
-      return prepareStack(definition, context)
+      return prepareStack({ ...definition, topology }, context)
     },
     waitUntilReady: async (world, options) => waitUntilReady(world, await loadDefinition(world.topology.file), options),
-    commandOptions: ({ file }) => ['--topology', displayPath(file)],
+    commandOptions: ({ file, steering }) => [
+      '--topology',
+      displayPath(file),
+      ...(steering ? ['--set', `topology.steering=${JSON.stringify(steering)}`] : []),
+    ],
   },
   describe: (topology) => ({
     label: topology.label,

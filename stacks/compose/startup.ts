@@ -10,6 +10,7 @@ import { composeKey } from '#world/docker/testbed.ts'
 import { targetName, type Target } from '#world/running-world.ts'
 import { lastLines } from '#world/host/child-process.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
+import { waitForSteering } from '#world/steering/agents.ts'
 import { changeLinks, removeLinkChange } from '#world/wan-calls.ts'
 import { copyBindSources } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'
@@ -21,6 +22,7 @@ import {
   roleCommandFile,
   wan,
 } from './health.ts'
+import { servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology } from './topology.ts'
 
 /** Compose files are tested without latency, and some fail to start with it. This link change removes the delays. */
@@ -172,4 +174,5 @@ export async function waitUntilReady(
   await removeLinkChange(world, startupChange)
   await proveWanPath(world)
   await waitUntilUsable(world, definition, options)
+  await waitForSteering(world, servingRegions(world.topology), options)
 }

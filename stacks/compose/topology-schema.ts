@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { lineOfText } from '#protocol/names.ts'
 import { runbookDefaultsShape } from '#protocol/runbook.ts'
 import { areaName, regionName } from '#protocol/sites.ts'
+import { statedSteering } from '#protocol/steering/settings.ts'
 import { positiveDurationText } from '#protocol/values.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { permissions } from './outline.ts'
@@ -66,6 +67,7 @@ export function topologySchema(workload: unknown) {
       .refine((areas) => Object.keys(areas).length <= 7, 'expected at most 7 client areas')
       .default({}),
     links: z.unknown().optional(),
+    steering: statedSteering.optional(),
     workload: isMapping
       ? 'command' in workload
         ? commandWorkload

@@ -5,6 +5,7 @@ import { ports, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import type { Service } from '#world/deployment.ts'
+import { steeringContainers } from '#world/steering/modes.ts'
 
 /** One container of the user's compose file. */
 export interface Instance {
@@ -35,6 +36,8 @@ export type ComposeTopology = Topology &
     /** How a member's role is determined: by the load client in its region, by a command, or not at all. */
     roleProbe: 'client' | 'exec' | 'none'
     defaults: RunbookDefaults
+    /** The host of an HTTP workload in each region that has one, if steering can stand in front of them. */
+    entryPoints?: Readonly<{ hosts: Record<Region, string>; port: number }>
   }>
 
 export const podOf = (service: string): string => `pod-${service}`
@@ -70,7 +73,12 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     const client = { ...common, service: 'client', port: ports.control }
     return topology.driver === 'command' ? [{ ...common, service: 'driver', port: null }, client] : [client]
   })
-  const services = [...topology.instances.map(serviceOf), ...clients]
+  const steering = steeringContainers(topology).map(({ sharesNetworkWith: owner, ...own }) => ({
+    ...own,
+    pod: podOf(owner ?? own.service),
+    hostname: clients.find(({ service, site }) => service === owner && site === own.site)?.hostname ?? own.hostname,
+  }))
+  const services = [...topology.instances.map(serviceOf), ...clients, ...steering]
   const pods = services.flatMap(({ pod, ...owner }): readonly Service[] =>
     pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', port: null }] : [],
   )

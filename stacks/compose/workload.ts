@@ -149,6 +149,21 @@ function capabilitiesOf({ workload }: TopologySettings): Pick<ComposeTopology, '
   return { workloads: [...new Set(['set', ...workload.workloads] as const)], consistencyLevels: workload.consistency }
 }
 
+function findEntryPoints(context: Context, regions: readonly Region[]): Pick<ComposeTopology, 'entryPoints'> {
+  const hosts: Record<Region, string> = {}
+  const ports = new Set<number>()
+  for (const region of regions) {
+    const driver = driverFor(context, region)
+    if (driver.kind !== 'http') return {}
+    const { origin, protocol, hostname, port } = new URL(driver.write.url)
+    if (protocol !== 'http:' || origin !== new URL(driver.read.url).origin) return {}
+    const local = findInstances(context.outline, context.instances, hostname).find(({ site }) => site === region)
+    if (local !== undefined) hosts[region] = local.networkOwner
+    ports.add(Number(port || 80))
+  }
+  return ports.size === 1 ? { entryPoints: { hosts, port: [...ports][0]! } } : {}
+}
+
 /** @throws RunbookInvalid */
 export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
   const {
@@ -189,6 +204,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ),
     driver: first?.kind === 'url' ? parseDatabaseUrl(first.url).scheme : String(first?.kind),
     ...capabilitiesOf(context.settings),
+    ...findEntryPoints(context, layout.regions),
     roleProbe,
   }
 }

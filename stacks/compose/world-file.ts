@@ -2,17 +2,19 @@
 // pod, which takes over its network settings and routes traffic for other sites through the WAN (docs/decisions/020).
 import { dirname } from 'node:path'
 import { driverCommandPort } from '#protocol/driver.ts'
-import { areasOf, nearestRegion, valueForSite } from '#protocol/layout.ts'
+import { areasOf, isRemoteArea, nearestRegion, valueForSite } from '#protocol/layout.ts'
 import type { SharedNetwork } from '#protocol/shared-network.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { ComposeEntry, ComposeFile, Service, WorldAllocation } from '#world/deployment.ts'
 import { clientContainer, composeKey, containerDefaults, serviceLabels, escapeDollars } from '#world/docker/testbed.ts'
 import { targetName } from '#world/running-world.ts'
+import { lowPorts, originsVariable, type SteeringContainer, steeringContainers } from '#world/steering/modes.ts'
 import { attachmentsOf, type Network, planNetworks } from './addresses.ts'
 import { copiesFolder } from './bind-mounts.ts'
 import { type ComposeProject, type ComposeService, composeService } from './compose-model.ts'
 import type { Definition } from './definition.ts'
 import { type Image, type Images } from './project.ts'
+import { originsOf } from './steering.ts'
 import { composeServices, type Instance, podOf, serviceOf } from './topology.ts'
 import { localWorkload } from './workload.ts'
 
@@ -88,7 +90,9 @@ class WorldFile {
     const everywhere = composeService.parse({ networks: this.#networks.map(({ name }) => name) })
     this.#hosts = [
       ...topology.instances.map((each) => this.#host(serviceOf(each), this.#settingsOf(each), this.#namesOf(each))),
-      ...this.#services.filter(({ service }) => service === 'client').map((each) => this.#host(each, everywhere, [])),
+      ...this.#services
+        .filter(({ role, service, pod }) => ['client', 'steering'].includes(role) && pod === podOf(service))
+        .map((each) => this.#host(each, { ...everywhere, ...lowPorts }, [targetName(each)])),
     ].filter(({ interfaces }) => interfaces.length > 0)
   }
 
@@ -104,6 +108,7 @@ class WorldFile {
         (each) => [composeKey(each), { ...escapeDollars(this.#container(each)), ...hostSettings }] as const,
       ),
       ...areasOf(topology).flatMap((area) => this.#clients(area)),
+      ...steeringContainers(topology).map((each) => [composeKey(each), this.#steering(each)] as const),
     ])
     // Without an address on the bridge, the host's other users cannot reach the stack (docs/decisions/003).
     const isolation = settings.allow.includes('internet')
@@ -297,11 +302,29 @@ class WorldFile {
     }
   }
 
+  #origins(): Readonly<Record<string, string>> {
+    const origins = originsOf(this.#input.definition.topology)
+    return origins === null ? {} : originsVariable(origins)
+  }
+
+  #steering(container: SteeringContainer): ComposeEntry {
+    const base = clientContainer(this.#input.definition.topology, this.#allocation, container.site)
+    return {
+      ...base,
+      ...container.settings,
+      ...this.#joinNetwork(this.#services.find((each) => targetName(each) === targetName(container))!),
+      image: `firedrill-${container.image}:${this.#allocation.tag}`,
+      environment: { ...base.environment, ...this.#origins() },
+      labels: serviceLabels(container),
+    }
+  }
+
   #clients(area: Area): readonly (readonly [string, ComposeEntry])[] {
     const { definition, secrets } = this.#input
     const base = clientContainer(definition.topology, this.#allocation, area)
     const settings = escapeDollars(JSON.stringify({ ...valueForSite(definition.clients, area), secrets }))
-    const client = { ...base, environment: { ...(base['environment'] as object), FIREDRILL_CLIENT: settings } }
+    const steered = isRemoteArea(definition.topology, area) ? this.#origins() : {}
+    const client = { ...base, environment: { ...base.environment, ...steered, FIREDRILL_CLIENT: settings } }
     return this.#services
       .filter(({ kind, site }) => kind === 'client' && site === area)
       .map((service) => [

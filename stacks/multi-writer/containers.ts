@@ -1,10 +1,12 @@
 // The containers of the multi-writer stack.
-import { isRegion, nearestFirst, otherRegions, sitesOf } from '#protocol/layout.ts'
+import { isRegion, mapSites, otherRegions, sitesOf } from '#protocol/layout.ts'
 import { sinkHost } from '#protocol/multi-writer/delivery.ts'
 import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
 import { type Area, ports, type Region } from '#protocol/sites.ts'
+import type { Origins } from '#protocol/steering/agent.ts'
+import { steeringOf } from '#protocol/steering/settings.ts'
 import { cpuShares } from '#world/docker/cpu-shares.ts'
-import { busyNode, clock, type SiteContainer, walSysctls } from '#world/docker/site-containers.ts'
+import { busyNode, clock, type SiteContainer, walSysctls, withSteering } from '#world/docker/site-containers.ts'
 import { clientProcess } from '#world/docker/testbed.ts'
 import { maxCommitWaitMs } from './settings.ts'
 
@@ -41,14 +43,7 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
 }
 
 function areaHosts(topology: MultiWriterTopology, area: Area): Hosts {
-  const servers = nearestFirst(topology, area).map((region) => `app.${region}:${ports.app}`)
-  // The load balancer gives up just before a client with the default timeout does.
-  const environment = {
-    FIREDRILL_SERVERS: servers.join(' '),
-    FIREDRILL_TIMEOUT_MS: `${2900 + maxCommitWaitMs(topology)}`,
-  }
   return {
-    glb: { image: 'glb', port: ports.glb, role: 'steering', cpuShares: cpuShares.client, settings: { environment } },
     client: { kind: 'client', role: 'client', cpuShares: cpuShares.client, settings: clientProcess },
     ...(topology.consumers && sinkHost(topology) === `sink.${area}` && { sink: { settings: busProcess('sink') } }),
   }
@@ -56,11 +51,23 @@ function areaHosts(topology: MultiWriterTopology, area: Area): Hosts {
 
 export function containersOf(topology: MultiWriterTopology): readonly SiteContainer[] {
   const defaults = { kind: 'stack', role: 'service', linkClass: 'app', image: 'node', port: ports.control } as const
-  return sitesOf(topology).flatMap((site) => {
+  const containers = sitesOf(topology).flatMap((site) => {
     const hosts = isRegion(topology, site) ? regionHosts(topology, site) : areaHosts(topology, site)
     return Object.entries(hosts).map(([service, own], index) => {
       const address = { service, site, hostname: `${service}.${site}`, hostNumber: index + 1 }
       return { ...defaults, ...address, cpuShares: cpuShares.serving, hasSecrets: !own.image, settings: {}, ...own }
     })
   })
+  return withSteering(topology, containers)
+}
+
+export function originsOf(topology: MultiWriterTopology): Origins {
+  const { regions, home } = topology
+  return {
+    hosts: mapSites(regions, (region) => `app.${region}`),
+    dataSets: [{ name: 'keys', port: ports.app, home, regions: [...regions] }],
+    healthUrl: steeringOf(topology)['health-check'].url ?? '/healthz',
+    // A proxy gives up just before a client with the default timeout does.
+    timeoutMs: 2900 + maxCommitWaitMs(topology),
+  }
 }

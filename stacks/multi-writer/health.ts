@@ -13,6 +13,7 @@ import { findExit } from '#world/find-exit.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { getFromSite } from '#world/site-http.ts'
+import { steeringProblems, waitForSteering } from '#world/steering/agents.ts'
 
 export type World = RunningWorld<MultiWriterTopology>
 export type Status = z.infer<typeof statusReply> & { readonly region: Region }
@@ -73,11 +74,10 @@ async function busProblems(world: World): Promise<string[]> {
 
 async function areaProblems(world: World, area: Area): Promise<readonly string[]> {
   await getFromSite(world, `client.${area}`, ports.control, '/load', timeoutMs)
-  const { status } = await getFromSite(world, `glb.${area}`, ports.glb, '/all-healthy', timeoutMs)
-  return status === 200 ? [] : [`a region is failing the health checks of glb.${area}`]
+  return []
 }
 
-export async function findProblems(world: World): Promise<readonly string[]> {
+async function stackProblems(world: World): Promise<readonly string[]> {
   const stopped = listNonRunningContainers(world.topology, await world.containers())
   if (stopped.length > 0) return stopped.map((name) => `${name} is not running`)
   const areas = areasOf(world.topology).map((area) => areaProblems(world, area))
@@ -85,14 +85,20 @@ export async function findProblems(world: World): Promise<readonly string[]> {
   return (await Promise.all(checks.map((each) => each.catch(messageOf)))).flat()
 }
 
+export async function findProblems(world: World): Promise<readonly string[]> {
+  const problems = await stackProblems(world)
+  return problems.length > 0 ? problems : steeringProblems(world, world.topology.regions)
+}
+
 /** @throws Error on timeout, or if a container exits */
-export async function waitUntilReady(world: World, { signal, note }: ReadyOptions): Promise<void> {
+export async function waitUntilReady(world: World, options: ReadyOptions): Promise<void> {
   const poll = async (): Promise<readonly string[]> => {
     const exit = await findExit(world)
     if (exit !== null) throw exit
-    return findProblems(world)
+    return stackProblems(world)
   }
-  const problems = await waitUntil(poll, readyWithinMs, signal, note, 1000)
+  const problems = await waitUntil(poll, readyWithinMs, options.signal, options.note, 1000)
   if (problems.length > 0)
     throw new EnvironmentError(`not ready after ${readyWithinMs / 1000} s: ${problems.join('; ')}`)
+  await waitForSteering(world, world.topology.regions, options)
 }

@@ -13,7 +13,7 @@ import { defaultTopology } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { deploymentOf } from '#world/deployment.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
-import { containersOf } from './containers.ts'
+import { originsOf } from './containers.ts'
 
 const options = { set: [], canApprove: true }
 const topologyWith = async (...set: string[]) =>
@@ -25,6 +25,8 @@ const custom = await topologyWith(
   'cache=ttl',
   'cache-ttl=2s',
   'batch-interval=20ms',
+  'capacity=30/s',
+  'load-shedding=true',
 )
 
 async function topologyIn(world: Topology, name: string): Promise<MultiWriterTopology> {
@@ -40,6 +42,8 @@ for (const [text, message] of [
   ['clock: atomic', /^t.yaml:2:8: .*expected one of wall, lamport.*$/],
   ['commit: async', /^t.yaml:2:1: .*available in the reference stack.*$/],
   ['regions: [x, y]', /^t.yaml:2:10: .*Set topology.areas.*$/],
+  ['capacity: 0/s', /^t.yaml:2:11: .*a rate above 0.*$/],
+  ['load-shedding: true', /^t.yaml:2:16: .*Set topology.capacity.*$/],
   ['home: z', /^t.yaml:2:7: .*one of a, b, c.*$/],
 ] as const)
   test(`reports one located error for ${text}`, () => {
@@ -81,8 +85,8 @@ test('every any-stack runbook is valid', async () => {
   assert.deepEqual((await loadRunbooks(names, { ...options, world: await topologyWith() })).problems, [])
 })
 
-test('load balancers prefer the nearest region, and roles refer to Postgres', () => {
-  const glb = containersOf(custom).find(({ service }) => service === 'glb')
-  assert.equal(glb?.settings.environment?.['FIREDRILL_SERVERS'], 'app.y:8080 app.x:8080')
+test('the steering checks every app, and roles refer to Postgres', () => {
+  const { hosts, healthUrl } = originsOf(custom)
+  assert.deepEqual([hosts, healthUrl], [{ x: 'app.x', y: 'app.y' }, '/healthz'])
   assert.equal(nominalTarget(custom, { kind: 'container-kill', target: 'a standby' }).target, 'postgres.y')
 })

@@ -7,10 +7,13 @@ import { resolveLinks } from '#harness/runbook/link-problems.ts'
 import type { Problem } from '#harness/runbook/problems.ts'
 import type { TopologyDraft, TopologyRules, TopologySettings } from '#harness/runbook/rules.ts'
 import { areaProblems } from '#harness/runbook/site-names.ts'
+import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
 import { layoutSchema, regionAt, standardLayout } from '#protocol/layout.ts'
 import { linksInText, linksText } from '#protocol/links.ts'
 import * as names from '#protocol/multi-writer/topology.ts'
+import { totalRate } from '#protocol/runbook-load.ts'
 import { regionName } from '#protocol/sites.ts'
+import { statedSteering } from '#protocol/steering/settings.ts'
 import { durationWithin, positiveDurationText } from '#protocol/values.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
@@ -40,6 +43,7 @@ const schema = z.strictObject({
   witness: z.null('expected no witness in this stack').default(null).describe('This stack holds no elections.'),
   links: linksInText.optional().describe('One-way delays, such as `a <-> b: 35ms`, or `cloud`.'),
   home: regionName.default(regionAt(standardLayout.regions, 0)).describe('The region that `primary` refers to.'),
+  steering: statedSteering.prefault('glb'),
   clock: z.enum(names.clockNames).default('hlc').describe('The clock that orders the writes to `lww` keys.'),
   'clock-error': durationWithin(z.number().min(1, 'expected at least 1ms').max(3000, 'expected at most 3s'))
     .prefault('10ms')
@@ -54,12 +58,14 @@ const schema = z.strictObject({
   'max-siblings': z.number().int().min(2).max(1000).default(16).describe('The limit on concurrent values of a key.'),
   cache: z.enum(names.cacheModes).default('none').describe('How each region caches reads in Redis.'),
   'cache-ttl': positiveDurationText.prefault('5s').describe('The lifetime of a cache entry.'),
+  capacity: totalRate.optional().describe('The requests per second that each region can serve, such as `30/s`.'),
+  'load-shedding': z.boolean().default(false).describe('With `capacity`, reject excess requests early.'),
   bridge: z.enum(names.bridgeNames).default('built-in').describe('The program that copies changes between regions.'),
   consumers: z.boolean().default(false).describe('Run three consumer groups with different delivery guarantees.'),
 })
 const defaults = schema.parse({ stack: 'multi-writer' })
 /** The settings that determine which containers exist. */
-const layout = schema.pick({ regions: true, areas: true, links: true, consumers: true }).strip()
+const layout = schema.pick({ regions: true, areas: true, links: true, steering: true, consumers: true }).strip()
 
 function overlaps({ rules }: Topology): readonly Problem[] {
   return Object.keys(rules).flatMap((prefix, _, all) => {
@@ -67,6 +73,11 @@ function overlaps({ rules }: Topology): readonly Problem[] {
     const message = `the prefix "${prefix}" overlaps "${shorter}", so its keys would have two rules. Change or remove one of them.`
     return shorter === undefined ? [] : [{ path: ['rules', prefix], message, atKey: true }]
   })
+}
+
+function sheddingProblems({ capacity, 'load-shedding': isShedding }: Topology): readonly Problem[] {
+  const message = 'a region without a capacity has no excess load to shed. Set topology.capacity, such as 30/s.'
+  return isShedding && capacity === undefined ? [{ path: ['load-shedding'], message }] : []
 }
 
 function draftTopology(stated: unknown, folder: string): TopologyDraft | null {
@@ -83,7 +94,12 @@ function draftTopology(stated: unknown, folder: string): TopologyDraft | null {
   const { links, problems } = resolveLinks(sites, own['links'])
   const topology = { ...sites, links }
   const wrongLinks = problems.length > 0 ? problems : slowLinkProblems(topology)
-  return { settings, topology, problems: [...wrongLinks, ...overlaps(topology)] }
+  const wrongSteering = steeringSettingProblems(topology, own['steering'])
+  return {
+    settings,
+    topology,
+    problems: [...wrongLinks, ...wrongSteering, ...overlaps(topology), ...sheddingProblems(topology)],
+  }
 }
 
 /** The settings that differ from the defaults, as a user would write them. */
@@ -95,6 +111,7 @@ export function changedSettings(topology: Topology): readonly (readonly [string,
     'clock-error': `${topology['clock-error']}ms`,
     'batch-interval': `${topology['batch-interval']}ms`,
     'cache-ttl': `${topology['cache-ttl']}ms`,
+    capacity: `${topology.capacity}/s`,
     rules: Object.fromEntries(rules.map(([key, to]) => [key, typeof to === 'string' ? to : { module: to.module }])),
   }
   return topologyDifferences(topology, defaults).map(({ name }) => [name, written[name]])

@@ -7,12 +7,13 @@ import { supportedWorkloads } from '#protocol/multi-writer/rules.ts'
 import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
 import { awaitedEvents, type RunbookDefaults } from '#protocol/runbook.ts'
 import { ports, type Region, type Site } from '#protocol/sites.ts'
+import { cacheLifetimeMs } from '#protocol/steering/settings.ts'
 import type { Deployment, StartContext } from '#world/deployment.ts'
 import { siteComposeFile } from '#world/docker/site-containers.ts'
 import { composeKey } from '#world/docker/testbed.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
-import { containersOf } from './containers.ts'
+import { containersOf, originsOf } from './containers.ts'
 import { beginDrill } from './final-state.ts'
 import { findProblems, readStatus, readStatuses, waitUntilReady, type World } from './health.ts'
 import { changedSettings, maxCommitWaitMs, multiWriterSettings } from './settings.ts'
@@ -37,7 +38,7 @@ const deployment: Deployment<MultiWriterTopology> = {
   images: (topology) => [...new Set(containersOf(topology).map(({ image }) => image))],
   async prepare(topology) {
     const siteRole = (site: Site): string => (isRegion(topology, site) ? 'replica' : 'client')
-    const stack = { containers: containersOf(topology), siteRole }
+    const stack = { containers: containersOf(topology), origins: originsOf(topology), siteRole }
     const networkCount = topology.regions.length + areasOf(topology).length
     return {
       fingerprint: '',
@@ -62,7 +63,7 @@ const deployment: Deployment<MultiWriterTopology> = {
 }
 
 function describe(topology: MultiWriterTopology): StackDescription {
-  const waitMs = maxCommitWaitMs(topology)
+  const [waitMs, cacheMs] = [maxCommitWaitMs(topology), cacheLifetimeMs(topology)]
   const settings = changedSettings(topology)
     .filter(([key]) => !['regions', 'areas', 'links', 'clock'].includes(key))
     .map(([key, value]) => `${key} ${formatSettingValue(value) || 'none'}`)
@@ -75,9 +76,9 @@ function describe(topology: MultiWriterTopology): StackDescription {
     hasEpochs: false,
     commands: [],
     defaults: {
-      objectives: { rto: 8000 + waitMs, rpo: 0 },
+      objectives: { rto: 8000 + waitMs + cacheMs, rpo: 0 },
       'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 + waitMs },
-      within: Object.fromEntries(awaitedEvents.map((event) => [event, 120_000])) as RunbookDefaults['within'],
+      within: Object.fromEntries(awaitedEvents.map((event) => [event, 120_000 + cacheMs])) as RunbookDefaults['within'],
       timeout: 3000 + waitMs,
     },
   }

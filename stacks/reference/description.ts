@@ -6,29 +6,28 @@ import type { Placement } from '#protocol/reference/placement.ts'
 import { storeLabels, storeNames } from '#protocol/reference/stores.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
-import { steeringModes } from '#protocol/steering.ts'
+import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
 
-const defaults: RunbookDefaults = {
-  objectives: { rto: 8000, 'rto-first-write': 3000, rpo: 0, 'failback-failed': 0 },
+const defaultsWith = (cacheMs: number): RunbookDefaults => ({
+  objectives: { rto: 8000 + cacheMs, 'rto-first-write': 3000 + cacheMs, rpo: 0, 'failback-failed': 0 },
   'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 },
   within: {
     suspected: 30_000,
     'failover-complete': 30_000,
-    'write-acked': 60_000,
-    steady: 60_000,
+    'write-acked': 60_000 + cacheMs,
+    steady: 60_000 + cacheMs,
     resynced: 120_000,
     'home-primary': 60_000,
   },
   timeout: 3000,
-}
+})
 
 /** Omits the sites, settings that have no effect, and unused features. */
 function isRelevant(name: string, value: unknown, topology: ReferenceTopology): boolean {
   if (value == null || ['stack', 'regions', 'areas', 'witness', 'links'].includes(name)) return false
   if (name === 'max-loss' || name === 'accept-data-loss') return topology.commit === 'async'
-  if (name === 'dns-ttl') return steeringModes[topology.steering].usesDns
   if (name === 'backups' || name === 'attachments') return value === true
   if (name === 'failover-region') return value !== 'most-wal'
   if (name === 'stream-ahead') return value === false
@@ -56,7 +55,8 @@ export function describeReference(topology: ReferenceTopology): StackDescription
     consistencyLevels: topology.app === null ? ['local', 'primary'] : [],
     hasPrimary: true,
     hasEpochs: true,
+    routesWrites: steeringOf(topology)['health-check'].url === undefined,
     commands: ['switchover', 'failover', 'failback'],
-    defaults,
+    defaults: defaultsWith(cacheLifetimeMs(topology)),
   }
 }

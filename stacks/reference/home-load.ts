@@ -3,6 +3,7 @@ import { homesOf } from '#protocol/reference/data-set.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import { areasUsing } from '#protocol/reference/users.ts'
 import type { Runbook } from '#protocol/runbook.ts'
+import { divideRates } from '#protocol/runbook-load.ts'
 import type { Region } from '#protocol/sites.ts'
 
 /** The part of the load that goes to the data set with this home. An area sends its full rate to each set it uses. */
@@ -12,5 +13,5 @@ export function loadForHome(
 ): Runbook['load'] {
   const users = areasUsing(topology, home, homesOf(topology))
   const from = load.from.filter((area) => users.includes(area))
-  return from.length === load.from.length ? load : { ...load, from, rate: (load.rate * from.length) / load.from.length }
+  return from.length === load.from.length ? load : { ...load, from, ...divideRates(load, from.length, load.from.length) }
 }

@@ -65,7 +65,7 @@ export async function benchGate({ world, progress }: DeveloperBenchOptions): Pro
   for (let round = 1; round <= rounds; round += 1)
     for (const service of ['app', 'gate'] as const) {
       const text = await progress.step(`${service}.${home}, round ${round} of ${rounds}`, () =>
-        runScript(world, { site: home, service: 'dns' }, script, `${service}.${home}`, randomUUID()),
+        runScript(world, { site: home, service: 'controller' }, script, `${service}.${home}`, randomUUID()),
       )
       found[service].push(output.parse(JSON.parse(text)))
     }

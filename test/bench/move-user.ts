@@ -86,7 +86,7 @@ class User implements UserActivity {
     const name = `glb.${areasOf(topology)[0]}`
     for (let redirects = 0; ; redirects += 1) {
       const place = dataSetsOf(topology).findIndex((each) => each.name === this.#home)
-      const authority = `${name}:${portsOf({ place }).glb}`
+      const authority = `${name}:${portsOf({ place }).app}`
       const { status, body } = await sendViaGateway(gateway.tunnels, {
         ...request,
         name,

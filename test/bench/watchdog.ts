@@ -22,6 +22,7 @@ import { formatMs } from '#harness/runbook/objectives.ts'
 import { prepareWorld } from '#harness/drill/ready-world.ts'
 import { pause } from '#runtime/wait.ts'
 import { renderTable } from '#harness/report/distribution.ts'
+import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
 import { faultExamples } from '#protocol/fault-examples.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { BenchResult } from '#harness/lab/bench/bench.ts'
@@ -49,7 +50,7 @@ export async function benchWatchdog(options: DeveloperBenchOptions): Promise<Ben
   for (const kind of kinds) {
     if (options.signal.aborted) break
     const spec = faultSpec.parse({ ...faultExamples[kind][0], id: 'struck', kind })
-    const impossible = await unsupportedReason(world, spec)
+    const impossible = unsupportedBySteering(world.topology, kind) ?? (await unsupportedReason(world, spec))
     if (impossible !== null) {
       results.push({ kind, target: spec.target, healedMs: null, wholeMs: null, why: `skipped: ${impossible}` })
       continue

@@ -2,8 +2,18 @@
 import { nanoseconds, type DrillFiles, type Op, type RecordedFault, type RecordFile } from './files.ts'
 import { isFailedOrSlow, outcomeTime, thresholdsOf } from './restored.ts'
 
+export const trafficSteps = ['shift-traffic', 'drain', 'undrain'] as const
+
 export interface Cause {
-  readonly cause: 'fault' | 'outside' | 'switchover' | 'failover' | 'failback' | 'exec' | 'http'
+  readonly cause:
+    | 'fault'
+    | 'outside'
+    | 'switchover'
+    | 'failover'
+    | 'failback'
+    | 'exec'
+    | 'http'
+    | (typeof trafficSteps)[number]
   readonly t0Ns: string
   readonly t0: number
   /** The first effect of the group's last fault. */
@@ -87,13 +97,19 @@ export function causesOf({ record }: DrillFiles, loadEnd: number, operations: re
   const origin = BigInt(record.originNs)
   const thresholds = thresholdsOf(record)
   const steps = record.steps.filter(({ skipped }) => skipped === undefined)
+  const trafficIn = (block: string): readonly Cause[] =>
+    steps
+      .filter(({ at }) => at?.startsWith(block))
+      .flatMap((step) => trafficSteps.filter((kind) => kind === step.kind).map((kind) => stepCause(kind, step, origin)))
   const certain = [
+    ...trafficIn('method'),
     ...faultGroups(record).map((group) => groupCause(group, origin)),
     ...steps.flatMap((step) => (step.action === null ? [] : [stepCause(step.action, step, origin)])),
   ]
-  const scripts = steps.flatMap((step) =>
-    step.kind === 'exec' || step.kind === 'http' ? [stepCause(step.kind, step, origin)] : [],
-  )
+  const scripts = steps
+    .flatMap((step) => (step.kind === 'exec' || step.kind === 'http' ? [stepCause(step.kind, step, origin)] : []))
+    .concat(trafficIn('rollback'))
+    .sort((left, right) => left.t0 - right.t0)
   const limits = [...[...certain, ...scripts].map(({ t0 }) => t0), ...record.faults.map((each) => healOf(each, origin))]
   const bad = operations.filter((op) => !op.shed && isFailedOrSlow(op, thresholds))
   const noticed = scripts.filter(({ t0, end }) => {

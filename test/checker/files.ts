@@ -20,6 +20,8 @@ const operationLine = z.object({
   type: text.optional(),
   value: z.unknown().optional(),
   stale: z.boolean().optional(),
+  population: text.optional(),
+  group: natural.optional(),
   node: text.nullable(),
   id: text.nullable(),
   epoch: z.number().nullable(),
@@ -29,6 +31,9 @@ export type OperationLine = z.infer<typeof operationLine>
 
 const singleStep = z.object({
   heal: text.optional(),
+  'shift-traffic': z.unknown().optional(),
+  drain: text.optional(),
+  undrain: text.optional(),
   fault: z.object({ id: text }).optional(),
   expect: z.object({ from: z.array(text).optional() }).optional(),
 })
@@ -151,6 +156,8 @@ export interface Op {
   readonly done: number
   readonly outcome: 'ok' | 'failed' | 'unknown'
   readonly isStale: boolean
+  /** With DNS steering, the names of its population and its group. */
+  readonly senders?: readonly string[]
   /** A void write, whose outcome was changed to `unknown`. */
   readonly isVoid?: true
   readonly node: string | null
@@ -185,6 +192,7 @@ export function toOp(line: OperationLine, origin: bigint): Op {
     done: nanoseconds(line.doneNs, origin),
     outcome: line.outcome,
     isStale: line.stale === true,
+    ...(line.group === undefined ? {} : { senders: [`${line.population}`, `${line.population}/${line.group}`] }),
     node: line.node,
     id: isShared ? `${line.key} ${line.type} ${JSON.stringify(line.value)}` : line.id,
     epoch: line.epoch,

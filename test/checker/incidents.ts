@@ -14,6 +14,7 @@ import {
   type RecoveryResult,
   type Thresholds,
 } from './restored.ts'
+import { untilAllSucceeded, withStuckPeriods } from './stuck.ts'
 
 const maxDisturbedRatio = 0.1
 const warmUp = 5e9
@@ -109,9 +110,9 @@ function areaRestored(drill: Drill, area: AreaOperations, cause: Cause, change: 
   const horizons = observationEnds(drill.files, drill.causes, cause, drill.load.to).filter(
     (at) => at === drill.load.to || at < change.at || at >= (change.first?.done ?? -Infinity),
   )
-  const operations = windowOperations(area.operations).filter(({ intended }) => intended >= t0)
+  const operations = withStuckPeriods(drill, windowOperations(area.operations)).filter(({ intended }) => intended >= t0)
   const newAcks = area.operations.filter((op) => change.isNew(op))
-  return computeRecovery({
+  const ofWindows = computeRecovery({
     operations,
     writes: area.operations,
     t0,
@@ -121,6 +122,7 @@ function areaRestored(drill: Drill, area: AreaOperations, cause: Cause, change: 
     newAcks,
     firstWrite: change.first?.done ?? Infinity,
   })
+  return untilAllSucceeded(drill, windowOperations(area.operations), t0, ofWindows)
 }
 
 const rank = (each: RecoveryResult | null): number =>
@@ -318,7 +320,7 @@ function isOutage(operations: readonly Op[], quiet: Span, thresholds: Thresholds
  */
 export function hasBreakdown(drill: Drill, incidents: readonly IncidentMetrics[]): boolean {
   return [...drill.areas.keys()].some((name) => {
-    const operations = windowOperations(drill.counted.filter(({ area }) => area === name))
+    const operations = withStuckPeriods(drill, windowOperations(drill.counted.filter(({ area }) => area === name)))
     const begins = [
       drill.load.from,
       ...incidents.map(({ horizons, isolated }) =>

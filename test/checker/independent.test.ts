@@ -15,6 +15,7 @@ void test('the checker imports no product code', () => {
     'collected',
     'causes',
     'restored',
+  'stuck',
     'gaps',
     'isolation',
     'interruption',

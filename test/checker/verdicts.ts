@@ -1,6 +1,7 @@
 // Audits the two verdicts that could hide a failure: an RTO reported as met, and a missed time attributed to CPU starvation.
 // These are necessary conditions from docs/reference/measuring.md. They use the journal's times, which journal-metrics.ts verifies.
 import { z } from 'zod'
+import { trafficSteps } from './causes.ts'
 import type { Span } from './collected.ts'
 import { indexDrill } from './metrics.ts'
 import { nanoseconds, type DrillFiles } from './files.ts'
@@ -51,7 +52,10 @@ function miscountedHolds(
   return method.flatMap(({ expect }, index) => {
     if (expect?.from === undefined) return []
     const [from, to] = [timeOf(index, 'fromNs'), timeOf(index, 'toNs')]
-    const firstFault = method.slice(0, index).findLastIndex(({ fault, parallel }) => !fault && !parallel) + 1
+    const firstFault =
+      method
+        .slice(0, index)
+        .findLastIndex((step) => !step.fault && !step.parallel && !trafficSteps.some((kind) => step[kind])) + 1
     const since = timeOf(firstFault, 'fromNs')
     const own = expect.from.flatMap((area) => areas.get(area)?.operations ?? []).filter(({ shed }) => !shed)
     const failed = own.filter(({ outcome, isVoid }) => outcome !== 'ok' && !isVoid)

@@ -197,7 +197,7 @@ describe('a broken world', () => {
     broken.containers = [wan('exited'), postgres('running')]
     const { exitCode, stdout, stderr } = await firedrill('status')
     assert.equal(exitCode, 0, stderr)
-    assert.match(stdout, /1 of 37 containers run/)
+    assert.match(stdout, /1 of 31 containers run/)
     assert.match(
       stdout,
       /missing containers: .*postgres\.b.*; to recreate them, run \.\/firedrill heal --world test-broken/,

@@ -28,9 +28,9 @@ interface Effective {
 
 for (const settings of [
   {},
-  { commit: 'async', 'max-loss': '0s', 'dns-ttl': '0s', 'accept-data-loss': true },
-  { home: 'c', steering: 'dns', 'dns-ttl': '24h', 'max-loss': '24h', 'fence-path': 'out-of-band', disk: '64GiB' },
-  { 'max-loss': '33.3s', 'dns-ttl': '1h', disk: '0.3GiB' },
+  { commit: 'async', 'max-loss': '0s', steering: { mode: 'dns', ttl: '0s' }, 'accept-data-loss': true },
+  { home: 'c', steering: { mode: 'dns', ttl: '24h' }, 'max-loss': '24h', 'fence-path': 'out-of-band', disk: '64GiB' },
+  { 'max-loss': '33.3s', steering: 'anycast-glb', disk: '0.3GiB' },
 ])
   test(`compose and every container accept ${JSON.stringify(settings)}`, async () => {
     const folder = await mkdtemp(join(tmpdir(), 'firedrill-compose-'))

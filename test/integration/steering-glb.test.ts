@@ -5,15 +5,15 @@ import { standardLayout, valueForSite } from '#protocol/layout.ts'
 import { lastOctet } from '#protocol/site-networks.ts'
 import { type Region } from '#protocol/sites.ts'
 import { siteHosts } from '#protocol/site-networks.ts'
-import { a, b, c, eu, siteVariables } from '#test/fixtures/layouts.ts'
-import { eventually, type StartedRigContainer } from '../rigs/rig.ts'
-import { type FakeApp, SteeringRig } from '../rigs/steering-rig.ts'
+import { a, b, c, eu } from '#test/fixtures/layouts.ts'
+import { eventually } from '../rigs/rig.ts'
+import { type FakeApp, type RigAgent, SteeringRig } from '../rigs/steering-rig.ts'
 
 const { regions } = standardLayout
 
 void describe('the load balancer of eu', () => {
   let rig: SteeringRig
-  let glb: StartedRigContainer
+  let glb: RigAgent
   let authority: string
   const fakes: Record<Region, FakeApp> = {}
   const fake = (region: Region): FakeApp => valueForSite(fakes, region)
@@ -41,29 +41,35 @@ void describe('the load balancer of eu', () => {
     const counted = await Promise.all(regions.map((region) => fake(region).counts()))
     return counted.flatMap(({ posts }) => posts).filter((each) => each === key).length
   }
-  /** Every readiness change of a region that HAProxy has logged, in order. */
-  const changesOf = async (region: Region): Promise<readonly string[]> =>
-    (await glb.log()).match(new RegExp(`(?<=readiness of ${region}: ).*`, 'g')) ?? []
-  const untilReadiness = (region: Region, expected: RegExp): Promise<unknown> =>
-    eventually(`the readiness of ${region} is ${expected}`, async () =>
-      expected.test((await changesOf(region)).at(-1) ?? ''),
-    )
+  const untilUnhealthy = (region: Region): Promise<string> =>
+    eventually(`${region} is unhealthy`, async () => (await glb.status()).unhealthy[region])
+  /** Also withdraws reads for a moment, by which the status shows that the change has arrived. */
+  const makeReadOnly = async (region: Region): Promise<void> => {
+    await fake(region).set({ writes: false, reads: false })
+    await untilUnhealthy(region)
+    await fake(region).set({ reads: true })
+    await eventually(`${region} is healthy`, async () => !(region in (await glb.status()).unhealthy))
+  }
+  const eventsSince = async (index: number): Promise<unknown> =>
+    (await glb.events()).slice(index).map(({ kind, detail }) => [kind, detail?.['to'] ?? detail?.['region']])
   const setAll = (settings: Parameters<FakeApp['set']>[0]): Promise<unknown> =>
     Promise.all(regions.map((region) => fake(region).set(settings)))
 
   before(async () => {
     rig = await SteeringRig.open()
-    for (const region of regions) fakes[region] = await rig.startFake(region)
+    await Promise.all(regions.map(async (region) => (fakes[region] = await rig.startFake(region))))
     await fake(a).set({ writes: true })
     await setAll({ reads: true })
-    glb = await rig.start({
+    glb = await rig.startAgent({
       image: 'glb',
-      octet: lastOctet(standardLayout, eu, siteHosts.bridge - 1),
-      environment: siteVariables(eu),
+      octet: lastOctet(standardLayout, eu, siteHosts.steering),
+      site: eu,
+      steering: 'glb',
+      origins: { timeoutMs: 2000 },
       ports: [8080],
     })
-    authority = await glb.at(8080)
-    await eventually('the load balancer responds', () => post().catch(() => null))
+    authority = await glb.container.at(8080)
+    await eventually('every region is healthy', async () => Object.keys((await glb.status()).unhealthy).length === 0)
   })
   after(async () => {
     await connections.destroy()
@@ -76,37 +82,35 @@ void describe('the load balancer of eu', () => {
     await fake(b).set({ writes: true })
     await eventually('writes reach b', async () => (await post()).region === 'b')
     await fake(b).set({ writes: false })
-    await fake(c).set({ writes: true })
-    await eventually('writes reach c', async () => (await post()).region === 'c')
+    await fake(c).set({ writes: true, reads: false })
+    await eventually('writes reach c, which serves no reads yet', async () => (await post()).region === 'c')
+    await fake(c).set({ reads: true })
   })
 
   void it('prefers the region that became ready last while an old one still reports ready', async () => {
-    await untilReadiness(a, /readonly/)
+    await makeReadOnly(a)
     assert.equal((await post()).region, 'c')
     await fake(a).set({ writes: true })
     await eventually('writes reach a though c is ready too', async () => (await post()).region === 'a')
     for (let count = 0; count < 50; count += 1) assert.equal((await post()).region, 'a')
-    await fake(c).set({ writes: false })
-    await untilReadiness(c, /readonly/)
+    await makeReadOnly(c)
     for (let count = 0; count < 50; count += 1) assert.equal((await post()).region, 'a')
   })
 
   void it('learns of a new write region over the open connection, without polling', async () => {
     await fake(c).reset()
-    const earlier = (await changesOf(c)).length
+    const earlier = (await glb.events()).length
     assert.equal((await post()).region, 'a')
     await fake(c).set({ writes: true })
-    await untilReadiness(c, /writable/)
+    await eventually('the route moves to c', async () => (await glb.status()).routes['orders']?.writes[c])
     assert.equal((await post()).region, 'c')
-    assert.deepEqual((await changesOf(c)).slice(earlier), ['orders=writable,fresh'])
+    assert.deepEqual(await eventsSince(earlier), [['writes-moved', c]])
     assert.deepEqual((await fake(c).counts()).gets, [])
-    await fake(a).set({ writes: false })
-    await untilReadiness(a, /readonly/)
+    await makeReadOnly(a)
     assert.equal((await post()).region, 'c')
     await fake(a).set({ writes: true })
     await eventually('writes reach a again', async () => (await post()).region === 'a')
-    await fake(c).set({ writes: false })
-    await untilReadiness(c, /readonly/)
+    await makeReadOnly(c)
   })
 
   void it('sends reads to the nearest ready region', async () => {
@@ -120,20 +124,27 @@ void describe('the load balancer of eu', () => {
   })
 
   void it('avoids an unresponsive region for reads until it recovers', async () => {
+    const earlier = (await glb.events()).length
     await fake(b).pause()
-    await untilReadiness(b, /unreachable/)
+    assert.match(await untilUnhealthy(b), /unreachable/)
     assert.equal(await readRegion(), 'a')
     await fake(b).unpause()
     await eventually('reads come back to b', async () => (await readRegion()) === 'b')
+    assert.deepEqual(await eventsSince(earlier), [
+      ['region-down', b],
+      ['region-up', b],
+    ])
   })
 
   void it('ranks the other regions by the link delays of the topology', async () => {
-    const other = await rig.start({
+    const { container: other } = await rig.startAgent({
       image: 'glb',
-      octet: lastOctet(standardLayout, eu, siteHosts.bridge - 2),
-      environment: siteVariables(eu, {
+      octet: lastOctet(standardLayout, eu, siteHosts.steering - 1),
+      site: eu,
+      steering: 'glb',
+      topology: {
         links: { 'a <-> eu': '100ms', 'a <-> na': '5ms', 'b <-> eu': '10ms', 'c <-> eu': '20ms' },
-      }),
+      },
       ports: [8080],
     })
     const at = await other.at(8080)
@@ -164,7 +175,7 @@ void describe('the load balancer of eu', () => {
     await eventually('writes reach a', async () => (await post()).region === 'a')
     for (const region of [c, a, b]) {
       await fake(region).set({ writes: false, reads: false })
-      await untilReadiness(region, /readonly,none/)
+      await untilUnhealthy(region)
     }
     const answered = await post()
     assert.deepEqual([answered.status, answered.region], [201, 'a'])
@@ -210,6 +221,6 @@ void describe('a load balancer with an invalid environment', () => {
     await using rig = await SteeringRig.open()
     const glb = await rig.start({ image: 'glb', octet: 99, environment: {}, ports: [] })
     const logText = await eventually('its error message', async () => (await glb.log()) || null)
-    assert.match(logText, /FIREDRILL_BACKENDS: not set; set it to each data set/)
+    assert.match(logText, /FIREDRILL_ORIGINS is not set/)
   })
 })

@@ -53,12 +53,6 @@ export const networkFaultVariants: readonly (readonly [FaultExample, RegExp])[] 
   ],
   [{ kind: 'fence-break', options: { target: 'fence device', mode: 'refuse' } }, /the fence device returns 503/],
   [{ kind: 'fence-break', options: { target: 'fence device' } }, /the fence device is silent/],
-  [{ kind: 'dns-fail', options: { target: 'dns.a' } }, /^dns\.a returns SERVFAIL; resolver\.na returns /],
-  [
-    { kind: 'dns-fail', options: { target: 'dns.*', mode: 'silent' } },
-    /dns\.c returns nothing; resolver\.na returns (nothing|SERVFAIL)/,
-  ],
-  [{ kind: 'dns-fail', options: { target: 'dns.a, dns.b', mode: 'stale' } }, /dns\.b returns NOERROR with/],
 ]
 
 export const storeFaultVariants: readonly FaultExample[] = [

@@ -13,6 +13,9 @@ import {
   type StartedTestContainer,
 } from 'testcontainers'
 import { machineRanges, overlaps, parseNetwork } from '#world/docker/address-range.ts'
+import { hostConfig, printNotice } from '#cli/shared.ts'
+import { connectEngine } from '#world/docker/docker-engine.ts'
+import { buildImages } from '#world/images/build-images.ts'
 import { removeWorld } from '#world/down.ts'
 import { freeze, thaw } from '#world/docker/freeze.ts'
 import { worldLabel } from '#world/docker/world-containers.ts'
@@ -21,7 +24,7 @@ import { testWorldName } from './world-name.ts'
 // Cleanup uses the label. The reaper's image cannot be pulled in every environment.
 process.env['TESTCONTAINERS_RYUK_DISABLED'] = 'true'
 
-export type ImageName = 'node' | 'postgres' | 'redis' | 'kafka' | 'etcd' | 'glb' | 'resolver'
+export type ImageName = 'node' | 'postgres' | 'redis' | 'kafka' | 'etcd' | 'glb' | 'resolver' | 'anycast'
 export type PublishedPort = number | `${number}/udp`
 
 /** Polls until the result is not null, undefined or false. @throws AssertionError on timeout */
@@ -103,12 +106,23 @@ export class Rig implements AsyncDisposable {
   }
 }
 
+const builds = new Map<ImageName, Promise<unknown>>()
+
+/** The test runner builds only the images of the default steering mode. */
+async function buildOnDemand(image: ImageName): Promise<void> {
+  const build = async () => buildImages(await connectEngine(hostConfig(), printNotice), hostConfig(), [image])
+  if (['resolver', 'anycast'].includes(image) && !builds.has(image)) builds.set(image, build())
+  await builds.get(image)
+}
+
 /** Container builder. It has no wait strategy by default, because most rigs poll for readiness themselves. */
 export class RigContainer extends GenericContainer {
+  readonly #image: ImageName
   readonly #furtherNetworks: { network: RigNetwork; address: string }[] = []
 
   constructor(image: ImageName, labels: Record<string, string>) {
     super(`firedrill-${image}`)
+    this.#image = image
     // Images are built locally. Cleanup uses the label, so the reaper is not needed.
     this.withPullPolicy(PullPolicy.neverPull()).withAutoCleanup(false).withWaitStrategy(Wait.forAll([]))
     this.withLabels(labels)
@@ -139,6 +153,7 @@ export class RigContainer extends GenericContainer {
   }
 
   async run(): Promise<StartedRigContainer> {
+    await buildOnDemand(this.#image)
     const started = await this.start()
     const { container } = await getContainerRuntimeClient()
     return new StartedRigContainer(started, container.getById(started.getId()))

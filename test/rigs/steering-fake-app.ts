@@ -5,13 +5,18 @@ import { createServer } from 'node:http'
 import { ports } from '#protocol/sites.ts'
 import { ReadinessFeed } from '#services/gate/readiness-feed.ts'
 
-/** `hang` never responds, `break` closes the connection after reading the request, and `refuse` returns 503. */
-export type FakeBehaviour = 'accept' | 'hang' | 'break' | 'refuse'
+/**
+ * `hang` never responds, `hold` responds once the behavior changes, `break` closes the connection after reading the
+ * request, and `refuse` returns 503.
+ */
+export type FakeBehaviour = 'accept' | 'hang' | 'hold' | 'break' | 'refuse'
 export interface FakeSettings {
   readonly writes: boolean
   readonly reads: boolean
   /** Reports that reads may be stale. */
   readonly stale: boolean
+  /** Whether GET /healthz passes, regardless of `behaviour`. */
+  readonly healthy: boolean
   readonly behaviour: FakeBehaviour
 }
 export interface FakeCounts {
@@ -21,13 +26,14 @@ export interface FakeCounts {
 }
 
 const region = process.argv[2] ?? '?'
-let settings: FakeSettings = { writes: false, reads: false, stale: false, behaviour: 'accept' }
+let settings: FakeSettings = { writes: false, reads: false, stale: false, healthy: true, behaviour: 'accept' }
 let counts = { posts: [] as string[], gets: [] as string[], connections: 0 }
 const feed = new ReadinessFeed(() => {
   const reads = settings.stale ? 'stale' : 'fresh'
   return new Map([['orders', { writable: settings.writes, reads: settings.reads ? reads : 'none' }]])
 })
 await feed.listen(ports.readiness)
+const held: (() => void)[] = []
 const orders = new Map<string, string>()
 
 const app = createServer((incoming, reply) => {
@@ -35,10 +41,19 @@ const app = createServer((incoming, reply) => {
     reply.writeHead(status, { 'content-type': 'application/json', 'x-region': region }).end(JSON.stringify(body))
   }
   const url = incoming.url ?? ''
+  if (url === '/large') {
+    incoming.resume().on('end', () => send(200, 'x'.repeat(1_000_000)))
+    return
+  }
+  if (url === '/healthz') {
+    send(settings.healthy ? 200 : 503, {})
+    return
+  }
   if (incoming.method === 'POST') counts.posts.push(String(incoming.headers['idempotency-key']))
   else counts.gets.push(url)
-  incoming.resume().on('end', () => {
-    if (settings.behaviour === 'hang') return
+  incoming.resume().on('end', function respond() {
+    if (settings.behaviour === 'hold') held.push(respond)
+    if (settings.behaviour === 'hang' || settings.behaviour === 'hold') return
     if (settings.behaviour === 'break') {
       incoming.socket.destroy()
       return
@@ -72,6 +87,7 @@ createServer((incoming, reply) => {
   incoming.on('end', () => {
     if (incoming.method === 'PUT') settings = { ...settings, ...JSON.parse(Buffer.concat(chunks).toString()) }
     feed.publish()
+    for (const respond of held.splice(0)) respond()
     if (incoming.method === 'DELETE') counts = { posts: [], gets: [], connections: 0 }
     reply.end(JSON.stringify(counts))
   })

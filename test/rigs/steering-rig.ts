@@ -1,15 +1,26 @@
 // Containers for steering tests: one network with static addresses, the images that the world uses, and fake apps.
+import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { request } from 'undici'
-import { areasOf, standardLayout } from '#protocol/layout.ts'
-import { lastOctet } from '#protocol/site-networks.ts'
-import { type Region, type Site } from '#protocol/sites.ts'
-import { areaHosts, regionHosts } from '#protocol/reference/hosts.ts'
-import { eventually, Rig, type PublishedPort, type RigNetwork, type StartedRigContainer } from './rig.ts'
+import { areasOf, mapSites, standardLayout } from '#protocol/layout.ts'
+import { lastOctet, siteHosts } from '#protocol/site-networks.ts'
+import { ports as sitePorts, type Region, type Site } from '#protocol/sites.ts'
+import { type AgentStatus, agentStatus, type Origins, type TrafficOverrides } from '#protocol/steering/agent.ts'
+import type { TimelineEvent } from '#protocol/timeline.ts'
+import { a, topologyVariable } from '#test/fixtures/layouts.ts'
+import { regionHosts } from '#protocol/reference/hosts.ts'
+import {
+  eventually,
+  type ImageName,
+  Rig,
+  type PublishedPort,
+  type RigNetwork,
+  type StartedRigContainer,
+} from './rig.ts'
 import type { FakeCounts, FakeSettings } from './steering-fake-app.ts'
 
 export const controlToken = 'steering-test-control-token'
-const secrets = {
+export const secrets = {
   control: controlToken,
   fence: 'steering-test-fence-token',
   provisioner: 'p'.repeat(32),
@@ -20,12 +31,50 @@ const fakePath = '/firedrill/steering-fake-app.ts'
 const fakeControlPort = 8081
 
 export interface StartOptions {
-  readonly image: 'node' | 'glb' | 'resolver'
+  readonly image: ImageName
   readonly octet: number
   readonly command?: readonly string[]
   readonly environment?: Readonly<Record<string, string>>
   /** Ports to publish. */
   readonly ports: readonly PublishedPort[]
+}
+
+interface SteeringOptions {
+  readonly site: Site
+  /** The setting, in YAML form. */
+  readonly steering: string | object
+  /** By default, the readiness feed is used. */
+  readonly healthUrl?: string
+  /** Other settings of the topology, in YAML form. */
+  readonly topology?: object
+  readonly origins?: Partial<Origins>
+}
+
+/** The environment of an agent or a load client in front of the fake apps. */
+export function steeringVariables(options: SteeringOptions): Record<string, string> {
+  const { regions } = standardLayout
+  const origins: Origins = {
+    hosts: mapSites(regions, (region) => `gate.${region}`),
+    dataSets: [{ name: 'orders', port: 8080, home: a, regions: [...regions] }],
+    healthUrl: options.healthUrl ?? null,
+    timeoutMs: 2900,
+    ...options.origins,
+  }
+  return {
+    ...topologyVariable({ ...options.topology, steering: options.steering }),
+    FIREDRILL_SITE: options.site,
+    FIREDRILL_ORIGINS: JSON.stringify(origins),
+  }
+}
+
+export interface RigAgent {
+  readonly container: StartedRigContainer
+  status(): Promise<AgentStatus>
+  /** Asserts that the call succeeds, and returns its body. */
+  call(method: 'GET' | 'PUT' | 'POST' | 'DELETE', path: string, body?: object): Promise<unknown>
+  /** Replaces all overrides. */
+  setTraffic(overrides: Partial<TrafficOverrides>): Promise<unknown>
+  events(): Promise<readonly TimelineEvent[]>
 }
 
 export interface FakeApp {
@@ -62,14 +111,57 @@ export class SteeringRig implements AsyncDisposable {
     return this.#container(options).run()
   }
 
+  /** Starts an area's load client, without waiting for its API. */
+  startClient(options: SteeringOptions): Promise<StartedRigContainer> {
+    return this.start({
+      image: 'node',
+      octet: lastOctet(standardLayout, options.site, 1),
+      command: ['node', 'testbed/client/main.ts'],
+      environment: steeringVariables(options),
+      ports: [sitePorts.control],
+    })
+  }
+
+  /** Starts a steering agent and waits for its API. */
+  async startAgent(options: StartOptions & SteeringOptions): Promise<RigAgent> {
+    const environment = { ...steeringVariables(options), ...options.environment }
+    const container = await this.start({ ...options, environment, ports: [...options.ports, sitePorts.steering] })
+    const call: RigAgent['call'] = async (method, path, body) => {
+      const response = await request(`http://${await container.at(sitePorts.steering)}${path}`, {
+        method,
+        headers: { authorization: `Bearer ${controlToken}`, ...(body && { 'content-type': 'application/json' }) },
+        body: JSON.stringify(body) ?? null,
+      })
+      const result = await response.body.json()
+      assert.equal(response.statusCode, 200, JSON.stringify(result))
+      return result
+    }
+    await eventually(`the agent in ${options.site}`, () =>
+      call('GET', '/status').catch((error: unknown) => {
+        if (error instanceof assert.AssertionError) throw error
+      }),
+    )
+    return {
+      container,
+      call,
+      status: async () => agentStatus.parse(await call('GET', '/status')),
+      setTraffic: (overrides) =>
+        call('PUT', '/traffic', { version: String(process.hrtime.bigint()), shifts: {}, drained: [], ...overrides }),
+      events: async () => ((await call('GET', '/events')) as { events: TimelineEvent[] }).events,
+    }
+  }
+
   #container({ image, octet, command, environment, ports }: StartOptions) {
     const address = (site: Site, host: number): string => `${this.net}.${lastOctet(standardLayout, site, host)}`
     const hosts = [
       ...standardLayout.regions.flatMap((region) =>
-        (['gate', 'dns'] as const).map((host) => [`${host}.${region}`, address(region, regionHosts[host])]),
+        (['gate', 'dns'] as const).map((host) => [
+          `${host}.${region}`,
+          address(region, host === 'gate' ? regionHosts.gate : siteHosts.steering),
+        ]),
       ),
       ...areasOf(standardLayout).flatMap((area) =>
-        (['resolver', 'glb'] as const).map((host) => [`${host}.${area}`, address(area, areaHosts[host])]),
+        (['resolver', 'glb'] as const).map((host) => [`${host}.${area}`, address(area, siteHosts.steering)]),
       ),
     ]
     const container = this.#rig

@@ -8,7 +8,7 @@ import { ports, type Site } from '#protocol/sites.ts'
 import { siteHosts } from '#protocol/site-networks.ts'
 import { wanSysctls } from '#protocol/wan.ts'
 import { standardPlan, topologyVariable } from '../fixtures/layouts.ts'
-import { eventually, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
+import { eventually, type ImageName, Rig, type RigContainer, type RigNetwork, type StartedRigContainer } from './rig.ts'
 
 const sites = sitesOf(standardLayout)
 const peerPath = '/firedrill/test/rigs/wan-peer.ts'
@@ -28,7 +28,7 @@ export class WanWorld implements AsyncDisposable {
     this.#outOfBand = outOfBand
   }
 
-  static async start(hosts: readonly string[]): Promise<WanWorld> {
+  static async start(hosts: readonly string[], hostTable = standardPlan.hostTable): Promise<WanWorld> {
     const rig = await Rig.open('wan')
     try {
       const networks = new Map<Site, RigNetwork>()
@@ -38,7 +38,7 @@ export class WanWorld implements AsyncDisposable {
           await rig.network(site, { gateway: lastOctet(standardLayout, site, siteHosts.bridge), isInternal: true }),
         )
       const world = new WanWorld(rig, networks, await rig.network('oob'))
-      await world.#createWan()
+      await world.#createWan(hostTable)
       await Promise.all(hosts.map((host) => world.#startHost(host)))
       return world
     } catch (error) {
@@ -71,6 +71,14 @@ export class WanWorld implements AsyncDisposable {
       ...siteHosts,
     }
     return `${this.#network(from).net}.${lastOctet(standardLayout, site, hosts[name] ?? 0)}`
+  }
+
+  /** Prepares another container, at the address of `host` if one is given. */
+  container(image: ImageName, host?: string): RigContainer {
+    const recipe = this.#rig.container(image)
+    if (host === undefined) return recipe
+    const site = host.split('.')[1] as Site
+    return recipe.withAddress(this.#network(site), this.address(host, site))
   }
 
   /** Runs a command in a container and returns its standard output. */
@@ -121,7 +129,7 @@ export class WanWorld implements AsyncDisposable {
     return container
   }
 
-  async #createWan(): Promise<void> {
+  async #createWan(hostTable: typeof standardPlan.hostTable): Promise<void> {
     const recipe = this.#rig
       .container('node')
       .withName(`${this.#rig.name}-wan`)
@@ -129,7 +137,7 @@ export class WanWorld implements AsyncDisposable {
       .withCommand(['node', 'testbed/wan/main.ts'])
       .withEnvironment({
         ...topologyVariable({}),
-        FIREDRILL_HOSTS: JSON.stringify(standardPlan.hostTable),
+        FIREDRILL_HOSTS: JSON.stringify(hostTable),
         FIREDRILL_NETS: sites.map((site) => this.#network(site).net).join(','),
       })
       .withExposedPorts(ports.gateway)

@@ -15,7 +15,7 @@ import { createVerifier } from './verify.ts'
 export interface ClientSetup {
   readonly port: number
   readonly dataSet?: string
-  /** Returns the driver for a new load plan, or for final reads. */
+  /** Returns the driver for a new load plan, or for final reads. It is not yet steered. */
   prepare(): Promise<Driver>
   /** Called when a plan starts. The returned function is called when it ends. */
   watch?(): () => void
@@ -40,8 +40,8 @@ export async function configuredClient(
   const reader = await createReplicaReader(settings.replicas)
   const redacting =
     (invoke: Driver['invoke']): Driver['invoke'] =>
-    async (invocation, timeoutMs) => {
-      const { reason = null, node = null, ...rest } = await invoke(invocation, timeoutMs)
+    async (...parameters) => {
+      const { reason = null, node = null, ...rest } = await invoke(...parameters)
       return { ...rest, reason: reason && redact(reason), node: node && redact(node) }
     }
   const replicas = async () => new Map(reader.connect().map(([name, invoke]) => [name, redacting(invoke)]))

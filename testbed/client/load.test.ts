@@ -39,7 +39,7 @@ function begin(fields: Partial<LoadPlan> = {}, attempt?: () => Promise<AttemptOu
     driver: createOrdersDriver({
       area: na,
       attachments: false,
-      locate: () => Promise.resolve('http://glb.na'),
+      origin: 'http://shop',
       attempt: attempt ?? answered,
     }),
   })

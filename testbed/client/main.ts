@@ -5,7 +5,7 @@ import { areasOf } from '#protocol/layout.ts'
 import { loadEnd, loadPlan, type LoadPlan, type LoadStatus } from '#protocol/operation.ts'
 import { finalValuesRequest } from '#protocol/workload.ts'
 import { monotonicNs } from '#runtime/clock.ts'
-import { loadClientConfig, loadSecrets } from '#runtime/config.ts'
+import { loadClientConfig, loadSecrets, loadSteeringConfig } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { createLog } from '#runtime/log.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
@@ -15,6 +15,7 @@ import { readReplicas } from './final-values.ts'
 import { startLoad, type Load } from './load.ts'
 import { createClientMetrics } from './metrics.ts'
 import { createOperationLog, maxOperations } from './operation-log.ts'
+import { loadSteering } from './steering/steer.ts'
 
 /** Maximum age of a plan's start time. An older plan would begin with a burst of overdue operations. */
 const latestStartNs = 2_000_000_000n
@@ -26,13 +27,15 @@ const { site, topology, client: settings } = config
 const secrets = await loadSecrets(config)
 const processLog = createLog('client', config.logLevel, { site })
 const clients = await loadClients()
+const steeringConfig = loadSteeringConfig()
+const steer = steeringConfig && (await loadSteering(steeringConfig, secrets.control))
 /** The data sets share the container's memory. */
 const maxRetained = Math.floor(maxOperations / clients.length)
 const processSinceNs = monotonicNs().toString()
 
 async function loadClients(): Promise<readonly ClientSetup[]> {
   if (topology.stack === 'multi-writer')
-    return [(await import('./drivers/multi-writer.ts')).multiWriterClient(site, topology.regions)]
+    return [(await import('./drivers/multi-writer.ts')).multiWriterClient(topology.regions)]
   if (settings === null) return (await import('./drivers/orders/clients.ts')).ordersClients(site)
   const { configuredClient } = await import('./client-setup.ts')
   return [await configuredClient(settings, site, areasOf(topology).length, processLog)]
@@ -69,7 +72,7 @@ async function startClient(client: ClientSetup): Promise<void> {
       throw new MalformedRequest(
         `field startNs: the start time is ${lateNs / 1_000_000n} ms in the past, but the limit is 2 s; use the WAN's clock`,
       )
-    const driver = await client.prepare()
+    const direct = await client.prepare()
     if (status().running) {
       return reply
         .code(409)
@@ -77,7 +80,10 @@ async function startClient(client: ClientSetup): Promise<void> {
     }
     operations = createOperationLog(maxRetained)
     run = randomUUID()
+    const ending = new AbortController()
+    const driver = steer?.(direct, ending.signal, client.dataSet) ?? direct
     const started = startLoad({ layout: topology, area: site, plan, driver, log: metrics.counting(operations) })
+    void started.ended.then(() => ending.abort())
     latest = { plan, load: started }
     log.info({ plan, run }, 'load started')
     const stopWatching = client.watch?.()

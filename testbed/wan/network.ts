@@ -36,7 +36,7 @@ function attachmentsOf(addressing: Addressing): readonly Attachment[] {
     address: wanAddress(addressing, site),
     proxied: sites.flatMap((other) => {
       const hosts = other === site ? [] : hostsIn(addressing, other)
-      return hosts.map(([, [host]]) => addressOf(addressing, site, other, host))
+      return [...new Set(hosts.map(([, [host]]) => addressOf(addressing, site, other, host)))]
     }),
   }))
 }

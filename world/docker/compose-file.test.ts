@@ -67,7 +67,8 @@ const worldImages = (settings: object) => referenceDeployment.images(referenceTo
 const file = readComposeFile()
 const sites = sitesOf(standardLayout)
 const plan = { ...standardLayout, nets: sites.map((_, index) => `198.18.${index}`) }
-const hostsIn = (site: Site): readonly (readonly [string, number])[] => Object.entries(hostsOf(standardLayout, site))
+const hostsIn = (site: Site): readonly (readonly [string, number])[] =>
+  Object.entries({ ...hostsOf(standardLayout, site), ...(site in standardLayout.areas && { glb: siteHosts.steering }) })
 
 test('docker-compose.yml matches the default topology', async () => {
   const expected = await composeText(referenceTopology.parse({}))
@@ -170,8 +171,9 @@ test('every container has minimal privileges and resource limits', () => {
     assert.equal(service.user, name === 'wan' ? 'root' : undefined, name)
   }
   for (const image of worldImages({ backups: true }).filter((each) => each !== 'postgres')) {
-    const users = readFileSync(join(checkout, 'services', image, 'Dockerfile'), 'utf8').match(/^USER \w+$/gm)
-    assert.equal(users?.length, 1, image)
+    const folder = image === 'glb' ? 'testbed/steering' : 'services'
+    const users = readFileSync(join(checkout, folder, image, 'Dockerfile'), 'utf8').match(/^USER \w+$/gm)
+    assert.notEqual(users?.at(-1) ?? 'USER root', 'USER root', image)
   }
 })
 
@@ -212,9 +214,8 @@ test('a topology survives the round trip through a container environment', () =>
   const wanted = referenceTopology.parse({
     commit: 'async',
     home: 'b',
-    steering: 'dns',
+    steering: { mode: 'dns', ttl: '10s' },
     'max-loss': '2500ms',
-    'dns-ttl': '10s',
   })
   const prefixes = [...sites, 'oob'].map((_, index) => `198.19.${40 + index}`)
   const { services, networks } = readComposeFile(composeYaml(referenceComposeFile(wanted, { prefixes }, 7777)))

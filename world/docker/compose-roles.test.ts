@@ -75,7 +75,7 @@ test('checks volumes and networks', () => {
 })
 
 test('reports roles that do not match the home region', () => {
-  const { text } = changed('"home":"a"', '"home":"b"')
+  const { text } = changed('"home":"a","more', '"home":"b","more')
   assert.match(findingsIn(text).join(), /bridge-a contradicting: standby \(bridge of region a, home is b\); "primary"/)
 })
 

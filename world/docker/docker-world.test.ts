@@ -3,8 +3,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type Dockerode from 'dockerode'
 import { referenceTopology } from '#protocol/reference/topology.ts'
-import { a } from '#test/fixtures/layouts.ts'
-import { spareCpuShares } from './cpu-shares.ts'
+import type { Site } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { a, na } from '#test/fixtures/layouts.ts'
+import { cpuShares, spareCpuShares } from './cpu-shares.ts'
 import type { DockerGateway } from './docker-gateway.ts'
 import { DockerWorld } from './docker-world.ts'
 import { Readable } from 'node:stream'
@@ -83,7 +85,12 @@ const db = { site: plainTopology.home, service: 'db1' }
 const pod = { ...db, service: 'pod-db1' }
 
 /** A foreign container with its pod. They have no `update`, so changing their CPU shares throws. */
-function podWorld(states: Record<string, string>, podExitCode = 0) {
+function podWorld(
+  states: Record<string, string>,
+  podExitCode = 0,
+  topology: Topology = plainTopology,
+  site: Site = db.site,
+) {
   const calls: string[] = []
   const startedMs: Record<string, number> = {}
   const change = (action: string, id: string, state: string): void => {
@@ -99,7 +106,7 @@ function podWorld(states: Record<string, string>, podExitCode = 0) {
         Id,
         Names: [],
         State: states[Id],
-        Labels: { 'firedrill.site': db.site, 'firedrill.service': Id },
+        Labels: { 'firedrill.site': site, 'firedrill.service': Id },
       })),
     createContainer: async ({ Image, HostConfig, Labels }: Dockerode.ContainerCreateOptions) => {
       calls.push(`create ${Image} ${HostConfig?.PidMode} ${Labels?.['firedrill.world']}`)
@@ -109,7 +116,12 @@ function podWorld(states: Record<string, string>, podExitCode = 0) {
       id,
       inspect: async () => {
         const [Status, StartedAt] = [states[id], new Date(startedMs[id] ?? 0).toISOString()]
-        return { Id: id, Image: `image-of-${id}`, State: { Status, StartedAt, Running: Status !== 'exited' } }
+        return {
+          HostConfig: { CpuShares: cpuShares.client },
+          Id: id,
+          Image: `image-of-${id}`,
+          State: { Status, StartedAt, Running: Status !== 'exited' },
+        }
       },
       start: async () => change('start', id, 'running'),
       stop: async () => change('stop', id, 'exited'),
@@ -126,7 +138,7 @@ function podWorld(states: Record<string, string>, podExitCode = 0) {
   }
   const world = new DockerWorld({
     name: 'test',
-    topology: plainTopology,
+    topology,
     redact: redactor(['hunter2']),
     secrets: { control: '', fence: '', postgres: '' },
     gateway: { connect: async () => ({ destroy: () => {} }) } as unknown as DockerGateway,
@@ -149,6 +161,16 @@ void test('starting a pod restarts only containers in its previous namespace', a
   await world.start([pod])
   await world.start([pod])
   assert.deepEqual(calls, ['start pod-db1', 'firedrill-pod wait', 'kill db1', 'start db1', 'firedrill-pod wait'])
+})
+
+void test('an edge router restarts with its client, but not the reverse', async () => {
+  const topology = referenceTopology.parse({ steering: 'anycast' })
+  const { world, calls } = podWorld({ client: 'exited', edge: 'running' }, 0, topology, na)
+  await world.start([{ site: na, service: 'client' }], 'normal')
+  assert.deepEqual(calls.splice(0), ['kill edge', 'start client', 'start edge'])
+  await world.kill([{ site: na, service: 'edge' }])
+  await world.start([{ site: na, service: 'edge' }], 'normal')
+  assert.deepEqual(calls, ['kill edge', 'start edge'])
 })
 
 void test('kill stops a container that is waiting for its restart', async () => {

@@ -131,6 +131,13 @@ export class DockerWorld implements RunningWorld {
       )
       const stranded = (await Promise.all(pods.map((pod) => this.startPod(pod, services)))).flat()
       const wanted = new Set([...requested, ...stranded])
+      for (const guest of services) {
+        const owner = services.find(({ service }) => service === guest.sharesNetworkWith)
+        if (!owner || !(wanted.has(owner) || wanted.has(guest)) || (await this.stateOf(owner)).Running) continue
+        // The owner starts in a new network namespace, which the guest can join only by restarting.
+        await this.kill([guest])
+        wanted.add(owner).add(guest)
+      }
       await this.startInOrder(
         services.filter((each) => each.kind !== 'pod' && wanted.has(each)),
         priority,

@@ -2,15 +2,17 @@
 import { sitesOf } from '#protocol/layout.ts'
 import { addressOf, type AddressPlan, lastOctet, siteHosts, type SiteNetworks } from '#protocol/site-networks.ts'
 import type { Site } from '#protocol/sites.ts'
+import type { Origins } from '#protocol/steering/agent.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { ComposeEntry, ComposeFile, Service, WorldAllocation } from '../deployment.ts'
 import { roleLabel } from '../failover-roles.ts'
+import { originsVariable, steeringContainers } from '../steering/modes.ts'
 import * as testbed from './testbed.ts'
 import { siteLabel } from './world-containers.ts'
 
 export interface SiteService extends Service {
   readonly site: Site
-  /** From 1 to 13, and unique within the site. */
+  /** A stack may use 1 to 12, each once per site. */
   readonly hostNumber: number
 }
 
@@ -45,6 +47,18 @@ export const walSysctls = {
   'net.ipv4.tcp_wmem': '4096 1048576 8388608',
 }
 
+/** Appends the containers of the topology's steering mode to a stack's own. */
+export function withSteering<Own extends SiteService>(
+  topology: Topology,
+  own: readonly Own[],
+): (Own | SiteContainer)[] {
+  const added = steeringContainers(topology).map((each) => {
+    const owner = own.find(({ site, service }) => site === each.site && service === each.sharesNetworkWith)
+    return { ...each, hostNumber: owner?.hostNumber ?? siteHosts.steering, hasSecrets: true }
+  })
+  return [...own, ...added]
+}
+
 export function hostTableOf(services: readonly SiteService[]): SiteNetworks['hostTable'] {
   const table: SiteNetworks['hostTable'] = {}
   const sorted = services.toSorted((left, right) => left.hostNumber - right.hostNumber)
@@ -60,19 +74,36 @@ function hostNames(plan: AddressPlan, services: readonly SiteService[], viewpoin
   return [...names, `wan:${addressOf(plan, viewpoint, viewpoint, siteHosts.wan)}`]
 }
 
+function networkSettings(plan: AddressPlan, services: readonly SiteService[], own: SiteService): ComposeEntry {
+  const { site, hostNumber, sharesNetworkWith: service } = own
+  if (service !== undefined) return { network_mode: `service:${testbed.composeKey({ site, service })}` }
+  return {
+    extra_hosts: hostNames(plan, services, site),
+    // Docker 28 would generate a new address at every start, and stale ARP entries must not add to an RTO.
+    mac_address: `02:fd:00:00:00:${lastOctet(plan, site, hostNumber).toString(16).padStart(2, '0')}`,
+    networks: { [`site-${site}`]: { ipv4_address: addressOf(plan, site, site, hostNumber) } },
+  }
+}
+
 /** @param stack `siteRole` gives the `failover_role` of a site's network, and `wan` has additions to the WAN */
 export function siteComposeFile(
   topology: Topology,
   allocation: WorldAllocation,
-  stack: Readonly<{ containers: readonly SiteContainer[]; siteRole(site: Site): string; wan?: ComposeEntry }>,
+  stack: Readonly<{
+    containers: readonly SiteContainer[]
+    origins: Origins
+    siteRole(site: Site): string
+    wan?: ComposeEntry
+  }>,
 ): ComposeFile {
   const { containers } = stack
   const plan = { ...topology, nets: allocation.prefixes }
   const nets = { FIREDRILL_NETS: plan.nets.join(',') }
+  const origins = originsVariable(stack.origins)
   const bySite = <Value>(prefix: string, valueOf: (site: Site, index: number) => Value): Record<string, Value> =>
     Object.fromEntries(sitesOf(plan).map((site, index) => [`${prefix}-${site}`, valueOf(site, index)]))
   const entryOf = (each: SiteContainer): ComposeEntry => {
-    const { service, site, hostNumber, settings } = each
+    const { service, site, settings } = each
     const image = `firedrill-${each.image}:${allocation.tag}`
     const volumes = [
       ...(each.hasSecrets ? [testbed.secretsMount] : []),
@@ -86,15 +117,13 @@ export function siteComposeFile(
         ...testbed.worldEnvironment(topology, allocation.world),
         ...((settings.image ?? image) === image && testbed.nodeTuning),
         ...nets,
+        ...(['client', 'steering'].includes(each.role) && origins),
         FIREDRILL_SITE: site,
         ...settings.environment,
       },
       labels: testbed.serviceLabels(each),
       cpu_shares: each.cpuShares,
-      extra_hosts: hostNames(plan, containers, site),
-      // Docker 28 would generate a new address at every start, and stale ARP entries must not add to an RTO.
-      mac_address: `02:fd:00:00:00:${lastOctet(plan, site, hostNumber).toString(16).padStart(2, '0')}`,
-      networks: { [`site-${site}`]: { ipv4_address: addressOf(plan, site, site, hostNumber) } },
+      ...networkSettings(plan, containers, each),
       ...(volumes.length > 0 && { volumes }),
     }
   }
@@ -105,6 +134,7 @@ export function siteComposeFile(
   return {
     fragments: {
       nets,
+      origins,
       clock,
       'wal-sysctls': walSysctls,
       ...bySite('hosts', (site) => hostNames(plan, containers, site)),

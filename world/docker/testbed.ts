@@ -1,5 +1,5 @@
 // The parts of a compose file that every world has: the WAN, the load clients, container defaults and labels.
-import { type Area, ports } from '#protocol/sites.ts'
+import { ports, type Site } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { wanSysctls } from '#protocol/wan.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
@@ -69,19 +69,19 @@ export function worldEnvironment(topology: Topology, world: string): Variables {
 
 export const clientProcess = { command: ['node', 'testbed/client/main.ts'], mem_limit: '1g' }
 
-/** An area's load client, without network settings. */
+/** A site's load client, without network settings. */
 export function clientContainer(
   topology: Topology,
   { world, tag }: WorldAllocation,
-  area: Area,
+  site: Site,
 ): ComposeEntry & { readonly environment: Variables } {
   return {
     ...containerDefaults,
     image: `firedrill-node:${tag}`,
     ...clientProcess,
     cpu_shares: cpuShares.client,
-    environment: { ...worldEnvironment(topology, world), ...nodeTuning, FIREDRILL_SITE: area },
-    labels: serviceLabels({ site: area, service: 'client', role: 'client' }),
+    environment: { ...worldEnvironment(topology, world), ...nodeTuning, FIREDRILL_SITE: site },
+    labels: serviceLabels({ site, service: 'client', role: 'client' }),
     volumes: [secretsMount],
   }
 }

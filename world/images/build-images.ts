@@ -18,7 +18,10 @@ import { artifactsOf, type BuildContext, hashContext, packContext, readContext }
 
 /** The folder NAME that contains a Dockerfile becomes the image firedrill-NAME. */
 const dockerfiles = new Map(
-  globSync('{services,testbed}/*/Dockerfile', { cwd: checkout }).map((path) => [basename(dirname(path)), path]),
+  globSync('{services,testbed,testbed/steering}/*/Dockerfile', { cwd: checkout }).map((path) => [
+    basename(dirname(path)),
+    path,
+  ]),
 )
 
 function contextOf(name: string): BuildContext {

@@ -1,21 +1,25 @@
 // Renders a comparison table for the terminal and as an HTML page. Caveats become numbered footnotes.
 import { comparisonPage } from '#harness/report/compare.ts'
+import { renderCurveChart } from '#harness/report/curve-chart.ts'
 import { renderTable } from '#harness/report/distribution.ts'
 import { escapeMarkup } from '#harness/report/escape.ts'
 import { type Cell, section, table as htmlTable, textCell } from '#harness/report/markup.ts'
 import { renderScatterPlot, scatterStyle } from '#harness/report/scatter.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { reportHref } from './render.ts'
-import type { RowResult, Table } from './table.ts'
+import { hasRow, type RowResult, type Table } from './table.ts'
 
 function layOut(table: Table, rows: readonly RowResult[]) {
   const reasons: string[] = []
   const mark = (why: string | null): string =>
     why === null ? '' : ` [${reasons.indexOf(why) + 1 || reasons.push(why)}]`
-  const sections = table.sections.map(({ title, columns }) => ({
+  const filled = table.sections
+    .map((each) => ({ ...each, own: rows.filter(({ name }) => hasRow(each, name)) }))
+    .filter(({ own }) => own.length > 0)
+  const sections = filled.map(({ title, columns, own }) => ({
     title,
     heads: ['row', ...columns.map(({ head }) => head)],
-    lines: rows.map(({ name, cells }) => ({
+    lines: own.map(({ name, cells }) => ({
       name,
       cells: columns.map(({ key }) => cells[key]!).map((cell) => ({ ...cell, text: cell.text + mark(cell.why) })),
     })),
@@ -57,9 +61,11 @@ export function renderTableHtml(table: Table, rows: readonly RowResult[], folder
     html: `<a${report === null ? '' : ` href="${reportHref(folder, report)}"`} title="${escapeMarkup(why ?? '')}">${escapeMarkup(text)}</a>`,
     isNumeric: true,
   })
-  const tables = sections.map(({ title, heads, lines }) =>
-    htmlTable({ caption: title, heads, rows: lines.map(({ name, cells }) => [textCell(name), ...cells.map(linked)]) }),
-  )
+  const tables = sections.map(({ title, heads, lines }) => {
+    const body = lines.map(({ name, cells }) => [textCell(name), ...cells.map(linked)])
+    const curves = lines.flatMap(({ cells }) => cells.flatMap(({ recovery }) => recovery ?? []))
+    return htmlTable({ caption: title, heads, rows: body }) + renderCurveChart(title, curves)
+  })
   const list = section('notes', 'Notes', `<ul>${notes.map((note) => `<li>${escapeMarkup(note)}</li>`).join('')}</ul>`)
   const style = `${scatterStyle} .scatter { min-width: 700px }`
   return comparisonPage(`Comparison of ${table.name}`, [renderPlot(table, rows), ...tables, list], style)

@@ -1,7 +1,8 @@
-// A comparison table as data: every row runs the same drills, and each column computes a cell from one of them.
+// A comparison table as data: the rows run the same drills, and each column computes a cell from one of them.
 import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
+import type { Curve } from '#harness/report/curve-chart.ts'
 import { operationsOf, readJournal } from '#harness/report/past-drill.ts'
 import type { Axes, Point } from '#harness/report/scatter.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
@@ -33,18 +34,38 @@ export const unknown = (why: string): Metric => ({ value: null, text: 'unknown',
 /** `topology` and `set` are as in `firedrill run`. Rows with the same topology share a world. */
 export type Row = Readonly<{ name: string; topology: string; set: readonly string[]; note?: string }>
 
+/** The recovery curves of a section's cells share one chart. */
+export type Result = Metric & { readonly recovery?: Curve }
+
 export interface Column<R extends Row> {
   readonly key: string
   readonly head: string
-  measure(drill: Drill, row: R): Metric
+  measure(drill: Drill, row: R): Result
+}
+
+export interface Section<R extends Row = Row> {
+  readonly title: string
+  /** Names a file in runbooks/compare/. */
+  readonly runbook: string
+  readonly columns: readonly Column<R>[]
+  /** By default, all rows. */
+  readonly rows?: readonly string[]
+}
+
+export const hasRow = ({ rows }: Pick<Section, 'rows'>, name: string): boolean => rows?.includes(name) ?? true
+
+/** The sections that a row appears in, by runbook. */
+export function drillsOf<R extends Row>({ sections }: Table<R>, name: string): Map<string, Section<R>[]> {
+  const own = sections.filter((each) => hasRow(each, name))
+  return Map.groupBy(own, ({ runbook }) => runbook)
 }
 
 export interface Table<R extends Row = Row> {
   readonly name: string
   readonly description: string
   readonly rows: readonly R[]
-  /** `runbook` names a file in runbooks/compare/. */
-  readonly sections: readonly Readonly<{ title: string; runbook: string; columns: readonly Column<R>[] }>[]
+  readonly sections: readonly Section<R>[]
+  readonly caveats?: (drill: Drill) => readonly string[]
   readonly plot?: Axes & { readonly caption: string; point(cells: RowResult['cells']): Omit<Point, 'label'> | null }
 }
 
@@ -54,7 +75,7 @@ export interface RowResult {
   /** By runbook. */
   readonly runs: Readonly<Record<string, Pick<VariantRun, 'verdict' | 'notes' | 'report'>>>
   /** By column key. */
-  readonly cells: Readonly<Record<string, Metric & Pick<VariantRun, 'report'>>>
+  readonly cells: Readonly<Record<string, Result & Pick<VariantRun, 'report'>>>
 }
 
 /** @throws Error if a file is unreadable, or the drill ended before its fault had lasted as planned */
@@ -88,12 +109,13 @@ function conditionsOf({ journals: [{ topology, thresholds }], load }: Drill): st
 export async function measureRow<R extends Row>(table: Table<R>, row: R, runs: RowResult['runs']): Promise<RowResult> {
   const cells: Record<string, RowResult['cells'][string]> = {}
   const notes = new Set(row.note === undefined ? [] : [row.note])
-  for (const [runbook, sections] of Map.groupBy(table.sections, (each) => each.runbook)) {
+  for (const [runbook, sections] of drillsOf(table, row.name)) {
     const { report, notes: problems } = runs[runbook] ?? { report: null, notes: ['the drill has not run'] }
     const drill = report === null ? problems.join('; ') : await readDrill(dirname(report)).catch(messageOf)
     for (const column of sections.flatMap(({ columns }) => columns))
       cells[column.key] = { ...(typeof drill === 'string' ? unknown(drill) : column.measure(drill, row)), report }
     if (typeof drill === 'string') continue
+    for (const note of table.caveats?.(drill) ?? []) notes.add(note)
     for (const note of [...conditionsOf(drill), ...problems.map((each) => `${runbook}: ${each}`)]) notes.add(note)
   }
   return { name: row.name, notes: [...notes], runs, cells }

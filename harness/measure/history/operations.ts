@@ -5,7 +5,7 @@ import type { FinalReads } from '../record/record.ts'
 
 /** One client operation. Times in ms since the drill's origin. */
 export interface ClientOperation extends Readonly<
-  Pick<Operation, 'id' | 'node' | 'epoch' | 'type' | 'value' | 'replaced' | 'stale'>
+  Pick<Operation, 'id' | 'node' | 'epoch' | 'type' | 'value' | 'replaced' | 'stale' | 'region' | 'population' | 'group'>
 > {
   readonly area: Area
   readonly kind: 'write' | 'read'
@@ -58,6 +58,9 @@ export function toClientOperation(operation: Operation, originNs: bigint): Clien
     value: operation.value,
     replaced: operation.replaced,
     stale: operation.stale,
+    region: operation.region,
+    population: operation.population,
+    group: operation.group,
     shed: operation.shed,
   }
 }

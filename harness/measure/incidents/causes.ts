@@ -1,6 +1,7 @@
 // Finds the start of each incident (consecutive faults or an operator command) and the end of each fault.
 import type { FaultRecord, IncidentCause } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
+import { trafficKinds } from '#protocol/steering/commands.ts'
 import { allLeaves, methodLeaves, type LeafStep } from '#harness/runbook/method.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import type { History } from '../history/history.ts'
@@ -72,14 +73,21 @@ function faultCauses(record: DrillRecord): readonly Cause[] {
   })
 }
 
-export function scriptKind({ kind, skipped }: ExecutedStep): 'exec' | 'http' | null {
-  return skipped === undefined && (kind === 'exec' || kind === 'http') ? kind : null
+/** The kind of an operator command or a script; null for any other step. */
+export function commandKind({ action, kind, skipped }: ExecutedStep): IncidentCause | null {
+  const kinds = ['exec', 'http', ...trafficKinds] as const
+  return action ?? kinds.find((each) => each === kind && skipped === undefined) ?? null
 }
 
-function stepCauses(record: DrillRecord, kindOf: (step: ExecutedStep) => IncidentCause | null): readonly Cause[] {
+/** A traffic step in the rollback counts as a script, because the load ends too soon to measure a recovery from it. */
+function isScript({ action, kind, at }: ExecutedStep): boolean {
+  return action === null && (kind === 'exec' || kind === 'http' || at.startsWith('rollback'))
+}
+
+function stepCauses(record: DrillRecord, isIncluded: (step: ExecutedStep) => boolean): readonly Cause[] {
   const stepAt = new Map(allLeaves(record.runbook).map((leaf) => [leaf.at, leaf.step]))
-  return record.steps.flatMap((executed) => {
-    const kind = kindOf(executed)
+  return record.steps.filter(isIncluded).flatMap((executed) => {
+    const kind = commandKind(executed)
     if (kind === null) return []
     const step = stepAt.get(executed.at)
     const { fromMs, toMs } = spanSince(record.originNs, executed)
@@ -101,7 +109,7 @@ function stepCauses(record: DrillRecord, kindOf: (step: ExecutedStep) => Inciden
 /** An `exec` or `http` step may only inspect the world, so it is a cause only if clients noticed it or there is no other. */
 function scriptCauses({ record, operations }: History, others: readonly Cause[]): readonly Cause[] {
   const { p99 } = record.runbook['steady-state-hypothesis']
-  const scripts = stepCauses(record, scriptKind)
+  const scripts = stepCauses(record, isScript)
   const changes = [...[...others, ...scripts].map(({ t0Ms }) => t0Ms), ...faultEnds(record).map(({ fromMs }) => fromMs)]
   const bad = operations.filter((each) => !each.shed && isBadOperation(each, p99))
   const noticed = scripts.filter(({ t0Ms, endMs }) => {
@@ -125,7 +133,7 @@ export function withUniqueIds<Named extends { readonly id: string }>(all: readon
 /** Returns the faults, operator commands and scripts that start incidents, in chronological order. */
 export function causesOf(history: History): readonly Cause[] {
   const { record, load } = history
-  const certain = [...faultCauses(record), ...stepCauses(record, ({ action }) => action)]
+  const certain = [...faultCauses(record), ...stepCauses(record, (step) => !isScript(step))]
   // Clients cannot observe a cause that starts after the load ends.
   const all = [...certain, ...scriptCauses(history, certain)].filter(({ t0Ms }) => t0Ms < load.toMs)
   return withUniqueIds(all.toSorted((left, right) => left.t0Ms - right.t0Ms))

@@ -8,6 +8,7 @@ import { causesOf, faultEnds, type Cause } from './causes.ts'
 import { isExcluded, isolationsOf, type Isolation } from './isolation.ts'
 import { attributeLoss, voidWrites, type LossByCause } from './lost-writes.ts'
 import { ServiceHistory, type Thresholds } from './service.ts'
+import { failureRuns, failWhileStuck, type FailureRun } from './stuck-clients.ts'
 
 /** The writes of one or all client areas. Void writes have the outcome `unknown`. */
 export interface Writes {
@@ -41,6 +42,7 @@ export interface MeasurementContext extends History {
   readonly endsMs: readonly number[]
   /** Operations by client area. Void writes are bad. Excludes shed operations, and successes that the client sent late. */
   readonly services: ReadonlyMap<Area, ServiceHistory>
+  readonly runs: ReadonlyMap<Area, readonly FailureRun[]>
   readonly isolations: readonly Isolation[]
   /** False for the operations of an isolated area. */
   readonly isCounted: (operation: ClientOperation) => boolean
@@ -72,7 +74,13 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const tried = (area: Area) => served.filter((each) => each.area === area && each.shed !== true)
   // Client lateness can explain high latency, but not a failure.
   const timely = (area: Area) => tried(area).filter((each) => each.outcome !== 'ok' || !isLate(each))
-  const services = new Map(areas.map((area) => [area, new ServiceHistory(timely(area), thresholds)]))
+  const streams = (area: Area) => [...Map.groupBy(timely(area), ({ kind }) => history.stack.hasEpochs && kind).values()]
+  const runs = new Map(
+    areas.map((area) => [area, streams(area).flatMap((own) => failureRuns(own, causes, successRate))]),
+  )
+  const services = new Map(
+    [...runs].map(([area, own]) => [area, new ServiceHistory(failWhileStuck(timely(area), own), thresholds)]),
+  )
   const isolations = isolationsOf(history, services)
   const isCounted = (operation: ClientOperation): boolean => !isExcluded(isolations, areas, operation)
   const allWrites = writesOf(served.filter(isCounted))
@@ -84,6 +92,7 @@ export function createMeasurementContext(history: History): MeasurementContext {
     lostByCause,
     endsMs: faultEnds(record).flatMap(({ fault, fromMs }) => (fault.background ? [] : fromMs)),
     services,
+    runs,
     isolations,
     isCounted,
     writes: (area) => (area === undefined ? allWrites : (writesByArea.get(area) ?? writesOf([]))),

@@ -10,6 +10,7 @@ import type { MeasurementContext } from './context.ts'
 import { firstWrite, incidentScope, type FirstWrite, type IncidentScope } from './first-write.ts'
 import { isolationIn, type Isolation } from './isolation.ts'
 import { restoredTiming, stableRecoveryMs, windowMs, type HealthyPeriod, type ServiceHistory } from './service.ts'
+import { awaitEveryGroup } from './stuck-clients.ts'
 
 /** Candidate ends of the observation period (horizons), ascending. Service must recover and stay good until one of them. */
 function observationEnds(context: MeasurementContext, scope: IncidentScope): readonly number[] {
@@ -159,7 +160,9 @@ export function observeIncident(context: MeasurementContext, cause: Cause): Obse
   const { load, account, isolations, causes } = context
   const scope = incidentScope(context, cause)
   const observed = mapAreas(context.services, (service, area) => {
-    const { timing: restored, horizonMs } = restoredIn(context, area, service, scope)
+    const recovery = restoredIn(context, area, service, scope)
+    const restored = awaitEveryGroup(recovery.timing, context.runs.get(area) ?? [], t0Ms)
+    const horizonMs = restored.ms === null ? load.toMs : recovery.horizonMs
     const span = { fromMs: t0Ms, toMs: horizonMs }
     const [missing, isolation] = [missingIn(account, span, area), isolationIn(isolations, area, span)]
     return { restored, horizonMs: missing === null ? horizonMs : load.toMs, missing, isolation }

@@ -2,7 +2,7 @@
 import { allLeaves, methodLeaves, rollbackLeaves } from '#harness/runbook/method.ts'
 import { formatMs, type IncidentMetrics } from '#harness/runbook/objectives.ts'
 import { sinceMs } from '../history/operations.ts'
-import { faultEnds, scriptKind } from '../incidents/causes.ts'
+import { commandKind, faultEnds } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record/record.ts'
 import type { MeasuredIncident } from './uncertainty.ts'
 
@@ -17,7 +17,7 @@ function cleanupTimes(record: DrillRecord): readonly number[] {
     return endedMs < healMs ? [] : [healMs]
   })
   const rollback = new Set(rollbackLeaves(runbook).map(({ at }) => at))
-  const commands = steps.filter((step) => (step.action ?? scriptKind(step)) !== null && rollback.has(step.at))
+  const commands = steps.filter((step) => commandKind(step) !== null && rollback.has(step.at))
   return [...heals, ...commands.map(({ fromNs }) => sinceMs(originNs, fromNs))]
 }
 

@@ -1,6 +1,7 @@
 // Invariants that are checked against the record of every drill, regardless of the runbook's objectives.
 import { servicesInTarget } from '#protocol/fault-target.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
+import type { Area } from '#protocol/sites.ts'
 import { methodLeaves } from '#harness/runbook/method.ts'
 import { formatMs, formatTiming } from '#harness/runbook/objectives.ts'
 import { worstOf } from '#harness/runbook/timing.ts'
@@ -259,6 +260,10 @@ export function checkServiceRecovered(metrics: DrillMetrics): readonly Check[] {
   const graceMs = Math.max(healAftermathMs, runbook.objectives.rto ?? 0)
   const isDue = ({ isolation }: ObservedArea): boolean =>
     isolation === null || (isolation.afterHealMs === null && isolation.healMs + graceMs < context.load.toMs)
+  const hasSilentGroup = (area: Area): boolean =>
+    context.runs.get(area)?.some(({ nextMs }) => nextMs === Infinity) === true
+  const isUnconfirmed = (area: Area): boolean =>
+    hasSilentGroup(area) && context.services.get(area)?.lastBadMs(context.load.toMs - windowMs, Infinity) === null
   const lastHold = methodLeaves(runbook).findLast(({ step }) => step.hold !== undefined)
   if (interruption !== null || lastHold?.step.expect?.acked !== undefined) return []
   const details = incidents.flatMap(({ cause, areas: measured, firstWrite }) => {
@@ -266,8 +271,11 @@ export function checkServiceRecovered(metrics: DrillMetrics): readonly Check[] {
     const overdue = { fromMs: cause.t0Ms + (runbook.objectives.rto ?? 0), toMs: context.load.toMs }
     const out = [...measured].filter(([, each]) => each.restored.stillOutMs !== null && isDue(each))
     const worst = worstOf(out.map(([, each]) => each.restored))
-    if (worst !== null && out.some(([area]) => endsInOutage(context, area)))
+    if (worst !== null && out.some(([area]) => endsInOutage(context, area) && !isUnconfirmed(area)))
       return [toFailure(metrics, cause, formatTiming(worst), overdue)]
+    const silent = 'a client group sent nothing after its last failure; hold for longer or raise load.rate'
+    if (firstWrite.stillOutMs === null && out.some(([area]) => hasSilentGroup(area)))
+      return [{ ...toFailure(metrics, cause, silent, overdue), isExcused: true }]
     const withoutMs = firstWrite.stillOutMs ?? 0
     const failure = toFailure(metrics, cause, `no write was acked again for ${formatMs(withoutMs)}`, overdue)
     // A gap shorter than one window is inconclusive: it may or may not be the start of a long outage.

@@ -98,3 +98,21 @@ void test('reads cannot satisfy expect.acked, nor can shed operations or request
   assert.equal(statusOf(shed, 'step 3: failed'), 'unknown')
   assert.equal(statusOf(shed, 'step 3: acked'), 'unknown')
 })
+
+void test('a traffic step explains the failures after it, and the next hold counts from it', () => {
+  const plan = [
+    [0, { hold: '10s' }],
+    [10_000, { drain: 'a' }],
+    [13_000, { hold: '17s', expect: { failed: 0 } }],
+  ] as const
+  const record = recordOf(plan, regularOperations({ everyMs: 100, endMs: 30_000, out: [[10_000, 12_000]] }), {
+    objectives: { rto: '5s' },
+  })
+  const undrain = { ...record.steps[1]!, at: 'rollback[0]', kind: 'undrain', fromNs: ns(29_500), toNs: ns(29_600) }
+  const journal = measure({ ...record, steps: [...record.steps, undrain] })
+  assert.deepEqual(
+    journal.incidents.map(({ cause }) => cause),
+    ['drain'],
+  )
+  assert.deepEqual([statusOf(journal, 'step 3: failed'), statusOf(journal, 'rto')], ['missed', 'met'])
+})

@@ -1,28 +1,30 @@
 // Evaluates the `expect` clauses of `hold` steps, which limit failed requests or acknowledged writes during the step.
 import type { ObjectiveResult } from '#protocol/journal.ts'
-import { methodLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { methodLeaves, type LeafStep, trafficCommandOf } from '#harness/runbook/method.ts'
 import { notApplicable } from '#harness/runbook/objectives.ts'
 import { missingIn } from '../history/collection.ts'
 import { failuresIn, sinceMs, type ClientOperation } from '../history/operations.ts'
-import { scriptKind } from '../incidents/causes.ts'
+import { commandKind } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record/record.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 
 interface HoldSpan {
   readonly fromMs: number
   readonly toMs: number
-  /** First effect of the faults injected directly before this step; `fromMs` if there are none. */
+  /** First effect of the faults and traffic steps directly before this step; `fromMs` if there are none. */
   readonly sinceFaultMs: number
   /** Start of the first fault or operator command after this step; Infinity if there is none. */
   readonly nextMs: number
 }
 
-/** IDs of the faults in the sequential or parallel steps that directly precede a step. */
-function faultsRightBefore(leaves: readonly LeafStep[], { before }: LeafStep): readonly string[] {
+const isChange = (step: LeafStep['step']): boolean => (step.fault ?? trafficCommandOf(step)) !== undefined
+
+/** The sequential or parallel faults and traffic steps that directly precede a step. */
+function changesRightBefore(leaves: readonly LeafStep[], { before }: LeafStep): readonly LeafStep[] {
   const last = before?.parallel?.map((branch) => (Array.isArray(branch) ? branch.at(-1) : branch)) ?? [before]
   return leaves
-    .filter(({ step }) => step.fault !== undefined && last.includes(step))
-    .flatMap((each) => [each.step.fault?.id ?? '', ...faultsRightBefore(leaves, each)])
+    .filter(({ step }) => isChange(step) && last.includes(step))
+    .flatMap((each) => [each, ...changesRightBefore(leaves, each)])
 }
 
 function holdSpan(record: DrillRecord, leaves: readonly LeafStep[], leaf: LeafStep): HoldSpan | null {
@@ -30,18 +32,19 @@ function holdSpan(record: DrillRecord, leaves: readonly LeafStep[], leaf: LeafSt
   if (taken === undefined || taken.failed !== null) return null
   const fromMs = sinceMs(record.originNs, taken.fromNs)
   const toMs = sinceMs(record.originNs, taken.toNs)
-  const leading = faultsRightBefore(leaves, leaf)
-  const precedingFaults = record.faults.filter(({ id }) => leading.includes(id))
+  const changedNs = changesRightBefore(leaves, leaf).flatMap(({ at, step: { fault } }) =>
+    fault === undefined
+      ? record.steps.filter((each) => each.at === at).map(({ fromNs }) => fromNs)
+      : record.faults.filter(({ id }) => id === fault.id).map(({ firstNs }) => firstNs),
+  )
   const startTimesMs = [
     ...record.faults.map(({ firstNs }) => sinceMs(record.originNs, firstNs)),
-    ...record.steps
-      .filter((step) => (step.action ?? scriptKind(step)) !== null)
-      .map((step) => sinceMs(record.originNs, step.fromNs)),
+    ...record.steps.filter((step) => commandKind(step) !== null).map((step) => sinceMs(record.originNs, step.fromNs)),
   ]
   return {
     fromMs,
     toMs,
-    sinceFaultMs: Math.min(fromMs, ...precedingFaults.map(({ firstNs }) => sinceMs(record.originNs, firstNs))),
+    sinceFaultMs: Math.min(fromMs, ...changedNs.map((ns) => sinceMs(record.originNs, ns))),
     nextMs: Math.min(Number.POSITIVE_INFINITY, ...startTimesMs.filter((at) => at >= toMs)),
   }
 }
@@ -73,7 +76,7 @@ export function evaluateExpectations({ context, excuses }: DrillMetrics): readon
     const operations = from === undefined ? counted : context.operations.filter(({ area }) => from.includes(area))
     const audit = { ...account, areas: new Map([...account.areas].filter(([area]) => from?.includes(area) ?? true)) }
     const scope = `${from === undefined ? '' : `from ${from.join(', ')} `}in this hold`
-    const skipped = step.skipped ?? (leaf.before?.fault === undefined ? undefined : leaf.before.skipped)
+    const skipped = step.skipped ?? (leaf.before !== null && isChange(leaf.before) ? leaf.before.skipped : undefined)
     const span = holdSpan(record, leaves, leaf)
     const judged = (
       metric: 'failed' | 'acked',

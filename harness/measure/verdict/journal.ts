@@ -11,6 +11,7 @@ import { windowMs } from '../incidents/service.ts'
 import type { LossReport } from '../metrics/loss.ts'
 import { phaseEnds, phasesOf } from '../metrics/phases.ts'
 import { describeRoles } from '../metrics/roles.ts'
+import { measureSteering } from '../steering/steering.ts'
 import { machineLoadOf } from '../uncertainty/machine.ts'
 import { adjustLoss, type DrillMetrics, type MeasuredIncident } from '../uncertainty/uncertainty.ts'
 import { countAmongAcks, type Reasons } from './reasons.ts'
@@ -235,6 +236,7 @@ export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
     collection: collectionOf(account, record.originNs),
     stalls: [...record.stalls],
     ...describeRoles(context),
+    ...measureSteering(context),
     ...(context.consistency && { consistency: context.consistency }),
     ...(record.tables && { tables: record.tables }),
   }

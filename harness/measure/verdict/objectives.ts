@@ -1,7 +1,7 @@
 // Selects the metrics that each of a runbook's objectives is evaluated against.
 import type { ObjectiveResult } from '#protocol/journal.ts'
 import type { ActionSpec } from '#protocol/runbook.ts'
-import { allLeaves, methodLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { allLeaves, methodLeaves, type LeafStep, trafficCommandOf } from '#harness/runbook/method.ts'
 import {
   evaluateObjectives,
   type ExternalCauseFinder,
@@ -34,7 +34,10 @@ function unsupported(steps: readonly LeafStep['step'][]): string | undefined {
 function skippedObjectives({ record, causes }: MeasurementContext): ObjectiveMetrics['skipped'] {
   const steps = methodLeaves(record.runbook).map(({ step }) => step)
   const moves = steps.filter(
-    ({ fault, action }) => fault?.background === false || (action !== undefined && action.kind !== 'failback'),
+    (step) =>
+      step.fault?.background === false ||
+      trafficCommandOf(step) !== undefined ||
+      (step.action !== undefined && step.action.kind !== 'failback'),
   )
   const failbacks = allLeaves(record.runbook).flatMap(({ step }) => (step.action?.kind === 'failback' ? step : []))
   const wasHome =

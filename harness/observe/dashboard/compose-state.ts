@@ -1,7 +1,9 @@
 // Converts raw observations of a world into the state that the dashboard displays.
-import { siteKeys, sitesOf, mapSites } from '#protocol/layout.ts'
+import { isRemoteArea, siteKeys, sitesOf, mapSites } from '#protocol/layout.ts'
 import type { LinksReply } from '#protocol/wan.ts'
 import type { Area } from '#protocol/sites.ts'
+import { describeOverrides } from '#protocol/steering/commands.ts'
+import { describeRoute } from '#world/steering/traffic.ts'
 import { describeStack } from '#harness/stack.ts'
 import { linkKey, type AreaState, type DashboardState, type LinkState, type TimelineEntry } from './model/state.ts'
 import type { StackMonitor, WorldObservations } from './observed.ts'
@@ -19,8 +21,7 @@ export function composeState(observed: WorldObservations, monitor: StackMonitor,
     home: observed.topology.home,
     commands: describeStack(observed.topology).commands,
     areas: mapSites(siteKeys(observed.loads), (area) => ({
-      dataSet: null,
-      ...monitor.area?.(area),
+      ...routeOf(observed, area, monitor.area?.(area).dataSet ?? null),
       load: loadOf(observed, area, nowMs),
     })),
     links: linksOf(observed),
@@ -44,6 +45,20 @@ function headlineOf({ unreachable, faults }: WorldObservations, own: Headline): 
   if (first === undefined || own.tone === 'moving' || own.tone === 'unknown') return own
   const broken = active.length === 1 ? `${first.kind} of ${first.target}` : `${active.length} faults are active`
   return { tone: 'trouble', text: own.text, detail: own.tone === 'calm' ? broken : `${broken} · ${own.detail}` }
+}
+
+function routeOf(
+  { topology, steering }: WorldObservations,
+  area: Area,
+  dataSet: string | null,
+): Omit<AreaState, 'load'> {
+  if (topology.steering === undefined || !isRemoteArea(topology, area)) return { dataSet }
+  const status = steering[area]
+  const route = dataSet === null ? Object.values(status?.routes ?? {})[0] : status?.routes[dataSet]
+  if (!status || !route) return { dataSet, steering: { writes: [], reads: [], summary: 'route unknown', detail: '' } }
+  const [writes, reads] = [Object.keys(route.writes), Object.keys(route.reads)]
+  const detail = [route.detail, describeOverrides(status.traffic)].filter(Boolean).join(' · ')
+  return { dataSet, steering: { writes, reads, summary: describeRoute(route), detail } }
 }
 
 function loadOf({ loads, clockOffsetMs: offsetMs }: WorldObservations, area: Area, nowMs: number): AreaState['load'] {

@@ -10,17 +10,20 @@ import { runbookCatalogue } from './catalogue.ts'
 const layout = referenceTopology.parse({ backups: true })
 const forms = new Map((await faultForms(layout)).map((form) => [form.kind, form]))
 
-void test('every fault kind has a form with a summary and valid initial values', () => {
-  assert.deepEqual([...forms.keys()], [...faultKinds])
+void test('every fault kind has a form with a summary and valid initial values', async () => {
+  assert.ok(!forms.has('dns-fail'))
+  const withDns = { ...layout, steering: 'dns' } as const
+  const all = new Map((await faultForms(withDns)).map((form) => [form.kind, form]))
+  assert.deepEqual([...all.keys()], [...faultKinds])
   // Required fields that have no default.
   const needed: Readonly<Record<string, Record<string, string>>> = {
     'process-crash': { process: 'node' },
     'clock-skew': { by: '+90s' },
   }
-  for (const [kind, form] of forms) {
+  for (const [kind, form] of all) {
     assert.notEqual(form.summary, '', kind)
     const values = Object.fromEntries(form.fields.map((field) => [field.name, field.initial]))
-    const read = readForm(layout, { kind, ...values, ...needed[kind] })
+    const read = readForm(withDns, { kind, ...values, ...needed[kind] })
     assert.ok('spec' in read, `${kind}: ${JSON.stringify(read)}`)
     assert.equal(read.spec.for, 30_000)
   }

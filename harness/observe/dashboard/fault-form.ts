@@ -1,6 +1,7 @@
 // Generates a form for each fault kind from the runbook schema, and validates submitted values against that schema.
 import type { FaultKind } from '#protocol/faults.ts'
 import { remoteAreasOf } from '#protocol/layout.ts'
+import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
 import { describeFaults, faultDurationParameter, type FaultParameter } from '#harness/runbook/fault-descriptions.ts'
 import { readFault } from '#harness/runbook/manual-fault.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -28,7 +29,8 @@ export async function faultForms(topology: Topology): Promise<readonly FaultForm
   const observer = await stackOf(topology).observer?.()
   const targets = [...new Set([...targetsIn(topology), ...(observer?.faultTargets ?? [])])]
   const time: FormField = { ...fieldOf(faultDurationParameter()), initial: durationExample }
-  return describeFaults(topology).map(({ kind, summary, target, parameters }) => {
+  const faults = describeFaults(topology).filter(({ kind }) => unsupportedBySteering(topology, kind) === null)
+  return faults.map(({ kind, summary, target, parameters }) => {
     const suggestions = targets.filter((each) => takesTarget(topology, kind, each))
     const aim: FormField = {
       name: 'target',

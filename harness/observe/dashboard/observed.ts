@@ -2,6 +2,7 @@
 import { areasOf, mapSites } from '#protocol/layout.ts'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import type { Area, Site } from '#protocol/sites.ts'
+import type { AgentStatus } from '#protocol/steering/agent.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry, LinksReply } from '#protocol/wan.ts'
@@ -17,7 +18,7 @@ export const slowPollMs = 3000
 export interface StackMonitor {
   readonly probes: readonly (readonly [everyMs: number, poll: (world: RunningWorld) => Promise<unknown>])[]
   state(): StackState
-  area?(area: Area): Omit<AreaState, 'load'>
+  area?(area: Area): Pick<AreaState, 'dataSet'>
 }
 
 /** A ledger entry. It is kept for a while after the fault is healed. */
@@ -34,6 +35,8 @@ export interface WorldObservations {
   containers: readonly ContainerFacts[]
   /** The areas are fixed at startup. A world recreated with different sites needs a new dashboard. */
   readonly loads: Record<Area, LoadSeries>
+  /** The status of each area's steering agent; null if it did not respond. */
+  readonly steering: Record<Area, AgentStatus | null>
   links: LinksReply | null
   /** Containers that are stopped on purpose. */
   dormant: readonly Target[]
@@ -58,6 +61,7 @@ export function emptyObservations(world: string, topology: Topology): WorldObser
     busyWith: null,
     containers: [],
     loads: mapSites(areasOf(topology), () => new LoadSeries()),
+    steering: {},
     links: null,
     dormant: [],
     traffic: new Map(),

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { MemberRole } from '#protocol/driver.ts'
+import { createFakeWorld } from '#test/fixtures/fake-world.ts'
+import { a, b, eu, na } from '#test/fixtures/layouts.ts'
+import { multiWriterTopology } from '#test/fixtures/multi-writer.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { listServices } from '#world/deployment.ts'
 import type { ContainerFacts, RunningWorld } from '#world/running-world.ts'
@@ -49,4 +52,21 @@ void test('the health check is reported, but does not run during a drill', async
   const roles = ['primary', 'down', 'standby'] as const
   assert.equal((await stateWith(context, roles, ['disk full'])).headline.detail, 'disk full')
   assert.equal((await stateWith(context, roles, ['disk full'], 'run x')).headline.detail, 'db2.eu-central-1 down')
+})
+
+void test("a steered area shows its agent's route and overrides, or that they are unknown", () => {
+  const observed = emptyObservations('w', multiWriterTopology)
+  observed.steering[na] = {
+    ...createFakeWorld().agents.of('glb.na'),
+    routes: { main: { writes: { [b]: 1 }, reads: { [b]: 1 }, detail: 'via AS 65002' } },
+    traffic: { version: '1', shifts: {}, drained: [a] },
+  }
+  const { areas } = composeState(observed, roleMonitor(observed), 0)
+  assert.deepEqual(areas[na]?.steering, {
+    writes: [b],
+    reads: [b],
+    summary: 'traffic → b',
+    detail: 'via AS 65002 · a is drained',
+  })
+  assert.equal(areas[eu]?.steering?.summary, 'route unknown')
 })

@@ -10,12 +10,14 @@ import type { TimelineEvent } from '#protocol/timeline.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { inspectWorldLock } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { steeringEventSources } from '#world/steering/agents.ts'
 import { containersOf, toContainerFacts } from '#world/docker/world-containers.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { dataSetsIn } from '#harness/stack.ts'
+import { readAgent, steeringAgents } from '#world/steering/agents.ts'
 import { hasSameSites } from '#world/topology-difference.ts'
 import { DrillFiles } from './drill-files.ts'
-import { pollMs, type StackMonitor, type WorldObservations } from './observed.ts'
+import { pollMs, slowPollMs, type StackMonitor, type WorldObservations } from './observed.ts'
 import { EventFollower, OperationFollower, probeLoad, probeWan, type WanObservation } from './probes.ts'
 
 const presenceMs = 2000
@@ -92,6 +94,7 @@ export class WorldWatcher {
       this.#repeat(pollMs, (world) => Promise.try(() => this.#pollEvents(world))),
       this.#repeat(pollMs, () => this.#drillFiles.read((event) => this.#keep(event))),
       ...siteKeys(this.observed.loads).map((area) => this.#repeat(pollMs, (world) => this.#pollArea(world, area))),
+      ...siteKeys(this.observed.loads).map((area) => this.#repeat(slowPollMs, (world) => this.#pollRoute(world, area))),
       ...this.#monitor.probes.map(([everyMs, poll]) => this.#repeat(everyMs, poll)),
     ]
     let absent = 0
@@ -205,8 +208,8 @@ export class WorldWatcher {
 
   /** Does not wait for the responses, so that an unreachable source does not delay the others. */
   #pollEvents(world: RunningWorld): void {
-    const dataSets = dataSetsIn(world)
-    for (const { host, port } of dataSets.flatMap(({ eventSources }) => eventSources))
+    const own = dataSetsIn(world).flatMap(({ eventSources }) => eventSources)
+    for (const { host, port } of [...own, ...steeringEventSources(world.topology)])
       void this.#events.fetch(world, host, port).then((events) => events.map((event) => this.#keep(event)))
   }
 
@@ -220,6 +223,11 @@ export class WorldWatcher {
     series.inFlight = status.inFlight
     if (clockOffsetMs !== null) series.watchFrom(BigInt(Math.round((Date.now() - clockOffsetMs) * 1e6)))
     series.add(await valueForSite(this.#operations, area).operations(world, area, clientPort, status.done))
+  }
+
+  async #pollRoute(world: RunningWorld, area: Area): Promise<void> {
+    const agent = steeringAgents(world.topology).find(({ site }) => site === area)
+    if (agent !== undefined) this.observed.steering[area] = await readAgent(world, agent).catch(() => null)
   }
 
   async #pollWan(world: RunningWorld): Promise<void> {

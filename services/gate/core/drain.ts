@@ -17,7 +17,7 @@ export type WriteRoute =
   | { readonly kind: 'forward'; readonly to: Region; readonly untilMs: number }
   | { readonly kind: 'elsewhere'; readonly primary: Region }
 
-/** How long a former write region keeps forwarding writes, which gives load balancers and DNS time to follow. */
+/** How long a former write region keeps forwarding writes, in addition to the DNS TTL, so that steering can follow. */
 export const forwardingGraceMs = 3000
 
 /** Returns null for a stale request, that is, one whose epoch is not above the current epoch. */

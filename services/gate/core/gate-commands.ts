@@ -79,6 +79,8 @@ export interface GatePorts<Write> {
   readonly region: Region
   readonly dataSet: string
   readonly commit: CommitMode
+  /** How long clients may cache this region's address; 0 by default. */
+  readonly cacheLifetimeMs?: number | undefined
   /** ID of this process run. Monotonic timestamps from different runs are not comparable. */
   readonly run: string
   /** Monotonic clock on which permits expire. */

@@ -117,7 +117,7 @@ export class GateSteps<Write> {
     this.#authority = authority
     const [from, to] = [knownPrimary(before), knownPrimary(authority)]
     const isNew = before.epoch !== authority.epoch || from !== to
-    if (from === region && to !== region) this.#path.movedAway()
+    if (from === region && to !== region) this.#path.movedAway(this.#ports.cacheLifetimeMs)
     if (isNew) {
       note('write-region', authority.epoch, `the write region is ${to ?? 'unknown'}`)
       start(this.poll())

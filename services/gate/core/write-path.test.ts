@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createCommandCaller, runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
-import { a } from '#test/fixtures/layouts.ts'
+import { a, b } from '#test/fixtures/layouts.ts'
 import type { WriteResponse, GateCommands } from './gate-commands.ts'
 import { acceptWriteRegion, noAuthority } from './authority.ts'
 import { type WriteAttempt, WritePath } from './write-path.ts'
@@ -16,13 +16,13 @@ const untouched: WriteAttempt = { answer: answer(503), isUntouched: true }
 const unknown: WriteAttempt = { answer: answer(504), isUntouched: false }
 
 function setUp(answers: WriteAttempt[], isReady = true) {
-  const world = { epoch: 1, isReady, looks: 0, tries: 0 }
+  const world = { epoch: 1, isReady, looks: 0, tries: 0, primary: a, skippedMs: 0 }
   const waiting = new ConditionVariable()
   const io = createCommandCaller<GateCommands<string>>()
   const path = new WritePath<string>({
-    nowMs: () => performance.now(),
+    nowMs: () => performance.now() + world.skippedMs,
     authority: () =>
-      acceptWriteRegion(noAuthority(a), { dataSet: 'orders', epoch: world.epoch, region: a }, 0n, 3000).authority,
+      acceptWriteRegion(noAuthority(a), { dataSet: 'orders', epoch: world.epoch, region: world.primary }, 0n, 3000).authority,
     isReady: () => world.isReady,
     isPromoted: () => false,
     *poll() {
@@ -108,4 +108,14 @@ test('a drain to the same region delays a write until Postgres is ready in the n
   world.isReady = true
   wake()
   assert.equal(await status, 201)
+})
+
+test('a former primary forwards writes for as long as clients may cache its address', () => {
+  const { path, world } = setUp([])
+  world.primary = b
+  path.movedAway(300_000)
+  world.skippedMs = 200_000
+  assert.equal(path.route().kind, 'forward')
+  world.skippedMs = 304_000
+  assert.equal(path.route().kind, 'elsewhere')
 })

@@ -81,8 +81,8 @@ export class WritePath<Write> {
   }
 
   /** Starts the forwarding grace period after another region became the write region. */
-  movedAway(): void {
-    this.#movedUntilMs = this.#facts.nowMs() + forwardingGraceMs
+  movedAway(cacheLifetimeMs = 0): void {
+    this.#movedUntilMs = this.#facts.nowMs() + forwardingGraceMs + cacheLifetimeMs
   }
 
   /** Call this whenever authority or readiness changes. */

@@ -10,6 +10,7 @@ import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import type { Sample } from '#protocol/sample.ts'
 import type { Region } from '#protocol/sites.ts'
 import { includesTarget } from '#world/deployment.ts'
+import { steeringProblems, waitForSteering } from '#world/steering/agents.ts'
 import { loadForHome } from '../home-load.ts'
 import { describeCapacityShortages } from '../validation/capacity.ts'
 import { readWorldCapacity } from './capacity.ts'
@@ -23,6 +24,7 @@ import {
 import { type DataSetView, dataSetViews, type ReferenceWorld } from './data-set-view.ts'
 import { explainRedundancy, movePrimaries, selectDataSetsToMove } from './moves.ts'
 import { queryAgent } from './query-status.ts'
+import { servingRegions } from './readiness.ts'
 import { hasStandbySize } from './sizes.ts'
 import { resetWorld } from './step-home.ts'
 import { readControllersView, readWorldView } from './view-world.ts'
@@ -32,7 +34,10 @@ const queryTimeoutMs = 3000
 export const referenceDrillSupport: DrillSupport<ReferenceTopology> = {
   // `postgres` is the agent. Bridges and object stores are omitted: they run at low priority by design.
   timedServices: ['controller', 'postgres', 'gate'],
-  reset: resetWorld,
+  async reset(world, note, signal) {
+    await resetWorld(world, note, signal)
+    await waitForSteering(world, await servingRegions(world), { isNew: false, note, signal })
+  },
   // A new world begins at full size.
   needsInitialReset: hasStandbySize,
   capacityShortfalls: async (world, runbook) => describeCapacityShortages(await readWorldCapacity(world), runbook),
@@ -66,7 +71,8 @@ function adapterFor(view: DataSetView): DataSetAdapter {
     loadOf: (runbook) => loadForHome({ ...runbook, topology: world.topology }, dataSet.home),
     async problems({ atHome }) {
       const snapshot = await readWorldView(view)
-      return atHome ? unmetFreshWorldConditions(snapshot, topology.home) : unmetHealthConditions(snapshot)
+      const unmet = atHome ? unmetFreshWorldConditions(snapshot, topology.home) : unmetHealthConditions(snapshot)
+      return unmet.length > 0 ? unmet : steeringProblems(world, await servingRegions(world))
     },
     async epoch() {
       const record = currentEpoch(await readControllersView(view))

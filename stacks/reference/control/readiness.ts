@@ -1,17 +1,19 @@
-// A world is ready when it is healthy and accepts a write from every client area. Docker health checks are not used.
+// A world is ready when it is healthy, accepts a write and its steering works. Docker health checks are not used.
 import { randomUUID } from 'node:crypto'
-import { areasOf } from '#protocol/layout.ts'
-import { type DataSetView, type ReferenceWorld, unmetConditionsAcrossDataSets } from './data-set-view.ts'
+import { type DataSetView, ordersView, type ReferenceWorld, unmetConditionsAcrossDataSets } from './data-set-view.ts'
 import { orderReply } from '#protocol/reference/order.ts'
-import type { Area } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import { portsOf } from '#protocol/reference/data-set.ts'
 import { readinessCustomer } from '#protocol/reference/own-customers.ts'
+import { steeringOf } from '#protocol/steering/settings.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import type { ReadyOptions } from '#world/deployment.ts'
+import { includesTarget, type ReadyOptions } from '#world/deployment.ts'
+import { waitForSteering } from '#world/steering/agents.ts'
 import { checkAppContract } from './app-contract.ts'
 import { currentPrimary, unmetHealthConditions } from './conditions.ts'
 import { sendViaGateway } from '#world/site-http.ts'
+import { readDormantTargets } from './sizes.ts'
 import { tryFailback } from './step-home.ts'
 import { readControllersView, readWorldView } from './view-world.ts'
 
@@ -34,22 +36,35 @@ export async function waitUntilWorldReady(world: ReferenceWorld, options: ReadyO
     note,
   )
   if (missing.length > 0) throw new Error(`not ready after ${withinMs / 1000} s: ${missing.join('; ')}`)
+  await waitForSteering(world, await servingRegions(world), options)
+}
+
+/** The regions that must pass the steering's checks. A user's URL, such as /readyz?for=writes, may select the primary. */
+export async function servingRegions(world: ReferenceWorld): Promise<readonly Region[]> {
+  const { regions, home } = world.topology
+  if (steeringOf(world.topology)['health-check'].url !== undefined)
+    return [currentPrimary(await readControllersView(ordersView(world))) ?? home]
+  const dormant = await readDormantTargets(world).catch(() => [])
+  return regions.filter((site) => !includesTarget(dormant, { site, service: 'gate' }))
 }
 
 async function missingForUse(view: DataSetView, isNew: boolean): Promise<readonly string[]> {
   // A full check is twenty requests, which would slow down the processes that are still starting.
-  if (currentPrimary(await readControllersView(view)) === null) return ['no epoch is active']
+  const primary = currentPrimary(await readControllersView(view))
+  if (primary === null) return ['no epoch is active']
   const missing = isNew ? await tryFailback(view) : unmetHealthConditions(await readWorldView(view))
   if (missing.length > 0) return missing
-  const writes = await Promise.allSettled(areasOf(view.topology).map((area) => placeOrder(view, area)))
-  return writes.flatMap((write) => (write.status === 'rejected' ? [messageOf(write.reason)] : []))
+  return placeOrder(view, primary).then(
+    () => [],
+    (error: unknown) => [messageOf(error)],
+  )
 }
 
-async function placeOrder(view: DataSetView, area: Area): Promise<void> {
-  const host = `glb.${area}`
+async function placeOrder(view: DataSetView, primary: Region): Promise<void> {
+  const host = `gate.${primary}`
   const { status, body } = await sendViaGateway(view.world.gateway.tunnels, {
     name: host,
-    authority: `${host}:${portsOf(view.dataSet).glb}`,
+    authority: `${host}:${portsOf(view.dataSet).app}`,
     method: 'POST',
     path: '/orders',
     headers: { 'idempotency-key': `readiness-${randomUUID()}` },

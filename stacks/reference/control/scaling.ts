@@ -3,7 +3,7 @@ import { otherRegions, valueForSite } from '#protocol/layout.ts'
 import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import { latestJobPerRegion, provisionJob, type ProvisionRequest } from '#protocol/provisioner.ts'
 import type { Region } from '#protocol/sites.ts'
-import { steeringModes } from '#protocol/steering.ts'
+import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -16,7 +16,7 @@ import { readProvisioner } from './provisioner-calls.ts'
 const readyWithinMs = 60_000
 /** Allows for copying the whole data set over the WAN. */
 const filledWithinMs = 120_000
-/** Time for all load balancers and DNS servers to notice that a gate is not ready. */
+/** Time for all steering agents to notice that a gate is not ready. */
 const noticedWithinMs = 2000
 
 /** @throws EnvironmentError with the provisioner's reason */
@@ -85,9 +85,9 @@ export async function scaleDown(
   const { topology } = view
   if (!hasStandbySize(topology)) return
   if (isCold(topology.pattern)) await untilArchived(view, primary, signal)
-  const drainMs = hasClients
-    ? noticedWithinMs + (steeringModes[topology.steering].usesDns ? topology['dns-ttl'] : 0)
-    : 0
+  const check = steeringOf(topology)['health-check']
+  const pollingMs = check.url === undefined ? 0 : check.fall * check.interval
+  const drainMs = hasClients ? noticedWithinMs + pollingMs + cacheLifetimeMs(topology) : 0
   for (const region of otherRegions(topology, primary))
     await requestSize(view, { region, size: 'standby', epoch, drainMs })
 }

@@ -1,10 +1,19 @@
 // The services, networks and volumes of the reference stack. docker-compose.yml is the result for the default topology.
+import { mapSites } from '#protocol/layout.ts'
 import { dataSetsInRegion, dataSetsOf, portsOf } from '#protocol/reference/data-set.ts'
-import { scriptVariables } from '#protocol/reference/script-variables.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import { type Area, ports, type Region } from '#protocol/sites.ts'
+import type { Origins } from '#protocol/steering/agent.ts'
+import { steeringOf } from '#protocol/steering/settings.ts'
 import type { ComposeEntry, ComposeFile, WorldAllocation } from '#world/deployment.ts'
-import { busyNode, clock, siteComposeFile, type SiteContainer, walSysctls } from '#world/docker/site-containers.ts'
+import {
+  busyNode,
+  clock,
+  siteComposeFile,
+  type SiteContainer,
+  walSysctls,
+  withSteering,
+} from '#world/docker/site-containers.ts'
 import { clientContainer } from '#world/docker/testbed.ts'
 import { fullMemoryMiB } from './full-memory.ts'
 import { siteRole } from './roles.ts'
@@ -13,17 +22,14 @@ import { type Host, type ReferenceService, referenceServices } from './services.
 type Settings = SiteContainer['settings']
 
 const withDisk: readonly Host[] = ['postgres', 'redis', 'kafka', 'objects', 'etcd']
-const withSecrets: readonly Host[] = ['postgres', 'objects', 'controller', 'gate', 'bridge', 'dns', 'client']
+const withSecrets: readonly Host[] = ['postgres', 'objects', 'controller', 'gate', 'bridge', 'client']
 
 export function imageOf(host: Host): string {
-  return [...withDisk, 'glb', 'resolver'].includes(host) ? host : 'node'
+  return withDisk.includes(host) ? host : 'node'
 }
 
 /** Redis, Kafka and etcd cannot have libfaketime preloaded (docs/decisions/013). */
 const lateClock = { ...clock, LD_PRELOAD: '/usr/local/lib/clock/late-faketime.so' }
-
-/** Allows binding port 53 without root. This is the default in Docker, but not in every engine. */
-const lowPorts = { 'net.ipv4.ip_unprivileged_port_start': '0' }
 
 /**
  * Where the WAN mounts a region's size-limited Postgres volume. A tmpfs disappears with its last mount, so this keeps
@@ -55,7 +61,7 @@ function hostSettings(
 ): Settings {
   if (service === 'app') return appSettings(topology, site as Region)
   if (service === 'client') return clientContainer(topology, allocation, site as Area)
-  const script = scriptVariables(topology, site)
+  const members = { FIREDRILL_REGIONS: topology.regions.join(','), FIREDRILL_WITNESS: topology.witness ?? '' }
   return {
     gate: { command: [...busyNode, 'services/gate/main.ts'], environment: clock },
     postgres: {
@@ -72,12 +78,9 @@ function hostSettings(
     objects: { command: [...busyNode, 'services/objects/main.ts'], sysctls: walSysctls },
     kafka: { mem_limit: `${fullMemoryMiB('kafka')}m`, environment: lateClock },
     // Once the cluster has formed, a member without data must rejoin it rather than bootstrap a new one.
-    etcd: { environment: { ...lateClock, ...script, FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}' } },
+    etcd: { environment: { ...lateClock, ...members, FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}' } },
     controller: { command: ['node', 'orchestrator/controller/main.ts'], environment: clock },
     bridge: { command: ['node', 'services/bridge/main.ts'], environment: clock },
-    dns: { command: ['node', 'services/dns/main.ts'], sysctls: lowPorts, environment: clock },
-    resolver: { sysctls: lowPorts, environment: script },
-    glb: { environment: script },
   }[service]
 }
 
@@ -93,10 +96,24 @@ function container(topology: ReferenceTopology, allocation: WorldAllocation, eac
   }
 }
 
+export function originsOf(topology: ReferenceTopology): Origins {
+  return {
+    hosts: mapSites(topology.regions, (region) => `gate.${region}`),
+    dataSets: dataSetsOf(topology).map(({ name, home, replicas, place }) => {
+      return { name, home, regions: [...replicas], port: portsOf({ place }).app }
+    }),
+    healthUrl: steeringOf(topology)['health-check'].url ?? null,
+    // Slightly above the gate's write timeout of 2.5 s.
+    timeoutMs: 2900,
+  }
+}
+
 export function referenceEntries(topology: ReferenceTopology, allocation: WorldAllocation): ComposeFile {
   const disks = topology.disk === null ? [] : topology.regions
+  const containers = referenceServices(topology).map((each) => container(topology, allocation, each))
   return siteComposeFile(topology, allocation, {
-    containers: referenceServices(topology).map((each) => container(topology, allocation, each)),
+    containers: withSteering(topology, containers),
+    origins: originsOf(topology),
     siteRole: (site) => siteRole(topology, site),
     wan: { ...tmpfsWriter(topology), volumes: disks.map((region) => `postgres-${region}:${diskFolder(region)}`) },
   })

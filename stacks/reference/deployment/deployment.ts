@@ -3,6 +3,7 @@ import type Dockerode from 'dockerode'
 import { sitesOf } from '#protocol/layout.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import type { Deployment, PreparedStack } from '#world/deployment.ts'
+import { withSteering } from '#world/docker/site-containers.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { imageId } from '#world/images/base.ts'
 import { readDormantTargets } from '../control/sizes.ts'
@@ -29,10 +30,14 @@ export function preparedReference(topology: ReferenceTopology, fingerprint = '')
   }
 }
 
+const services = (topology: ReferenceTopology) => withSteering(topology, referenceServices(topology))
+
 export const referenceDeployment: Deployment<ReferenceTopology> = {
   name: 'reference',
-  services: referenceServices,
-  images: (topology) => [...new Set(referenceServices(topology).map(({ service }) => imageOf(service)))],
+  services,
+  images: (topology) => [
+    ...new Set(services(topology).map((each) => ('image' in each ? each.image : imageOf(each.service)))),
+  ],
   precheck: appImageId,
   prepare: async (topology, { engine }) => preparedReference(topology, await appImageId(topology, engine.docker)),
   waitUntilReady: async (world, options) => (await import('./ready.ts')).waitUntilReady(world, options),

@@ -29,11 +29,8 @@ export const hosts: Readonly<Record<Host, { port: number; cpuShares: number; rol
   app: { port: ports.app, cpuShares: serving },
   // Every write passes through one gate's single thread. With less, it cannot clear the backlog that a switchover leaves.
   gate: { port: ports.control, cpuShares: 2 * critical },
-  dns: { port: ports.control, cpuShares: serving, role: 'steering' },
   bridge: { port: ports.control, cpuShares: background },
   objects: { port: ports.control, cpuShares: serving / 2 },
-  resolver: { port: ports.dns, cpuShares: critical, role: 'steering' },
-  glb: { port: ports.glb, cpuShares: critical, role: 'steering' },
   client: { port: ports.control, cpuShares: critical, role: 'client' },
   kafka: { port: ports.kafka, cpuShares: background },
 }
@@ -42,6 +39,7 @@ export function configuredRole(site: string, home: Region): 'primary' | 'standby
   return site === home ? 'primary' : 'standby'
 }
 
+/** Excludes the steering containers. */
 export function referenceServices(topology: ReferenceTopology): readonly ReferenceService[] {
   return sitesOf(topology).flatMap((site) => {
     const numbers = hostsOf(topology, site)

@@ -5,7 +5,6 @@ import { badDelete, badDeploy } from './operator-errors.ts'
 import { clockSkew } from '#chaos/faults/clock-skew.ts'
 import { diskFull } from './disk-full.ts'
 import { diskLoss } from './disk-loss.ts'
-import { dnsFail } from './dns-fail.ts'
 import { etcdLoss } from './etcd-loss.ts'
 import { fenceBreak } from './fence-break.ts'
 import { kafkaLoss } from './kafka-loss.ts'
@@ -21,7 +20,6 @@ export const referenceFaults: FaultHandlers = {
   'disk-full': diskFull,
   'disk-loss': diskLoss,
   'clock-skew': clockSkew,
-  'dns-fail': dnsFail,
   'redis-empty': redisEmpty,
   'redis-hang': redisHang,
   'kafka-loss': kafkaLoss,

@@ -10,7 +10,7 @@ import { provisionerClaims, standbyConflict } from './standby-claims.ts'
 
 export const referenceFaultHooks: FaultHooks<ReferenceTopology> = {
   vitalServices: ['postgres', 'app', 'gate', 'controller', 'etcd'],
-  controlApiServices: ['gate', 'postgres', 'controller', 'bridge', 'objects', 'dns'],
+  controlApiServices: ['gate', 'postgres', 'controller', 'bridge', 'objects'],
   async refusal(world, spec) {
     const { topology } = world
     const skewed = spec.kind === 'clock-skew' ? servicesOf(topology, spec.target) : []

@@ -48,7 +48,7 @@ void test('a provisioner request does not start a region that has lost power', a
   const world = await withStandby('pilot-light')
   await injectFault(world, 'drill', fault('power-loss', 'region b'))
   await executeProvisionRequest(world, { region: b, size: 'full' }, wanted)
-  assert.equal((await stopped(world)).length, 9)
+  assert.equal((await stopped(world)).length, 8)
 })
 
 void test('healing does not start dormant containers', async () => {

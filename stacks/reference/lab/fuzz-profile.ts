@@ -2,7 +2,7 @@
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import { freeze, type GeneratedFault, linkDegrade, pickRegion, powerLoss } from '#harness/lab/fuzz/faults.ts'
 import type { FuzzProfile } from '#harness/lab/stack-lab.ts'
-import { areasOf, majorityOf } from '#protocol/layout.ts'
+import { isRemoteArea, majorityOf } from '#protocol/layout.ts'
 import { hostsOf } from '#protocol/reference/hosts.ts'
 import { defaultPattern } from '#protocol/reference/patterns/patterns.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
@@ -10,17 +10,23 @@ import { type LinkClass, linkClasses, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
+import { steeringContainers } from '#world/steering/modes.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 
 /** Killing only these services must cause neither a failover nor an outage. */
 const harmlessServices = ['kafka', 'redis', 'bridge', 'dns'] as const
+
+function servicesIn(topology: Topology, region: Region): readonly string[] {
+  const steering = steeringContainers(topology).filter(({ site }) => site === region)
+  return [...Object.keys(hostsOf(topology, region)), ...steering.map(({ service }) => service)]
+}
 
 /** Traffic classes that every region sends. A cut of any other class might drop no packets and could not be verified. */
 function classesOf(topology: Topology): readonly LinkClass[] {
   return linkClasses.filter(
     (each) =>
       each === 'control' ||
-      topology.regions.every((site) => (each === 'replication' ? 'postgres' : each) in hostsOf(topology, site)),
+      topology.regions.every((site) => servicesIn(topology, site).includes(each === 'replication' ? 'postgres' : each)),
   )
 }
 
@@ -54,12 +60,12 @@ function containerKill(random: SeededRandom, topology: Topology): GeneratedFault
   const signal = random.withProbability(0.75) ? 'kill' : 'stop'
   const lastsMs = random.between(1000, 7000, 500)
   const site = pickRegion(random, topology)
-  const hosts = hostsOf(topology, site)
-  const harmless: readonly string[] = harmlessServices.filter((each) => each in hosts)
-  const vital = Object.keys(hosts).filter((each) => !harmless.includes(each))
+  const hosts = servicesIn(topology, site)
+  const harmless: readonly string[] = harmlessServices.filter((each) => hosts.includes(each))
+  const vital = hosts.filter((each) => !harmless.includes(each))
   const shape = random.between(0, 9)
-  if (shape === 0)
-    return { spec: { kind: 'container-kill', target: `glb.${random.pick(areasOf(topology))}`, signal }, lastsMs }
+  const inAreas = steeringContainers(topology).filter((each) => isRemoteArea(topology, each.site))
+  if (shape === 0) return { spec: { kind: 'container-kill', target: random.pick(inAreas).hostname, signal }, lastsMs }
   if (shape === 1)
     return { spec: { kind: 'container-kill', target: `${random.pick(['controller', 'etcd'])}.*`, signal }, lastsMs }
   if (shape <= 4)
@@ -85,7 +91,7 @@ function affectedRegions(topology: Topology, spec: GeneratedFault['spec']): read
   if (spec.kind === 'partition' && (spec.class === 'app' || spec.class === 'dns')) return null
   if (spec.kind !== 'container-kill') return [regionOf(topology, spec.target)]
   const killed = servicesOf(topology, spec.target)
-  if (killed.some(({ service }) => service === 'glb')) return null
+  if (killed.some(({ site }) => isRemoteArea(topology, site ?? ''))) return null
   return topology.regions.filter((region) => killed.some((each) => each.site === region))
 }
 

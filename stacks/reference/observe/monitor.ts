@@ -2,6 +2,7 @@
 import { formatBytes, formatMs } from '#harness/observe/dashboard/model/format.ts'
 import type { Fact, RegionState } from '#harness/observe/dashboard/model/state.ts'
 import type { StackMonitor, WorldObservations } from '#harness/observe/dashboard/observed.ts'
+import { modeOf } from '#protocol/steering/settings.ts'
 import { mapSites, valueForSite } from '#protocol/layout.ts'
 import { dataSetsOf } from '#protocol/reference/data-set.ts'
 import { describeRecoveryLevel } from '#protocol/reference/patterns/patterns.ts'
@@ -18,7 +19,6 @@ export function referenceMonitor(observed: WorldObservations, results = emptyRes
     probes: probesFor(topology(), results),
     area: (area) => ({
       dataSet: dataSetsOf(topology()).length === 1 ? null : dataSetShownFor(topology(), area).name,
-      steering: results.steering[area] ?? { writes: null, reads: null },
     }),
     state() {
       const { pattern, commit, home, steering, regions } = topology()
@@ -26,7 +26,7 @@ export function referenceMonitor(observed: WorldObservations, results = emptyRes
       const fence = results.fence?.broken == null ? 'works' : `broken (${results.fence.broken})`
       return {
         label: `${pattern} · commit ${commit} · home ${home}`,
-        summary: `fence device: ${fence} · steering by ${steering} · ${pattern}, ${describeRecoveryLevel(topology())}`,
+        summary: `fence device: ${fence} · steering by ${modeOf(steering)} · ${pattern}, ${describeRecoveryLevel(topology())}`,
         headline: headlineOf(status),
         epoch: status.epoch?.number ?? null,
         regions: mapSites(regions, (region) => regionState(status, region)),

@@ -1,9 +1,9 @@
 // The dashboard's probes of the reference stack.
 import { z } from 'zod'
-import type { DataSetState, Steering } from '#harness/observe/dashboard/model/state.ts'
-import { pollMs, slowPollMs, type StackMonitor } from '#harness/observe/dashboard/observed.ts'
+import type { DataSetState } from '#harness/observe/dashboard/model/state.ts'
+import { pollMs, type StackMonitor } from '#harness/observe/dashboard/observed.ts'
 import { probeTimeoutMs } from '#harness/observe/dashboard/probes.ts'
-import { areasOf, electorateOf, type Layout } from '#protocol/layout.ts'
+import { electorateOf, type Layout } from '#protocol/layout.ts'
 import type { AgentStatus } from '#protocol/reference/agent.ts'
 import { busReply } from '#protocol/reference/bus.ts'
 import type { ControllerStatus } from '#protocol/reference/controller.ts'
@@ -23,7 +23,6 @@ import {
 } from '../control/data-set-view.ts'
 import { objectReplicationLagMs } from '../control/object-stores.ts'
 import { queryAgent, queryController } from '../control/query-status.ts'
-import { probeSteering } from './steering.ts'
 
 interface AppObservation {
   readonly reads: { readonly status: number; readonly reason: string }
@@ -39,13 +38,12 @@ export interface ProbeResults {
   readonly apps: Record<Region, AppObservation | null>
   /** Attachment replication lag in ms. */
   readonly objects: Record<Region, number | null>
-  readonly steering: Record<Area, Steering | null>
   dataSets: Readonly<Record<string, DataSetState>>
   fence: FenceState | null
 }
 
 export function emptyResults(): ProbeResults {
-  return { controllers: {}, agents: {}, apps: {}, objects: {}, steering: {}, dataSets: {}, fence: null }
+  return { controllers: {}, agents: {}, apps: {}, objects: {}, dataSets: {}, fence: null }
 }
 
 /** Load and steering of an area are shown for the first data set that it uses. */
@@ -58,10 +56,9 @@ function probeEach<Name extends Site, Value>(
   sites: readonly Name[],
   results: Record<Name, Value | null>,
   probe: (view: DataSetView, site: Name) => Promise<Value>,
-  everyMs = pollMs,
 ): StackMonitor['probes'] {
   return sites.map((site) => [
-    everyMs,
+    pollMs,
     async (world) => (results[site] = await probe(ordersView(asReference(world)), site).catch(() => null)),
   ])
 }
@@ -69,8 +66,6 @@ function probeEach<Name extends Site, Value>(
 /** Returns the probes that update `results`. */
 export function probesFor(layout: Layout, results: ProbeResults): StackMonitor['probes'] {
   const readFence = { method: 'GET', path: '/fence', reply: fenceState, timeoutMs: probeTimeoutMs } as const
-  const steering = ({ world }: DataSetView, area: Area): Promise<Steering> =>
-    probeSteering(world, area, dataSetShownFor(world.topology, area).name)
   return [
     [pollMs, async (world) => (results.dataSets = await probeDataSets(asReference(world)))],
     [pollMs, async (world) => (results.fence = await world.gateway.wan(readFence))],
@@ -82,7 +77,6 @@ export function probesFor(layout: Layout, results: ProbeResults): StackMonitor['
     ...probeEach(layout.regions, results.objects, async ({ world }, site) =>
       world.topology.attachments ? await objectReplicationLagMs(world, site, probeTimeoutMs) : null,
     ),
-    ...probeEach(areasOf(layout), results.steering, steering, slowPollMs),
   ]
 }
 

@@ -8,8 +8,9 @@ import { electorateOf, majorityOf } from '#protocol/layout.ts'
 import { isPair, type ReferenceTopology, writeQuorumSize } from '#protocol/reference/topology.ts'
 import type { AwaitedEvent, Runbook } from '#protocol/runbook.ts'
 import type { Area, Region } from '#protocol/sites.ts'
-import { steeringModes } from '#protocol/steering.ts'
+import { modeOf } from '#protocol/steering/settings.ts'
 import { spellNumber } from '#runtime/spell-number.ts'
+import { modes } from '#world/steering/modes.ts'
 
 /** Whether a region's app or gate is stopped or paused. */
 function isServiceStopped(topology: ReferenceTopology, region: Region, faults: readonly FaultSpec[]): boolean {
@@ -19,10 +20,10 @@ function isServiceStopped(topology: ReferenceTopology, region: Region, faults: r
 /** The load-generating areas that cannot reach any app. */
 function unservedAreas({ load, topology }: Runbook<ReferenceTopology>, faults: readonly FaultSpec[]): readonly Area[] {
   const serving = topology.regions.filter((region) => !isServiceStopped(topology, region, faults))
-  const { carriedBy } = steeringModes[topology.steering]
+  const mode = modes[modeOf(topology.steering)]
   return load.from.filter(
     (area) =>
-      (carriedBy !== null && isStopped(topology, `${carriedBy}.${area}`, faults)) ||
+      (mode.carriesRequests && isStopped(topology, `${mode.area.service}.${area}`, faults)) ||
       serving.every((region) => isCut(topology, { from: area, to: region }, faults, 'app')),
   )
 }
@@ -86,8 +87,8 @@ export function blockedStepProblems(
     ]
   const unserved = unservedAreas(runbook, lasting)
   const counted = unserved.filter((area) => step.expect?.from?.some((each) => each === area) ?? true)
-  const fewest =
-    step.hold === undefined ? 0 : Math.floor((counted.length * load.rate * step.hold) / load.from.length / 2000)
+  const rate = Math.min(load.rate, load.ramp?.from ?? Infinity)
+  const fewest = step.hold === undefined ? 0 : Math.floor((counted.length * rate * step.hold) / load.from.length / 2000)
   if (step.expect?.failed !== undefined && step.expect.failed < fewest)
     return [
       {

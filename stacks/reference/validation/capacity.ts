@@ -6,6 +6,7 @@ import { orderBytes, redisLimitBytes } from '#protocol/reference/capacity.ts'
 import { formatMegabytes } from '#protocol/values.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import type { Runbook } from '#protocol/runbook.ts'
+import { expectedOperations } from '#protocol/runbook-load.ts'
 import type { RegionCapacity, WorldCapacity } from '../control/capacity.ts'
 import { loadForHome } from '../home-load.ts'
 import type { Problem } from '#harness/runbook/problems.ts'
@@ -21,14 +22,11 @@ const redisBaseBytes = 8 * 2 ** 20
 /** Redis starts to reject writes slightly below its limit. */
 const fullRatio = 0.98
 
-/** Operations per second, summed over all data sets. */
-function perSecond(runbook: Runbook<ReferenceTopology>): number {
-  return homesOf(runbook.topology).reduce((sum, home) => sum + loadForHome(runbook, home).rate, 0)
-}
-
 /** A lower bound, which assumes that every wait-for step finishes immediately. */
 function minWrites(runbook: Runbook<ReferenceTopology>): number {
-  return Math.ceil((perSecond(runbook) * (1 - runbook.load.reads) * spanOfSteps(runbook).minMs) / 1000)
+  const loads = homesOf(runbook.topology).map((home) => loadForHome(runbook, home))
+  const operations = loads.reduce((sum, load) => sum + expectedOperations(load, spanOfSteps(runbook).minMs), 0)
+  return Math.ceil(operations * (1 - runbook.load.reads))
 }
 
 const entriesOf = (capacity: WorldCapacity): readonly [string, RegionCapacity][] => Object.entries(capacity)

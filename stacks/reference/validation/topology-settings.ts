@@ -3,6 +3,7 @@ import { resolveLinks } from '#harness/runbook/link-problems.ts'
 import type { Problem } from '#harness/runbook/problems.ts'
 import type { TopologyDraft, TopologySettings } from '#harness/runbook/rules.ts'
 import { areaProblems, unknownRegion } from '#harness/runbook/site-names.ts'
+import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
 import { isRegion, isRemoteArea, regionAt, siteEntries, standardLayout } from '#protocol/layout.ts'
 import { patterns } from '#protocol/reference/patterns/patterns.ts'
 import { type ReferenceTopology, referenceTopology } from '#protocol/reference/topology.ts'
@@ -47,6 +48,7 @@ function dataSetProblems(topology: ReferenceTopology): readonly Problem[] {
 
 const checkedKeys = {
   pattern: true,
+  steering: true,
   home: true,
   backups: true,
   attachments: true,
@@ -123,11 +125,12 @@ export function draftTopology(stated: unknown = {}): TopologyDraft | null {
   if (siteProblems.length > 0) return { settings, topology: sites, problems: siteProblems }
   const { links, problems } = resolveLinks(sites, own['links'])
   const topology = { ...sites, links }
+  const wrongSteering = steeringSettingProblems(topology, own['steering'], true)
   const linkProblems = problems.length > 0 ? problems : slowLinkProblems(topology)
   return {
     settings,
     topology,
-    problems: [...linkProblems, ...placementProblems(topology), ...preferenceProblems(topology)],
+    problems: [...linkProblems, ...placementProblems(topology), ...preferenceProblems(topology), ...wrongSteering],
   }
 }
 
@@ -151,6 +154,7 @@ export function inherit(own: TopologySettings, world: ReferenceTopology): Topolo
     areas,
     witness,
     ...pattern,
+    ...(!defines('steering') && world.steering !== 'glb' && { steering: world.steering }),
     ...backups,
     ...attachments,
     ...links,

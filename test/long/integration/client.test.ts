@@ -2,13 +2,12 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { request } from 'undici'
 import { standardLayout, valueForSite } from '#protocol/layout.ts'
-import { lastOctet } from '#protocol/site-networks.ts'
+import { lastOctet, siteHosts } from '#protocol/site-networks.ts'
 import { loadStatus, operation, type LoadPlan, type LoadStatus, type Operation } from '#protocol/operation.ts'
-import { type Region } from '#protocol/sites.ts'
-import { areaHosts, regionHosts } from '#protocol/reference/hosts.ts'
+import type { Region, Site } from '#protocol/sites.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { arrivals, countArrivalsBefore } from '#runtime/arrivals.ts'
-import { a, b, eu, na, siteVariables } from '#test/fixtures/layouts.ts'
+import { a, b, eu, na } from '#test/fixtures/layouts.ts'
 import { eventually, type StartedRigContainer } from '#test/rigs/rig.ts'
 import { controlToken, type FakeApp, SteeringRig } from '#test/rigs/steering-rig.ts'
 
@@ -70,26 +69,24 @@ void describe('the load client', () => {
     rig = await SteeringRig.open()
     for (const region of regions) fakes[region] = await rig.startFake(region)
     await Promise.all(regions.map((region) => fake(region).set({ writes: region === a, reads: region === a })))
-    const site = { ...siteVariables(na), FIREDRILL_NETS: Array(6).fill(rig.net).join(',') }
-    const start = (image: 'node' | 'glb' | 'resolver', octet: number, environment = {}, command: string[] = []) =>
-      rig.start({
+    const dns = { mode: 'dns', ttl: '1s' }
+    const startAgent = (image: 'node' | 'glb' | 'resolver', service: string, site: Site, steering: string | object) => {
+      const octet = lastOctet(standardLayout, site, siteHosts.steering)
+      return rig.startAgent({
         image,
+        site,
         octet,
-        environment: { ...site, ...environment },
-        ports: image === 'node' ? [9000] : [],
-        ...(command.length === 0 ? {} : { command: ['node', ...command] }),
+        steering,
+        command: ['node', `testbed/steering/${service}/main.ts`],
+        ports: [],
       })
-    const dns = siteVariables(a, { 'dns-ttl': '1s' })
-    await start('node', lastOctet(standardLayout, a, regionHosts.dns), dns, ['services/dns/main.ts'])
-    resolver = await start('resolver', lastOctet(standardLayout, na, areaHosts.resolver))
-    await start('glb', lastOctet(standardLayout, na, areaHosts.glb))
-    client = await start('node', lastOctet(standardLayout, na, areaHosts.client), {}, ['testbed/client/main.ts'])
-    dnsClient = await start(
-      'node',
-      lastOctet(standardLayout, eu, areaHosts.client),
-      siteVariables(na, { steering: 'dns' }),
-      ['testbed/client/main.ts'],
-    )
+    }
+    await Promise.all(regions.map((region) => startAgent('node', 'dns', region, dns)))
+    resolver = (await startAgent('resolver', 'resolver', eu, dns)).container
+    const glb = await startAgent('glb', 'glb', na, 'glb')
+    await eventually('a route to a', async () => (await glb.status()).routes['orders']?.writes[a] === 1)
+    client = await rig.startClient({ site: na, steering: 'glb' })
+    dnsClient = await rig.startClient({ site: eu, steering: dns })
     control = await client.at(9000)
     await eventually('the client listens', () => status().catch(() => null))
   })

@@ -4,7 +4,7 @@ import type { SharedInvocation } from '#protocol/workload.ts'
 import { type AttemptRequest, attemptRequest } from '#runtime/attempt.ts'
 import { monotonicMs, monotonicNs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { type Driver, DriverError, type Invocation, isShared, type Result } from './driver.ts'
+import { type Driver, DriverError, type Invocation, isShared, type Result, type Transport } from './driver.ts'
 
 /** A Postgres login with TLS takes up to nine round trips of up to 1 s. */
 export const connectTimeoutMs = 10_000
@@ -14,8 +14,10 @@ export class Attempt {
   /** Resolves when the request no longer occupies its connection, which can be long after the deadline. */
   released: Promise<unknown> = Promise.resolve()
   readonly #deadlineMs: number
+  readonly #transport: Transport | undefined
 
-  constructor(timeoutMs: number) {
+  constructor(timeoutMs: number, transport?: Transport) {
+    this.#transport = transport
     this.#deadlineMs = monotonicMs() + timeoutMs
   }
 
@@ -36,7 +38,8 @@ export class Attempt {
 
   /** @throws unless a complete response arrives before the deadline */
   async http(pool: Dispatcher, request: Omit<AttemptRequest, 'timeoutMs'>): Promise<{ status: number; body: string }> {
-    const { sentNs, status, body, error } = await attemptRequest(pool, { ...request, timeoutMs: this.remainingMs })
+    const transport = this.#transport ?? attemptRequest.bind(null, pool)
+    const { sentNs, status, body, error } = await transport({ ...request, timeoutMs: this.remainingMs })
     this.sentNs ??= sentNs
     if (status === null || body === null) throw new Error(error ?? 'no response')
     return { status, body }
@@ -51,8 +54,8 @@ type Handlers = { readonly [Type in 'add' | 'contains']?: Handler<Invocation & {
 
 /** Implements `invoke` with handlers. A write whose handler throws after sending is `unknown`. */
 export function invokeWith(handlers: Handlers): Driver['invoke'] {
-  return async (invocation, timeoutMs) => {
-    const attempt = new Attempt(timeoutMs)
+  return async (invocation, timeoutMs, transport) => {
+    const attempt = new Attempt(timeoutMs, transport)
     const handler = handlers[isShared(invocation) ? 'shared' : invocation.type] as Handler<Invocation> | undefined
     try {
       if (handler === undefined) throw new DriverError(`this driver cannot ${invocation.type}`, { shed: true })

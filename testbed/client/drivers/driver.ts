@@ -2,6 +2,7 @@
 import type { VerifyProblem } from '#protocol/driver.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { SharedInvocation, WorkloadName } from '#protocol/workload.ts'
+import type { AttemptOutcome, AttemptRequest } from '#runtime/attempt.ts'
 
 /** The value of an `add` is an integer below this limit, which has many divisors so that it splits into equal ranges. */
 export const valueLimit = 3600
@@ -30,11 +31,16 @@ export type Result = Pick<Operation, 'outcome'> &
     readonly cause?: VerifyProblem['cause']
   }
 
-export type Completion = Result & { readonly sentNs: bigint | null }
+export type Completion = Result &
+  Pick<Operation, 'region' | 'population' | 'group'> & { readonly sentNs: bigint | null }
+
+export type TimedRequest = AttemptRequest & { readonly timeoutMs: number }
+/** Makes one attempt at an HTTP request. Never rejects. */
+export type Transport = (request: TimedRequest) => Promise<AttemptOutcome>
 
 export interface Driver {
-  /** Never rejects. */
-  invoke(invocation: Invocation, timeoutMs: number): Promise<Completion>
+  /** Never rejects. With traffic steering, HTTP requests use `transport` instead of the driver's own connections. */
+  invoke(invocation: Invocation, timeoutMs: number, transport?: Transport): Promise<Completion>
   /** Whether the history names a read by the server's ID instead of the key. */
   readonly readsById?: boolean
   /** For final reads: by replica name, an `invoke` that reads that replica directly. Includes unreachable replicas. */

@@ -6,6 +6,8 @@ import { createLog } from '#runtime/log.ts'
 import { add, listen } from '#test/fixtures/drivers.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { configuredClient } from '../client-setup.ts'
+import { proxyLocator } from '../steering/locator.ts'
+import { steer } from '../steering/steer.ts'
 
 const id = '9007199254740993'
 
@@ -42,7 +44,7 @@ async function start(context: TestContext, pointer = '/note/id') {
   client.addRoutes?.(control)
   context.after(() => control.close())
   const post = (path: string, payload = {}) => control.inject({ method: 'POST', url: path, payload })
-  return { app, post, driver: await client.prepare() }
+  return { app, url, post, driver: await client.prepare() }
 }
 
 void test('a write fills the template, and is failed only with a listed status', async (context) => {
@@ -63,6 +65,19 @@ void test('the final read detects a reused ID, and does not mistake an error for
   assert.deepEqual((await post('/final-read', { writes })).json(), { present: ['kept'] })
   app.status = 500
   assert.equal((await post('/final-read', { writes })).statusCode, 503)
+})
+
+void test('a steered request keeps its Host header and reports its region, and final reads stay direct', async (context) => {
+  const { url, driver, post } = await start(context)
+  const hosts: unknown[] = []
+  const proxy = createServer((request, response) => {
+    hosts.push(request.headers.host)
+    response.writeHead(503, { 'x-firedrill-region': 'b' }).end()
+  })
+  const steered = steer(driver, proxyLocator(`http://127.0.0.1:${await listen(context, proxy)}`, context.signal))
+  assert.partialDeepStrictEqual(await add(steered, 'key'), { outcome: 'failed', status: 503, region: 'b' })
+  assert.deepEqual((await post('/final-read', { writes: [{ key: 'key', id }] })).json(), { present: [] })
+  assert.deepEqual(hosts, [new URL(url).host])
 })
 
 void test('a wrong ID pointer is a contract problem, reported without secrets', async (context) => {

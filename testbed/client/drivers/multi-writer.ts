@@ -1,14 +1,15 @@
 // The driver of the multi-writer stack. It stores each key of the `set` workload as a register.
 import type { Dispatcher } from 'undici'
 import { errorReply, readReply, type Write, writeReply } from '#protocol/multi-writer/api.ts'
-import { type Area, ports, type Region } from '#protocol/sites.ts'
+import { ports, type Region } from '#protocol/sites.ts'
+import { dnsZone } from '#protocol/steering/dns.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import type { ClientSetup } from '../client-setup.ts'
 import { type Attempt, connectTimeoutMs, invokeWith } from './attempt.ts'
 import { type Driver, DriverError, type Invocation } from './driver.ts'
 
-/** @param origin `http://host:port` of an app or a load balancer */
+/** @param origin `http://host:port` of an app. With steering, it only supplies the Host header. */
 export function invokeAt(pool: Dispatcher, origin: string): Driver['invoke'] {
   async function send(attempt: Attempt, request: Omit<Parameters<Attempt['http']>[1], 'origin'>): Promise<unknown> {
     const { status, body } = await attempt.http(pool, { ...request, origin })
@@ -39,9 +40,9 @@ export function invokeAt(pool: Dispatcher, origin: string): Driver['invoke'] {
   })
 }
 
-export function multiWriterClient(area: Area, regions: readonly Region[]): ClientSetup {
+export function multiWriterClient(regions: readonly Region[]): ClientSetup {
   const pool = createConnectionPool(connectTimeoutMs)
   const replicas = new Map(regions.map((region) => [region, invokeAt(pool, `http://app.${region}:${ports.app}`)]))
-  const driver = { invoke: invokeAt(pool, `http://glb.${area}:${ports.glb}`), replicas: async () => replicas }
+  const driver = { invoke: invokeAt(pool, `http://${dnsZone}`), replicas: async () => replicas }
   return { port: ports.control, prepare: async () => driver }
 }

@@ -15,7 +15,7 @@ export function loadView(state: DashboardState): readonly ComponentChild[] {
 
 function areaChart(state: DashboardState, area: string, each: AreaState): ComponentChild {
   const { load, steering } = each
-  const where = steering === undefined ? '' : `writes → ${steering.writes ?? '?'}, reads → ${steering.reads ?? '?'}`
+  const where = steering?.summary ?? ''
   const metrics =
     load === null || !load.running
       ? [h('p', { class: 'soft' }, 'no load')]
@@ -35,6 +35,7 @@ function areaChart(state: DashboardState, area: string, each: AreaState): Compon
     each.dataSet === null ? null : h('p', { class: 'soft' }, where),
     ...metrics,
     load === null ? null : plot(state, load, area),
+    steering && h('p', { class: 'soft' }, steering.detail),
   )
 }
 

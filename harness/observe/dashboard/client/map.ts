@@ -61,7 +61,7 @@ function describe(state: DashboardState): string {
     ([region, each]) => `region ${region} is ${roleOf(state, region, each)}`,
   )
   const steering = Object.entries(state.areas).flatMap(([area, { steering: to }]) =>
-    to === undefined ? [] : `${area} writes to ${to.writes ?? 'no region'} and reads from ${to.reads ?? 'no region'}`,
+    to === undefined ? [] : `${area} ${to.summary.replaceAll('→', 'to')}`,
   )
   const broken = Object.entries(state.links).filter(([, link]) => link.condition !== 'up')
   const links = broken.length === 0 ? 'every link is up' : `${broken.length} directed links are cut or degraded`
@@ -93,8 +93,8 @@ function linkView(geometry: MapGeometry, state: DashboardState, key: string, lin
   if (line === null) return null
   const [from, to] = ends(key)
   const [, area] = Object.entries(state.areas).find(([name]) => name === from) ?? []
-  const writes = area?.steering?.writes === to
-  const reads = area?.steering?.reads === to
+  const writes = area?.steering?.writes.includes(to)
+  const reads = area?.steering?.reads.includes(to)
   const classes = ['link', link.condition, isBetweenRegions(line) ? 'between' : 'reach']
   if (writes) classes.push('writes')
   else if (reads) classes.push('reads')

@@ -32,15 +32,20 @@ export interface DataSetState {
   readonly takesWrites: boolean
 }
 
-export interface Steering {
-  readonly writes: Region | null
-  readonly reads: Region | null
+interface Steering {
+  /** The regions that receive any of the area's writes and reads. */
+  readonly writes: readonly string[]
+  readonly reads: readonly string[]
+  /** Such as `writes → a, reads → a 90% + b 10%`. */
+  readonly summary: string
+  /** The route, DNS answer or backend, followed by any traffic overrides. */
+  readonly detail: string
 }
 
 export interface AreaState {
   /** The data set that the load refers to; null in a world with a single data set. */
   readonly dataSet: string | null
-  /** Absent if the stack does not report where it steers clients. */
+  /** Absent if the area is not steered. */
   readonly steering?: Steering | undefined
   readonly load: LoadState | null
 }

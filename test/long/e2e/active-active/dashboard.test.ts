@@ -28,7 +28,7 @@ void test('the dashboard shows three primaries, each area with its own, and the 
       .locator(`[data-region="${region}"][data-role="primary"]`)
       .getByText(`of ${dataSet}`, { exact: true })
       .waitFor()
-    await page.locator(`svg[aria-label*="${area} writes to ${region} "]`).waitFor()
+    await page.locator(`svg[aria-label*="${area} traffic to ${region};"]`).waitFor()
     await page
       .locator('.timeline .kind', { hasText: `${dataSet}: ` })
       .first()

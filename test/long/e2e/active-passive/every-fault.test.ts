@@ -11,6 +11,8 @@ const elsewhere: ReadonlySet<FaultKind> = new Set([
   ...[...networkFaultVariants.map(([form]) => form), ...storeFaultVariants].map(({ kind }) => kind),
   // It needs a Postgres with a disk of its own: ../standalone/region-loss-lagging.test.ts has one.
   'disk-full',
+  // It needs DNS steering: see test/long/e2e/dns.
+  'dns-fail',
   // They need backups: see test/long/e2e/backups.
   'bad-delete',
   'bad-deploy',

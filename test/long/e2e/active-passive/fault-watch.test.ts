@@ -124,9 +124,9 @@ describe('fault monitoring', () => {
     assert.deepEqual(await readLedger(world), [])
   })
 
-  test('a stale DNS fault survives a renewal', async () => {
+  test('a blind health check survives a renewal', async () => {
     const faults = newFaults()
-    await faults.inject(faultSpec.parse({ id: 'stale', kind: 'dns-fail', target: 'dns.c', mode: 'stale' }), () => {})
+    await faults.inject(faultSpec.parse({ id: 'blind', kind: 'health-check-blind', target: 'glb.ap' }), () => {})
     const [entry] = await readLedger(world)
     assert.ok(entry)
     assert.equal(await renewFault(world, entry), true)
@@ -138,15 +138,15 @@ describe('fault monitoring', () => {
   test('container changes and faults from outside the drill are marked as such', async (t) => {
     const faults = newFaults('d')
     await faults.start()
-    const dns: Target = { site: c, service: 'dns' }
+    const app: Target = { site: c, service: 'app' }
     const redis: Target = { site: c, service: 'redis' }
-    await faults.inject(faultSpec.parse({ id: 'own', kind: 'container-kill', target: 'dns.c' }), () => {})
+    await faults.inject(faultSpec.parse({ id: 'own', kind: 'container-kill', target: 'app.c' }), () => {})
     await faults.heal('own', () => {})
-    await world.pause([dns])
-    await world.unpause([dns])
+    await world.pause([app])
+    await world.unpause([app])
     await world.kill([redis])
     await world.start([redis], 'normal')
-    await world.limit(dns, { cpus: 1 })
+    await world.limit(app, { cpus: 1 })
     const injected = await firedrill(
       'chaos',
       'inject',
@@ -179,10 +179,10 @@ describe('fault monitoring', () => {
       return [kind, target, outside]
     })
     assert.deepEqual(recorded, [
-      ['container-kill', 'dns.c', false],
-      ['docker-pause', 'dns.c', true],
+      ['container-kill', 'app.c', false],
+      ['docker-pause', 'app.c', true],
       ['docker-kill', 'redis.c', true],
-      ['docker-update', 'dns.c', true],
+      ['docker-update', 'app.c', true],
       ['container-pause', 'bridge.c', true],
       ['docker-disconnect', 'bridge.c', true],
     ])

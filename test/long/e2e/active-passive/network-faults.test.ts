@@ -1,22 +1,19 @@
 // Injects, verifies and heals every variant of every network fault, and checks that each kind expires automatically.
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
 import { FaultImpossible } from '#chaos/fault.ts'
 import type { FaultExample } from '#protocol/fault-examples.ts'
 import { healFault, injectFault } from '#chaos/inject.ts'
-import { queryDns, handshakeTimes } from '#chaos/proof/network-probes.ts'
+import { handshakeTimes } from '#chaos/proof/network-probes.ts'
 import { handlerOf } from '#chaos/library.ts'
-import type { Region } from '#protocol/sites.ts'
-import { b, c, na } from '#test/fixtures/layouts.ts'
+import { b } from '#test/fixtures/layouts.ts'
 import { linkChanges, readLedger } from '#world/wan-calls.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import { manualDrill, type LedgerEntry } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
-import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { faultVariantName, networkFaultVariants } from '#test/rigs/fault-forms.ts'
-import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { releaseSharedWorld, acquireSharedWorld } from '#test/rigs/take-world.ts'
 import { tryFault } from '#test/rigs/try-fault.ts'
 
 /** One example of each kind, plus a flapping link. */
@@ -26,13 +23,8 @@ const expiringFaults: readonly FaultExample[] = [
   { kind: 'link-degrade', options: { target: 'b <-> c', delay: '300ms', loss: 0.2 } },
   { kind: 'replication-lag', options: { target: 'region b' } },
   { kind: 'fence-break', options: { target: 'fence device' } },
-  { kind: 'dns-fail', options: { target: 'dns.*' } },
+  { kind: 'health-check-blind', options: { target: 'glb.*' } },
 ]
-
-async function runCommand(...argv: readonly string[]): Promise<void> {
-  const { exitCode, stderr } = await firedrill(...argv, '--world', sharedWorldName)
-  assert.equal(exitCode, 0, `${argv.join(' ')}: ${stderr}`)
-}
 
 describe('network faults in a world', () => {
   let world: DockerWorld
@@ -87,35 +79,5 @@ describe('network faults in a world', () => {
     assert.deepEqual([await times('postgres.c', 9000), await times('gate.c', 9000)], [0, 2])
     await healFault(world, entry)
     assert.equal(await times('postgres.c', 9000), 2)
-  })
-
-  test('a resolver fails over to another DNS server', async () => {
-    const spec = faultSpec.parse({ id: 'fails', kind: 'dns-fail', target: 'dns.a' })
-    const { entry } = await injectFault(world, manualDrill, spec)
-    const client = { site: na, service: 'client' } as const
-    await eventually('a response for an uncached name', async () => {
-      const unknown = `x${randomBytes(4).toString('hex')}.firedrill.test`
-      return (await queryDns(world, client, 'resolver.na', unknown))?.code === 'NXDOMAIN'
-    })
-    await healFault(world, entry)
-  })
-
-  test('a stale DNS server keeps returning the old write region', async () => {
-    const spec = faultSpec.parse({ id: 'stale', kind: 'dns-fail', target: 'dns.c', mode: 'stale' })
-    const { entry } = await injectFault(world, manualDrill, spec)
-    const resolvedOctet = async (region: Region): Promise<string | undefined> => {
-      const asker = { site: region, service: 'app' } as const
-      return (await queryDns(world, asker, `dns.${region}`, 'orders.firedrill.test'))?.address?.split('.')[3]
-    }
-    assert.deepEqual([await resolvedOctet(b), await resolvedOctet(c)], ['9', '9'])
-    // The target is the standby with the most WAL.
-    await runCommand('failover')
-    const now = await eventually('dns.b to return the new region', async () => {
-      const octet = await resolvedOctet(b)
-      return octet !== undefined && octet !== '9' && octet
-    })
-    assert.equal(await resolvedOctet(c), '9')
-    await healFault(world, entry)
-    await eventually('dns.c to return the new region', async () => (await resolvedOctet(c)) === now)
   })
 })

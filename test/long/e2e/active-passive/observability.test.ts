@@ -57,7 +57,7 @@ suite('a monitored world', () => {
     assert.equal(exitCode, 0, stdout)
     assert.match(
       stdout,
-      new RegExp(`^world ${world}: 58 containers, networks and volumes, all failover_role labels are correct`, 'm'),
+      new RegExp(`^world ${world}: 52 containers, networks and volumes, all failover_role labels are correct`, 'm'),
     )
   })
 

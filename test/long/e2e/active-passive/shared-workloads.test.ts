@@ -15,7 +15,7 @@ for (const [workload, level] of [
     const settings = [
       `load={ rate: 30/s, reads: 0.5, workload: ${workload}, consistency: ${level} }`,
       'steady-state-hypothesis.p99=<= 2s',
-      'objectives={ lost-writes: 0 }',
+      'objectives={ rpo: 0 }',
     ].flatMap((each) => ['--set', each])
     const { stdout, stderr } = await firedrill('run', 'region-loss', '--world', world, '--json', ...settings)
     assert.notEqual(stdout, '', stderr)

@@ -107,7 +107,7 @@ describe('a world', () => {
       )
       await untouched(['run', 'region-loss', '--commit', 'async'], /commit quorum -> async/)
       const dryRun = await firedrill('up', '--world', name, '--recreate', '--dry-run')
-      assert.match(dryRun.stdout, /would be recreated: this deletes 1 order; removed: 37 containers, 14 volumes/)
+      assert.match(dryRun.stdout, /would be recreated: this deletes 1 order; removed: 31 containers, 14 volumes/)
     })
 
     test('is not removed if its replacement cannot be created, or if up is interrupted early', async () => {
@@ -163,7 +163,7 @@ describe('a world', () => {
       world.gateway.close()
       assert.match(
         (await firedrill('status', '--world', name)).stdout,
-        /0 of 37 containers running[^]*start it: .*heal/,
+        /0 of 31 containers running[^]*start it: .*heal/,
       )
       for (const { site, id } of await world.containers())
         if (site !== a) await docker.getContainer(id).remove({ force: true })
@@ -212,11 +212,11 @@ describe('a world', () => {
   test('kills, starts, pauses and unpauses several containers idempotently', async () => {
     const targets = [
       { site: c, service: 'redis' },
-      { site: c, service: 'dns' },
+      { site: c, service: 'bridge' },
     ] as const
     const states = async (): Promise<readonly string[]> =>
       (await world.containers())
-        .filter(({ site, service }) => site === c && (service === 'redis' || service === 'dns'))
+        .filter(({ site, service }) => site === c && (service === 'redis' || service === 'bridge'))
         .map(({ state }) => state)
     for (const [act, expected] of [
       ['kill', 'exited'],
@@ -266,7 +266,7 @@ describe('a world', () => {
     await docker.getContainer(await world.id({ site: b, service: 'etcd' })).remove({ force: true })
     const { exitCode, stdout, stderr } = await firedrill('down', '--world', name)
     assert.equal(exitCode, 0, stderr)
-    assert.match(stdout, /removed world \S+: 36 containers, \d networks, 14 volumes/)
+    assert.match(stdout, /removed world \S+: 30 containers, \d networks, 14 volumes/)
     assert.equal(await countLeftoverResources(docker, name), countStuckNetworks(stderr), stderr)
     const again = await firedrill('down', '--world', name)
     assert.equal(again.exitCode, 3)

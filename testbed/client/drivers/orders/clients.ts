@@ -2,21 +2,21 @@
 import { portsOf } from '#protocol/reference/data-set.ts'
 import { forwardedHeader } from '#protocol/reference/order.ts'
 import type { Area, Region } from '#protocol/sites.ts'
+import { dnsNamesOf } from '#protocol/steering/dns.ts'
 import { attemptRequest, createConnectionPool } from '#runtime/attempt.ts'
 import { loadWorldConfig } from '#runtime/config.ts'
 import type { ClientSetup } from '../../client-setup.ts'
 import type { Driver } from '../driver.ts'
-import { createLocator } from './locate.ts'
 import { createOrdersDriver } from './orders.ts'
 
 export function ordersClients(area: Area): readonly ClientSetup[] {
-  const { dataSets, steering, attachments } = loadWorldConfig()
+  const { dataSets, attachments } = loadWorldConfig()
   const attempt = attemptRequest.bind(null, createConnectionPool())
   const readerOf = (region: Region, port: number): Driver['invoke'] => {
     const driver = createOrdersDriver({
       area,
       attachments,
-      locate: async () => `http://gate.${region}:${port}`,
+      origin: `http://gate.${region}:${port}`,
       attempt: (request) => attempt({ ...request, headers: { [forwardedHeader]: '1' } }),
     })
     return driver.invoke.bind(driver)
@@ -24,9 +24,8 @@ export function ordersClients(area: Area): readonly ClientSetup[] {
   return dataSets.map((dataSet) => ({
     port: portsOf(dataSet).control,
     dataSet: dataSet.name,
-    // Each plan starts with an empty DNS cache.
     prepare: async () => ({
-      ...createOrdersDriver({ area, attachments, attempt, locate: await createLocator(steering, area, dataSet) }),
+      ...createOrdersDriver({ area, attachments, attempt, origin: `http://${dnsNamesOf(dataSet.name).writes}` }),
       replicas: async () => new Map(dataSet.replicas.map((region) => [region, readerOf(region, portsOf(dataSet).app)])),
     }),
   }))

@@ -9,10 +9,10 @@ void test('the workloads become shop requests, and an order is read no sooner th
   const driver = createOrdersDriver({
     area: na,
     attachments: false,
-    locate: async (kind) => kind,
-    async attempt({ origin, path, headers, body }) {
+    origin: 'http://shop',
+    async attempt({ method, path, headers, body }) {
       requests.push(
-        [origin, path, headers['idempotency-key']?.replace(/^.{36}$/, 'UUID'), body?.toString()].join(' ').trim(),
+        [method, path, headers['idempotency-key']?.replace(/^.{36}$/, 'UUID'), body?.toString()].join(' ').trim(),
       )
       return { sentNs: 1n, status: 503, body: '', error: null }
     },
@@ -29,10 +29,10 @@ void test('the workloads become shop requests, and an order is read no sooner th
   ] as const)
     await driver.invoke(each, 10_000)
   assert.deepEqual(requests, [
-    'write /orders d-na-000105 {"customer":"na-5","item":"crucible","quantity":7}',
-    'read /orders/first',
-    'write /items/k UUID {"action":"increase","items":[[0,4]]}',
-    'read /items/k',
-    'write /items/k UUID {"action":"read","items":[]}',
+    'POST /orders d-na-000105 {"customer":"na-5","item":"crucible","quantity":7}',
+    'GET /orders/first',
+    'POST /items/k UUID {"action":"increase","items":[[0,4]]}',
+    'GET /items/k',
+    'POST /items/k UUID {"action":"read","items":[]}',
   ])
 })

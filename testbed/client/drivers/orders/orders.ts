@@ -2,20 +2,26 @@
 import type { OrderRequest } from '#protocol/reference/order.ts'
 import { loadCustomer } from '#protocol/reference/own-customers.ts'
 import type { Area } from '#protocol/sites.ts'
-import type { AttemptOutcome, AttemptRequest } from '#runtime/attempt.ts'
+import type { AttemptOutcome } from '#runtime/attempt.ts'
 import { monotonicMs } from '#runtime/clock.ts'
-import { messageOf } from '#runtime/message-of.ts'
-import { type Completion, type Driver, type Invocation, isShared, type Result, valueLimit } from '../driver.ts'
+import {
+  type Completion,
+  type Driver,
+  type Invocation,
+  isShared,
+  type Result,
+  type Transport,
+  valueLimit,
+} from '../driver.ts'
 import { type ShopRequest, withAttachment } from './attach.ts'
 import { classifyRead, classifyWrite } from './classify.ts'
-import type { Locator } from './locate.ts'
 import { classifyShared, sharedRequest } from './shared.ts'
 
 interface OrdersOptions {
   readonly area: Area
   readonly attachments: boolean
-  readonly locate: Locator
-  readonly attempt: (request: AttemptRequest) => Promise<AttemptOutcome>
+  readonly origin: string
+  readonly attempt: Transport
 }
 
 const items = ['anvil', 'bellows', 'crucible', 'tongs'] as const
@@ -29,24 +35,18 @@ function complete(response: AttemptOutcome, classify: (response: AttemptOutcome)
   return { ...classify(response), sentNs: response.sentNs, status: response.status }
 }
 
-export function createOrdersDriver({ area, attachments, locate, attempt }: OrdersOptions): Driver {
-  async function sendBy(deadlineMs: number, request: ShopRequest): Promise<AttemptOutcome> {
-    let origin: string
-    try {
-      origin = await locate(request.method === 'GET' ? 'read' : 'write')
-    } catch (error) {
-      return { sentNs: null, status: null, body: null, error: `no address: ${messageOf(error)}` }
-    }
+export function createOrdersDriver({ area, attachments, origin, attempt }: OrdersOptions): Driver {
+  async function sendBy(transport: Transport, deadlineMs: number, request: ShopRequest): Promise<AttemptOutcome> {
     const timeoutMs = deadlineMs - monotonicMs()
     if (timeoutMs <= 0) return { sentNs: null, status: null, body: null, error: 'timeout' }
-    return attempt({ ...request, origin, timeoutMs })
+    return transport({ ...request, origin, timeoutMs })
   }
 
   return {
     readsById: true,
-    async invoke(invocation, timeoutMs) {
+    async invoke(invocation, timeoutMs, transport = attempt) {
       const { key } = invocation
-      const send = sendBy.bind(null, monotonicMs() + timeoutMs)
+      const send = sendBy.bind(null, transport, monotonicMs() + timeoutMs)
       const get = (path: string): Promise<AttemptOutcome> => send({ method: 'GET', path, headers: {}, body: null })
       if (isShared(invocation))
         return complete(await send(sharedRequest(invocation)), (response) => classifyShared(response, invocation))

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { measure } from '#harness/measure/measure.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
+import { a } from '#test/fixtures/layouts.ts'
+import { type Scenario, steeredRecord } from '#test/fixtures/steered-histories.ts'
+import { renderCurveChart } from './curve-chart.ts'
+import { renderHtml } from './html.ts'
+import { renderMarkdown } from './markdown.ts'
+import { reportInput } from './report-input.ts'
+import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
+
+async function report(scenario: Scenario) {
+  const record = steeredRecord(scenario)
+  const journal = measure(record)
+  const input = await reportInput({ ...record, journal, integrity: { manifestSha256: null, changed: [] } })
+  return { ...input, texts: [renderHtml(input), renderMarkdown(journal), renderTerminalReport(journal, 'x')] }
+}
+
+void test('every format has the prediction and the caveats', async () => {
+  for (const text of (await report({})).texts) assert.match(text, /mix is an assumption[^]*32\.0\ss: within resolution/)
+  for (const text of (await report({ steering: 'anycast' })).texts) assert.match(text, /one AS hop.*Labovitz/)
+})
+
+void test("a region's traffic includes the requests that failed there", async () => {
+  const { throughput } = (await report({ movesMs: () => 20_000 })).load
+  const mean = throughput.slice(10, 30).reduce((sum, { byRegion }) => sum + byRegion![a]! / 20, 0)
+  assert.ok(Math.abs(mean - 0.5) < 0.05, `${mean}`)
+  assert.deepEqual(throughput[30]?.byRegion, { b: 1 })
+})
+
+void test('the terminal summary has a steering line, except in a default drill', () => {
+  assert.match(renderTerminalSummary(measure(steeredRecord()), 'x'), /Steering .*detection 1\.50-2\.00 s/)
+  assert.doesNotMatch(renderTerminalSummary(measure(goodRecord()), 'x'), /Steering/)
+})
+
+void test('a prediction that ends beyond the chart keeps its slope', () => {
+  const prediction = { uniform: { fromMs: 0, toMs: 42_000 }, matches: true, reason: '' }
+  const chart = renderCurveChart('x', [{ label: 'y', curve: [{ ms: 10_000, low: 20, high: 25 }], prediction }])
+  assert.match(chart, /predicted series-0" d="M0\.0 100\.0L1000\.0 75\.0"/)
+})

@@ -1,0 +1,22 @@
+# yaml-language-server: $schema=./runbook.schema.json
+# See blind-checker-fixed.md.
+title: Outvote one blind health checker
+description: DNS servers follow the majority of the health checkers.
+tags: [steering]
+topology:
+  stack: multi-writer
+  steering: { mode: dns, ttl: 2s, quorum: true }
+objectives: { rto: 10s, rpo: 0s }
+load: { rate: 45/s, reads: 0.5 }
+steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 1s' }
+method:
+  - hold: 3s
+  - fault: { id: blind, kind: health-check-blind, target: dns.home, background: true }
+  - hold: 3s
+  - fault: { id: hang, kind: container-pause, target: app.home }
+  - hold: 18s
+  - heal: hang
+  - heal: blind
+  - wait-for: { event: resynced }
+  - wait-for: { event: steady, within: 60s }
+  - hold: 3s

@@ -1,0 +1,18 @@
+# yaml-language-server: $schema=./runbook.schema.json
+# See empty-record-fixed.md.
+title: Publish an empty DNS record with a short negative TTL
+description: Resolvers ask again soon after the record is repaired.
+tags: [steering]
+topology:
+  stack: multi-writer
+  steering: { mode: dns, ttl: 2s, negative-ttl: 1s }
+objectives: { rto: 15s, rpo: 0s }
+load: { rate: 45/s, reads: 0.5 }
+steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 1s' }
+method:
+  - hold: 3s
+  - fault: { id: empty, kind: dns-fail, target: 'dns.*', mode: empty }
+  - hold: 5s
+  - heal: empty
+  - wait-for: { event: steady, within: 60s }
+  - hold: 3s

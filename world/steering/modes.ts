@@ -1,0 +1,69 @@
+// The steering modes, and the containers that each adds to a world of any stack.
+import { isRegion, isRemoteArea, sitesOf } from '#protocol/layout.ts'
+import { ports, type Site } from '#protocol/sites.ts'
+import type { Origins } from '#protocol/steering/agent.ts'
+import { modeOf, type SteeringMode } from '#protocol/steering/settings.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { ComposeEntry, Service } from '../deployment.ts'
+import { cpuShares } from '../docker/cpu-shares.ts'
+
+export interface SteeringContainer extends Service {
+  readonly site: Site
+  /** One of firedrill's images. */
+  readonly image: string
+  /** Additions to `containerDefaults`. The container also needs the secrets and `originsVariable`. */
+  readonly settings: ComposeEntry
+}
+
+type Part = Pick<SteeringContainer, 'service' | 'image' | 'linkClass' | 'settings' | 'sharesNetworkWith'>
+
+interface Mode {
+  /** The container in each remote client area. */
+  readonly area: Part
+  /** The container in each region. */
+  readonly region?: Part
+  /** The service that checks the regions' health. */
+  readonly checker: string
+  /** Whether an area's requests fail as soon as its container stops. */
+  readonly carriesRequests: boolean
+  readonly canShiftTraffic: boolean
+}
+
+/** Allows binding ports such as 53 without root. This is the default in Docker, but not in every engine. */
+export const lowPorts = { sysctls: { 'net.ipv4.ip_unprivileged_port_start': '0' } }
+const routing = { user: 'root', cap_add: ['NET_ADMIN', 'NET_BIND_SERVICE', 'NET_RAW'] }
+
+function part(service: string, image: string, script: string, settings: ComposeEntry): Part {
+  const command = ['node', `testbed/steering/${script}`]
+  return { service, image, linkClass: 'app', settings: { command, ...settings } }
+}
+
+const glb = part('glb', 'glb', 'glb/main.ts', lowPorts)
+const dns: Part = { ...part('dns', 'node', 'dns/main.ts', lowPorts), linkClass: 'dns' }
+const resolver: Part = { ...part('resolver', 'resolver', 'resolver/main.ts', lowPorts), linkClass: 'dns' }
+const router = part('router', 'anycast', 'anycast/router.ts', routing)
+/** Docker's internal networks drop packets for foreign addresses, so the routes must be in the client's namespace. */
+const edge = { ...part('edge', 'anycast', 'anycast/edge.ts', routing), sharesNetworkWith: 'client' }
+
+export const modes: Readonly<Record<SteeringMode, Mode>> = {
+  glb: { area: glb, checker: 'glb', carriesRequests: true, canShiftTraffic: true },
+  dns: { area: resolver, region: dns, checker: 'dns', carriesRequests: false, canShiftTraffic: true },
+  anycast: { area: edge, region: router, checker: 'router', carriesRequests: false, canShiftTraffic: false },
+  'anycast-glb': { area: edge, region: router, checker: 'router', carriesRequests: false, canShiftTraffic: true },
+}
+
+/** At most one per site, to be started after the site's load client. Empty without steering. */
+export function steeringContainers(topology: Topology): readonly SteeringContainer[] {
+  if (topology.steering === undefined) return []
+  const { area, region } = modes[modeOf(topology.steering)]
+  const common = { kind: 'stack', role: 'steering', port: ports.steering, cpuShares: cpuShares.client } as const
+  return sitesOf(topology).flatMap((site) => {
+    const own = isRemoteArea(topology, site) ? area : isRegion(topology, site) && region
+    return own ? { ...common, ...own, site, hostname: `${own.service}.${site}` } : []
+  })
+}
+
+/** For the steering containers and the load clients of remote areas. */
+export function originsVariable(origins: Origins): Readonly<Record<string, string>> {
+  return { FIREDRILL_ORIGINS: JSON.stringify(origins) }
+}
