@@ -37,6 +37,8 @@ export interface StackDescription {
   readonly hasEpochs: boolean
   /** Whether steering sends writes to the primary regardless of traffic overrides. */
   readonly routesWrites?: boolean
+  /** The regions to which steering can send clients. Default: all. */
+  readonly entryRegions?: readonly Region[]
   /** The supported operator commands. */
   readonly commands: readonly ActionSpec['kind'][]
   /** Values for the settings that a runbook omits. */

@@ -5,16 +5,15 @@ description: Expected to fail. One DNS server sees no healthy region, fails open
 tags: [steering, expected-to-fail]
 topology:
   stack: multi-writer
-  steering: { mode: dns, ttl: 2s, quorum: false }
-objectives: { rto: 10s, rpo: 0s }
-load: { rate: 45/s, reads: 0.5 }
+  steering: { mode: dns, ttl: 15s, groups: 30, quorum: false }
+objectives: { rto: 22s, rpo: 0s }
+load: { rate: 90/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 1s' }
 method:
-  - hold: 3s
   - fault: { id: blind, kind: health-check-blind, target: dns.home, background: true }
   - hold: 3s
   - fault: { id: hang, kind: container-pause, target: app.home }
-  - hold: 18s
+  - hold: 27s
   - heal: hang
   - heal: blind
   - wait-for: { event: resynced }

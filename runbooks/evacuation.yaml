@@ -4,10 +4,9 @@ title: Evacuate a region in stages
 description: Move 10 %, 50 % and then all of the traffic while the load rises.
 tags: [steering]
 parameters:
-  stage: { default: 8s, description: The duration of each stage. With DNS it must exceed the TTL }
-topology: { stack: multi-writer }
+  stage: { default: 35s, description: The duration of each stage. With DNS it must exceed the TTL }
 objectives: { rpo: 0s }
-load: { rate: 90/s, reads: 0.5, ramp: { from: 30/s, over: 30s } }
+load: { rate: 90/s, reads: 0.5, ramp: { from: 30/s, over: 2m } }
 steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 1s' }
 method:
   - hold: 5s

@@ -1,5 +1,6 @@
 // Executes `shift-traffic`, `drain` and `undrain`, for runbook steps and for the command line.
 import { describeStack } from '#harness/stack.ts'
+import { commandProblem } from '#harness/runbook/capabilities.ts'
 import * as commands from '#protocol/steering/commands.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { type RunningWorld, targetName } from '#world/running-world.ts'
@@ -18,7 +19,7 @@ export async function moveTraffic(
 ): Promise<{ readonly overrides: commands.Overrides; readonly summary: string }> {
   const agents = await readAgents(world)
   const before = newestOverrides(agents)
-  const problem = commands.commandProblem(world.topology.regions, before, command)
+  const problem = commandProblem(world.topology, before, command)
   if (problem !== null) throw new EnvironmentError(problem)
   const overrides = commands.applyCommand(before, command)
   await beforeSend?.()

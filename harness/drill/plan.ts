@@ -1,5 +1,6 @@
 // Describes what a drill would do, for `run --dry-run`. Pure.
 import { hasRole, nominalTarget } from '#harness/runbook/role-targets.ts'
+import { steeringOf } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { handlerOf } from '#chaos/library.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
@@ -122,7 +123,15 @@ function describeResolution(runbook: Runbook): string {
   const { ofAreaMs, ofWritesMs } = meanGaps(runbook)
   const formatGap = (ms: number): string => `${Number((ms / 1000).toPrecision(1))} s`
   const writes = Number.isFinite(ofWritesMs) ? `, ${formatGap(ofWritesMs)} for gaps between acked writes` : ''
-  return `about ${formatGap(ofAreaMs)} for RTO${writes} at this load; coarser if writes hang or clients fall behind`
+  const steering = steeringOf(runbook.topology)
+  const mixes =
+    steering?.mode === 'dns'
+      ? runbook.load.from.map((area) => steering['area-populations'][area] ?? steering.populations)
+      : []
+  // The RTO waits for the client group that sends least often.
+  const smallest = Math.min(...mixes.flatMap((mix) => Object.values(mix)).filter((percent) => percent > 0))
+  const gapMs = ofAreaMs * Math.max(1, (100 * (steering?.groups ?? 0)) / smallest)
+  return `about ${formatGap(gapMs)} for RTO${writes} at this load; coarser if writes hang or clients fall behind`
 }
 
 export function renderPlan({ name, runbook: stated }: LoadedRunbook): string {

@@ -77,7 +77,12 @@ void test('with commit: async, reads of lost orders do not prevent a steady stat
 
 void test('an area is not steady while the last request of a DNS client group, even before the window, has failed', () => {
   const withGroup = (seqs: readonly number[]) =>
-    all.slice(0, 90).map((each): Operation => ({ ...each, population: 'obedient', group: Number(seqs.includes(each.seq)), outcome: each.seq === 10 ? 'failed' : 'ok' }))
+    all.slice(0, 90).map((each): Operation => ({
+      ...each,
+      population: 'obedient',
+      group: Number(seqs.includes(each.seq)),
+      outcome: each.seq === 10 ? 'failed' : 'ok',
+    }))
   assert.match(missing(withGroup([10])), /na: the last write of obedient client group 1 failed/)
   assert.equal(missing(withGroup([10, 20])), '')
 })

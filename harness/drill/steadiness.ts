@@ -61,7 +61,9 @@ export function unmetSteadyStateConditions({
   // Clients keep reading keys that were lost in a failover. The final reads count each such loss once.
   const isCounted = ({ stale }: Operation): boolean => forbidsStaleReads || stale !== true
   const ended = endedSince(atNs(fromMs)).filter(isCounted)
-  const failing = ended.some(({ group }) => group !== undefined) ? lastFailures(endedSince(atNs(-groupLookbackMs)).filter(isCounted)) : []
+  const failing = ended.some(({ group }) => group !== undefined)
+    ? lastFailures(endedSince(atNs(-groupLookbackMs)).filter(isCounted))
+    : []
   return countedAreas(atNs(fromMs)).flatMap((area) => {
     const stuck = failing.find((each) => each.area === area)
     if (stuck) return [`${area}: the last ${stuck.kind} of ${stuck.population} client group ${stuck.group} failed`]

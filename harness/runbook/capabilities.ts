@@ -4,8 +4,8 @@ import { describeStack, stackOf } from '#harness/stack.ts'
 import { anomalyKindsOf } from '#protocol/consistency.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
-import { applyCommand, commandProblem, noOverrides, type TrafficCommand } from '#protocol/steering/commands.ts'
-import { modeOf, type SteeringMode, steeringModes } from '#protocol/steering/settings.ts'
+import { applyCommand, noOverrides, type Overrides, type TrafficCommand } from '#protocol/steering/commands.ts'
+import { modeOf, type SteeringMode, steeringModes, steeringOf } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import { modes } from '#world/steering/modes.ts'
@@ -28,7 +28,8 @@ const requiredModes = new Map<string, readonly SteeringMode[]>([
 export function unsupportedBySteering({ steering }: Topology, kind: string): string | null {
   const [required, mode] = [requiredModes.get(kind), steering && modeOf(steering)]
   if (required === undefined || required.some((each) => each === mode)) return null
-  return `${kind} requires steering: ${required.join(' or ')}, but this topology has ${mode ?? 'none'}`
+  const hint = mode && kind === 'shift-traffic' ? ', which can only drain a whole region' : ''
+  return `${kind} requires steering: ${required.join(' or ')}, but this topology has ${mode ?? 'none'}${hint}`
 }
 
 export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupported | null {
@@ -88,6 +89,23 @@ function* workloadProblems({ topology, load, objectives }: Runbook): Generator<P
       yield { path: ['objectives', 'anomalies', kind], message: 'this objective needs reads. Raise load.reads.' }
 }
 
+/** Returns why the command cannot follow the overrides `before`, or null if it can. */
+export function commandProblem(topology: Topology, before: Overrides, command: TrafficCommand): string | null {
+  const { from, to, percent = 0 } = command
+  const { entryRegions = topology.regions } = describeStack(topology)
+  const { drained, shifts } = applyCommand(before, command)
+  const settings = steeringOf(topology)
+  const absent = topology.regions.find((each) => [from, to].includes(each) && !entryRegions.includes(each))
+  if (absent) return `the workload has no host in ${absent}. Choose one of ${entryRegions.join(', ')}`
+  if (to === from) return `traffic cannot be shifted from ${from} to itself. Choose another region`
+  if (to && (drained.includes(to) || shifts[to]?.percent === 100))
+    return `${to} has been evacuated, so it would receive nothing. Undo that first, or choose another region`
+  if (settings?.mode === 'dns' && (percent * settings.groups) % 100 !== 0)
+    return `DNS cannot move exactly ${percent}% of ${settings.groups} client groups. Round it, or set steering.groups to 100`
+  if (entryRegions.some((each) => !drained.includes(each))) return null
+  return `draining ${from} would leave no region to serve clients. Undrain another region first`
+}
+
 /** Applies the traffic steps in file order. A role matches no region here, and is checked when its step runs. */
 function* trafficProblems(runbook: Runbook): Generator<Problem> {
   const { topology } = runbook
@@ -95,7 +113,7 @@ function* trafficProblems(runbook: Runbook): Generator<Problem> {
   for (const { path, step } of allLeaves(runbook)) {
     const command = trafficCommandOf(step) as TrafficCommand | undefined
     if (command === undefined || unsupportedInStep(topology, step) !== null) continue
-    const problem = commandProblem(topology.regions, overrides, command)
+    const problem = commandProblem(topology, overrides, command)
     if (problem !== null) yield { path: [...path, command.kind], message: `${problem}.` }
     else overrides = topology.regions.includes(command.from) ? applyCommand(overrides, command) : noOverrides
   }

@@ -156,6 +156,8 @@ type ItemIndexes = WeakMap<YAMLSeq, ReadonlyMap<unknown, number>>
 
 function pathOf(key: number | 'key' | 'value' | null, ancestors: readonly unknown[], places: ItemIndexes): Path {
   return ancestors.flatMap((ancestor, index): Path => {
+    // A key that was added after parsing, such as `topology` from a `stacks` block, is a plain string.
+    if (isPair(ancestor) && typeof ancestor.key === 'string') return [ancestor.key]
     if (isPair(ancestor)) return [isScalar(ancestor.key) ? String(ancestor.key.value) : '?']
     if (!isSeq(ancestor)) return []
     const next = ancestors[index + 1]

@@ -31,7 +31,9 @@ function allowParameters(value: unknown): unknown {
       ...(description === undefined ? {} : { description }),
       ...(examples === undefined ? {} : { examples }),
       // Omit a default that zod gives in parsed form, such as milliseconds for a duration.
-      ...(fallback === undefined || typeof fallback !== rest['type'] ? {} : { default: fallback }),
+      ...(fallback === undefined || typeof fallback !== String(rest['type']).replace('integer', 'number')
+        ? {}
+        : { default: fallback }),
       anyOf: [rest, { $ref: '#/definitions/parameter' }],
     }
   }

@@ -10,9 +10,10 @@ export const trafficKinds = ['shift-traffic', 'drain', 'undrain'] as const
 export const trafficRegion = z
   .string()
   .regex(
-    anyOf(siteNamePattern, rolePatterns.region),
+    anyOf(`(?:region )?${siteNamePattern}`, rolePatterns.region),
     `expected a role such as "region of primary", or ${regionNameRule}`,
   )
+  .overwrite((text) => text.replace(/^region (?!of )/, ''))
 
 export const shiftSpec = z.strictObject({
   from: trafficRegion.describe('The region to move traffic from, such as `a` or `region of primary`.'),
@@ -47,13 +48,4 @@ export function describeOverrides({ shifts, drained }: Overrides): string {
     ([from, { percent, to }]) => `${percent}% of ${from} is shifted ${to === undefined ? 'away' : `to ${to}`}`,
   )
   return [...drained.map((region) => `${region} is drained`), ...shifted].join('; ')
-}
-
-/** Returns why the command cannot follow the overrides `before`, or null if it can. */
-export function commandProblem(regions: readonly Region[], before: Overrides, command: TrafficCommand): string | null {
-  if (command.to === command.from)
-    return `traffic cannot be shifted from ${command.from} to itself. Choose another region`
-  const { drained } = applyCommand(before, command)
-  if (regions.some((each) => !drained.includes(each))) return null
-  return `draining ${command.from} would leave no region to serve clients. Undrain another region first`
 }

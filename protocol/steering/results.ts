@@ -66,4 +66,3 @@ const steeringChange = z.object({
 export type SteeringChange = z.infer<typeof steeringChange>
 
 export const steeringResults = z.object({ mode: z.enum(steeringModes), changes: z.array(steeringChange) })
-export type SteeringResults = z.infer<typeof steeringResults>

@@ -20,7 +20,7 @@ const between = (minMs: number, maxMs: number, range: string) =>
   durationWithin(z.number().min(minMs, `expected ${range}`).max(maxMs, `expected ${range}`))
 const ttl = between(0, 86_400_000, 'a TTL of at most one day').refine((ms) => ms % 1000 === 0, 'expected whole seconds')
 const count = z.number().int().min(1).max(1000)
-export const percent = z.number('expected a percentage from 0 to 100, without the % sign').int().min(0).max(100)
+export const percent = z.number('expected a whole percentage from 0 to 100, without the % sign').int().min(0).max(100)
 const total = (parts: unknown): number => Object.values(parts as Record<string, number>).reduce((sum, n) => sum + n, 0)
 const addsUp = z.refine((parts) => total(parts) === 100, {
   error: ({ input }) => `expected percentages that add up to 100 (these add up to ${total(input)})`,
@@ -31,6 +31,7 @@ const healthCheck = z.strictObject({
   url: z
     .string()
     .regex(/^(:\d{1,5})?\/[\w./?&=%~+-]*$/, 'expected a path with an optional port, such as /healthz or ":8008/health"')
+    .refine((url) => URL.canParse(`http://host${url}`), 'expected a port of at most 65535')
     .optional()
     .describe("Requested in each region; a 2xx or 3xx status passes. By default, the stack's own check."),
   interval: between(100, 300_000, '100ms to 5m').prefault('400ms').describe('The time between two checks.'),

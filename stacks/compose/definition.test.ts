@@ -18,7 +18,10 @@ const topology = (from: string | RegExp, to: string) => ({ 'topology.yaml': thre
 const compose = (more: string) => ({ 'docker-compose.yml': `${threeDatabases}${more}\n` })
 const url = /postgres:.*/
 const steered = (host: string, more: string) =>
-  topology(url, `{ write: { put: "${host}/{key}" }, read: { get: "${host}/{key}" } }\nprimary: none\n${more}\nmembers: [db1]`)
+  topology(
+    url,
+    `{ write: { put: "${host}/{key}" }, read: { get: "${host}/{key}" } }\nprimary: none\n${more}\nmembers: [db1]`,
+  )
 const [local, area] = ['http://{local:db1,db2}', 'areas: { far: east }']
 
 const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] = [

@@ -79,6 +79,7 @@ export const composeStack: Stack<ComposeTopology> = {
     consistencyLevels: topology.consistencyLevels,
     hasPrimary: topology.roleProbe !== 'none',
     hasEpochs: false,
+    entryRegions: servingRegions(topology),
     commands: [],
     defaults: topology.defaults,
   }),

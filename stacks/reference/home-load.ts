@@ -13,5 +13,7 @@ export function loadForHome(
 ): Runbook['load'] {
   const users = areasUsing(topology, home, homesOf(topology))
   const from = load.from.filter((area) => users.includes(area))
-  return from.length === load.from.length ? load : { ...load, from, ...divideRates(load, from.length, load.from.length) }
+  return from.length === load.from.length
+    ? load
+    : { ...load, from, ...divideRates(load, from.length, load.from.length) }
 }

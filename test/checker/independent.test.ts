@@ -15,7 +15,7 @@ void test('the checker imports no product code', () => {
     'collected',
     'causes',
     'restored',
-  'stuck',
+    'stuck',
     'gaps',
     'isolation',
     'interruption',

@@ -12,7 +12,7 @@ import { SteeringAgent } from './agent.ts'
 async function start(t: TestContext, folder: string) {
   const config = { ...loadSteeringConfig(steeringVariables({ site: na, steering: 'glb' }))!, logLevel: 'error' }
   const agent = new SteeringAgent('glb', config, 'token', join(folder, 'traffic.json'))
-  await agent.listen(() => ({}), 0)
+  await agent.serve(() => ({}), 0)
   t.after(() => agent.control.close())
   return async (method: 'GET' | 'PUT' | 'POST' | 'DELETE', url: string, body?: object) => {
     const headers = { authorization: 'Bearer token' }

@@ -62,7 +62,7 @@ export class SteeringAgent extends EventEmitter<{ change: [] }> {
   }
 
   /** Add the mode's own routes to `control` first. */
-  async listen(modeStatus: () => ModeStatus | Promise<ModeStatus>, port: number = ports.steering): Promise<void> {
+  async serve(modeStatus: () => ModeStatus | Promise<ModeStatus>, port: number = ports.steering): Promise<void> {
     const { control } = this
     const status = async (): Promise<api.AgentStatus> => {
       const { problems = [], unhealthy = {}, routes = {} } = await modeStatus()

@@ -10,7 +10,11 @@ import { HealthMonitor } from './health.ts'
 function monitorFeeds() {
   const feeds = new Map<string, (line: string | null) => void>()
   const state = { isBlind: false, changes: 0 }
-  const agent = { config: loadSteeringConfig(steeringVariables({ site: na, steering: 'glb' }))!, isFailing: () => state.isBlind, record() {} }
+  const agent = {
+    config: loadSteeringConfig(steeringVariables({ site: na, steering: 'glb' }))!,
+    isFailing: () => state.isBlind,
+    record() {},
+  }
   const monitor = new HealthMonitor(agent, [a, b, c], (_, region, observe) =>
     feeds.set(region, (line) => (line === null ? observe('lost') : observe(null, parseReadiness(line)))),
   ).on('change', () => state.changes++)

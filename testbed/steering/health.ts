@@ -72,7 +72,7 @@ export class HealthMonitor extends EventEmitter<{ change: [] }> {
   readonly #replicas: readonly Replica[]
   readonly #writeRegions: Map<string, Region>
 
-  constructor(agent: Agent, regions: readonly Region[], source?: typeof subscribe) {
+  constructor(agent: Agent, regions: readonly Region[], source?: (...args: Parameters<typeof poll>) => unknown) {
     super()
     const { origins, settings } = agent.config
     const hasFeed = origins.healthUrl === null

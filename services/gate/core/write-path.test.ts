@@ -22,7 +22,8 @@ function setUp(answers: WriteAttempt[], isReady = true) {
   const path = new WritePath<string>({
     nowMs: () => performance.now() + world.skippedMs,
     authority: () =>
-      acceptWriteRegion(noAuthority(a), { dataSet: 'orders', epoch: world.epoch, region: world.primary }, 0n, 3000).authority,
+      acceptWriteRegion(noAuthority(a), { dataSet: 'orders', epoch: world.epoch, region: world.primary }, 0n, 3000)
+        .authority,
     isReady: () => world.isReady,
     isPromoted: () => false,
     *poll() {

@@ -2,7 +2,7 @@
 import { mapSites } from '#protocol/layout.ts'
 import { dataSetsInRegion, dataSetsOf, portsOf } from '#protocol/reference/data-set.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { type Area, ports, type Region } from '#protocol/sites.ts'
+import { ports, type Region } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import type { ComposeEntry, ComposeFile, WorldAllocation } from '#world/deployment.ts'
@@ -60,7 +60,7 @@ function hostSettings(
   { service, site }: ReferenceService,
 ): Settings {
   if (service === 'app') return appSettings(topology, site as Region)
-  if (service === 'client') return clientContainer(topology, allocation, site as Area)
+  if (service === 'client') return clientContainer(topology, allocation, site)
   const members = { FIREDRILL_REGIONS: topology.regions.join(','), FIREDRILL_WITNESS: topology.witness ?? '' }
   return {
     gate: { command: [...busyNode, 'services/gate/main.ts'], environment: clock },

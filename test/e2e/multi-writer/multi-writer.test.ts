@@ -6,7 +6,8 @@ import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { acquireSharedWorld, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 
-before(() => acquireSharedWorld('--topology', 'multi-writer'))
+// The other worlds of the default suite cover the load balancer.
+before(() => acquireSharedWorld('--topology', 'multi-writer', '--set', 'topology.steering={ mode: dns, ttl: 2s }'))
 after(releaseSharedWorld)
 
 async function drill(workload: string, fault: object, expect: object): Promise<Journal> {
@@ -53,6 +54,7 @@ test('during a partition, counters stay available and lose nothing', async () =>
 })
 
 test('the loss of a region fails no request in the other areas and loses no write', async () => {
-  const { rpo } = await drill('set', { kind: 'power-loss' }, { failed: 0, from: ['eu', 'ap'] })
+  const { rpo, steering } = await drill('set', { kind: 'power-loss' }, { failed: 0, from: ['eu', 'ap'] })
   assert.equal(rpo['postgres']?.lostCount, 0)
+  assert.ok(steering?.changes[0]?.detection)
 })

@@ -149,6 +149,13 @@ describe('anycast with fail-open and the readiness feed, without BFD', () => {
     await eventually('writes to b', async () => (await rig.probe({ method: 'POST' })).region === b, withinMs)
   })
 
+  test('a gate that is not ready keeps its route for the length of a switchover', async (t) => {
+    await eventually('all feeds', async () => Object.keys((await rig.status('router.b'))!.unhealthy).length === 0)
+    await movesTo(t, a, () => rig.setApp(b, { reads: false }))
+    const down = (await rig.events('router.b')).findLast(({ kind }) => kind === 'region-down')!
+    assert.ok(BigInt((await moves()).at(-1)!.atNs) - BigInt(down.atNs) >= 3_000_000_000n)
+  })
+
   test('a drained region ranks above a degraded one, and that above an unhealthy one', async (t) => {
     await rig.drain(a)
     await preferences(600, 499)

@@ -22,7 +22,7 @@ function onNetworkChange(): void {
 supervise('ip monitor', ['ip', '-Version'], ['ip', '-4', 'monitor', 'route', 'address']).on('data', onNetworkChange)
 onNetworkChange()
 
-await agent.listen(async () => {
+await agent.serve(async () => {
   const problems = await bird.problems()
   const { nextHop } = tracker
   const split = nextHop ? { [nextHop.site]: 1 } : {}

@@ -1,24 +1,35 @@
 // The anycast router of a region. It announces the service address while HAProxy can serve requests on it.
-import { regionName } from '#protocol/sites.ts'
+import { type Region, regionName } from '#protocol/sites.ts'
+import { monotonicMs } from '#runtime/clock.ts'
 import { createAgent } from '../agent.ts'
 import { LoadBalancer } from '../glb/balancer.ts'
 import { serviceLevel } from './bird-config.ts'
 import { startBird } from './bird.ts'
 
+/** A gate is briefly not ready during a switchover. Other regions cover for it, because a route move breaks connections. */
+const coverMs = 3000
+
 const agent = await createAgent('router')
-const region = regionName.parse(agent.config.site)
-const pinned = agent.config.settings.mode === 'anycast' ? region : undefined
+const { site, settings, origins } = agent.config
+const [region, isPlain] = [regionName.parse(site), settings.mode === 'anycast']
+const pinned = isPlain && origins.healthUrl !== null ? region : undefined
 const bird = startBird(agent.config, 'down')
-const balancer = new LoadBalancer(agent, pinned)
+// The balancer also emits `change` when the overrides change.
+const balancer = new LoadBalancer(agent, pinned).on('change', update)
 /** Undefined until the region has been up once. */
 let wasUp: boolean | undefined
+let coveredUntilMs = 0
 
-// The balancer also emits this when the overrides change.
-balancer.on('change', () => {
-  const levels = agent.config.origins.dataSets.map(({ name, regions }) =>
-    regions.filter((each) => !pinned || each === pinned).map((each) => balancer.health.level(each, name)),
-  )
-  const level = serviceLevel(levels)
+function update(): void {
+  const levelsIn = (only?: Region) =>
+    origins.dataSets.map(({ name, regions }) =>
+      regions.filter((each) => !only || each === only).map((each) => balancer.health.level(each, name)),
+    )
+  const [own, nowMs] = [serviceLevel(levelsIn(region)), monotonicMs()]
+  coveredUntilMs = own === 'healthy' ? Infinity : Math.min(coveredUntilMs, nowMs + coverMs)
+  const isCovered = own !== 'healthy' && nowMs < coveredUntilMs
+  if (isCovered) setTimeout(update, coveredUntilMs - nowMs)
+  const level = isPlain && !isCovered ? own : serviceLevel(levelsIn(pinned))
   bird.announce({ level, isDrained: agent.traffic.drained.includes(region) })
   const isUp = level !== 'down'
   if (pinned && wasUp === !isUp) {
@@ -26,6 +37,6 @@ balancer.on('change', () => {
     agent.record(isUp ? 'region-up' : 'region-down', `${region} is ${state}`, { region })
   }
   if (isUp || wasUp) wasUp = isUp
-})
+}
 
-await agent.listen(async () => ({ ...(await balancer.status()), problems: await bird.problems() }))
+await agent.serve(async () => ({ ...(await balancer.status()), problems: await bird.problems() }))

@@ -59,4 +59,4 @@ await listenDns('0.0.0.0', ports.dns, (message, transport, source) => {
   const resolverSite = book.locate(source).site ?? site
   return answerMessage(message, transport, { ...zone, state: router.state, resolverSite, point: Math.random() })
 })
-await agent.listen(() => router.status())
+await agent.serve(() => router.status())

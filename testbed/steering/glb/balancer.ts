@@ -34,7 +34,7 @@ export class LoadBalancer extends EventEmitter<{ change: [] }> {
     super()
     const { origins, topology, settings, site } = agent.config
     const [all, hasFeed] = [siteKeys(origins.hosts), origins.healthUrl === null]
-    const checked = pinned && !hasFeed ? [pinned] : all
+    const checked = pinned ? [pinned] : all
     const observers = new Map<Region, (failure: string | null) => void>()
     this.#agent = agent.on('change', () => this.#update())
     this.#pinned = pinned

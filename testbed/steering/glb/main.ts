@@ -4,4 +4,4 @@ import { LoadBalancer } from './balancer.ts'
 
 const agent = await createAgent('glb')
 const balancer = new LoadBalancer(agent)
-await agent.listen(() => balancer.status())
+await agent.serve(() => balancer.status())

@@ -61,4 +61,4 @@ for (const port of instances) {
 }
 await onceStarted(expireCaches)
 agent.control.post('/expire', expireCaches)
-await agent.listen(async () => ({ routes: Object.fromEntries(await Promise.all(origins.dataSets.map(routeOf))) }))
+await agent.serve(async () => ({ routes: Object.fromEntries(await Promise.all(origins.dataSets.map(routeOf))) }))

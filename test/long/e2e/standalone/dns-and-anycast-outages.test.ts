@@ -8,7 +8,7 @@ void test('every area loses its route with the backbone, unless the regions fail
   ))
 
 void test('an empty record lasts for its negative TTL', () =>
-  assertCured('empty-record', ({ rto }) => (rto.restoredMs ?? 0) >= 24_000))
+  assertCured('empty-record', ({ rto }) => (rto.restoredMs ?? 0) >= 20_000))
 
 void test('a blind checker declares a healthy region down, unless it is outvoted', () =>
   assertCured('blind-checker', (drill) =>

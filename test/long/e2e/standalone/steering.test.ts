@@ -50,7 +50,7 @@ for (const steering of [{ mode: 'glb' }, { mode: 'dns', ttl: '1s' }])
     const { drill, steps } = journalShape.parse(
       JSON.parse(await run('run', runbookFile, '--json', '--out', folder.path)),
     )
-    const lines = (await readFile(join(folder.path, drill, 'operations.ndjson'), 'utf8')).trim().split('\n')
+    const lines = (await readFile(join(folder.path, drill, 'ops.ndjson'), 'utf8')).trim().split('\n')
     const operations = lines.map((line) => operation.parse(JSON.parse(line)))
     for (const [index, percent] of percents.entries()) {
       const { fromNs, toNs } = steps[3 * index + 2]!
