@@ -18,4 +18,4 @@ method:
   - heal: first
   - wait-for: { event: resynced }
   - wait-for: { event: steady, within: 60s }
-  - hold: 3s
+  - hold: 4s

@@ -14,4 +14,4 @@ method:
   - heal: crash
   - wait-for: { event: resynced }
   - wait-for: { event: steady }
-  - hold: 3s
+  - hold: 4s

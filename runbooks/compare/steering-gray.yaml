@@ -12,4 +12,4 @@ method:
   - heal: outage
   - wait-for: { event: resynced, within: 180s }
   - wait-for: { event: steady, within: 60s }
-  - hold: 3s
+  - hold: 4s

@@ -10,8 +10,14 @@ import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
 
-const defaultsWith = (cacheMs: number): RunbookDefaults => ({
-  objectives: { rto: 8000 + cacheMs, 'rto-first-write': 3000 + cacheMs, rpo: 0, 'failback-failed': 0 },
+const defaultsWith = (cacheMs: number, movesRoute: boolean): RunbookDefaults => ({
+  // If a failback stops a region's app, its anycast route moves, which resets connections.
+  objectives: {
+    rto: 8000 + cacheMs,
+    'rto-first-write': 3000 + cacheMs,
+    rpo: 0,
+    ...(!movesRoute && { 'failback-failed': 0 }),
+  },
   'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 },
   within: {
     suspected: 30_000,
@@ -57,6 +63,9 @@ export function describeReference(topology: ReferenceTopology): StackDescription
     hasEpochs: true,
     routesWrites: steeringOf(topology)['health-check'].url === undefined,
     commands: ['switchover', 'failover', 'failback'],
-    defaults: defaultsWith(cacheLifetimeMs(topology)),
+    defaults: defaultsWith(
+      cacheLifetimeMs(topology),
+      steeringOf(topology).mode === 'anycast' && ['pilot-light', 'cold-standby'].includes(topology.pattern),
+    ),
   }
 }

@@ -153,3 +153,13 @@ void test('a drain ends with the last response from the region, unless a client 
   const stayed = changeOf({ isDrain: true, events, movesMs: ({ group }) => (group === 3 ? Infinity : 0) })
   assert.equal(stayed.lastRequest?.status, 'not recovered')
 })
+
+void test('the restart of a crashed process does not extend a recovery that was complete before it', () => {
+  const recovery = (scenario: Scenario) => {
+    const record = steeredRecord({ steering: 'anycast', movesMs: () => 600, ...scenario })
+    const faults = record.faults.map((each) => ({ ...each, momentary: true }))
+    return changeIn({ ...record, faults }).recovery[0]?.all
+  }
+  assertBounds(recovery({ override: (_, ms) => ms > 46_000 && ms < 46_500 && { outcome: 'unknown' } }), 600)
+  assertBounds(recovery({ healMs: 100, override: (_, ms) => ms > 0 && ms < 5000 && { outcome: 'unknown' } }), 5000)
+})

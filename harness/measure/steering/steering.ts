@@ -9,6 +9,7 @@ import { missingIn } from '../history/collection.ts'
 import { failuresIn, isBadOperation, outcomeTimeMs, sinceMs, type ClientOperation } from '../history/operations.ts'
 import { faultSpans, type Cause } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
+import { windowMs } from '../incidents/service.ts'
 import { coveredMs } from '../span.ts'
 import { observeClients, type Observation } from './clients.ts'
 import { predictUniform, summarize, unknownTime } from './curve.ts'
@@ -22,8 +23,12 @@ type AnswerChanges = Readonly<Record<'reads' | 'writes', SteeringTime | null>>
 
 function observeFault({ record, causes, load, operations, thresholds: { p99Ms } }: Context, cause: Cause): Observation {
   const fromMs = cause.t0Ms
+  // A crash can be healed before its effects are over, so its heal ends the observation only after a quiet window.
+  const isQuietAt = (ms: number): boolean =>
+    ms - windowMs > fromMs &&
+    !operations.some((each) => each.doneMs > ms - windowMs && each.intendedMs < ms && isBadOperation(each, p99Ms))
   const own = faultSpans(record).filter(
-    (each) => !each.fault.momentary && each.fromMs >= fromMs && each.fromMs <= cause.lastMs,
+    (each) => each.fromMs >= fromMs && each.fromMs <= cause.lastMs && (!each.fault.momentary || isQuietAt(each.toMs)),
   )
   const next = causes.find(({ kind, t0Ms }) => t0Ms > fromMs && (kind === 'fault' || kind === 'outside'))
   const toMs = Math.min(next?.t0Ms ?? load.toMs, ...own.map((each) => each.toMs))

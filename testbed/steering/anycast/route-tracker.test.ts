@@ -18,7 +18,7 @@ function track() {
     return tracker.update()
   }
   assert.deepEqual(change('vx1-a'), { from: null, to: a, brokenConnections: 0 })
-  return change
+  return Object.assign(change, { tracker })
 }
 
 test('only established connections to the service address count as broken', () => {
@@ -33,4 +33,11 @@ test('a connection counts once, across a deletion, an addition and a later move'
   assert.deepEqual(change(null, socket(1)), { from: a, to: null, brokenConnections: 1 })
   assert.deepEqual(change('vx2-b', socket(1), socket(2)), { from: null, to: b, brokenConnections: 0 })
   assert.deepEqual(change('vx3-c', socket(1), socket(2), socket(3)), { from: b, to: c, brokenConnections: 2 })
+})
+
+test('a broken connection is outstanding until the client closes it', () => {
+  const change = track()
+  change('vx2-b', socket(1), socket(2))
+  change('vx2-b', socket(2), socket(3))
+  assert.equal(change.tracker.countStillOpen(), 1)
 })

@@ -25,16 +25,27 @@ export class RouteTracker {
 
   /** Returns null if the route is unchanged. Call it within a round trip of a change, before the first reset arrives. */
   update(): RouteMove | null {
-    const rows = (table: 'route' | 'tcp'): string[][] =>
-      Array.from(this.#read(table).split('\n'), (line) => line.trim().split(/\s+/))
-    const device = rows('route').find((row) => row[1] === addressInHex)?.[0]
+    const device = this.#rows('route').find((row) => row[1] === addressInHex)?.[0]
     const from = this.nextHop
     this.nextHop = this.#peers.find((peer) => tunnelName(peer) === device)
     if (this.nextHop === from) return null
-    const sockets = rows('tcp').filter((row) => row[2]?.startsWith(addressInHex) && row[3] === tcpEstablished)
-    const inodes = new Set(sockets.map((row) => row[9]))
+    const inodes = this.#established()
     const brokenConnections = from === undefined ? 0 : inodes.difference(this.#counted).size
     if (from !== undefined) this.#counted = inodes
     return { from: from?.site ?? null, to: this.nextHop?.site ?? null, brokenConnections }
+  }
+
+  /** The broken connections that the client has not yet used or closed. Each will fail one request. */
+  countStillOpen(): number {
+    return this.#established().intersection(this.#counted).size
+  }
+
+  #established(): Set<string | undefined> {
+    const sockets = this.#rows('tcp').filter((row) => row[2]?.startsWith(addressInHex) && row[3] === tcpEstablished)
+    return new Set(sockets.map((row) => row[9]))
+  }
+
+  #rows(table: 'route' | 'tcp'): string[][] {
+    return Array.from(this.#read(table).split('\n'), (line) => line.trim().split(/\s+/))
   }
 }
