@@ -108,7 +108,7 @@ async function takePattern(browser: Browser, pattern: PatternName): Promise<void
     'load.rate=15/s',
     `objectives={ rpo: ${isCold(pattern) ? 5 : 0}s }`,
     'method[0].hold=10s',
-    'method[3].hold=8s',
+    'method[4].hold=5s',
   ]
   // A warm standby is shown with its climb to full size.
   const isWarm = pattern === 'warm-standby'

@@ -17,7 +17,7 @@ void test('rejects an invalid traffic step or target with one error', () => {
     [/one of a, b, c, found "x"/, 'drain: x'],
     [/one of a, b, c, found "na"/, 'shift-traffic: { from: a, percent: 5, to: na }'],
     [/from a to itself/, 'shift-traffic: { from: a, percent: 5, to: a }'],
-    [/b has been evacuated/, 'drain: region b', 'shift-traffic: { from: a, percent: 5, to: b }'],
+    [/b has been evacuated/, 'drain: b', 'shift-traffic: { from: a, percent: 5, to: b }'],
     [/percent.*100/, 'shift-traffic: { from: a, percent: 101 }'],
     [/draining c would leave no region/, 'drain: a', 'drain: b', 'drain: c'],
     [/steering/, 'fault: { id: f, kind: health-check-blind, target: router.a }'],

@@ -10,10 +10,9 @@ export const trafficKinds = ['shift-traffic', 'drain', 'undrain'] as const
 export const trafficRegion = z
   .string()
   .regex(
-    anyOf(`(?:region )?${siteNamePattern}`, rolePatterns.region),
+    anyOf(siteNamePattern, rolePatterns.region),
     `expected a role such as "region of primary", or ${regionNameRule}`,
   )
-  .overwrite((text) => text.replace(/^region (?!of )/, ''))
 
 export const shiftSpec = z.strictObject({
   from: trafficRegion.describe('The region to move traffic from, such as `a` or `region of primary`.'),

@@ -82,7 +82,10 @@ export class AnycastRig implements AsyncDisposable {
 
   /** Null while the agent is starting. */
   status(agent: string): Promise<AgentStatus | null> {
-    return this.#call('GET', `${agent}:${ports.steering}/status`).then(agentStatus.parse, () => null)
+    return this.#call('GET', `${agent}:${ports.steering}/status`).then(
+      (body) => agentStatus.parse(body),
+      () => null,
+    )
   }
 
   async events(agent: string): Promise<readonly TimelineEvent[]> {

@@ -9,7 +9,7 @@ export const shortDrill: readonly string[] = [
   'steady-state-hypothesis.p99=<= 2s',
   'objectives={ rpo: 0s }',
   'method[0].hold=5s',
-  'method[3].hold=8s',
+  'method[4].hold=5s',
 ]
 
 /** Makes step `index` cut the region off instead of powering it down, which saves the 20 s that its restart takes. */

@@ -84,7 +84,7 @@ export class HealthMonitor extends EventEmitter<{ change: [] }> {
     this.#writeRegions = new Map(hasFeed ? origins.dataSets.map(({ name, home }) => [name, home]) : [])
     const watch = source ?? (hasFeed ? subscribe : poll)
     for (const region of regions)
-      void watch(agent, region, (failure, readiness) =>
+      watch(agent, region, (failure, readiness) =>
         agent.isFailing('blind')
           ? this.#observe(region, 'the health checker is blind')
           : this.#observe(region, failure, readiness),

@@ -43,8 +43,8 @@ export interface RestoreMeasurement {
 
 /** Loads `region-loss` without its failback, and with timeouts long enough for large restores. */
 async function regionLoss(): Promise<LoadedRunbook> {
-  const waits = ['method[2].wait-for.within=1h', 'method[5].wait-for.within=1h']
-  const set = ['objectives={ rpo: 5s }', 'load.rate=20/s', 'method[0].hold=5s', 'method[3].hold=10s', ...waits]
+  const waits = [2, 3, 6].map((index) => `method[${index}].wait-for.within=1h`)
+  const set = ['objectives={ rpo: 5s }', 'load.rate=20/s', 'method[0].hold=5s', 'method[4].hold=10s', ...waits]
   const loaded = await loadRunbook('region-loss', { topology: restoreTopology, set, canApprove: false })
   const { method } = loaded.runbook
   const failback = method.findIndex(({ action }) => action !== undefined)

@@ -4,7 +4,7 @@ import type { DrillOptions } from '#harness/drill/run-drill.ts'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { type DataSetMetrics, type Journal, countUnsuccessfulRequests } from '#protocol/journal.ts'
 import { isCold } from '#protocol/reference/patterns/patterns.ts'
-import type { Runbook, Step } from '#protocol/runbook.ts'
+import type { Runbook } from '#protocol/runbook.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { unknownReason } from '#harness/report/format-metrics.ts'
 import { readJournal } from '#harness/report/past-drill.ts'
@@ -38,7 +38,6 @@ const lossy = { rpo: '5s', firstHold: '10s', serviceBack: 'write-acked', outageH
 export async function loadRegionLossRunbook(pattern: ComparedName, rate: number): Promise<LoadedRunbook> {
   const name = `region-loss-${pattern}`
   if (pattern === multiWriter) {
-    // Without a failover, the runbook already waits until service is back.
     const set = [`topology.stack=${pattern}`, 'objectives={ rpo: 0s }', `load.rate=${rate}/s`]
     return { ...(await loadRunbook('region-loss', { set, canApprove: false })), name }
   }
@@ -52,14 +51,10 @@ export async function loadRegionLossRunbook(pattern: ComparedName, rate: number)
     `load.rate=${rate}/s`,
     `method[0].hold=${firstHold}`,
     ...(isCold(pattern) ? ['method[2].wait-for.within=120s'] : []),
-    `method[3].hold=${outageHold}`,
+    `method[3].wait-for.event=${serviceBack}`,
+    `method[4].hold=${outageHold}`,
   )
-  // A failover may be complete long before service is back.
-  const untilBack: Step = { 'wait-for': { event: serviceBack, within: 60_000 } }
-  const method = loaded.runbook.method.flatMap((step) =>
-    step['wait-for']?.event === 'failover-complete' ? [step, untilBack] : [step],
-  )
-  return { ...loaded, name, runbook: { ...loaded.runbook, method } }
+  return { ...loaded, name }
 }
 
 /**

@@ -14,7 +14,7 @@ import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/r
 const settings = [
   ...shortDrill,
   // Wait for the steady state instead of a fixed time, because a slow machine recovers late.
-  'method[7]={ wait-for: { event: steady, within: 60s } }',
+  'method[8]={ wait-for: { event: steady, within: 60s } }',
 ].flatMap((each) => ['--set', each])
 
 before(async () => {

@@ -96,7 +96,7 @@ export class DnsRouter {
     const { origins, settings } = this.#agent.config
     const peers = [...this.#peers.values()]
     const voters = [own, ...peers.filter(({ expiresMs }) => settings.quorum && expiresMs > own.sentMs)]
-    const votes = voters.flatMap((each) => each.vote ?? [])
+    const votes = voters.map(({ vote }) => vote).filter((vote) => vote != null)
     const health = countVotes(origins, votes)
     const latencies = Object.fromEntries([own, ...peers].map((each) => [each.from, each.latencies]))
     this.#state = { health, latencies, traffic: own.traffic }

@@ -60,5 +60,5 @@ for (const port of instances) {
   supervise('unbound', ['unbound-checkconf', file], ['unbound', '-d', '-p', '-c', file])
 }
 await onceStarted(expireCaches)
-agent.control.post('/expire', expireCaches)
+agent.control.post('/expire', () => expireCaches())
 await agent.serve(async () => ({ routes: Object.fromEntries(await Promise.all(origins.dataSets.map(routeOf))) }))
