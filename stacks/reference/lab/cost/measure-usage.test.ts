@@ -65,8 +65,8 @@ void test('usage is summed over running containers, and dormant disks are listed
   assert.deepEqual(standby, {
     region: 'b',
     isHome: false,
-    processorSecondsPerHour: 8 * 360,
-    memoryBytes: 8 * 5,
+    processorSecondsPerHour: 7 * 360,
+    memoryBytes: 7 * 5,
     toRegionsBytesPerHour: 2 * link,
     toClientsBytesPerHour: 3 * link,
     diskBytes: 2 * 2048,
