@@ -6,6 +6,8 @@ import { preparedStatement, QueryTimeout, type Session } from '#runtime/postgres
 import type { GateCommands, PostgresSnapshot } from './core/gate-commands.ts'
 
 const answerTimeoutMs = 1000
+/** A read can prune a page, and WAL after the drain's LSN costs a rewind, so a drain waits this long for readers. */
+const readerGraceMs = 50
 
 const pollStatement = preparedStatement(`
 SELECT pg_is_in_recovery() AS standby, pg_last_wal_replay_lsn()::text AS replayed, current.epoch::text, current.region, firedrill.confirming_epoch()::text AS confirming
@@ -14,11 +16,14 @@ FROM (VALUES (1)) AS one LEFT JOIN (SELECT epoch, region FROM firedrill.epoch OR
 const probeStatements = 'UPDATE firedrill.probe SET probed_at = clock_timestamp(); COMMIT'
 
 // Counts active sessions of the app and the gate. A session waiting for synchronous replication writes no more WAL.
+// Unless $1 is true, it omits the app's readers: transactions that have neither written nor called begin_write().
 const busyStatement = `
 SELECT count(*) FILTER (WHERE wait_event IS DISTINCT FROM 'SyncRep')::integer AS busy,
   count(*) FILTER (WHERE wait_event = 'SyncRep' AND usename = 'app')::integer AS committing,
   string_agg(application_name || ' ' || state, ', ') FILTER (WHERE wait_event IS DISTINCT FROM 'SyncRep') AS who
-FROM pg_stat_activity WHERE usename IN ('app', 'firedrill') AND pid <> pg_backend_pid() AND state <> 'idle'`
+FROM pg_stat_activity WHERE usename IN ('app', 'firedrill') AND pid <> pg_backend_pid() AND state <> 'idle'
+  AND ($1 OR usename <> 'app' OR backend_xid IS NOT NULL
+    OR pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = 1718186597 AND objid = 2))`
 
 // Flushes all WAL written so far, including uncommitted records, so that nothing lies beyond the LSN that a drain returns.
 const flushStatement = "SELECT pg_logical_emit_message(false, 'firedrill', 'drained', true)::text AS lsn"
@@ -69,9 +74,10 @@ export class PostgresWatch implements Commands {
 
   async settle(deadlineMs: number): Promise<string> {
     await (await this.#lockSession.get()).query('SELECT firedrill.hold_writes()', [], answerTimeoutMs)
+    const readersUntilMs = performance.now() + readerGraceMs
     for (;;) {
       const session = await this.#monitor.get()
-      const { rows } = await session.query(busyStatement, [], answerTimeoutMs)
+      const { rows } = await session.query(busyStatement, [performance.now() < readersUntilMs], answerTimeoutMs)
       if (rows[0]?.['busy'] === 0) {
         this.committing = Number(rows[0]['committing'])
         const flushed = await session.query(flushStatement, [], answerTimeoutMs)

@@ -42,6 +42,8 @@ DECLARE
   own text := current_setting('firedrill.region');
   confirming bigint := firedrill.confirming_epoch();
 BEGIN
+  -- A drain waits for the holders of this lock. It is taken first, so that a writer is either awaited or refused below.
+  PERFORM pg_advisory_xact_lock_shared(1718186597, 2);
   -- Lock and unlock in one expression, so that the statement cannot be cancelled in between.
   IF NOT (pg_try_advisory_lock_shared(1718186597, 1) AND pg_advisory_unlock_shared(1718186597, 1)) THEN
     RAISE EXCEPTION 'writes are being handed over' USING ERRCODE = 'read_only_sql_transaction';

@@ -12,13 +12,7 @@ import { openPools, type Pools } from '#services/shop/pools.ts'
 import { createShop, warmUpSql } from '#services/shop/shop.ts'
 import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { PostgresContainer, RedisContainer } from '../rigs/bus-rig.ts'
-import {
-  createOtherGate,
-  forwardedWrites,
-  missingOrderId,
-  forwardedReads,
-  unavailableOrderId,
-} from '../rigs/other-gate.ts'
+import * as peer from '../rigs/other-gate.ts'
 import { eventually } from '../rigs/rig.ts'
 
 const token = 'c'.repeat(32)
@@ -39,7 +33,7 @@ describe('the order service behind its gate', () => {
   before(async () => {
     ;[postgres, redis] = await Promise.all([PostgresContainer.run(), RedisContainer.run()])
     await postgres.startVoter()
-    otherGate = createOtherGate(body)
+    otherGate = peer.createOtherGate(body)
     await otherGate.listen({ host: '127.0.0.1', port: 0 })
     pools = openPools(postgres.database, warmUpSql)
     shop = createShop(pools)
@@ -277,16 +271,11 @@ describe('the order service behind its gate', () => {
   })
 
   test('a drain returns an LSN that covers in-flight writes, then forwards new writes', async () => {
-    forwardedWrites.length = 0
+    peer.forwardedWrites.length = 0
     await postgres.stopVoter()
     const inFlight = post()
     await eventually('a session in the commit', async () => (await postgres.waiting()).length > 0)
-    const drained = await control('POST', '/drain', {
-      dataSet: 'orders',
-      epoch: epoch + 1,
-      forwardTo: 'b',
-      holdMs: 5000,
-    })
+    const drained = await drain(b)
     assert.equal(drained.statusCode, 200)
     assert.equal(drained.json().inFlight, 1)
     const [row] = await postgres.sql(
@@ -295,8 +284,8 @@ describe('the order service behind its gate', () => {
     assert.equal(row?.['covers'], true)
     const held = await post('a-held-write')
     assert.deepEqual([held.statusCode, held.json().region], [201, 'b'])
-    assert.equal(forwardedWrites.length, 2, 'the refused first attempt was retried')
-    assert.equal(forwardedWrites[0]?.key, 'a-held-write')
+    assert.equal(peer.forwardedWrites.length, 2, 'the refused first attempt was retried')
+    assert.equal(peer.forwardedWrites[0]?.key, 'a-held-write')
     await postgres.startVoter()
     assert.equal((await inFlight).statusCode, 201)
     await control('DELETE', '/drain')
@@ -308,12 +297,12 @@ describe('the order service behind its gate', () => {
     assert.equal((await drain(b)).statusCode, 200)
     const transactions = async () => (await postgres.sql('SELECT pg_current_snapshot()::text AS seen'))[0]?.['seen']
     const before = await transactions()
-    forwardedReads.length = 0
+    peer.forwardedReads.length = 0
     assert.equal((await get('/readyz')).statusCode, 503)
     const read = await get(`/orders/${id}`)
     assert.deepEqual([read.statusCode, read.headers['x-firedrill-source'], read.json().region], [200, 'forwarded', 'b'])
-    assert.deepEqual(forwardedReads, ['1'])
-    assert.equal((await get(`/orders/${missingOrderId}`)).statusCode, 404)
+    assert.deepEqual(peer.forwardedReads, ['1'])
+    assert.equal((await get(`/orders/${peer.missingOrderId}`)).statusCode, 404)
     assert.equal((await get(`/orders/${id}`, { 'x-firedrill-forwarded': '1' })).headers['x-firedrill-source'], 'app')
     // Wait longer than the interval between probe commits.
     for (let polls = 0; polls < 60; polls += 1) {
@@ -325,8 +314,19 @@ describe('the order service behind its gate', () => {
     await eventually('a probe commit', async () => (await transactions()) !== before)
   })
 
+  test('an open transaction blocks a drain only if it has begun to write, which it cannot do afterwards', async (t) => {
+    const session = await postgres.open('report', 'app')
+    t.after(() => session.close())
+    await session.query('BEGIN; SELECT firedrill.begin_write()')
+    assert.match((await drain(b)).body, /sessions still active: .*report/)
+    await session.query('ROLLBACK; BEGIN; SELECT count(*) FROM orders')
+    assert.equal((await drain(b)).statusCode, 200)
+    await assert.rejects(session.query('SELECT firedrill.begin_write()'), /writes are being handed over/)
+    await control('DELETE', '/drain')
+  })
+
   test('a drain forwards queued writes instead of waiting for them', async () => {
-    forwardedWrites.length = 1
+    peer.forwardedWrites.length = 1
     await postgres.stopVoter()
     const full = new AbortController()
     // Retry, because on a busy machine a write can time out before all 40 sessions are open.
@@ -356,7 +356,7 @@ describe('the order service behind its gate', () => {
   })
 
   test('a later epoch in another region ends the drain and receives the delayed writes', async () => {
-    forwardedWrites.length = 1
+    peer.forwardedWrites.length = 1
     await drain(a)
     const held = post()
     epoch += 1
@@ -389,9 +389,9 @@ describe('the order service behind its gate', () => {
     await publish(b)
     const found = await get(`/orders/${id}`)
     assert.deepEqual([found.statusCode, found.headers['x-firedrill-source']], [200, 'forwarded'])
-    assert.equal((await get(`/orders/${missingOrderId}`)).statusCode, 404)
+    assert.equal((await get(`/orders/${peer.missingOrderId}`)).statusCode, 404)
     assert.equal((await get(`/orders/${id}`, { 'x-firedrill-forwarded': '1' })).statusCode, 404)
-    assert.equal((await get(`/orders/${unavailableOrderId}`)).statusCode, 503)
+    assert.equal((await get(`/orders/${peer.unavailableOrderId}`)).statusCode, 503)
     // A standby may not know yet that a user has come back.
     const back = randomUUID()
     await postgres.sql(`INSERT INTO firedrill.homes VALUES ('Back', 1, 'stock', 'away');
@@ -475,7 +475,7 @@ describe('the order service behind its gate', () => {
   // This test must be last, because it does not restart Postgres.
   test('without Postgres, forwards reads to other regions and writes to the next write region', async () => {
     const { id } = (await post()).json()
-    forwardedWrites.length = 1
+    peer.forwardedWrites.length = 1
     await postgres.kill()
     const held = post()
     epoch += 1
