@@ -263,6 +263,7 @@ services:
     labels: { <<: *labels, firedrill.site: a, firedrill.service: etcd, failover_role: quorum-member }
     cpu_shares: 4096
     extra_hosts: *hosts-a
+    dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:05'
     networks:
       site-a: { ipv4_address: '198.18.0.5' }
@@ -279,6 +280,7 @@ services:
     labels: { <<: *labels, firedrill.site: a, firedrill.service: postgres, failover_role: primary }
     cpu_shares: 4096
     extra_hosts: *hosts-a
+    dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:02'
     networks:
       site-a: { ipv4_address: '198.18.0.2' }
@@ -291,6 +293,7 @@ services:
     labels: { <<: *labels, firedrill.site: a, firedrill.service: controller, failover_role: arbiter }
     cpu_shares: 4096
     extra_hosts: *hosts-a
+    dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:06'
     networks:
       site-a: { ipv4_address: '198.18.0.6' }
@@ -302,6 +305,7 @@ services:
     labels: { <<: *labels, firedrill.site: a, firedrill.service: redis, failover_role: primary }
     cpu_shares: 2048
     extra_hosts: *hosts-a
+    dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:03'
     networks:
       site-a: { ipv4_address: '198.18.0.3' }
@@ -322,6 +326,7 @@ services:
     labels: { <<: *labels, firedrill.site: a, firedrill.service: app, failover_role: primary }
     cpu_shares: 2048
     extra_hosts: *hosts-a
+    dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:01'
     networks:
       site-a: { ipv4_address: '198.18.0.1' }
@@ -333,6 +338,7 @@ services:
     labels: { <<: *labels, firedrill.site: a, firedrill.service: gate, failover_role: primary }
     cpu_shares: 8192
     extra_hosts: *hosts-a
+    dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:09'
     networks:
       site-a: { ipv4_address: '198.18.0.9' }
@@ -345,6 +351,7 @@ services:
     labels: { <<: *labels, firedrill.site: a, firedrill.service: bridge, failover_role: primary }
     cpu_shares: 512
     extra_hosts: *hosts-a
+    dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:07'
     networks:
       site-a: { ipv4_address: '198.18.0.7' }
@@ -357,6 +364,7 @@ services:
     labels: { <<: *labels, firedrill.site: a, firedrill.service: kafka, failover_role: primary }
     cpu_shares: 512
     extra_hosts: *hosts-a
+    dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:04'
     networks:
       site-a: { ipv4_address: '198.18.0.4' }
@@ -374,6 +382,7 @@ services:
     labels: { <<: *labels, firedrill.site: b, firedrill.service: etcd, failover_role: quorum-member }
     cpu_shares: 4096
     extra_hosts: *hosts-b
+    dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:15'
     networks:
       site-b: { ipv4_address: '198.18.1.21' }
@@ -390,6 +399,7 @@ services:
     labels: { <<: *labels, firedrill.site: b, firedrill.service: postgres, failover_role: standby }
     cpu_shares: 4096
     extra_hosts: *hosts-b
+    dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:12'
     networks:
       site-b: { ipv4_address: '198.18.1.18' }
@@ -402,6 +412,7 @@ services:
     labels: { <<: *labels, firedrill.site: b, firedrill.service: controller, failover_role: arbiter }
     cpu_shares: 4096
     extra_hosts: *hosts-b
+    dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:16'
     networks:
       site-b: { ipv4_address: '198.18.1.22' }
@@ -413,6 +424,7 @@ services:
     labels: { <<: *labels, firedrill.site: b, firedrill.service: redis, failover_role: standby }
     cpu_shares: 2048
     extra_hosts: *hosts-b
+    dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:13'
     networks:
       site-b: { ipv4_address: '198.18.1.19' }
@@ -433,6 +445,7 @@ services:
     labels: { <<: *labels, firedrill.site: b, firedrill.service: app, failover_role: standby }
     cpu_shares: 2048
     extra_hosts: *hosts-b
+    dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:11'
     networks:
       site-b: { ipv4_address: '198.18.1.17' }
@@ -444,6 +457,7 @@ services:
     labels: { <<: *labels, firedrill.site: b, firedrill.service: gate, failover_role: standby }
     cpu_shares: 8192
     extra_hosts: *hosts-b
+    dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:19'
     networks:
       site-b: { ipv4_address: '198.18.1.25' }
@@ -456,6 +470,7 @@ services:
     labels: { <<: *labels, firedrill.site: b, firedrill.service: bridge, failover_role: standby }
     cpu_shares: 512
     extra_hosts: *hosts-b
+    dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:17'
     networks:
       site-b: { ipv4_address: '198.18.1.23' }
@@ -468,6 +483,7 @@ services:
     labels: { <<: *labels, firedrill.site: b, firedrill.service: kafka, failover_role: standby }
     cpu_shares: 512
     extra_hosts: *hosts-b
+    dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:14'
     networks:
       site-b: { ipv4_address: '198.18.1.20' }
@@ -485,6 +501,7 @@ services:
     labels: { <<: *labels, firedrill.site: c, firedrill.service: etcd, failover_role: quorum-member }
     cpu_shares: 4096
     extra_hosts: *hosts-c
+    dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:25'
     networks:
       site-c: { ipv4_address: '198.18.2.37' }
@@ -501,6 +518,7 @@ services:
     labels: { <<: *labels, firedrill.site: c, firedrill.service: postgres, failover_role: standby }
     cpu_shares: 4096
     extra_hosts: *hosts-c
+    dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:22'
     networks:
       site-c: { ipv4_address: '198.18.2.34' }
@@ -513,6 +531,7 @@ services:
     labels: { <<: *labels, firedrill.site: c, firedrill.service: controller, failover_role: arbiter }
     cpu_shares: 4096
     extra_hosts: *hosts-c
+    dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:26'
     networks:
       site-c: { ipv4_address: '198.18.2.38' }
@@ -524,6 +543,7 @@ services:
     labels: { <<: *labels, firedrill.site: c, firedrill.service: redis, failover_role: standby }
     cpu_shares: 2048
     extra_hosts: *hosts-c
+    dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:23'
     networks:
       site-c: { ipv4_address: '198.18.2.35' }
@@ -544,6 +564,7 @@ services:
     labels: { <<: *labels, firedrill.site: c, firedrill.service: app, failover_role: standby }
     cpu_shares: 2048
     extra_hosts: *hosts-c
+    dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:21'
     networks:
       site-c: { ipv4_address: '198.18.2.33' }
@@ -555,6 +576,7 @@ services:
     labels: { <<: *labels, firedrill.site: c, firedrill.service: gate, failover_role: standby }
     cpu_shares: 8192
     extra_hosts: *hosts-c
+    dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:29'
     networks:
       site-c: { ipv4_address: '198.18.2.41' }
@@ -567,6 +589,7 @@ services:
     labels: { <<: *labels, firedrill.site: c, firedrill.service: bridge, failover_role: standby }
     cpu_shares: 512
     extra_hosts: *hosts-c
+    dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:27'
     networks:
       site-c: { ipv4_address: '198.18.2.39' }
@@ -579,6 +602,7 @@ services:
     labels: { <<: *labels, firedrill.site: c, firedrill.service: kafka, failover_role: standby }
     cpu_shares: 512
     extra_hosts: *hosts-c
+    dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:24'
     networks:
       site-c: { ipv4_address: '198.18.2.36' }
@@ -593,6 +617,7 @@ services:
     labels: { <<: *labels, firedrill.site: na, firedrill.service: client, failover_role: client }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     extra_hosts: *hosts-na
+    dns: [ '198.18.3.63' ]
     mac_address: '02:fd:00:00:00:31'
     networks:
       site-na: { ipv4_address: '198.18.3.49' }
@@ -606,6 +631,7 @@ services:
     labels: { <<: *labels, firedrill.site: eu, firedrill.service: client, failover_role: client }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     extra_hosts: *hosts-eu
+    dns: [ '198.18.4.79' ]
     mac_address: '02:fd:00:00:00:41'
     networks:
       site-eu: { ipv4_address: '198.18.4.65' }
@@ -619,6 +645,7 @@ services:
     labels: { <<: *labels, firedrill.site: ap, firedrill.service: client, failover_role: client }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     extra_hosts: *hosts-ap
+    dns: [ '198.18.5.95' ]
     mac_address: '02:fd:00:00:00:51'
     networks:
       site-ap: { ipv4_address: '198.18.5.81' }
@@ -631,6 +658,7 @@ services:
     labels: { <<: *labels, firedrill.site: na, firedrill.service: glb, failover_role: steering }
     cpu_shares: 4096
     extra_hosts: *hosts-na
+    dns: [ '198.18.3.63' ]
     mac_address: '02:fd:00:00:00:3d'
     networks:
       site-na: { ipv4_address: '198.18.3.61' }
@@ -644,6 +672,7 @@ services:
     labels: { <<: *labels, firedrill.site: eu, firedrill.service: glb, failover_role: steering }
     cpu_shares: 4096
     extra_hosts: *hosts-eu
+    dns: [ '198.18.4.79' ]
     mac_address: '02:fd:00:00:00:4d'
     networks:
       site-eu: { ipv4_address: '198.18.4.77' }
@@ -657,6 +686,7 @@ services:
     labels: { <<: *labels, firedrill.site: ap, firedrill.service: glb, failover_role: steering }
     cpu_shares: 4096
     extra_hosts: *hosts-ap
+    dns: [ '198.18.5.95' ]
     mac_address: '02:fd:00:00:00:5d'
     networks:
       site-ap: { ipv4_address: '198.18.5.93' }

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { toPrintable } from '#protocol/names.ts'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { toLogEntry, toPrintable } from '#protocol/names.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { stateFolder } from '#world/host/checkout.ts'
@@ -17,7 +18,9 @@ interface ErrorDetails {
 /** Formats an error for the user. The stack trace of an internal error is saved in `folder`. */
 export function formatError(error: unknown, folder = stateFolder): string {
   const message = toPrintable(messageOf(error))
-  if (error instanceof UserError) return message
+  // Each of its lines is one problem, which editors locate by the file name at its start.
+  if (error instanceof RunbookInvalid) return message
+  if (error instanceof UserError) return toLogEntry(message)
   const line = message.trim().replaceAll(/\s*\n\s*/g, ' ')
   const { statusCode, reason, code, syscall } = error instanceof Error ? (error as ErrorDetails) : {}
   if (statusCode !== undefined && reason !== undefined) return `Docker error: ${line}; check docker info`

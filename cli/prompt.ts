@@ -1,4 +1,5 @@
 import { createInterface } from 'node:readline/promises'
+import { toLogEntry } from '#protocol/names.ts'
 
 export function canPrompt(): boolean {
   return process.stdin.isTTY && process.stderr.isTTY
@@ -10,7 +11,7 @@ export async function promptYesNo(question: string, signal: AbortSignal): Promis
   // In raw mode, Ctrl-C does not raise SIGINT.
   terminal.once('SIGINT', () => process.kill(process.pid, 'SIGINT'))
   try {
-    return /^y(es)?$/i.test((await terminal.question(`${question} [y/N] `, { signal })).trim())
+    return /^y(es)?$/i.test((await terminal.question(`${toLogEntry(question)} [y/N] `, { signal })).trim())
   } catch {
     signal.throwIfAborted()
     return false

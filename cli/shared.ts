@@ -1,7 +1,7 @@
 // Output, option parsing and signal handling shared by the commands.
 import { writeFile } from 'node:fs/promises'
 import { Option } from 'commander'
-import { toPrintable, worldNameOf } from '#protocol/names.ts'
+import { toLogEntry, toPrintable, worldNameOf } from '#protocol/names.ts'
 import { load } from '#protocol/runbook-load.ts'
 import { parseDuration } from '#protocol/values.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
@@ -9,7 +9,7 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 
 /** Prints a message on standard error, with control characters neutralized. Standard output is reserved for results. */
 export function printNotice(line: string): void {
-  process.stderr.write(`firedrill: ${toPrintable(line)}\n`)
+  process.stderr.write(`firedrill: ${toLogEntry(line)}\n`)
 }
 
 export function print(text: string): void {

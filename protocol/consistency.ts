@@ -1,5 +1,6 @@
 // The results of the consistency checkers. docs/reference/workloads.md defines each anomaly.
 import { z } from 'zod'
+import { entryName } from './names.ts'
 import type { SharedWorkloadName } from './workload.ts'
 
 export const lostUpdateKinds = ['concurrent-write-won', 'earlier-write-won', 'causal-order-violated'] as const
@@ -65,7 +66,7 @@ export const linearizability = z.object({
   isLinearizable: z.boolean().nullable(),
   reason: z.string(),
   /** The file with Porcupine's visualization, relative to the drill folder. */
-  visualization: z.string().nullable(),
+  visualization: entryName.nullable(),
 })
 export type Linearizability = z.infer<typeof linearizability>
 

@@ -1,5 +1,6 @@
 // The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
+import { entryName } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
 import { exportedTail } from './reference/agent.ts'
 import { areaName, regionName } from './sites.ts'
@@ -360,7 +361,7 @@ export const journal = z.object({
   objectives: z.array(objectiveResult),
   ...metrics,
   /** Results by data set; absent if there is only one. The top-level metrics describe the first. */
-  dataSets: z.record(z.string(), dataSetMetrics).optional(),
+  dataSets: z.record(entryName, dataSetMetrics).optional(),
   collection: z.record(areaName, areaCollection).default({}),
   stalls: z.array(stall).default([]),
   /** True after a `power-loss` fault: the host's page cache survives it, so a real power loss could lose more. */

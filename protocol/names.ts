@@ -25,6 +25,9 @@ export const worldName = z
     `expected a world name of 1 to ${maxWorldNameLength} lower-case letters, digits, dashes and underscores`,
   )
 
+/** A file or subfolder of a drill folder. It is safe in a path and in a relative link. */
+export const entryName = z.string().refine((name) => /^\w[\w.-]{0,99}$/.test(name), 'expected a name, not a path')
+
 const transliterations: Readonly<Record<string, string>> = {
   ß: 'ss',
   æ: 'ae',
@@ -95,9 +98,29 @@ function hasControl(text: string): boolean {
   return text.search(controls) >= 0
 }
 
-/** Escapes control characters other than newline and tab as `\u001b`, so that text is safe in terminals, logs and XML. */
+/**
+ * The first character of a CI command: `::name` after optional indentation (GitHub Actions), or `##[`, `##vso[` or
+ * `##teamcity[` anywhere in a line. `::1` is an IPv6 address.
+ */
+const ciCommands = /:(?=:(?!\d))(?<=^\s*:)|#(?=#\w*\[)/gm
+
+/**
+ * Escapes CI commands and control characters other than newline and tab as `\u001b`, so that text is safe in terminals,
+ * logs and XML. JSON keeps its value.
+ */
 export function toPrintable(text: string): string {
-  return text.toWellFormed().replaceAll(controls, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  const escape = (sign: string): string => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return text.toWellFormed().replaceAll(controls, escape).replaceAll(ciCommands, escape)
+}
+
+/** Like `toPrintable`, and marks continuation lines so that they cannot pass for firedrill's own. Idempotent. */
+export function toLogEntry(text: string): string {
+  return toPrintable(text.replaceAll(/\n(?! {2}\| )/g, '\n  | '))
+}
+
+/** Like `toPrintable`, for text that must stay on one line. */
+export function sanitizeLine(text: string): string {
+  return toPrintable(text.replaceAll(/[\n\r\t]+/g, ' '))
 }
 
 function safeText(maxLength: number): z.ZodString {

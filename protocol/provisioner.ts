@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { type Region, regionName } from './sites.ts'
 import { deviceFaultState } from './wan.ts'
+import { epochNumber } from './epoch-limits.ts'
 
 /** Each pattern in protocol/reference/patterns/ defines its standby size. A region is `full` until it is first resized. */
 const sizes = ['full', 'standby'] as const
@@ -13,7 +14,7 @@ const sizes = ['full', 'standby'] as const
 export const provisionRequest = z.strictObject({
   region: regionName,
   size: z.enum(sizes),
-  epoch: z.number().int().positive(),
+  epoch: epochNumber,
   /** How long to steer traffic away from the gate before stopping it. By default it is stopped immediately. */
   drainMs: z.number().nonnegative().optional(),
 })

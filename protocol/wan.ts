@@ -3,6 +3,7 @@
 import { z } from 'zod'
 import { linkClasses, regionName, siteName } from './sites.ts'
 import { bandwidthBps, delayMs, fraction, flapPhaseMs } from './values.ts'
+import { epochNumber } from './epoch-limits.ts'
 
 /** Settings of one directed link, for all traffic or one class. Absent fields stay as they are. */
 export const linkSetting = z.strictObject({
@@ -100,7 +101,7 @@ export type Counters = z.infer<typeof counters>
 /** POST /fence on a site's WAN address (bearer token `fence`): cut `site` off, and refuse lower epochs from now on. */
 export const fenceRequest = z.strictObject({
   site: regionName,
-  epoch: z.number().int().positive(),
+  epoch: epochNumber,
   dataSet: z.string(),
 })
 /** `fenced: false` with 409 if the epoch is below one already seen. POST /unfence has the same shape. */

@@ -105,6 +105,7 @@ export async function sendHttpRequest(
   connections: Dispatcher,
   { method, authority, path, token, headers, body }: HttpRequest,
   timeoutMs: number,
+  maxBodyBytes = Number.POSITIVE_INFINITY,
 ): Promise<HttpResponse> {
   const request = {
     origin: `http://${authority}`,
@@ -119,7 +120,7 @@ export async function sendHttpRequest(
     body: body === undefined ? null : JSON.stringify(body),
     timeoutMs,
   }
-  const outcome = await attemptRequest(connections, request, Number.POSITIVE_INFINITY)
+  const outcome = await attemptRequest(connections, request, maxBodyBytes)
   if (outcome.status === null || outcome.body === null)
     throw outcome.cause ?? new Error(`no response within ${timeoutMs} ms`)
   return { status: outcome.status, headers: outcome.headers, body: outcome.body }

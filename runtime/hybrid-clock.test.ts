@@ -36,3 +36,9 @@ void test('counter overflow advances the millisecond, and malformed timestamps a
   for (const stamp of [undefined, '', 'ffffffffffffffffff', 'FFFFFFFFFFFFFFFF', 7]) clock.receive(stamp)
   assert.equal(clock.next(), '0000000000020002')
 })
+
+void test('ignores a timestamp that would overflow the clock', () => {
+  const clock = new HybridClock(() => 1)
+  clock.receive('f'.repeat(16))
+  assert.equal(clock.next(), '0000000000010000')
+})

@@ -4,6 +4,8 @@
 import { type HybridStamp, hybridStamp } from '#protocol/hybrid-stamp.ts'
 
 const maxCount = 0xffff
+/** The year 6429. A later timestamp could overflow the clock, which would invalidate all of this process's messages. */
+const maxReceived = '8000000000000000'
 
 export class HybridClock {
   readonly #wallMs: () => number
@@ -23,7 +25,7 @@ export class HybridClock {
   /** Merges a message's timestamp. Invalid ones are ignored, because timestamps only order events for display. */
   receive(stamp: unknown): void {
     const received = hybridStamp.safeParse(stamp)
-    if (!received.success) return
+    if (!received.success || received.data > maxReceived) return
     this.#advance(Number.parseInt(received.data.slice(0, 12), 16), Number.parseInt(received.data.slice(12), 16))
   }
 

@@ -121,6 +121,8 @@ export interface Deployment<T extends Topology = Topology> {
   precheck?(topology: T, docker: Engine['docker']): Promise<unknown>
   /** The memory that Docker must have. Default: enough for the testbed. */
   memoryGiB?(topology: T): number
+  /** The total size of the in-memory disks, in addition to `memoryGiB`. */
+  tmpfsBytes?(topology: T): number
   /** The settings that determine which containers and data sets exist. Default: all. */
   readonly layoutSettings?: readonly string[]
   /** The role that `lint` expects. By default, and for null, containers have `Service.role` and the rest any role. */

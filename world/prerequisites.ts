@@ -83,7 +83,11 @@ export function checkHostResources(
   host: HostFacts = thisHost(engine),
 ): readonly Finding[] {
   const memory = engine.memoryBytes > 0 ? engine.memoryBytes : totalmem()
-  const neededMemory = (deploymentOf(topology).memoryGiB?.(topology) ?? testbedMemoryGiB) * gibibyte
+  const processBytes = (deploymentOf(topology).memoryGiB?.(topology) ?? testbedMemoryGiB) * gibibyte
+  const tmpfsBytes = deploymentOf(topology).tmpfsBytes?.(topology) ?? 0
+  // An untrusted runbook can size and fill these disks, so they get at most half of the memory.
+  const neededMemory = Math.max(processBytes + tmpfsBytes, 2 * tmpfsBytes)
+  const memoryFix = `${tmpfsBytes > 0 ? 'lower topology.disk, which is kept in memory, or ' : ''}give Docker or the machine more memory`
   const disk = host.freeDiskBytes
   const neededDisk = hasImages ? neededDiskBytes.running : neededDiskBytes.building
   return [
@@ -92,7 +96,7 @@ export function checkHostResources(
       `${engine.cpus} CPUs for containers`,
       engine.cpus >= 2 ? null : 'give Docker at least 2 CPUs, or CPU contention will distort the results',
     ),
-    checkCapacity('memory for containers', memory, neededMemory, 'give Docker or the machine more memory'),
+    checkCapacity('memory for containers', memory, neededMemory, memoryFix),
     ...(disk === null ? [] : [checkCapacity('disk', disk, neededDisk, 'docker system df; docker image prune')]),
     ...(host.lacksTun
       ? [finding('problem', '/dev/net/tun is missing, and the WAN requires it', 'sudo modprobe tun')]

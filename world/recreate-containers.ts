@@ -13,18 +13,11 @@ import { buildImages } from './images/build-images.ts'
 import { waitForWan } from './reach-wan.ts'
 import { recreateCommand } from './topology-environment.ts'
 import { isUnfinished } from './unfinished.ts'
-import { missingContainers, readInventory, targetsOf, worldLabel } from './docker/world-containers.ts'
+import { creationIdLabel, missingContainers, readInventory, targetsOf, worldLabel } from './docker/world-containers.ts'
 import { targetName, type ContainerFacts } from './running-world.ts'
 import { deploymentOf, findService, includesTarget, jobsOf, listServices } from './deployment.ts'
 import { readComposeRoles } from './docker/compose-roles.ts'
-import {
-  composeKey,
-  creationIdLabel,
-  fingerprintLabel,
-  prefixesLabel,
-  tagLabel,
-  worldComposeFile,
-} from './docker/testbed.ts'
+import { composeKey, fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
 
 const projectLabel = 'com.docker.compose.project'
 const volumeLabel = 'com.docker.compose.volume'

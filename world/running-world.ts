@@ -145,6 +145,8 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
     limitMs?: number,
     /** Additional environment variables, as `NAME=value`. */
     variables?: readonly string[],
+    /** More output than this is an error. Default: `maxOutputBytes`. */
+    maxBytes?: number,
   ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }>
   /**
    * Like `exec`, for a command that needs bash and coreutils. For a service with a pod, it runs in a temporary container

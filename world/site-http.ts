@@ -2,8 +2,12 @@
 import type { Dispatcher } from 'undici'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { sendHttpRequest, type HttpResponse, type HttpRequest } from '#runtime/http.ts'
+import { maxOutputBytes } from '#runtime/output-limit.ts'
 import { UserError } from '#runtime/user-error.ts'
 import type { RunningWorld } from './running-world.ts'
+
+/** Only firedrill's own services receive a token. Their responses, such as final reads, grow with the drill. */
+const maxControlBytes = 256 * 2 ** 20
 
 /** The response was missing, incomplete or invalid. The request may still have taken effect. */
 export class GatewayFailed extends UserError {
@@ -26,8 +30,9 @@ export async function sendViaGateway(
     readonly timeoutMs: number
   },
 ): Promise<HttpResponse> {
+  const maxBytes = options.token === undefined ? maxOutputBytes : maxControlBytes
   try {
-    return await sendHttpRequest(connections, options, options.timeoutMs)
+    return await sendHttpRequest(connections, options, options.timeoutMs, maxBytes)
   } catch (error) {
     throw toGatewayError(options.name, error as Error)
   }

@@ -1,13 +1,15 @@
 // The commands that fill a comparison table, such as `compare strategies`.
 import { randomInt } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
-import { join, relative, resolve } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { z } from 'zod'
 import { worstVerdict } from '#harness/lab/bench/failover.ts'
 import { renderTableHtml, renderTableText } from '#harness/lab/compare/render-table.ts'
 import { drillsOf, measureRow, type Row, type RowResult, type Table } from '#harness/lab/compare/table.ts'
 import { formatFileTimestamp } from '#harness/measure/record/drill-folder.ts'
+import { requireRegularFiles } from '#harness/report/past-drill.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { exitCodes, verdicts } from '#protocol/journal.ts'
@@ -64,8 +66,19 @@ async function plan(table: Table, rows: readonly Row[]): Promise<PlannedVariant[
 }
 
 /** Report paths are stored relative to the folder, so that the results can be moved. */
-async function readStored(folder: string, file: string): Promise<readonly Pick<RowResult, 'name' | 'runs'>[]> {
-  const report = z.string().transform((path) => resolve(folder, path))
+async function readStored(
+  folder: string,
+  file: string,
+  out: string,
+): Promise<readonly Pick<RowResult, 'name' | 'runs'>[]> {
+  if (existsSync(folder)) await requireRegularFiles(folder)
+  const report = z.string().transform((stored) => {
+    const path = resolve(folder, stored)
+    if ([join(folder, '../..'), out].some((root) => !relative(root, dirname(path)).startsWith('..'))) return path
+    throw new EnvironmentError(
+      `${file} refers to ${path}, outside the drills folder; if you trust it, give --out the folder that contains that drill`,
+    )
+  })
   const run = z.object({ verdict: z.enum(verdicts), notes: z.array(z.string()), report: report.nullable() })
   const schema = z.object({ rows: z.array(z.object({ name: z.string(), runs: z.record(z.string(), run) })) })
   const { data } = schema.safeParse(parseJson(await readFile(file, 'utf8').catch(() => '')))
@@ -77,7 +90,7 @@ async function compareTable(table: Table, options: Options): Promise<void> {
   const { out, from, seed = randomInt(2 ** 31) } = options
   const folder = resolve(from ?? join(out, table.name, formatFileTimestamp(new Date())))
   const [page, file] = [join(folder, `${table.name}.html`), join(folder, `${table.name}.json`)]
-  const stored = from === undefined ? [] : await readStored(folder, file)
+  const stored = from === undefined ? [] : await readStored(folder, file, out)
   const batches = await plan(table, rowsToRun(table, options))
   if (options.dryRun === true) {
     for (const [index, batch] of batches.entries())

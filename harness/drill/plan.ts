@@ -1,4 +1,5 @@
 // Describes what a drill would do, for `run --dry-run`. Pure.
+import { toLogEntry } from '#protocol/names.ts'
 import { hasRole, nominalTarget } from '#harness/runbook/role-targets.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -181,5 +182,7 @@ export function renderPlan({ name, runbook: stated }: LoadedRunbook): string {
       'duration',
       `at least ${formatMinutes(minMs)}, at most ${formatMinutes(maxMs)}${questions.length === 0 ? '' : `, plus the time to answer ${questions.length === 1 ? 'a question' : `${questions.length} questions`}`}; excludes starting the world`,
     ),
-  ].join('\n')
+  ]
+    .map(toLogEntry)
+    .join('\n')
 }

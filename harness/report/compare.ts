@@ -1,4 +1,5 @@
 // Compares groups of drills: n, min, median and max of each metric, as tables and dot plots.
+import { sanitizeLine } from '#protocol/names.ts'
 import { countUnsuccessfulRequests, type Journal, type StoreLoss } from '#protocol/journal.ts'
 import { distribution, renderTable, type Distribution } from './distribution.ts'
 import { formatMs, formatRangeMs } from '#harness/runbook/objectives.ts'
@@ -262,8 +263,10 @@ export function renderComparisonText(groups: readonly DrillGroup[], compared: re
     ]),
   )
   return [
-    ...groups.map((group) => `${group.name}: ${[verdictsText(group), ...objectivesOf(group)].join('; ')}`),
-    ...groups.flatMap(({ changed }) => changed.map((each) => `! ${each}`)),
+    ...groups
+      .map((group) => `${group.name}: ${[verdictsText(group), ...objectivesOf(group)].join('; ')}`)
+      .map(sanitizeLine),
+    ...groups.flatMap(({ changed }) => changed.map((each) => `! ${sanitizeLine(each)}`)),
     '',
     renderTable([['  metric', 'group', ...heads], ...rows]),
     '',

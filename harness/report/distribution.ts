@@ -1,4 +1,5 @@
 // Summary statistics: n, min, median and max. There are too few runs for meaningful percentiles.
+import { sanitizeLine } from '#protocol/names.ts'
 
 export interface Distribution {
   readonly n: number
@@ -34,5 +35,6 @@ export function renderTable(rows: readonly (readonly string[])[], leftColumns = 
         .join('  ')
         .trimEnd(),
     )
+    .map(sanitizeLine)
     .join('\n')
 }

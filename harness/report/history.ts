@@ -1,4 +1,5 @@
 // Drill history: mean and median time to restore (MTTR), and the RTO and RPO of each drill, oldest first.
+import { sanitizeLine } from '#protocol/names.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { distribution, renderTable, type Distribution } from './distribution.ts'
@@ -114,7 +115,7 @@ function mttrText({ mttrMeanMs, restored, notRestored }: History): string {
 
 /** @param changed warnings about files that were modified after their drill */
 export function renderHistoryText(histories: readonly History[], changed: readonly string[] = []): string {
-  const warnings = changed.map((each) => `! ${each}\n`).join('')
+  const warnings = changed.map((each) => `! ${sanitizeLine(each)}\n`).join('')
   const tables = histories
     .map((each) => {
       const rows = each.drills.map(({ startedAt, verdict, formatted, why }) => [
@@ -126,7 +127,7 @@ export function renderHistoryText(histories: readonly History[], changed: readon
         why === null ? '' : truncate(why),
       ])
       return [
-        `${titleOf(each)}: n ${each.n}, ${each.passed} passed; ${mttrText(each)}`,
+        `${sanitizeLine(titleOf(each))}: n ${each.n}, ${each.passed} passed; ${mttrText(each)}`,
         `  restored  ${sparkline(each.drills.map(({ restoredMs }) => restoredMs))}`,
         renderTable([['  started (UTC)', 'verdict', 'first write', 'restored', 'lost', ''], ...rows]),
         '',

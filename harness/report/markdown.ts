@@ -1,4 +1,5 @@
 // Renders a Markdown report for a pull request or chat: verdict, objectives, phases, data loss and the command line.
+import { sanitizeLine } from '#protocol/names.ts'
 import type { Journal, Phases } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { clockOf } from './clock.ts'
@@ -32,9 +33,22 @@ const maxReasons = 8
 
 const marks = { met: '✅', missed: '❌', unknown: '❔', pass: '✅', fail: '❌' } as const
 
-/** Escapes untrusted text so that it cannot break out of a table cell or create markup. */
+/** Escapes untrusted text so that it cannot break out of a table cell or create markup, a link or a mention. */
 function escapeMarkdown(text: string): string {
-  return text.replaceAll(/\s+/g, ' ').replaceAll(/[\\`*_{}[\]<>#|~]/g, (sign) => `\\${sign}`)
+  return (
+    text
+      .replaceAll(/\s+/g, ' ')
+      .replaceAll(/[\\`*_{}[\]<>#|~]|&(?=\w+;)|:(?=\/\/)|(?<=www)\./gi, (sign) => `\\${sign}`)
+      // GitHub finds mentions after it removes backslashes, so they need a zero-width space.
+      .replaceAll('@', '@&#8203;')
+  )
+}
+
+/** At the start of a line, text could also open a list or draw a rule. */
+function escapeParagraph(text: string): string {
+  return escapeMarkdown(text)
+    .trim()
+    .replace(/^[-+=]|(?<=^\d+)[.)](?= )/, (sign) => `\\${sign}`)
 }
 
 function table(heads: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
@@ -69,7 +83,7 @@ function incidents(journal: Journal): readonly string[] {
   }
   const rest = rows.length > maxIncidents ? [`and ${rows.length - maxIncidents} more in journal.json`, ''] : []
   return [
-    `**Incidents:** ${rows.length}; t0 from ${clockOf(journal).zero}`,
+    `**Incidents:** ${rows.length}; t0 from ${escapeMarkdown(clockOf(journal).zero)}`,
     '',
     ...table(
       ['incident', 'cause', 't0', 'first write', 'restored', 'longest gap', 'unsuccessful', 'lost'],
@@ -85,7 +99,7 @@ function results(journal: Journal): readonly string[] {
   return resultTables(journal)
     .flatMap(({ title, note, columns, rows }) => [
       `**${escapeMarkdown(title)}**`,
-      escapeMarkdown(note),
+      escapeParagraph(note),
       '',
       ...table(cells(columns), rows.map(cells)),
     ])
@@ -105,7 +119,7 @@ function warnings(journal: Journal): readonly string[] {
       .map((text) => `**Fault:** ${escapeMarkdown(text)}`),
     ...describeExternalFaults(journal).map((text) => `**External:** ${escapeMarkdown(text)}`),
     ...describeStalls(journal).map((text) => `**Stall:** ${escapeMarkdown(text)}`),
-    ...(busy === null ? [] : [`**Machine:** ${busy}`]),
+    ...(busy === null ? [] : [`**Machine:** ${escapeMarkdown(busy)}`]),
     ...describeNotes(journal).map((text) => `**Note:** ${escapeMarkdown(text)}`),
   ]
 }
@@ -119,12 +133,12 @@ function metricLines(journal: Journal): readonly string[] {
   const lost = lostIds(journal).slice(0, maxLostWrites).map(escapeMarkdown).join(', ')
   const gap = formatFailbackGap(journal)
   return [
-    `**RTO:** first write ${first.text}, restored ${formatRestored(journal, 'rto', rto).text}${escapeMarkdown(recoveryScopeSuffix(journal))}`,
+    `**RTO:** first write ${escapeMarkdown(first.text)}, restored ${escapeMarkdown(formatRestored(journal, 'rto', rto).text)}${escapeMarkdown(recoveryScopeSuffix(journal))}`,
     ...(phases === '' ? [] : [`**Phases:** ${phases}${escapeMarkdown(firstWriteIncidentSuffix(journal))}`]),
-    ...(failbackPhases === '' ? [] : [`**Failback:** ${failbackPhases}; gap ${gap.text}`]),
-    `**RPO (acked writes lost):** ${formatLostWrites(journal, 'rpo', journal.rpo).text}${conflictCaveat(journal)}; split brain ${split.text}`,
+    ...(failbackPhases === '' ? [] : [`**Failback:** ${failbackPhases}; gap ${escapeMarkdown(gap.text)}`]),
+    `**RPO (acked writes lost):** ${escapeMarkdown(formatLostWrites(journal, 'rpo', journal.rpo).text)}${escapeMarkdown(conflictCaveat(journal))}; split brain ${escapeMarkdown(split.text)}`,
     ...(lost === '' ? [] : [`**First lost writes:** ${lost} (details in report.html)`]),
-    `**Requests:** ${formatRequestCounts(journal).text}`,
+    `**Requests:** ${escapeMarkdown(formatRequestCounts(journal).text)}`,
   ]
 }
 
@@ -133,7 +147,7 @@ function lines(journal: Journal, changed: readonly string[]): readonly string[] 
   return [
     `### ${marks[journal.verdict]} ${escapeMarkdown(journal.title)}: ${journal.verdict}`,
     '',
-    ...(journal.description === null ? [] : [escapeMarkdown(journal.description), '']),
+    ...(journal.description === null ? [] : [escapeParagraph(journal.description), '']),
     ...changed.flatMap((each) => [`**Changed:** ${escapeMarkdown(each)}`, '']),
     ...(journal.interruption === null ? [] : [`**Ended early:** ${escapeMarkdown(journal.interruption)}`, '']),
     ...table(
@@ -170,6 +184,7 @@ function lines(journal: Journal, changed: readonly string[]): readonly string[] 
 export function renderMarkdown(journal: Journal, changed: readonly string[] = []): string {
   // Two trailing spaces make a Markdown line break.
   return `${lines(journal, changed)
+    .map(sanitizeLine)
     .map((line) => (line.startsWith('**') ? `${line}  ` : line))
     .join('\n')
     .trimEnd()}\n`

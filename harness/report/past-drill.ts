@@ -1,5 +1,5 @@
 // Loads a stored drill to print its results, regenerate its reports or recompute its metrics.
-import { existsSync } from 'node:fs'
+import { existsSync, lstatSync } from 'node:fs'
 import { readdir, readFile, realpath } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { journal as journalShape, type Environment, type Journal } from '#protocol/journal.ts'
@@ -51,13 +51,13 @@ export async function findDrill(drillsFolder: string, drill: string | undefined)
 }
 
 /** Files that firedrill reads or writes. Other files in the folder are ignored. */
-const drillFilePattern = /^(.+\.(json|ndjson)|report\.(html|md)|junit\.xml|exports)$/
+const drillFilePattern = /^(.+\.(json|ndjson|html)|report\.md|junit\.xml|exports)$/i
 
 /**
  * The folder may be untrusted: a symbolic link could expose or overwrite any file, and reading a device may never end.
  * @throws EnvironmentError if a drill file is not a regular file
  */
-async function requireRegularFiles(folder: string): Promise<void> {
+export async function requireRegularFiles(folder: string): Promise<void> {
   const entries = (await readdir(folder, { withFileTypes: true })).filter(({ name }) => drillFilePattern.test(name))
   const exported = entries.find((each) => each.name === 'exports' && each.isDirectory())
   const inside = exported === undefined ? [] : await readdir(join(folder, 'exports'), { withFileTypes: true })
@@ -133,22 +133,20 @@ export async function recomputeDrill(drillsFolder: string, drill: string | undef
   return recomputeFolder(await findDrill(drillsFolder, drill))
 }
 
-/** Recomputes each additional data set from its subfolder. */
-async function recomputeDataSets(
-  folder: string,
-  names: readonly string[],
-): Promise<ReadonlyMap<string, RecomputedDrill>> {
-  const missing = names.filter((name) => !existsSync(join(folder, name, 'journal.json')))
-  if (missing.length > 0)
-    throw new EnvironmentError(
-      `${basename(folder)} has no folder for data set ${missing.join(', ')}. Copy the complete drill folder`,
-    )
-  const recomputed = new Map<string, RecomputedDrill>()
-  for (const name of names) recomputed.set(name, await recomputeFolder(join(folder, name)))
-  return recomputed
+/**
+ * @param name a key of `dataSets` in a parsed journal or record
+ * @throws EnvironmentError if the subfolder is missing or is a link, which could lead out of the drill folder
+ */
+export function dataSetFolder(folder: string, name: string): string {
+  const path = join(folder, name)
+  const advice = 'Copy the complete drill folder'
+  if (!existsSync(join(path, 'journal.json')))
+    throw new EnvironmentError(`${basename(folder)} has no folder for data set ${name}. ${advice}`)
+  if (lstatSync(path).isSymbolicLink()) throw new EnvironmentError(`${path} is a link, not a folder. ${advice}`)
+  return path
 }
 
-async function recomputeFolder(folder: string): Promise<RecomputedDrill> {
+async function recomputeFolder(folder: string, isDataSet = false): Promise<RecomputedDrill> {
   const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
   if (missing.length > 0)
     throw new EnvironmentError(
@@ -162,7 +160,12 @@ async function recomputeFolder(folder: string): Promise<RecomputedDrill> {
   )
   const [recordJson = '', finalReadsJson = '', journalJson = ''] = texts
   const recorded = readRecord(folder, recordJson, finalReadsJson, lines)
-  const others = await recomputeDataSets(folder, Object.keys(recorded.dataSets))
+  const others = new Map<string, RecomputedDrill>()
+  for (const name of Object.keys(recorded.dataSets)) {
+    if (isDataSet)
+      throw new EnvironmentError(`the data set in ${folder} has data sets of its own. Choose another drill`)
+    others.set(name, await recomputeFolder(dataSetFolder(folder, name), true))
+  }
   const dataSets = Object.fromEntries([...others].map(([name, { journal }]) => [name, summarizeDataSet(journal)]))
   const record = { ...recorded, dataSets }
   const journal = measure(record)

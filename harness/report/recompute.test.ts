@@ -88,7 +88,7 @@ describe('recomputing a complete drill', () => {
   test('rejects a symbolic link without reading or writing its target', async () => {
     const others = join(drills, 'precious')
     await writeFile(others, 'precious')
-    for (const name of ['report.md', 'ops.ndjson', 'exports/kafka.json']) {
+    for (const name of ['report.md', 'linearizability.html', 'ops.ndjson', 'exports/kafka.json']) {
       await mkdir(join(drill, 'exports'), { recursive: true })
       await rm(join(drill, name), { force: true })
       await symlink(others, join(drill, name))
@@ -121,6 +121,25 @@ describe('recomputing a complete drill', () => {
     assert.match(different.join('\n'), /^stock: requests\.ok: the journal says 870, the raw files say 869$/m)
     await rm(join(two, 'stock'), { recursive: true })
     await assert.rejects(recomputeDrill(drills, two), /has no folder for data set stock\. /)
+  })
+
+  test('rejects a data set name that is a path or a URL', async () => {
+    for (const [index, name] of [`../drill-${count}`, '.', 'javascript:alert(1)//'].entries()) {
+      await writeDrill(`${drill}-${index}`, { ...record, dataSets: { [name]: summarizeDataSet(measure(record)) } })
+      for (const read of [recomputeDrill, reportDrill])
+        await assert.rejects(read(drills, `${drill}-${index}`), /valid.*dataSets/)
+    }
+  })
+
+  test('rejects a data set folder that is a link or has data sets of its own', async () => {
+    const [two, stock] = [`${drill}-two`, `${drill}-two/stock`]
+    const withStock = { ...record, dataSets: { stock: summarizeDataSet(measure(record)) } }
+    await writeDrill(two, withStock)
+    await symlink(drill, stock)
+    await assert.rejects(recomputeDrill(drills, two), /stock is a link/)
+    await rm(stock)
+    await writeDrill(stock, withStock)
+    await assert.rejects(recomputeDrill(drills, two), /has data sets of its own/)
   })
 
   test('rejects a drill without record.json', async () => {

@@ -1,6 +1,6 @@
 // Renders a drill's results for the terminal, as a short summary or in full.
 import type { Journal } from '#protocol/journal.ts'
-import { toPrintable } from '#protocol/names.ts'
+import { sanitizeLine } from '#protocol/names.ts'
 import { renderTable } from './distribution.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
@@ -320,9 +320,4 @@ export function renderTerminalSummary(journal: Journal, folder: string, changed:
 
 function verdictLine({ verdict, title, runbook, seed, world }: Journal): string {
   return `${verdict.toUpperCase()}  ${title} (${runbook}, seed ${seed}, world ${world})`
-}
-
-/** Prevents text from a runbook or a log from adding lines or terminal escape sequences. */
-function sanitizeLine(line: string): string {
-  return toPrintable(line.replaceAll(/[\n\r\t]+/g, ' '))
 }

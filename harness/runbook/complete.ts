@@ -16,6 +16,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { unsupportedInStep } from './capabilities.ts'
 import { allLeaves, mapLeaves, type Path } from './method.ts'
 import type { Problem } from './problems.ts'
+import { expansionLimit, maxExpandedLength } from './read-yaml.ts'
 
 const leavesOf = (steps: readonly FileStep[]): readonly FileStep[] =>
   steps.flatMap((step) => step.parallel?.flat() ?? [step])
@@ -24,7 +25,10 @@ const faultIdsIn = (steps: readonly FileStep[]): readonly string[] =>
 const roundsOf = (times: number): readonly number[] => Array.from({ length: times }, (_, index) => index + 1)
 
 /** The problems that prevent `completeRunbook`. */
-export function completionProblems({ method, stacks }: RunbookFile, { stack, regions }: Topology): readonly Problem[] {
+export function completionProblems(
+  { method, rollback, stacks }: RunbookFile,
+  { stack, regions }: Topology,
+): readonly Problem[] {
   const needed = stacks[stack]?.['region-count'] ?? regions.length
   if (needed !== regions.length)
     return [
@@ -33,13 +37,31 @@ export function completionProblems({ method, stacks }: RunbookFile, { stack, reg
         message: `the runbook requires ${needed} regions, but the topology has ${regions.length}. Choose another topology.`,
       },
     ]
+  const rounds = new Map(
+    method
+      .toReversed()
+      .flatMap(({ repeat }) => faultIdsIn(repeat?.steps ?? []).map((id) => [id, repeat?.times] as const)),
+  )
+  const heals = Math.max(
+    ...[method, rollback].map((steps) => steps.reduce((sum, { heal = '' }) => sum + (rounds.get(heal) ?? 0), 0)),
+  )
+  if (heals > maxSteps)
+    return [
+      { path: ['method'], message: `the heals of repeated faults add up to ${heals} steps. Use at most ${maxSteps}.` },
+    ]
   let total = 0
+  let length = 0
   return method.flatMap(({ repeat }, index) => {
     if (repeat === undefined) return []
     const path = ['method', index, 'repeat']
     total += repeat.times * leavesOf(repeat.steps).length
     if (total > maxSteps)
       return [{ path: [...path, 'times'], message: `the repeats add up to ${total} steps. Use at most ${maxSteps}.` }]
+    length += repeat.times * JSON.stringify(repeat.steps).length
+    if (length > maxExpandedLength)
+      return [
+        { path, message: `the repeats expand to more than ${expansionLimit}. Use fewer rounds or shorter steps.` },
+      ]
     return faultIdsIn(repeat.steps)
       .filter((id) => `${id}-${repeat.times}`.length > maxFaultIdLength)
       .map((id) => ({ path, message: `the fault id ${id} is too long to append a round number. Shorten it.` }))

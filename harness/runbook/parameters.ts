@@ -3,7 +3,7 @@ import { isMap, isPair, isScalar, isSeq, visit, type Document, type Scalar, type
 import { parameterName, runbookFile, type ParameterValue, type Runbook } from '#protocol/runbook.ts'
 import { formatPath, type Path } from './method.ts'
 import { type Problem, truncate } from './problems.ts'
-import { parseValue } from './read-yaml.ts'
+import { expansionLimit, maxExpandedLength, parseValue } from './read-yaml.ts'
 
 /** Excluding `$` and braces from names keeps matching linear on input with many unclosed `${`. */
 const reference = /\$\{([^${}]*)\}/g
@@ -80,6 +80,22 @@ export function referencedParameters(document: Document): ReadonlySet<string> {
     },
   })
   return used
+}
+
+/** Reports the first value at which substitution would exceed the size limit; null if there is none. */
+export function expansionProblem(document: Document): Problem | null {
+  const lengths = new Map([...declaredIn(document)].map(([name, { value }]) => [name, String(value).length]))
+  const message = `the parameters expand to more than ${expansionLimit}. Shorten them or use them less often.`
+  let problem: Problem | null = null
+  let total = 0
+  visit(document, {
+    Scalar(key, { value }, ancestors) {
+      if (typeof value !== 'string') return
+      for (const [, name = ''] of value.matchAll(reference)) total += lengths.get(name) ?? 0
+      if (total > maxExpandedLength) problem ??= { path: pathOf(key, ancestors, new WeakMap()), message }
+    },
+  })
+  return problem
 }
 
 /**

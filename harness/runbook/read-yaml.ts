@@ -7,6 +7,7 @@ import {
   isCollection,
   isMap,
   isNode,
+  isPair,
   isScalar,
   parse,
   parseDocument,
@@ -24,6 +25,11 @@ import { RunbookInvalid } from './problems.ts'
 
 const tooDeep = 'the YAML is nested too deeply'
 const maxFileBytes = 256 * 1024
+/** The limit on the text that aliases, parameters, repeats or variables expand to. */
+export const maxExpandedLength = 4 * 1024 * 1024
+export const expansionLimit = `${maxExpandedLength / 1024 / 1024} MiB`
+/** Added for each YAML node, so that empty values count too. */
+const nodeOverhead = 4
 const readTimeoutMs = 10_000
 const writerTimeoutMs = 1000
 const pipePollMs = 20
@@ -93,12 +99,26 @@ function tooLong(file: string, label: string): string {
 /** @throws RunbookInvalid if nested aliases expand excessively (the "billion laughs" attack) */
 export function toPlain(document: Document, file: string, { label, maxAliases } = runbookKind): unknown {
   try {
+    if (expandedLength(document.contents, new Map()) > maxExpandedLength)
+      throw new RangeError(`the limit is ${expansionLimit}; use fewer aliases`)
     return document.toJS({ maxAliasCount: maxAliases })
   } catch (error) {
     throw new RunbookInvalid([
       `${file}:1:1: the aliases expand to too much data for ${label}: ${(error as Error).message}`,
     ])
   }
+}
+
+/** The library's alias limit ignores the size of the anchored value, and does not count empty collections at all. */
+function expandedLength(node: unknown, anchors: Map<string, { length: number }>): number {
+  if (isAlias(node)) return anchors.get(node.source)?.length ?? 0
+  if (isPair(node)) return expandedLength(node.key, anchors) + expandedLength(node.value, anchors)
+  if (!isScalar(node) && !isCollection(node))
+    return typeof node === 'string' || node instanceof Uint8Array ? node.length : 0
+  const total = { length: nodeOverhead }
+  if (node.anchor !== undefined) anchors.set(node.anchor, total)
+  for (const child of isScalar(node) ? [node.value] : node.items) total.length += expandedLength(child, anchors)
+  return total.length
 }
 
 /** The index of the first control character or invalid UTF-8 sequence; -1 if there is none. */

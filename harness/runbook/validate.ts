@@ -12,7 +12,14 @@ import type { Topology } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { semanticProblems } from './semantics.ts'
 import { allLeaves, formatPath, type Path } from './method.ts'
-import { declaredNames, substituteParameters, isDeclared, setParameter, referencedParameters } from './parameters.ts'
+import {
+  declaredNames,
+  expansionProblem,
+  substituteParameters,
+  isDeclared,
+  setParameter,
+  referencedParameters,
+} from './parameters.ts'
 import { formatLocation, sortByLocation } from './locations.ts'
 import { truncate, maxReportedProblems, problemsOf, formatProblem, RunbookInvalid, type Problem } from './problems.ts'
 import { readText, readYaml, toPlain, parseValueOrText } from './read-yaml.ts'
@@ -179,6 +186,9 @@ function parseWithLocations(
     ...applyTopology(document, whole === null ? withoutRunbookDefaults(topology) : {}),
     ...applySettings(document, set),
   ])
+  const excess = expansionProblem(document)
+  if (excess !== null)
+    throw new RunbookInvalid([`${placeOf(excess, file, document, lineCounter, changed)}: ${formatProblem(excess)}`])
   const { problems: parameterProblems, templates, skipped } = substituteParameters(document, used)
   const {
     runbook,
@@ -202,7 +212,8 @@ function parseWithLocations(
     sortByLocation(document, problems.slice(0, maxReportedProblems)).map((problem) => {
       const where = placeOf(problem, file, document, lineCounter, changed)
       const template = templates.get(formatPath(problem.path))
-      const from = template === undefined || unfilled.has(formatPath(problem.path)) ? '' : ` (from ${template})`
+      const from =
+        template === undefined || unfilled.has(formatPath(problem.path)) ? '' : ` (from ${truncate(template)})`
       return `${where}: ${formatProblem(problem)}${from}`
     }),
     problems.length - maxReportedProblems,

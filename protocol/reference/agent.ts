@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { history, lsn, position } from './epoch.ts'
 import { commitModes } from './topology.ts'
 import { regionName } from '../sites.ts'
+import { epochNumber } from '../epoch-limits.ts'
 
 /** States of a Postgres node. `rewinding` covers pg_rewind and base backups, when the node counts towards no quorum. */
 export const nodeStates = ['stopped', 'starting', 'standby', 'promoting', 'primary', 'rewinding', 'crashed'] as const
@@ -47,7 +48,7 @@ export function agentCommandBody<Command extends object>(
 }
 
 /** POST /promise. 200 `promiseReply`; 409 `refusal` if the node has promised a higher epoch. Idempotent for the same epoch. */
-export const promiseRequest = z.strictObject({ epoch: z.number().int().positive() })
+export const promiseRequest = z.strictObject({ epoch: epochNumber })
 /** `position` is null if Postgres is down. The promise is stored but does not count yet, so the caller should retry. */
 export const promiseReply = z.object({
   region: regionName,
@@ -78,7 +79,7 @@ export type MarkOriginalReply = z.infer<typeof markOriginalReply>
  * must name it in `alone`.
  */
 export const promoteRequest = z.strictObject({
-  epoch: z.number().int().positive(),
+  epoch: epochNumber,
   /** The disk ID in the promise on which the controller based its choice. */
   disk: z.string().min(1),
   commit: z.enum(commitModes),
@@ -99,7 +100,7 @@ export type PromoteReply = z.infer<typeof promoteReply>
  * the node is not that primary.
  */
 export const confirmRequest = z.strictObject({
-  epoch: z.number().int().positive(),
+  epoch: epochNumber,
   turn: z.number().int().positive(),
   alone: z.boolean(),
 })
@@ -113,7 +114,7 @@ export type ConfirmReply = z.infer<typeof confirmReply>
  * the method, and 409 if it has promised a higher epoch or has a different disk.
  */
 export const followRequest = z.strictObject({
-  epoch: z.number().int().positive(),
+  epoch: epochNumber,
   primary: regionName,
   /** The follower's disk ID. The controller verified that `epoch` is the latest after it observed this ID. */
   disk: z.string().min(1),
@@ -139,7 +140,7 @@ export const awaitLsnReply = z.object({ reached: z.boolean() })
  * LSN for the epoch.
  */
 export const timelineNotice = z.strictObject({
-  epoch: z.number().int().positive(),
+  epoch: epochNumber,
   primary: regionName,
   timeline: z.number().int().positive(),
   text: z.string().min(1).max(65_536),

@@ -1,5 +1,6 @@
 // The HTTP API for order attachments, and their location in the object stores (docs/decisions/016).
 import { z } from 'zod'
+import { epochNumber } from '../epoch-limits.ts'
 
 export const attachmentBucket = 'attachments'
 
@@ -23,7 +24,7 @@ export function contentDigest(sha256: string): string {
 export const attachment = z.object({
   orderId: z.uuid(),
   /** The epoch in which the attachment was stored. */
-  epoch: z.coerce.number().int().positive(),
+  epoch: z.coerce.number().pipe(epochNumber),
   sha256: z.string().regex(/^[\da-f]{64}$/),
 })
 export type Attachment = z.infer<typeof attachment>

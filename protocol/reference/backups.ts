@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { history } from './epoch.ts'
 import { regionName } from '../sites.ts'
+import { epochNumber } from '../epoch-limits.ts'
 
 /** Versioned, and locked: no version can be removed for a day. */
 export const backupBucket = 'backups'
@@ -97,7 +98,7 @@ export type BackupReply = z.infer<typeof backupReply>
  * POST /restore: restores an empty node from the newest backup and WAL in its region's store. Has the preconditions of
  * POST /follow. Returns immediately, with 409 if the restore has failed. The node's promise counts once it has finished.
  */
-export const restoreRequest = z.strictObject({ epoch: z.number().int().positive(), disk: z.string().min(1) })
+export const restoreRequest = z.strictObject({ epoch: epochNumber, disk: z.string().min(1) })
 export type RestoreRequest = z.infer<typeof restoreRequest>
 export const restoreReply = z.object({ isDone: z.boolean() })
 export type RestoreReply = z.infer<typeof restoreReply>

@@ -6,6 +6,7 @@ import { position } from './epoch.ts'
 import { hybridStamp } from '../hybrid-stamp.ts'
 import { regionName } from '../sites.ts'
 import { mapStores, storeNames } from './stores.ts'
+import { maxEpoch } from '../epoch-limits.ts'
 
 export const heartbeatIntervalMs = 100
 /** The interval of a healthy standby's agent and controller, on which no failure detection depends. */
@@ -31,7 +32,7 @@ export const controllerHeartbeat = z.object({
   /** The sender's monotonic clock, ms. Comparable only with other heartbeats of the same incarnation. */
   sentMs: z.number(),
   /** The latest epoch that this controller knows. `holdsEpoch` is true if this process is its leader. */
-  epoch: z.number(),
+  epoch: z.number().max(maxEpoch),
   holdsEpoch: z.boolean(),
   etcdReachable: z.boolean(),
   /** Regions whose primary this controller suspects now, and why. */

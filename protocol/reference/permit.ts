@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { lsn } from './epoch.ts'
 import { regionName } from '../sites.ts'
+import { epochNumber } from '../epoch-limits.ts'
 
 /**
  * Identifies when a gate requested a permit, by its process run and its own monotonic clock. The controller echoes the
@@ -16,7 +17,7 @@ export type PermitRequest = z.infer<typeof permitRequest>
  */
 export const permit = z.strictObject({
   dataSet: z.string(),
-  epoch: z.number().int().positive(),
+  epoch: epochNumber,
   region: regionName,
   request: permitRequest,
   validForMs: z.number().positive(),
@@ -26,7 +27,7 @@ export type Permit = z.infer<typeof permit>
 /** PUT /write-region: announces the write region to every gate and bridge. Returns 409 for a stale epoch. */
 export const writeRegion = z.strictObject({
   dataSet: z.string(),
-  epoch: z.number().int().positive(),
+  epoch: epochNumber,
   region: regionName,
 })
 export type WriteRegion = z.infer<typeof writeRegion>
@@ -41,7 +42,7 @@ export type WriteRegion = z.infer<typeof writeRegion>
  */
 export const drainRequest = z.strictObject({
   dataSet: z.string(),
-  epoch: z.number().int().positive(),
+  epoch: epochNumber,
   forwardTo: regionName,
   holdMs: z.number().positive(),
 })

@@ -1,6 +1,7 @@
 // The region's consumer: applies each event of the region's Kafka exactly once to the projection in the region's Redis.
 // Effect, event id and position change in one Lua call; a Redis without our position has lost its data and is rebuilt.
 import { type BusReply } from '#protocol/reference/bus.ts'
+import { maxEpoch } from '#protocol/epoch-limits.ts'
 import { bridgeHeaders, longPollMs, bridgedPartitions, eventHeaders } from '#protocol/bridge.ts'
 import { orderEvent, ordersTopic, redisKeys } from '#protocol/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -193,7 +194,13 @@ export class Projection {
       json = null
     }
     const event = orderEvent.safeParse(json)
-    if (!event.success || eventId === undefined || origin === undefined || !Number.isInteger(epoch)) {
+    if (
+      !event.success ||
+      eventId === undefined ||
+      origin === undefined ||
+      !Number.isInteger(epoch) ||
+      epoch > maxEpoch
+    ) {
       this.malformed += 1
       return null
     }

@@ -102,3 +102,11 @@ void test('a malformed path returns status 400', async () => {
   const { get } = started(newDisk())
   assert.equal((await get({ ...under(1), orderId: 'no-order' })).statusCode, 400)
 })
+
+void test('an epoch far ahead does not block the current one, but still fences its predecessors', async () => {
+  const disk = newDisk()
+  const statuses = []
+  for (const epoch of [Number.MAX_SAFE_INTEGER, 50_000, 49_999, 2, 1])
+    statuses.push(await started(disk).put(under(epoch)))
+  assert.deepEqual(statuses, [400, 200, 409, 200, 409])
+})

@@ -7,6 +7,7 @@ import {
   type FindAttachmentsReply,
   maxRequestBodyBytes,
 } from '#protocol/reference/attachments.ts'
+import { supersedingEpoch } from '#protocol/epoch-limits.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import type { ObjectStore } from './store.ts'
 
@@ -15,7 +16,8 @@ const readConcurrency = 8
 export class Attachments {
   readonly #store: ObjectStore
   readonly #prefix: string
-  #highest = { epoch: 0, among: 0 }
+  readonly #epochs = new Set<number>()
+  #changesRead = 0
 
   constructor(store: ObjectStore, dataSet: string) {
     this.#store = store
@@ -26,15 +28,13 @@ export class Attachments {
     return `${this.#prefix}${epoch}/${orderId}.${sha256}`
   }
 
-  /** Highest epoch of any attachment written or replicated to this store. */
-  #knownEpoch(): number {
-    let { epoch, among } = this.#highest
-    for (const { key } of this.#store.changes.from(among, Number.POSITIVE_INFINITY)) {
-      if (key.startsWith(this.#prefix)) epoch = Math.max(epoch, Number.parseInt(key.slice(this.#prefix.length), 10))
-      among += 1
+  /** The epochs of the attachments written or replicated to this store. */
+  #knownEpochs(): readonly number[] {
+    for (const { key } of this.#store.changes.from(this.#changesRead, Number.POSITIVE_INFINITY)) {
+      if (key.startsWith(this.#prefix)) this.#epochs.add(Number.parseInt(key.slice(this.#prefix.length), 10))
+      this.#changesRead += 1
     }
-    this.#highest = { epoch, among }
-    return epoch
+    return [...this.#epochs]
   }
 
   /** @throws Error with status 400 for a wrong checksum or 409 for a stale epoch, or a plain Error if S3 fails */
@@ -45,8 +45,8 @@ export class Attachments {
         new Error(`checksum mismatch: the content has SHA-256 ${sha256}, but the request specifies ${upload.sha256}`),
         { statusCode: 400 },
       )
-    const known = this.#knownEpoch()
-    if (upload.epoch < known)
+    const known = supersedingEpoch(this.#knownEpochs(), upload.epoch)
+    if (known !== undefined)
       throw Object.assign(new Error(`epoch ${upload.epoch} is stale; the current epoch is ${known}`), {
         statusCode: 409,
       })

@@ -10,6 +10,7 @@ import { mergeRunbookDefaults, type RunbookDefaults } from '#protocol/runbook.ts
 import type { Area } from '#protocol/sites.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import type { ComposeService } from './compose-model.ts'
+import { ExpansionBudget } from './expansion.ts'
 import { findUnsafeSettings, type Outline, readOutline, readVariables } from './outline.ts'
 import { placeInstances } from './placement.ts'
 import { findSecrets } from '#runtime/secrets.ts'
@@ -120,6 +121,7 @@ function expandVariables<Value>(
   used: Record<string, string>,
   services: readonly ComposeService[] = [],
 ): Value {
+  const budget = new ExpansionBudget()
   return mapStrings(settings, (text, path) =>
     interpolate(text, variables, (stated, name, offset) => {
       const inServices = [...new Set(services.flatMap(({ environment }) => environment[name] || []))]
@@ -130,6 +132,7 @@ function expandVariables<Value>(
           path,
           `the variable ${name} is not set. Export it, or set it under "environment" or in the compose file's .env file.`,
         )
+      budget.add(file.path, value.length)
       used[name] = value
       const isInUserInfo = /^[a-z+]+:\/\/[^/]*$/.test(text.slice(0, offset)) && text.includes('@', offset)
       return isInUserInfo ? encodeURIComponent(value) : value

@@ -3,7 +3,8 @@ import { globSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { stringify } from 'yaml'
 import type { ComposeService } from './compose-model.ts'
-import { findUnsafeSettings, type Outline, readOptionalFile } from './outline.ts'
+import { findUnsafeSettings, type Outline } from './outline.ts'
+import { readOptionalFile } from './expansion.ts'
 import { listInstances } from './placement.ts'
 import { recognize, type ServiceKind } from './recognize.ts'
 import { stringsIn } from '#runtime/json-strings.ts'
@@ -34,7 +35,9 @@ function configurationOf({ files }: Outline, settings: ComposeService): string {
     .flatMap((path) => (path.endsWith('.conf') ? path : globSync(`${path}/*.conf`)))
   // A folder may also contain the files of other services.
   const named = mounted.filter((path) => words.some((word) => word.includes(`/${basename(path)}`)))
-  const texts = (named.length > 0 ? named : mounted).map((path) => readOptionalFile(path).replaceAll(/#.*/g, ''))
+  const texts = (named.length > 0 ? named : mounted).map((path) =>
+    (readOptionalFile(path) ?? '').replaceAll(/#.*/g, ''),
+  )
   return [words.join(' '), ...texts].join('\n')
 }
 

@@ -1,10 +1,11 @@
 // Reads compose files without Docker, closely enough to validate a topology and to locate errors. The containers are
 // created from the output of `docker compose config` instead (project.ts).
-import { readFileSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { parseEnv } from 'node:util'
 import { z } from 'zod'
+import { isReservedLabel } from '#world/docker/reserved-labels.ts'
 import { type ComposeService, composeService, isDockerSocket, replicaCount } from './compose-model.ts'
+import { ExpansionBudget } from './expansion.ts'
 import { interpolate, type Path, readSourceFile, reject, type SourceFile, type Variables } from './source-file.ts'
 import { mapStrings, stringsIn } from '#runtime/json-strings.ts'
 
@@ -27,20 +28,12 @@ const rawFile = z.object({
   services: z.record(z.string(), z.looseObject({ extends: parent.optional() })).default({}),
 })
 const maxNesting = 10
-
-/** Returns an empty text for anything but a readable file. Compose reports the files that it misses. */
-export function readOptionalFile(path: string): string {
-  try {
-    return statSync(path).isFile() ? readFileSync(path, 'utf8') : ''
-  } catch {
-    return ''
-  }
-}
+const maxFileUses = 1000
 
 /** The variables of a compose file: its `.env` file, overridden by `overrides`. */
 export function readVariables(composePath: string, overrides: Variables): Variables {
   const folder = dirname(composePath)
-  return { ...parseEnv(readOptionalFile(join(folder, '.env'))), ...overrides, PWD: folder }
+  return { ...parseEnv(new ExpansionBudget().readEnvFile(join(folder, '.env'))), ...overrides, PWD: folder }
 }
 
 function parseAt<Shape extends z.ZodType>(shape: Shape, value: unknown, file: SourceFile, path: Path): z.infer<Shape> {
@@ -54,6 +47,18 @@ function parseAt<Shape extends z.ZodType>(shape: Shape, value: unknown, file: So
   )
 }
 
+type ExpandedFile = z.infer<typeof rawFile> & { readonly file: SourceFile }
+
+async function readExpanded(path: string, variables: Variables, budget: ExpansionBudget): Promise<ExpandedFile> {
+  const file = await readSourceFile(path)
+  const data = mapStrings(file.data, (text) => {
+    budget.addText(path, text)
+    const braced = text.replaceAll(/\$(\$|\w+)/g, (all, name) => (name === '$' ? all : `\${${name}}`))
+    return interpolate(braced, variables)
+  })
+  return { file, ...parseAt(rawFile, data, file, []) }
+}
+
 /**
  * @param paths absolute; later files override earlier ones
  * @throws RunbookInvalid
@@ -61,16 +66,17 @@ function parseAt<Shape extends z.ZodType>(shape: Shape, value: unknown, file: So
 export async function readOutline(paths: readonly string[], variables: Variables): Promise<Outline> {
   const files: SourceFile[] = []
   const found = new Map<string, { readonly file: SourceFile; readonly settings: object }>()
-  const expand = (text: string): string =>
-    interpolate(
-      text.replaceAll(/\$(\$|\w+)/g, (all, name) => (name === '$' ? all : `\${${name}}`)),
-      variables,
-    )
-  const open = async (path: string, depth: number) => {
-    const file = await readSourceFile(path)
-    files.push(file)
-    if (depth > maxNesting) reject(file, [], '"extends" or "include" is circular')
-    return { file, ...parseAt(rawFile, mapStrings(file.data, expand), file, []) }
+  const budget = new ExpansionBudget(variables)
+  const cache = new Map<string, ExpandedFile>()
+  const open = async (path: string, depth: number): Promise<ExpandedFile> => {
+    if (!files.some((each) => dirname(each.path) === dirname(path))) budget.readEnvFile(join(dirname(path), '.env'))
+    const opened = cache.get(path) ?? (await readExpanded(path, variables, budget))
+    cache.set(path, opened)
+    files.push(opened.file)
+    if (depth > maxNesting) reject(opened.file, [], '"extends" or "include" is circular')
+    if (files.length > maxFileUses)
+      reject(opened.file, [], `"extends" and "include" are followed more than ${maxFileUses} times. Use fewer of them.`)
+    return opened
   }
   const extend = async (
     path: string,
@@ -99,9 +105,12 @@ export async function readOutline(paths: readonly string[], variables: Variables
   const active = (variables['COMPOSE_PROFILES'] ?? '').split(',')
   const services = [...found]
     .map(([name, { file, settings }]) => {
+      // Counted per service, because `extends` copies settings.
+      budget.add(file.path, JSON.stringify(settings).length)
+      const scope = new Map<string, number>()
       const service = parseAt(composeService, settings, file, ['services', name])
       const texts = parseAt(pathList, service['env_file'], file, ['services', name, 'env_file']).map((path) =>
-        readOptionalFile(resolve(dirname(file.path), path)),
+        budget.readEnvFile(resolve(dirname(file.path), path), scope),
       )
       const inherited = parseEnv(interpolate(texts.join('\n'), variables)) as Record<string, string>
       return [name, { ...service, environment: { ...inherited, ...service.environment } }] as const
@@ -142,6 +151,10 @@ export function findUnsafeSettings(outline: Outline, allow: readonly Permission[
       require('docker-socket', 'volumes', 'the Docker socket gives control of this machine')
     if (service.volumes_from.some((each) => each.startsWith('container:')))
       refuse(['volumes_from'], "a drill must not write to another container's volumes. Use a named volume.")
+    const label = Object.keys(service.labels).find(
+      (key) => isReservedLabel(key) || key.startsWith('com.docker.compose.'),
+    )
+    if (label !== undefined) refuse(['labels'], `the label ${JSON.stringify(label)} is reserved. Remove it.`)
     const viaHost = stringsIn({ environment, command, entrypoint, healthcheck }).find(({ text }) =>
       text.includes('host.docker.internal'),
     )

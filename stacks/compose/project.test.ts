@@ -15,7 +15,7 @@ async function resolveWith(context: TestContext, script: string) {
     inspect: () =>
       name === 'absent'
         ? Promise.reject(Object.assign(new Error(name), { statusCode: 404 }))
-        : Promise.resolve({ Id: name }),
+        : Promise.resolve({ Id: name, Config: { Labels: { [name]: 'x' } } }),
   })
   const host = {
     compose: { command: [process.execPath, 'compose.js'] },
@@ -50,4 +50,9 @@ test("builds an image that is a tag of another service's build", async (context)
   const { definition, project, host } = await resolveWith(context, printing('build: { tags: [absent] }'))
   const { services } = await obtainImages(definition, project, host)
   assert.equal(services['db2']?.reference, services['db1']?.reference)
+})
+
+test('refuses an image with a reserved label', async (context) => {
+  const { definition, project, host } = await resolveWith(context, printing('image: firedrill.site'))
+  await assert.rejects(obtainImages(definition, project, host), /compose.yml:\d+.*reserved label "firedrill.site"/)
 })

@@ -3,10 +3,12 @@ import { hash } from 'node:crypto'
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
+import type Dockerode from 'dockerode'
 import { parseDocument, visit } from 'yaml'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import type { ComposeEntry, PrepareContext } from '#world/deployment.ts'
 import { composeEnvironment } from '#world/docker/compose.ts'
+import { findImageLabelProblem } from '#world/docker/reserved-labels.ts'
 import { lastLines, type ProcessResult, runProcess } from '#world/host/child-process.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { showSteps } from '#world/host/progress.ts'
@@ -112,6 +114,17 @@ export async function resolveProject(definition: Definition, context: PrepareCon
   }
 }
 
+async function inspectImage(docker: Dockerode, reference: string, locate: (message: string) => string): Promise<Image> {
+  const { RootFS, Config } = await docker.getImage(reference).inspect()
+  const problem = findImageLabelProblem(reference, Config)
+  if (problem !== null) throw new EnvironmentError(locate(problem))
+  return {
+    reference,
+    volumes: Object.keys(Config?.Volumes ?? {}),
+    contents: hash('sha256', JSON.stringify([RootFS, Config])),
+  }
+}
+
 /**
  * Like `docker compose up`, uses a named image if it exists, and otherwise builds or pulls it. Builds are tagged
  * `firedrill-build/stack`, so the user's own tags never change.
@@ -172,12 +185,7 @@ export async function obtainImages(
       await showSteps([{ title: `${action} the image of ${name}`, work }], { redact })
       built.add(reference)
     }
-    const { RootFS, Config } = await docker.getImage(reference).inspect()
-    return {
-      reference,
-      volumes: Object.keys(Config?.Volumes ?? {}),
-      contents: hash('sha256', JSON.stringify([RootFS, Config])),
-    }
+    return inspectImage(docker, reference, (message) => locate(image === undefined ? 'build' : 'image', message))
   }
 
   const services: Record<string, Image> = {}

@@ -83,9 +83,7 @@ async function explain(
   const tail =
     target === undefined || target.service === 'client' ? '' : lastLines(await world.logs(target).catch(() => ''), 15)
   if (target === undefined || tail === '') return new EnvironmentError(located)
-  return new EnvironmentError(
-    `${located}\nThe log of ${targetName(target)} ends with:\n${tail.replaceAll(/^/gm, '  ')}`,
-  )
+  return new EnvironmentError(`${located}\nThe log of ${targetName(target)} ends with:\n${tail}`)
 }
 
 /** A container with a restart policy is `restarting` instead, and may still recover. */

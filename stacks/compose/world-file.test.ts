@@ -3,21 +3,21 @@ import assert from 'node:assert/strict'
 import { appendFileSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { threeDatabases, writeProject } from '#test/fixtures/compose-project.ts'
+import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { mountedFileVersions, planCopies } from './bind-mounts.ts'
 import { composeProject } from './compose-model.ts'
 import { loadDefinition } from './definition.ts'
 import { buildWorldFile } from './world-file.ts'
 
-async function derive(context: TestContext, more: string) {
-  const folder = writeProject(context, { 'docker-compose.yml': threeDatabases + more })
+async function derive(context: TestContext, more: string, topology = threeRegions) {
+  const folder = writeProject(context, { 'docker-compose.yml': threeDatabases + more, 'topology.yaml': topology })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
   const project = { name: 'shop', ...composeProject.parse(definition.outline.files[0]?.data) }
   const image = { reference: 'postgres', volumes: ['/declared'], contents: '' }
   const input = {
     definition,
     project,
-    images: { services: { db1: image, db2: image, db3: image } },
+    images: { services: { db1: image, db2: image, db3: image, names: image } },
     copies: planCopies(project, definition.outline),
     secrets: [],
     dockerRoot: '/docker',
@@ -100,4 +100,28 @@ test("a copied symbolic link does not lead a mount back to the user's folders", 
   const { services } = await derive(context, `    volumes: [${data}:/a, ${data}/link/new:/b, ${data}/dangling:/c]`)
   const copy = `/docker/volumes/firedrill-w_copies/_data${disk}`
   assert.partialDeepStrictEqual(services['db3-south']?.['volumes'], [`${copy}/new:/b:rw`, `${copy}/gone:/c:rw`])
+})
+
+const withNameServer = (dns: string): string =>
+  `    dns: ${dns}\n  names: { image: x, dns: 8.8.8.8, networks: { default: { ipv4_address: 10.9.0.2 } } }`
+
+test('no network namespace has a DNS server outside the world', async (context) => {
+  const topology = `${threeRegions}outside: [names]`
+  const { services } = await derive(context, withNameServer('[8.8.8.8, 127.0.0.53, 10.9.0.254, 10.9.0.2]'), topology)
+  const { wan, 'pod-db3-south': pod, ...others } = services
+  assert.deepEqual(wan?.['networks'], { 'stack-default': { ipv4_address: '10.9.0.253' } })
+  assert.deepEqual(pod?.['dns'], ['10.9.0.2', '10.9.0.253'])
+  for (const [name, each] of Object.entries(others))
+    assert.deepEqual(each['dns'], 'network_mode' in each ? undefined : ['10.9.0.253'], name)
+})
+
+test('allow: [internet] leaves the DNS servers unchanged', async (context) => {
+  const { services } = await derive(context, '    dns: 8.8.8.8', `${threeRegions}allow: [internet]`)
+  assert.deepEqual([services['pod-db3-south']?.['dns'], services['pod-db1-east']?.['dns']], ['8.8.8.8', undefined])
+})
+
+test('refuses a service with a reserved label', async (context) => {
+  for (const label of ['firedrill.site', 'firedrill.maker', 'com.docker.compose.project'])
+    await assert.rejects(derive(context, `    labels: [${label}=x]`), /compose.yml:7:5: .*is reserved/)
+  await derive(context, '    labels: [failover_role=primary, team=x]')
 })

@@ -165,12 +165,27 @@ class WorldFile {
     return this.#hosts.find(({ owner }) => owner.hostname === hostname)
   }
 
-  #networkSettings({ settings, interfaces }: Host): ComposeEntry {
+  /** Keeps only DNS servers that run in the stack, and adds the WAN (testbed/wan/dns-sink.ts). Docker uses three. */
+  #internalNameServers({ settings, interfaces }: Host): readonly string[] {
+    const internal = ['127.0.0.1', ...this.#hosts.flatMap((host) => host.interfaces.map(({ address }) => address))]
+    const kept = [settings['dns']]
+      .flat()
+      .map(String)
+      .filter((address) => internal.includes(address))
+    return [...kept.slice(0, 2), interfaces[0]!.network.wan]
+  }
+
+  #networkSettings(host: Host): ComposeEntry {
+    const { settings, interfaces } = host
     const networks = interfaces.map(({ network, address, aliases }) => [
       stackKey(network.name),
       { ipv4_address: address, aliases },
     ])
-    return { ...filterKeys(settings, (key) => networkKeys.includes(key)), networks: Object.fromEntries(networks) }
+    return {
+      ...filterKeys(settings, (key) => networkKeys.includes(key)),
+      ...(this.#input.definition.settings.allow.includes('internet') ? {} : { dns: this.#internalNameServers(host) }),
+      networks: Object.fromEntries(networks),
+    }
   }
 
   #wan(): ComposeEntry {

@@ -55,9 +55,7 @@ for (const settings of [
         assert.equal(labels?.[roleLabel], configuredRole(region, wanted.home))
         assert.equal(labels?.['firedrill.made'], 'x')
       }
-      // A full tmpfs disk must not get the container killed for exceeding its memory limit.
-      for (const name of ['wan', 'postgres-b'])
-        assert.equal(Number(services[name]?.mem_limit ?? 0) === 0, wanted.disk !== null, name)
+      for (const name of ['wan', 'postgres-b']) assert.match(String(services[name]?.mem_limit), /^[1-9]/, name)
       if (wanted.disk !== null) assert.equal(volumes['postgres-a']?.driver_opts?.o, `size=${wanted.disk},mode=0755`)
     } finally {
       await rm(folder, { recursive: true })

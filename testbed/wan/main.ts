@@ -10,8 +10,10 @@ import { ports } from '#protocol/sites.ts'
 import { loadSecrets, loadTestbedConfig } from '#runtime/config.ts'
 import { createLog } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { listenDns } from '../steering/dns/listener.ts'
 import { hostAddresses, wanAddress } from './addressing.ts'
 import type { DataPlaneStart } from './data-plane.ts'
+import { failQuery } from './dns-sink.ts'
 import { createOnce } from './durable.ts'
 import { createFenceListener, FenceDevice } from './fence-device.ts'
 import { Ledger } from './ledger.ts'
@@ -51,6 +53,10 @@ async function start(): Promise<void> {
   const interfaces = await findInterfaces(addressing, interfacesTimeoutMs)
   const fd = openTun(tunDeviceName)
   configureNetwork(addressing, interfaces)
+  for (const { address } of interfaces.inBand)
+    await listenDns(address, ports.dns, failQuery).catch((error: unknown) =>
+      log.warn({ reason: messageOf(error) }, 'cannot serve DNS, so failed lookups may be slow'),
+    )
 
   const layout = config.topology
   const memory = createSharedMemory(sitesOf(layout))

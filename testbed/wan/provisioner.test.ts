@@ -88,3 +88,10 @@ void test('a new request ends the long poll without a timer', async (context) =>
   provisioner.submit('controller', upB)
   assert.equal((await next)?.region, b)
 })
+
+void test('an epoch far ahead does not block the current one, but still fences its predecessors', (context) => {
+  const { provisioner, again } = atRest(context)
+  assert.throws(() => provisioner.submit('controller', { ...upB, epoch: Number.MAX_SAFE_INTEGER }), /field epoch/)
+  const statuses = [50_000, 49_999, 2, 1].map((epoch) => again().submit('operator', { ...upB, epoch }).status)
+  assert.deepEqual(statuses, [200, 409, 200, 409])
+})

@@ -3,6 +3,7 @@
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import type { Layout } from '#protocol/layout.ts'
+import { supersedingEpoch } from '#protocol/epoch-limits.ts'
 import { type PatternName, provisionedHosts } from '#protocol/reference/patterns/patterns.ts'
 import {
   regionsAtStandbySize,
@@ -88,8 +89,9 @@ export class Provisioner {
   }
 
   #captureError({ region, size, epoch }: ProvisionRequest): ProvisionResponse | null {
-    const highest = this.#requests.at(-1)?.epoch ?? 0
-    if (epoch < highest) return refused(409, 'old-epoch', `epoch ${epoch} is stale; the current epoch is ${highest}`)
+    const received = this.#requests.map((each) => each.epoch)
+    const newer = supersedingEpoch(received, epoch)
+    if (newer !== undefined) return refused(409, 'old-epoch', `epoch ${epoch} is stale; the current epoch is ${newer}`)
     const { failure } = this.breakage
     const grows = size === 'full' && regionsAtStandbySize(this.#requests).includes(region)
     const isFull = failure?.mode === 'no-capacity' && failure.delayMs === undefined

@@ -35,6 +35,7 @@ interface Service {
   readonly restart: string
   readonly environment: Readonly<Record<string, string | number | boolean | null>>
   readonly labels: Readonly<Record<string, string>>
+  readonly dns?: readonly string[]
   readonly extra_hosts?: readonly string[]
   readonly networks: Readonly<Record<string, { readonly ipv4_address?: string }>>
   readonly ports?: readonly string[]
@@ -269,5 +270,19 @@ test('anchors and quoting preserve every value in YAML 1.1 and 1.2', () => {
   for (const version of ['1.1', '1.2'] as const) {
     const parsed = parse(composeYaml({ ...expected, fragments }), { version, merge: true, maxAliasCount: -1 }) as object
     assert.deepEqual(Object.fromEntries(Object.entries(parsed).filter(([key]) => !key.startsWith('x-'))), expected)
+  }
+})
+
+void test('an in-memory disk raises the memory limit of its writers by its size', () => {
+  const { services } = referenceComposeFile(referenceTopology.parse({ disk: '0.3GiB' }))
+  assert.partialDeepStrictEqual(services, { wan: { mem_limit: '1434m' }, 'postgres-a': { mem_limit: '2356m' } })
+})
+
+test('the WAN is the only DNS server of every container in a site', async () => {
+  const text = await composeText(referenceTopology.parse({ app: 'mine', steering: 'anycast' }))
+  const { wan, ...others } = readComposeFile(text).services
+  for (const [name, each] of Object.entries(others)) {
+    const address = wan?.networks[`site-${each.labels['firedrill.site']}`]?.ipv4_address
+    assert.deepEqual(each.dns, 'network_mode' in each ? undefined : [address], name)
   }
 })

@@ -1,19 +1,23 @@
 // Docker's framing of output without a terminal: stream number, three zeros, length (big endian), payload.
-import { finished, PassThrough } from 'node:stream'
 import type Dockerode from 'dockerode'
+import { maxOutputBytes } from '#runtime/output-limit.ts'
+import { EnvironmentError } from '../host/environment-error.ts'
 import { setStreamTimeout } from './docker-client.ts'
 
-/** Returns stdout and stderr interleaved in their original order. */
-export function decodeFrames(raw: Buffer): string {
+const stdoutNumber = 1
+
+/** Joins the payloads of the selected streams. Dockerode's decoder is recursive, and many tiny frames overflow the stack. */
+function decodeFrames(raw: Buffer, isSelected: (stream: number) => boolean = () => true): string {
   // The output of a container with `tty: true` is not framed.
-  if ((raw[0] ?? 0) > 2) return raw.toString()
-  const parts: Buffer[] = []
+  if ((raw[0] ?? 0) > 2) return isSelected(stdoutNumber) ? raw.toString() : ''
+  const text = Buffer.alloc(raw.length)
+  let textBytes = 0
   for (let at = 0; at + 8 <= raw.length;) {
-    const length = raw.readUInt32BE(at + 4)
-    parts.push(raw.subarray(at + 8, at + 8 + length))
-    at += 8 + length
+    const end = at + 8 + raw.readUInt32BE(at + 4)
+    if (isSelected(raw.readUInt8(at))) textBytes += raw.copy(text, textBytes, at + 8, end)
+    at = end
   }
-  return Buffer.concat(parts).toString()
+  return text.toString('utf8', 0, textBytes)
 }
 
 /** A container's output so far; `tail` limits it to the last lines. */
@@ -22,46 +26,46 @@ export async function readContainerOutput(container: Dockerode.Container, tail?:
   return decodeFrames(await container.logs({ stdout: true, stderr: true, follow: false, ...lines }))
 }
 
-/** Reads a stream to its end and returns [stdout, stderr]. @throws Error if the connection to Docker is lost */
+/**
+ * Reads a stream to its end and returns [stdout, stderr].
+ * @param what start of the error message, such as `sh in app.a did not finish`
+ * @throws EnvironmentError, and closes the stream, after `maxBytes`; Error if the connection to Docker is lost
+ */
 export async function demultiplex(
-  docker: Dockerode,
   stream: NodeJS.ReadableStream,
+  what: string,
+  maxBytes = maxOutputBytes,
 ): Promise<readonly [string, string]> {
-  const outputs = [new PassThrough(), new PassThrough()] as const
-  const texts = outputs.map(async (each) => {
-    const chunks: Buffer[] = []
-    for await (const chunk of each) chunks.push(chunk as Buffer)
-    return Buffer.concat(chunks).toString()
-  })
-  docker.modem.demuxStream(stream, outputs[0], outputs[1])
-  finished(stream, { writable: false }, (error) => {
-    for (const each of outputs) {
-      if (error) each.destroy(error)
-      else each.end()
-    }
-  })
-  const [stdout = '', stderr = ''] = await Promise.all(texts)
-  return [stdout, stderr]
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of stream) {
+    bytes += chunk.length
+    if (bytes > maxBytes)
+      throw new EnvironmentError(`${what} within the output limit of ${maxBytes / 2 ** 20} MiB; make it print less`)
+    chunks.push(chunk as Buffer)
+  }
+  const raw = Buffer.concat(chunks)
+  return [decodeFrames(raw, (each) => each === stdoutNumber), decodeFrames(raw, (each) => each !== stdoutNumber)]
 }
 
 /**
  * Runs a program in a container and waits for it to exit.
  * @param what start of the timeout message; see `setStreamTimeout`
- * @throws DockerTimeoutError on timeout; Error if Docker rejects the request or disconnects
+ * @throws DockerTimeoutError on timeout; EnvironmentError after `maxBytes`; Error if Docker rejects the request or disconnects
  */
 export async function runInContainer(
-  docker: Dockerode,
   container: Dockerode.Container,
   argv: readonly string[],
   {
     what,
     limitMs,
-    variables = [],
-  }: { readonly what: string; readonly limitMs: number; readonly variables?: readonly string[] },
+    variables,
+    maxBytes,
+  }: Readonly<{ what: string; limitMs: number; variables: readonly string[]; maxBytes: number | undefined }>,
 ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }> {
   const exec = await container.exec({ Cmd: [...argv], Env: [...variables], AttachStdout: true, AttachStderr: true })
   const stream = await exec.start({})
   setStreamTimeout(stream, what, limitMs)
-  const [stdout, stderr] = await demultiplex(docker, stream)
+  const [stdout, stderr] = await demultiplex(stream, what, maxBytes)
   return { exitCode: (await exec.inspect()).ExitCode ?? 1, stdout, stderr }
 }

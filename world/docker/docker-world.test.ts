@@ -99,7 +99,6 @@ function podWorld(
     startedMs[id] = calls.push(`${action} ${id}`)
   }
   const docker = {
-    modem: { demuxStream: (stream: Readable) => stream.resume() },
     listImages: async () => [],
     listContainers: async ({ filters }: { filters: { id?: string[] } }) =>
       (filters.id ?? Object.keys(states)).map((Id) => ({

@@ -236,10 +236,11 @@ export class DockerWorld implements RunningWorld {
     argv: readonly string[],
     limitMs = execTimeoutMs,
     variables: readonly string[] = [],
+    maxBytes?: number,
   ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }> {
     const timeoutMessage = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
     return this.on(target, (container) =>
-      runInContainer(this.docker, container, argv, { what: timeoutMessage, limitMs, variables }),
+      runInContainer(container, argv, { what: timeoutMessage, limitMs, variables, maxBytes }),
     )
   }
 

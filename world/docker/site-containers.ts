@@ -79,6 +79,8 @@ function networkSettings(plan: AddressPlan, services: readonly SiteService[], ow
   if (service !== undefined) return { network_mode: `service:${testbed.composeKey({ site, service })}` }
   return {
     extra_hosts: hostNames(plan, services, site),
+    // Keeps queries for other names inside the world (testbed/wan/dns-sink.ts).
+    dns: [addressOf(plan, site, site, siteHosts.wan)],
     // Docker 28 would generate a new address at every start, and stale ARP entries must not add to an RTO.
     mac_address: `02:fd:00:00:00:${lastOctet(plan, site, hostNumber).toString(16).padStart(2, '0')}`,
     networks: { [`site-${site}`]: { ipv4_address: addressOf(plan, site, site, hostNumber) } },

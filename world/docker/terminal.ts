@@ -47,14 +47,14 @@ export async function runInteractively(docker: Dockerode, id: string, argv: read
   return (await exec.inspect()).ExitCode ?? 0
 }
 
-/** Follows the log until the container exits or `signal` aborts. Sanitizes control characters on a terminal. */
+/** Follows the log until the container exits or `signal` aborts. Escapes control characters and CI commands. */
 export async function followLogs(docker: Dockerode, id: string, redact: Redact, signal: AbortSignal): Promise<void> {
   const container = docker.getContainer(id)
   const { Tty: isUnframed } = (await container.inspect()).Config
   const stream = await container.logs({ stdout: true, stderr: true, follow: true })
   const printer = (output: NodeJS.WriteStream): PassThrough => {
     const lines = new PassThrough()
-    onLines(lines, (line) => output.write(`${output.isTTY ? toPrintable(redact(line)) : redact(line)}\n`))
+    onLines(lines, (line) => output.write(`${toPrintable(redact(line))}\n`))
     return lines
   }
   if (isUnframed) stream.pipe(printer(process.stdout))

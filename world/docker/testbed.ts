@@ -8,11 +8,10 @@ import { roleLabel } from '../failover-roles.ts'
 import { secretsVariable } from '../redact.ts'
 import type { Target } from '../running-world.ts'
 import { cpuShares } from './cpu-shares.ts'
-import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
+import { creationIdLabel, serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
 
 type Variables = Readonly<Record<string, string>>
 
-export const creationIdLabel = 'firedrill.made'
 export const fingerprintLabel = 'firedrill.fingerprint'
 /** With these two, another installation can generate the world's compose file again. */
 export const tagLabel = 'firedrill.tag'

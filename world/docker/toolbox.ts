@@ -37,17 +37,17 @@ export async function runInToolbox(docker: Dockerode, run: ToolboxRun): ReturnTy
     },
   })
   try {
-    return await runToEnd(docker, toolbox, run.what, run.limitMs)
+    return await runToEnd(toolbox, run.what, run.limitMs)
   } finally {
     await toolbox.remove({ force: true })
   }
 }
 
-async function runToEnd(docker: Dockerode, container: Dockerode.Container, what: string, limitMs: number) {
+async function runToEnd(container: Dockerode.Container, what: string, limitMs: number, maxBytes?: number) {
   await container.start()
   const output = await container.logs({ stdout: true, stderr: true, follow: true })
   setStreamTimeout(output, what, limitMs)
-  const [stdout, stderr] = await demultiplex(docker, output)
+  const [stdout, stderr] = await demultiplex(output, what, maxBytes)
   return { exitCode: ((await container.wait()) as { StatusCode: number }).StatusCode, stdout, stderr }
 }
 
@@ -63,7 +63,7 @@ export function createJob(docker: Dockerode, world: string, image: string, signa
     try {
       await writeContainerFile(container, '/input.json', JSON.stringify(input))
       throwIfInterrupted(signal)
-      const { exitCode, stdout, stderr } = await runToEnd(docker, container, `${image} did not exit`, limitMs)
+      const { exitCode, stdout, stderr } = await runToEnd(container, `${image} did not exit`, limitMs, memoryBytes)
       throwIfInterrupted(signal)
       if (exitCode === 0) return JSON.parse(stdout) as unknown
       const { OOMKilled } = (await container.inspect()).State

@@ -86,3 +86,15 @@ test('reads the health and the exit code from the listing', async () => {
     ['starting', 'unhealthy', 0, 137],
   )
 })
+
+test("an image's labels cannot hide a container that firedrill created", async () => {
+  const app = container('app', 'a', 'my-app')
+  const created = { ...app, Labels: { ...app.Labels, 'firedrill.made': 'new' } }
+  const count = async (Labels: object): Promise<number> => {
+    const docker = Object.assign(dockerWith([created]), { listImages: async () => [{ Id: 'image', Labels }] })
+    return (await listContainers(docker, 'x')).length
+  }
+  assert.equal(await count({ [worldLabel]: 'x' }), 1)
+  assert.equal(await count({ ...created.Labels, 'firedrill.made': 'old' }), 1)
+  assert.equal(await count(created.Labels), 0)
+})

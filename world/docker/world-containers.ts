@@ -13,6 +13,7 @@ import { jobsOf, listServices } from '../deployment.ts'
 export const worldLabel = 'firedrill.world'
 export const siteLabel = 'firedrill.site'
 export const serviceLabel = 'firedrill.service'
+export const creationIdLabel = 'firedrill.made'
 
 /** Every container of a world, the WAN first. */
 export function targetsOf(topology: Topology): readonly Target[] {
@@ -30,22 +31,28 @@ export async function containersOf(docker: Dockerode, world: string): Promise<re
   return withoutCopies(docker, found)
 }
 
-/** By image ID. Labels are immutable, and listing images is too slow to repeat at every poll. */
-const knownCopies = new WeakMap<Dockerode, Map<string, boolean>>()
+type ImageLabels = Map<string, Readonly<Record<string, string>> | null>
 
-/** A container with a foreign image is a copy if that image carries a world label, which only `docker commit` adds. */
+/** By image ID; null without a world label. Labels are immutable, and listing images is too slow for every poll. */
+const knownImages = new WeakMap<Dockerode, ImageLabels>()
+
+/** A copy inherits its world label and creation ID from its image. No image can predict the ID of a new world. */
 async function withoutCopies(
   docker: Dockerode,
   containers: readonly Dockerode.ContainerInfo[],
 ): Promise<readonly Dockerode.ContainerInfo[]> {
-  const isCopy = knownCopies.get(docker) ?? new Map<string, boolean>()
-  knownCopies.set(docker, isCopy)
+  const known: ImageLabels = knownImages.get(docker) ?? new Map()
+  knownImages.set(docker, known)
   const foreign = containers.filter(({ Image }) => !/^firedrill-[a-z]+:(latest|[\da-f]{12})$/.test(Image))
-  if (foreign.some(({ ImageID }) => !isCopy.has(ImageID))) {
-    const copies = (await docker.listImages({ filters: { label: [worldLabel] } })).map(({ Id }) => Id)
-    for (const { ImageID } of foreign) isCopy.set(ImageID, copies.includes(ImageID))
+  if (foreign.some(({ ImageID }) => !known.has(ImageID))) {
+    const labelled = await docker.listImages({ filters: { label: [worldLabel] } })
+    for (const { ImageID } of foreign) known.set(ImageID, null)
+    for (const { Id, Labels } of labelled) known.set(Id, { ...Labels })
   }
-  return containers.filter(({ ImageID }) => isCopy.get(ImageID) !== true)
+  return containers.filter(({ ImageID, Labels }) => {
+    const inherited = known.get(ImageID)
+    return !inherited || inherited[creationIdLabel] !== Labels[creationIdLabel]
+  })
 }
 
 /** Labels are untrusted, and names are used in file paths. */

@@ -18,3 +18,10 @@ test('kills a silent program, but not one that keeps producing output', async ()
   })
   assert.equal(talking.exitCode, 0)
 })
+
+test('kills a program that prints too many bytes or lines', async () => {
+  for (const script of ['head -c 70000000 /dev/zero', 'yes | head -n 1100000']) {
+    const { exitCode, stderr } = await runProcess(['sh', '-c', script])
+    assert.deepEqual([exitCode, stderr], [1, 'error: sh produced too much output and was killed\n'])
+  }
+})

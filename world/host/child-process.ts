@@ -2,6 +2,9 @@
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 
+/** Far above the log of any real image build. Lines are limited too, because each one has a fixed cost in memory. */
+const outputLimit = { bytes: 64 * 2 ** 20, lines: 1_000_000 }
+
 export interface ProcessResult {
   readonly exitCode: number
   readonly stdout: string
@@ -18,7 +21,7 @@ export interface RunOptions {
   readonly silentMs?: number
 }
 
-/** Never rejects for a non-zero exit; a program that can't be started ends with 127. */
+/** Never rejects for a non-zero exit; a program that can't be started ends with 127, and one with too much output with 1. */
 export async function runProcess(
   argv: readonly [string, ...string[]],
   options: RunOptions = {},
@@ -33,17 +36,25 @@ export async function runProcess(
   })
   const output = { stdout: '', stderr: '' }
   const { silentMs } = options
+  let wasKilled = false
+  const kill = (reason: string): void => {
+    if (!wasKilled) output.stderr += `error: ${program} ${reason} and was killed\n`
+    wasKilled = true
+    child.kill('SIGKILL')
+    // Its child processes may survive and keep the pipes open.
+    for (const stream of [child.stdout, child.stderr]) stream.destroy()
+  }
   const silence =
-    silentMs === undefined
-      ? undefined
-      : setTimeout(() => {
-          output.stderr += `error: ${program} produced no output for ${silentMs / 1000} s and was killed\n`
-          child.kill('SIGKILL')
-          // Its child processes may survive and keep the pipes open.
-          for (const stream of [child.stdout, child.stderr]) stream.destroy()
-        }, silentMs)
+    silentMs === undefined ? undefined : setTimeout(() => kill(`produced no output for ${silentMs / 1000} s`), silentMs)
+  const remaining = { ...outputLimit }
   for (const name of ['stdout', 'stderr'] as const) {
+    child[name].on('data', (chunk: Buffer) => {
+      remaining.bytes -= chunk.length
+      if (remaining.bytes < 0 || remaining.lines < 0) kill('produced too much output')
+    })
     createInterface({ input: child[name] }).on('line', (line) => {
+      if (wasKilled) return
+      remaining.lines -= 1
       silence?.refresh()
       output[name] += `${line}\n`
       options.onLine?.(line)
@@ -58,7 +69,7 @@ export async function runProcess(
     })
     child.once('close', (code) => {
       clearTimeout(silence)
-      resolve({ exitCode: code ?? 1, ...output })
+      resolve({ exitCode: wasKilled ? 1 : (code ?? 1), ...output })
     })
   })
 }

@@ -8,7 +8,7 @@ import {
   ProcessOutput,
   type SimpleRenderer,
 } from 'listr2'
-import { toPrintable } from '#protocol/names.ts'
+import { toLogEntry } from '#protocol/names.ts'
 
 export type ProgressCallback = (text: string) => void
 
@@ -23,10 +23,10 @@ export async function showSteps(
   steps: readonly ProgressStep[],
   options: { readonly concurrent?: boolean; readonly redact?: (text: string) => string } = {},
 ): Promise<void> {
-  const sanitize = (text: string): string => toPrintable(options.redact?.(text) ?? text)
+  const sanitize = (text: string): string => toLogEntry(options.redact?.(text) ?? text)
   const onTerminal = process.stderr.isTTY
   const tasks: ListrTask<object, typeof DefaultRenderer, typeof SimpleRenderer>[] = steps.map((step) => ({
-    title: toPrintable(step.title),
+    title: toLogEntry(step.title),
     task: async (_, task) => {
       // Without a terminal each note would be a line of its own.
       const note: ProgressCallback = (text) => {
@@ -34,7 +34,7 @@ export async function showSteps(
       }
       try {
         await step.work(note, (title) => {
-          task.title = toPrintable(title)
+          task.title = toLogEntry(title)
         })
       } catch (error) {
         // The message is displayed with the step and may contain untrusted container output.

@@ -1,4 +1,5 @@
 // Renders a comparison table for the terminal and as an HTML page. Caveats become numbered footnotes.
+import { sanitizeLine } from '#protocol/names.ts'
 import { comparisonPage } from '#harness/report/compare.ts'
 import { renderCurveChart } from '#harness/report/curve-chart.ts'
 import { renderTable } from '#harness/report/distribution.ts'
@@ -38,7 +39,11 @@ export function renderTableText(table: Table, rows: readonly RowResult[]): strin
     const body = lines.map(({ name, cells }) => [name, ...cells.map(({ text }) => text)])
     return `${title}\n${renderTable([heads, ...body])}`
   })
-  const wrapped = notes.map((note) => note.match(/\S.{0,115}(?=\s|$)|\S{116}/g)?.join('\n    '))
+  const wrapped = notes.map((note) =>
+    sanitizeLine(note)
+      .match(/\S.{0,115}(?=\s|$)|\S{116}/g)
+      ?.join('\n    '),
+  )
   return [...blocks, wrapped.join('\n')].join('\n\n')
 }
 

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
 import type { Curve } from '#harness/report/curve-chart.ts'
-import { operationsOf, readJournal } from '#harness/report/past-drill.ts'
+import { dataSetFolder, operationsOf, readJournal } from '#harness/report/past-drill.ts'
 import type { Axes, Point } from '#harness/report/scatter.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import type { Journal } from '#protocol/journal.ts'
@@ -84,13 +84,17 @@ async function readDrill(folder: string): Promise<Drill> {
   const isHealed = first.steps.some(({ kind, failed }) => kind === 'heal' && failed === null)
   if (first.interruption !== null && !isHealed) throw new Error(first.interruption)
   if (first.faults.some(({ endedNs }) => endedNs !== null)) throw new Error('the fault ended prematurely')
-  const [, ...others] = Object.keys(first.dataSets ?? {}).map((name) => join(folder, name))
+  const others = Object.keys(first.dataSets ?? {})
+    .slice(1)
+    .map((name) => dataSetFolder(folder, name))
+  // Read the journals first, because that rejects links among the other files.
+  const journals = await Promise.all(others.map(readJournal))
   const parts = await Array.fromAsync([folder, ...others], async (each) => ({
     load: recordedLoad.parse(JSON.parse(await readFile(join(each, 'record.json'), 'utf8')).runbook.load),
     operations: await Array.fromAsync(operationsOf(each)),
   }))
   return {
-    journals: [first, ...(await Promise.all(others.map(readJournal)))],
+    journals: [first, ...journals],
     operations: parts.flatMap(({ operations }) => operations),
     load: { ...parts[0]!.load, rate: parts.reduce((sum, { load }) => sum + load.rate, 0) },
   }

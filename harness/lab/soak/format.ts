@@ -1,4 +1,5 @@
 // Formats soak results for the terminal.
+import { sanitizeLine } from '#protocol/names.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
 import { formatCount, formatPercent } from '#harness/report/format.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
@@ -85,5 +86,7 @@ export function renderSoak(soak: SoakResult): string {
     ...soak.unknown.map((each) => `unknown: ${each}`),
     ...soak.violations.map((each) => `violation: ${each}`),
     `${soak.verdict.toUpperCase()}: ${soak.drill}`,
-  ].join('\n')
+  ]
+    .map(sanitizeLine)
+    .join('\n')
 }

@@ -49,5 +49,5 @@ void test('a modified file is reported, and a corrupt or missing one is an error
   await writeFile(join(folder, 'soak.json'), '{')
   await assert.rejects(changed, /soak\.json is not JSON/)
   await rm(join(folder, 'stock'), { recursive: true })
-  await assert.rejects(changed, /has no subfolder for data set stock/)
+  await assert.rejects(changed, /has no folder for data set stock/)
 })

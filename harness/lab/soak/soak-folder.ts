@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import type { Journal } from '#protocol/journal.ts'
 import { integrityWarnings } from '#harness/report/find-drills.ts'
-import { readJournal } from '#harness/report/past-drill.ts'
+import { dataSetFolder, readJournal } from '#harness/report/past-drill.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { GeneratedSoak } from './generate.ts'
 import { type SoakResult, evaluateSoak } from './soak.ts'
@@ -23,11 +23,8 @@ export function soakText(soak: SoakResult): string {
 async function readJournals(folder: string): Promise<{ journal: Journal; others: Record<string, Journal> }> {
   const journal = await readJournal(folder)
   const others: Record<string, Journal> = {}
-  for (const name of Object.keys(journal.dataSets ?? {}).slice(1)) {
-    if (!/^[\w-]+$/.test(name) || !existsSync(join(folder, name, 'journal.json')))
-      throw new EnvironmentError(`${folder} has no subfolder for data set ${name}. Copy the complete drill folder`)
-    others[name] = await readJournal(join(folder, name))
-  }
+  for (const name of Object.keys(journal.dataSets ?? {}).slice(1))
+    others[name] = await readJournal(dataSetFolder(folder, name))
   return { journal, others }
 }
 

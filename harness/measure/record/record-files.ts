@@ -1,6 +1,7 @@
 // Serializes and parses record.json and final-reads.json, the inputs of `report --recompute`. Operations, timeline
 // events and samples are stored separately as NDJSON.
 import { z } from 'zod'
+import { entryName } from '#protocol/names.ts'
 import { linearizability, resultTable } from '#protocol/consistency.ts'
 import { check, dataSetMetrics, environment, faultRecord, stackEvidence, stall, stepRecord } from '#protocol/journal.ts'
 import { siteEntries } from '#protocol/layout.ts'
@@ -67,7 +68,7 @@ const recordFile = z.object({
   stalls: z.array(stall),
   unheard: z.array(z.string()),
   wanBytes: z.number().nullable(),
-  dataSets: z.record(z.string(), dataSetMetrics).default({}),
+  dataSets: z.record(entryName, dataSetMetrics).default({}),
   checks: z.array(check),
   interruption: z.string().nullable(),
 })

@@ -58,3 +58,8 @@ test('a log that ends before the checkpoint is backfilled from the start', () =>
   const beyond = { ...checkpoint, offsets: [11, 4] }
   assert.deepEqual(resumePosition(beyond, a, { id: 't1', log }), { ...beyond, offsets: [0, 4], historyTo: [10, 20] })
 })
+
+test('a record with an impossible epoch is refused, so it cannot raise the fence', () => {
+  for (const epoch of [Number.MAX_SAFE_INTEGER, Number.POSITIVE_INFINITY, 2.5])
+    for (const known of [live, history]) assert.equal(classifyRecord(headers('a', epoch), a, known), 'refused')
+})

@@ -4,9 +4,10 @@
 // The other regions still do, so a new Kafka is backfilled from their logs. "History" means the records that a source
 // log contains when the backfill starts; these are copied regardless of origin and epoch.
 import { bridgeHeaders, type BridgeCheckpoint, copiesPartition, eventHeaders } from '#protocol/bridge.ts'
+import { maxEpoch } from '#protocol/epoch-limits.ts'
 import type { Region } from '#protocol/sites.ts'
 
-/** `held`: already in the local Kafka. `foreign`: not produced by the source region. `refused`: from a stale epoch. */
+/** `held`: already in the local Kafka. `foreign`: not produced by the source region. `refused`: stale or invalid epoch. */
 export type CopyDecision = 'copy' | 'held' | 'foreign' | 'refused'
 
 /** Offsets of a partition's oldest record and of the next record to be written. */
@@ -28,6 +29,8 @@ export function classifyRecord(
   source: Region,
   known: { readonly epoch: number; readonly isHistory: boolean; readonly isHeld: boolean },
 ): CopyDecision {
+  const epoch = Number(headers[eventHeaders.epoch]) || 0
+  if (!Number.isInteger(epoch) || epoch > maxEpoch) return 'refused'
   const origin = headers[eventHeaders.origin]
   if (known.isHistory && origin !== undefined) return known.isHeld ? 'held' : 'copy'
   if (origin !== source || headers[bridgeHeaders.topicId] !== undefined) return 'foreign'

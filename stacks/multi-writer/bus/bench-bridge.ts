@@ -30,7 +30,8 @@ export async function measureBridge(world: RunningWorld, rate: number, signal: A
   const count = Math.ceil(rate * (warmUpS + measuredS + 4))
   const probe = async (site: Region) => {
     const command = ['node', 'services/multi-writer/bus/lag-probe.ts', `${rate}`, `${count}`]
-    const { exitCode, stdout, stderr } = await world.exec({ service: 'app', site }, command)
+    // The probe prints every arrival, which exceeds the default output limit at high rates.
+    const { exitCode, stdout, stderr } = await world.exec({ service: 'app', site }, command, undefined, [], 2 ** 29)
     if (exitCode !== 0)
       throw new EnvironmentError(`the lag probe in region ${site} failed; try a lower --rate: ${lastLines(stderr, 8)}`)
     const arrivals = probeOutput.parse(JSON.parse(stdout.slice(stdout.lastIndexOf('\n'))))

@@ -39,7 +39,7 @@ export async function checkAppContract(world: ReferenceWorld, signal: AbortSigna
   if (placed.region !== primary || placed.epoch < 1)
     throw violation(3, 'the region and epoch from begin_write()', formatResponse(first))
   // A COMMIT takes an inter-region round trip, so an order that was acknowledged too early is not visible yet.
-  const found = await getFromSite(world, `app.${primary}`, ports.app, `/orders/${placed.id}`, answerWithinMs)
+  const found = await getFromApp(world, primary, `/orders/${placed.id}`)
   if (found.status === 404)
     throw violation(3, '201 only once COMMIT has returned', '404 for the order immediately after the 201')
   if (found.status !== 200 || !isOrder(found.body, placed.id)) throw violation(7, 'the order', formatResponse(found))
@@ -48,7 +48,7 @@ export async function checkAppContract(world: ReferenceWorld, signal: AbortSigna
     throw violation(4, `200 with id ${placed.id} for a repeated order`, formatResponse(again))
   const other = await place(world, primary, key, 2)
   if (other.status !== 409) throw violation(4, '409 for a different order with the same key', formatResponse(other))
-  const unknownOrder = await getFromSite(world, `app.${primary}`, ports.app, `/orders/${randomUUID()}`, answerWithinMs)
+  const unknownOrder = await getFromApp(world, primary, `/orders/${randomUUID()}`)
   if (unknownOrder.status !== 404) throw violation(7, '404 for an unknown order', formatResponse(unknownOrder))
   const [standby] = otherRegions(world.topology, primary)
   if (standby !== undefined) {
@@ -88,7 +88,7 @@ function violation(rule: number, expected: string, actual: string): Error {
 async function silentApps(world: ReferenceWorld, regions: readonly Region[]): Promise<readonly string[]> {
   const answers = regions.map(async (region) => {
     try {
-      const { status } = await getFromSite(world, `app.${region}`, ports.app, '/livez', answerWithinMs)
+      const { status } = await getFromApp(world, region, '/livez')
       return status < 500 ? [] : [`${status} from app.${region}`]
     } catch (error) {
       return [`no response from app.${region} (${(error as Error).message})`]
@@ -106,6 +106,12 @@ async function hasEvent(world: ReferenceWorld, primary: Region, signal: AbortSig
   await waitUntil(async () => asMissing((await relay())?.active), relaysWithinMs, signal)
   const missing = await waitUntil(async () => asMissing(((await relay())?.sent ?? 0) > 0), eventWithinMs, signal)
   return missing.length === 0
+}
+
+/** Unlike `getFromSite`, omits the control token, which a user's app must not learn. */
+function getFromApp(world: ReferenceWorld, region: Region, path: string): Promise<AppResponse> {
+  const [name, authority] = [`GET app.${region}${path}`, `app.${region}:${ports.app}`]
+  return sendViaGateway(world.gateway.tunnels, { name, method: 'GET', authority, path, timeoutMs: answerWithinMs })
 }
 
 /** Sends an order directly to the app, bypassing the gate. The status is 0 if there is no response. */

@@ -14,7 +14,7 @@ import {
   walSysctls,
   withSteering,
 } from '#world/docker/site-containers.ts'
-import { clientContainer } from '#world/docker/testbed.ts'
+import { clientContainer, defaultMemoryMiB } from '#world/docker/testbed.ts'
 import { fullMemoryMiB } from './full-memory.ts'
 import { siteRole } from './roles.ts'
 import { type Host, type ReferenceService, referenceServices } from './services.ts'
@@ -39,8 +39,10 @@ export function diskFolder(region: string): string {
   return `/var/lib/firedrill/disks/${region}`
 }
 
-/** A tmpfs disk counts as memory of the writer, so its size must be the only limit. */
-const tmpfsWriter = ({ disk }: ReferenceTopology): ComposeEntry => (disk === null ? {} : { mem_limit: 0 })
+/** A tmpfs disk counts as memory of the writer, which must not be killed when its disks are full. */
+function memoryLimit({ disk }: ReferenceTopology, ownMiB: number, diskCount: number): ComposeEntry {
+  return { mem_limit: `${ownMiB + Math.ceil((diskCount * (disk ?? 0)) / 2 ** 20)}m` }
+}
 
 function appSettings(topology: ReferenceTopology, region: Region): Settings {
   const database = { PGHOST: `postgres.${region}`, PGPORT: `${ports.postgres}`, PGUSER: 'app', PGDATABASE: 'firedrill' }
@@ -67,8 +69,7 @@ function hostSettings(
     postgres: {
       stop_grace_period: '5s',
       shm_size: '128m',
-      mem_limit: `${fullMemoryMiB('postgres')}m`,
-      ...tmpfsWriter(topology),
+      ...memoryLimit(topology, fullMemoryMiB('postgres'), 1),
       // The agent starts and signals Postgres as another user, manages that user's files, and tunes the route.
       cap_add: ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'KILL', 'NET_ADMIN', 'SETGID', 'SETUID'],
       sysctls: walSysctls,
@@ -115,6 +116,9 @@ export function referenceEntries(topology: ReferenceTopology, allocation: WorldA
     containers: withSteering(topology, containers),
     origins: originsOf(topology),
     siteRole: (site) => siteRole(topology, site),
-    wan: { ...tmpfsWriter(topology), volumes: disks.map((region) => `postgres-${region}:${diskFolder(region)}`) },
+    wan: {
+      ...(disks.length > 0 && memoryLimit(topology, defaultMemoryMiB, disks.length)),
+      volumes: disks.map((region) => `postgres-${region}:${diskFolder(region)}`),
+    },
   })
 }

@@ -3,6 +3,7 @@ import type Dockerode from 'dockerode'
 import { sitesOf } from '#protocol/layout.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import type { Deployment, PreparedStack } from '#world/deployment.ts'
+import { findImageLabelProblem } from '#world/docker/reserved-labels.ts'
 import { withSteering } from '#world/docker/site-containers.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { imageId } from '#world/images/base.ts'
@@ -14,9 +15,13 @@ import { layoutSettings, settingsOf } from './settings.ts'
 
 /** Returns an empty string for the built-in app. */
 async function appImageId({ app }: ReferenceTopology, docker: Dockerode): Promise<string> {
-  const id = app === null ? '' : await imageId(docker, app)
-  if (id !== null) return id
-  throw new EnvironmentError(`the app image ${app} does not exist; build it: docker build --tag ${app} FOLDER`)
+  if (app === null) return ''
+  const id = await imageId(docker, app)
+  if (id === null)
+    throw new EnvironmentError(`the app image ${app} does not exist; build it: docker build --tag ${app} FOLDER`)
+  const problem = findImageLabelProblem(app, (await docker.getImage(app).inspect()).Config)
+  if (problem !== null) throw new EnvironmentError(problem)
+  return id
 }
 
 /** Needs no Docker. */
@@ -48,5 +53,6 @@ export const referenceDeployment: Deployment<ReferenceTopology> = {
   // Containers use 1.3 GiB with three regions, 1.9 GiB with a second data set and 2.6 GiB with five regions. The result
   // allows for machines of nominally 3 or 4 GiB reporting slightly less.
   memoryGiB: ({ regions, 'more-data-sets': more }) => 1.35 + (0.45 + 0.2 * Object.keys(more).length) * regions.length,
+  tmpfsBytes: ({ regions, disk }) => regions.length * (disk ?? 0),
   records: { noun: 'order', count: async (world) => (await import('./count-orders.ts')).countOrders(world) },
 }

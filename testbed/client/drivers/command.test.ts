@@ -125,3 +125,8 @@ void test('a health check sends no setup, whose DDL can abort the writes of a ru
   await createVerifier(driver)({ withSetup: false })
   assert.equal(ops[0], 'write')
 })
+
+void test('a line without an end is not buffered indefinitely', async (context) => {
+  const driver = await start(context, (_request, _print, socket) => socket.end(' '.repeat(9 * 2 ** 20)))
+  assert.match((await add(driver, 'one')).reason ?? '', /printed a line of more than 8 MiB/)
+})

@@ -6,6 +6,7 @@ import { accountCount, type WorkloadName } from '#protocol/workload.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
 import { onLines } from '#runtime/lines.ts'
+import { maxOutputBytes } from '#runtime/output-limit.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import { Attempt, invokeWith } from './attempt.ts'
 import { type ConfiguredDriver, DriverError, readEach, readResult, type Result } from './driver.ts'
@@ -45,6 +46,8 @@ class Session {
   }
 
   #receive(line: string): void {
+    if (line.length > maxOutputBytes)
+      return void this.fail(`printed a line of more than ${maxOutputBytes / 2 ** 20} MiB`)
     if (line.trim() === '') return
     const json = parseJson(line)
     const { data, error } = reply.safeParse(json)

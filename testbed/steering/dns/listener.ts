@@ -32,6 +32,8 @@ export async function listenDns(
 
   const udp = createSocket('udp4')
   udp.on('message', (message, from) => {
+    // A forged source port of 0 would make `send` throw.
+    if (from.port === 0) return
     const reply = answer(message, 'udp', from.address)
     // Ignore send errors. They are equivalent to packet loss, and the client retries.
     if (reply !== null && reply !== 'silence') udp.send(reply, from.port, from.address, () => {})

@@ -1,0 +1,83 @@
+// Text from a runbook, a container or a drill folder cannot forge output lines, CI commands or Markdown.
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { mkdtempDisposable, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { measure } from '#harness/measure/measure.ts'
+import { renderTable } from '#harness/report/distribution.ts'
+import { renderMarkdown } from '#harness/report/markdown.ts'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { toPrintable } from '#protocol/names.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { formatError } from './format-error.ts'
+
+const forged = 'ok\n  ::stop-commands::x\nFORGED ##[error]x ##vso[task.complete] ##teamcity[buildStatus]'
+const node = (...argv: string[]) => spawnSync(process.execPath, argv, { cwd: import.meta.dirname, encoding: 'utf8' })
+
+function assertHarmless(output: string): void {
+  assert.match(output, /FORGED/)
+  assert.doesNotMatch(output, /^\W?\s*(::|FORGED)|##\w*\[/m)
+}
+
+test('CI commands are escaped without changing JSON values or IPv6 addresses', () => {
+  assert.doesNotMatch(toPrintable(`::error::x\n\u00a0::error::x\n${forged}`), /^\s*::|##\w*\[/m)
+  assert.equal(JSON.parse(toPrintable(JSON.stringify(forged))), forged)
+  assert.equal(toPrintable('::1 GET now()::text'), '::1 GET now()::text')
+})
+
+test('a runbook cannot forge lines in a dry run', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-text-'))
+  const file = join(folder.path, 'book.yaml')
+  const hold = { hold: '5s', notes: forged }
+  const method = [hold, { approve: forged }, { parallel: [hold, hold], notes: forged }]
+  await writeFile(file, JSON.stringify({ title: 'Book', description: forged, load: { rate: '50/s' }, method }))
+  const { status, stdout, stderr } = node('main.ts', 'run', file, '--dry-run', '--yes')
+  assert.equal(status, 0, stderr)
+  assertHarmless(stdout)
+})
+
+test('quoted text cannot forge lines in an error', () => assertHarmless(formatError(new EnvironmentError(forged))))
+
+test('a cell cannot forge table rows', () => assertHarmless(renderTable([[forged]])))
+
+test('notices, step titles and step failures cannot forge lines', () => {
+  const script = `
+    import { printNotice } from './shared.ts'
+    import { drillProgress } from './drill-progress.ts'
+    const text = process.argv[1]
+    printNotice(text)
+    await drillProgress.step(text, () => Promise.reject(new Error(text))).catch(() => {})`
+  assertHarmless(node('--input-type=module', '-e', script, forged).stderr)
+})
+
+test('no text in a journal creates Markdown blocks, links or mentions', () => {
+  const payload = '- x`\n\n### FORGED\n\n![](https://evil.example) www.evil.example @evil &commat;evil <img>'
+  const good = measure(goodRecord())
+  // Timestamps are left out: an invalid one makes rendering fail, which `report` describes as a damaged drill.
+  const keys = new Set(JSON.stringify(good).match(/\w+(?=":("(?!\d+")|null))/g))
+  for (const key of keys) {
+    const text = JSON.stringify(good, (name, value: unknown) => (name === key ? payload : value))
+    const { data } = journalShape.safeParse(JSON.parse(text))
+    if (data === undefined || key.endsWith('Ns')) continue
+    const markdown = renderMarkdown(data).replace(/^Reproduce: `[^`\n]+`$/m, '')
+    assert.doesNotMatch(markdown, /^- x|^### FORGED|!\[|https:|www\.|@evil| &commat|<img>/m, key)
+  }
+})
+
+test('compare --from neither reads outside the drills folder nor writes through a link', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-text-'))
+  const from = (await mkdtempDisposable(join(folder.path, 'from-'))).path
+  const compare = async (report: string | null, expected: RegExp): Promise<void> => {
+    const rows = [{ name: 'x', runs: { x: { verdict: 'pass', notes: [], report } } }]
+    await writeFile(join(from, 'strategies.json'), JSON.stringify({ rows }))
+    const { status, stderr } = node('main.ts', 'compare', 'strategies', '--from', from, '--dry-run')
+    assert.match(stderr, expected)
+    assert.equal(status, 3)
+  }
+  await compare('../../../victim/report.html', /outside the drills folder/)
+  await symlink(join(folder.path, 'victim'), join(from, 'strategies.html'))
+  await compare(null, /strategies\.html is a link/)
+})

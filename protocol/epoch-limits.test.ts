@@ -1,0 +1,25 @@
+// Every message that can raise a component's epoch has an upper limit.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { promiseRequest } from './reference/agent.ts'
+import { restoreRequest } from './reference/backups.ts'
+import { controllerHeartbeat } from './reference/heartbeat.ts'
+import { drainRequest, permit, writeRegion } from './reference/permit.ts'
+import { fenceRequest } from './wan.ts'
+
+const messages = {
+  promiseRequest,
+  restoreRequest,
+  controllerHeartbeat,
+  drainRequest,
+  permit,
+  writeRegion,
+  fenceRequest,
+}
+for (const [name, { shape }] of Object.entries(messages))
+  void test(`${name} accepts the epoch of an old world, but not an impossible one`, () => {
+    const accepted = [1, 5_000_000, 2 ** 31 - 1, Number.MAX_SAFE_INTEGER].filter(
+      (each) => shape.epoch.safeParse(each).success,
+    )
+    assert.deepEqual(accepted, [1, 5_000_000])
+  })

@@ -1,0 +1,12 @@
+// Worlds and locks are found by label, so a user's image or service could otherwise hide or disguise its containers.
+import type Dockerode from 'dockerode'
+
+/** The exceptions describe firedrill's own images, on which a user's image may be based. */
+export const isReservedLabel = (name: string): boolean => /^firedrill\.(?!(content|stage)$)/.test(name)
+
+/** Containers inherit the labels of their image. Returns null if the image has no reserved label. */
+export function findImageLabelProblem(reference: string, config?: Dockerode.ImageInspectInfo['Config']): string | null {
+  const label = Object.keys(config?.Labels ?? {}).find(isReservedLabel)
+  if (label === undefined) return null
+  return `the image ${reference} has the reserved label ${JSON.stringify(label.slice(0, 80))}. Build it without "firedrill.*" labels, and not from a "docker commit" of a world's container.`
+}
