@@ -28,8 +28,8 @@ export interface FaultHooks<T extends Topology = Topology> {
   repair?(world: RunningWorld<T>): Promise<string | null>
   /** These are not reported as interference. Pure. */
   plannedActivities?(wan: WanSnapshot): readonly PlannedActivity[]
-  /** Runs in the watchdog process, and is restarted if it throws. */
-  watchdogTask?(world: RunningWorld<T>, log: (line: string) => void): Promise<void>
+  /** Each runs in the watchdog process, and is restarted if it throws. */
+  readonly watchdogTasks?: readonly { run(world: RunningWorld<T>, log: (line: string) => void): Promise<void> }[]
 }
 
 const hooksByStack = new Map<string, FaultHooks>()

@@ -1,3 +1,4 @@
+import { Option } from 'commander'
 import type { OperatorCommand } from '#harness/drill/stack-support.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
@@ -13,6 +14,11 @@ export interface MovePrimaryOptions {
   readonly to?: string
   readonly dataSet?: string
   readonly acceptDataLoss?: true
+  readonly force?: true
+}
+
+export function forceOption(): Option {
+  return new Option('--force', 'skip the checks, and continue as a failover if the drain fails; requests may fail')
 }
 
 /** Runs a failover, switchover or failback. @throws EnvironmentError if the world is locked or the controllers refuse */
@@ -23,7 +29,7 @@ export async function movePrimary(kind: OperatorCommand['kind'], options: MovePr
   await ensureWatchdog(engine, options.world)
   await using world = await openWorldOn(engine.docker, options.world)
   if (!lock.isHeld) await lock.claim()
-  const move: OperatorCommand = { kind, to, acceptDataLoss: options.acceptDataLoss === true }
+  const move: OperatorCommand = { kind, to, force: options.force, acceptDataLoss: options.acceptDataLoss === true }
   await movePrimaries(await selectDataSetsToMove(selectDataSetViews(world, options.dataSet), move), move, {
     report: print,
   })

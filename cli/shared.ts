@@ -16,6 +16,11 @@ export function print(text: string): void {
   process.stdout.write(toPrintable(text.endsWith('\n') ? text : `${text}\n`))
 }
 
+/** Prints one result that may quote untrusted text, and marks its continuation lines. */
+export function printEntry(text: string): void {
+  print(toLogEntry(text))
+}
+
 /** Writes the file named by `--html`. @throws EnvironmentError if it cannot be written */
 export async function writeHtmlReport(file: string, html: string): Promise<void> {
   await writeFile(file, html).catch((error: unknown) => {

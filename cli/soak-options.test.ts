@@ -16,7 +16,7 @@ const refusals: readonly (readonly [string, RegExp])[] = [
   ['--dry-run --for 1h --rate 1000', /makes \d+ writes, but Redis can hold only \d+/],
   ['--dry-run --for 1h --rate 1000/s', /makes \d+ writes, but Redis can hold only \d+/],
   ['--dry-run --rate 50/m', /^--rate must be an integer from 1 to 1000, not "50\/m"/],
-  ['--dry-run --pattern pilot-light', /^a soak or fuzz test cannot use pilot-light/],
+  ['--dry-run --pattern pilot-light', /^a soak test cannot use pilot-light/],
   ['--dry-run --pattern active-active --set pattern=pilot-light', /^--pattern active-active conflicts with --set/],
   ['--dry-run --for 1m --mtbf 10s --mttr 24h --seed 7', /^with seed 7 this soak would last .*Shorten --for or --mttr$/],
   ['--dry-run --json', /cannot be used with/],

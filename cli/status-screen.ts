@@ -1,6 +1,8 @@
 import { configuredRole } from '#stacks/reference/deployment/services.ts'
 import { modeOf } from '#protocol/steering/settings.ts'
 import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import { toLogEntry } from '#protocol/names.ts'
+import { formatPendingOperation } from '#stacks/reference/control/pending-operations.ts'
 import { remoteAreasOf } from '#protocol/layout.ts'
 import { regionsWith } from '#protocol/reference/hosts.ts'
 import { describeRecoveryLevel } from '#protocol/reference/patterns/patterns.ts'
@@ -8,10 +10,10 @@ import { formatMegabytes } from '#protocol/values.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { faultRow, textColumns } from './fault-screen.ts'
 import { formatWorldFlag } from './shared.ts'
-import { acceptLossMessage, needsDataLossApproval } from '#stacks/reference/deployment/lost-disks.ts'
 import type { WorldStatus } from '#world/status.ts'
 import { missingContainers, targetsOf } from '#world/docker/world-containers.ts'
 import { describeStack } from '#harness/stack.ts'
+import { describeWindow } from '#stacks/reference/control/recovery-windows.ts'
 import { dormantTargets, withoutDormant } from '#stacks/reference/control/sizes.ts'
 import type { ReferenceDetails } from '#stacks/reference/deployment/status.ts'
 import { findService, includesTarget, jobsOf } from '#world/deployment.ts'
@@ -25,7 +27,7 @@ type ReferenceStatus = WorldStatus & ReferenceDetails
 
 export function formatStatus(status: Status): string {
   const sites = 'controllers' in status ? referenceLines(status) : stackLines(status)
-  return [...sites, '', ...steeringLines(status), ...faultLines(status)].join('\n')
+  return [...sites, '', ...steeringLines(status), ...faultLines(status)].map(toLogEntry).join('\n')
 }
 
 function steeringLines({ world, steering }: WorldStatus): string[] {
@@ -82,9 +84,14 @@ function referenceLines(status: ReferenceStatus): string[] {
       `${topology.pattern}, commit ${topology.commit}, home ${topology.home}, steering ${modeOf(topology.steering)}`,
     ),
     describeRecoveryLevel(topology),
+    ...(status.pending ?? []).map((each) => `PENDING: ${formatPendingOperation(each)}`),
     ...missingLines(status),
-    ...dataLossPromptLines(status),
+    ...status.diskLoss,
     ...status.unarchived.map((each) => `AT RISK: ${each}`),
+    ...status.recovery.flatMap(({ dataSet, risks, notes }) => [
+      ...risks.map((each) => `AT RISK: ${dataSetPrefix(status, dataSet)}${each}`),
+      ...notes.map((each) => `note: ${dataSetPrefix(status, dataSet)}${each}`),
+    ]),
     '',
     ...topology.regions.flatMap((region) => regionLines(status, region)),
     ...(topology.witness === null ? [] : witnessLines(status, topology.witness)),
@@ -100,10 +107,6 @@ function missingLines({ world, topology, containers }: WorldStatus): string[] {
     : [`missing containers: ${missing.join(', ')}; to recreate them, run ./firedrill heal --world ${world}`]
 }
 
-function dataLossPromptLines(status: ReferenceStatus): string[] {
-  return needsDataLossApproval(status) ? [acceptLossMessage(status.world)] : []
-}
-
 function regionLines(status: ReferenceStatus, region: Region): string[] {
   const controller = status.controllers.find((each) => each.region === region)
   return [
@@ -112,9 +115,22 @@ function regionLines(status: ReferenceStatus, region: Region): string[] {
     `  controller  ${controllerLine(controller)}`,
     `  postgres    ${isPostgresDormant(status, region) ? 'dormant: the region holds backups only' : postgresLine(status, region)}`,
     ...status.others.flatMap((other) => dataSetLines(other, region)),
+    ...(status.topology.backups ? backupLines(status, region) : []),
     `  capacity    ${capacityLine(status, region)}`,
     '',
   ]
+}
+
+function dataSetPrefix({ others }: ReferenceStatus, dataSet: string): string {
+  return others.length === 0 ? '' : `${dataSet}: `
+}
+
+function backupLines(status: ReferenceStatus, region: Region): string[] {
+  return status.recovery.map(({ dataSet, windows }) => {
+    const window = windows.find((each) => each.region === region)
+    const text = window === undefined ? 'the object store is not responding' : describeWindow(window)
+    return `  backups     ${dataSetPrefix(status, dataSet)}${text}`
+  })
 }
 
 function dataSetLines({ dataSet, controllers }: ReferenceStatus['others'][number], region: Region): string[] {
@@ -142,7 +158,7 @@ function containersLine(status: Status, site: Site | null): string {
   const dormant = 'standbys' in status ? dormantTargets(status.topology, status.standbys) : jobsOf(topology)
   const describe = (each: ContainerFacts): readonly string[] => {
     const { service, state, health = 'healthy' } = each
-    if (state === 'exited' && includesTarget(dormant, each)) return [`${service} (dormant)`]
+    if (['exited', 'created'].includes(state) && includesTarget(dormant, each)) return [`${service} (dormant)`]
     if (state !== 'running') return [`${service} (${state.toUpperCase()})`]
     if (findService(topology, each)?.kind === 'pod') return []
     return [health === 'healthy' ? service : `${service} (${health.toUpperCase()})`]
@@ -159,7 +175,7 @@ function controllerLine(controller: ReferenceStatus['controllers'][number] | und
       : `epoch ${status.epoch.epoch} ${status.epoch.state}, primary ${status.epoch.primary ?? 'none'}${describeSoloCommit(status.epoch)}${status.holdsEpoch ? ', leader' : ''}`
   const etcd = status.etcd.reachable ? `etcd leader ${status.etcd.leader ?? 'none'}` : 'etcd unreachable'
   const suspects = status.suspects.map(({ region, why }) => `suspects ${region}: ${why}`)
-  return [epoch, etcd, ...(status.busy === null ? [] : [`busy with ${status.busy}`]), ...suspects].join('; ')
+  return [epoch, etcd, ...suspects].join('; ')
 }
 
 function describeSoloCommit({ alone, primary }: EpochRecord): string {

@@ -1,18 +1,25 @@
 // Text from a runbook, a container or a drill folder cannot forge output lines, CI commands or Markdown.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdtempDisposable, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtempDisposable, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { measure } from '#harness/measure/measure.ts'
 import { renderTable } from '#harness/report/distribution.ts'
+import { renderJunit } from '#harness/report/junit.ts'
 import { renderMarkdown } from '#harness/report/markdown.ts'
+import type { ReportInput } from '#harness/report/report-input.ts'
+import { renderTerminalReport, renderTerminalSummary } from '#harness/report/screen.ts'
+import { renderSummary } from '#harness/report/summary.ts'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { toPrintable } from '#protocol/names.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import { firedrillInProcess } from '#test/rigs/in-process.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { formatError } from './format-error.ts'
+import { formatStatus } from './status-screen.ts'
 
 const forged = 'ok\n  ::stop-commands::x\nFORGED ##[error]x ##vso[task.complete] ##teamcity[buildStatus]'
 const node = (...argv: string[]) => spawnSync(process.execPath, argv, { cwd: import.meta.dirname, encoding: 'utf8' })
@@ -43,14 +50,16 @@ test('quoted text cannot forge lines in an error', () => assertHarmless(formatEr
 
 test('a cell cannot forge table rows', () => assertHarmless(renderTable([[forged]])))
 
-test('notices, step titles and step failures cannot forge lines', () => {
+test('results, notices, step titles and step failures cannot forge lines', () => {
   const script = `
-    import { printNotice } from './shared.ts'
+    import { printEntry, printNotice } from './shared.ts'
     import { drillProgress } from './drill-progress.ts'
     const text = process.argv[1]
     printNotice(text)
+    printEntry(text)
     await drillProgress.step(text, () => Promise.reject(new Error(text))).catch(() => {})`
-  assertHarmless(node('--input-type=module', '-e', script, forged).stderr)
+  const { stdout, stderr } = node('--input-type=module', '-e', script, forged)
+  for (const output of [stdout, stderr]) assertHarmless(output)
 })
 
 test('no text in a journal creates Markdown blocks, links or mentions', () => {
@@ -80,4 +89,51 @@ test('compare --from neither reads outside the drills folder nor writes through 
   await compare('../../../victim/report.html', /outside the drills folder/)
   await symlink(join(folder.path, 'victim'), join(from, 'strategies.html'))
   await compare(null, /strategies\.html is a link/)
+})
+
+test('compare --from does not follow a linked folder out of the drills folder', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-text-'))
+  const from = join(folder.path, 'drills/strategies/one')
+  await mkdir(from, { recursive: true })
+  await mkdir(join(folder.path, 'victim'))
+  await symlink(folder.path, join(from, 'link'))
+  const rows = [{ name: 'x', runs: { x: { verdict: 'pass', notes: [], report: 'link/victim/report.html' } } }]
+  await writeFile(join(from, 'strategies.json'), JSON.stringify({ rows }))
+  const { stderr } = await firedrillInProcess('compare', 'strategies', '--from', from, '--dry-run')
+  assert.match(stderr, /outside the drills folder/)
+})
+
+test('a problem cannot forge lines in the status', () => {
+  const dataSets = [{ name: 'main', members: [], problems: [forged] }]
+  const rest = { containers: [], steering: [], faults: [], nowNs: '0', wanReason: null }
+  assertHarmless(formatStatus({ ...rest, world: 'w', topology: plainTopology, dataSets }))
+})
+
+test('a compose file cannot forge lines in the output of lint', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-text-'))
+  const file = join(folder.path, 'compose.yaml')
+  await writeFile(file, JSON.stringify({ services: { [forged]: { labels: { failover_role: forged } } } }))
+  assertHarmless((await firedrillInProcess('lint', file)).stdout)
+})
+
+test('every report gives the exit code and the escaped log of a container that exited', () => {
+  const record = goodRecord()
+  const detail = { container: 'app.b', exitCode: 7, lastLines: ['<img> ![](x)', forged] }
+  const event = {
+    atNs: `${record.endNs}`,
+    source: 'harness',
+    site: 'harness',
+    kind: 'container-died',
+    reason: '',
+    detail,
+  } as const
+  const journal = measure({ ...record, events: [...record.events, event, event] })
+  assert.equal(journal.verdict, measure(record).verdict)
+  const texts = [renderTerminalSummary(journal, '.'), renderTerminalReport(journal, '.'), renderMarkdown(journal)]
+  const html = renderSummary({ journal, integrity: { changed: [] }, additions: {} } as unknown as ReportInput)
+  const markup = [renderMarkdown(journal), renderJunit(journal), html]
+  for (const text of [...texts, ...markup])
+    assert.match(text, /app\.b exited with code 7 on its own.* 1 more time.*FORGED/s)
+  for (const text of texts) assertHarmless(text)
+  for (const text of markup) assert.doesNotMatch(text, /<img>/)
 })

@@ -1,7 +1,7 @@
 // Entry point of the detached watchdog process. Arguments: WORLD IDENTITY. Its output goes to watchdog.log.
 // It runs as long as the world exists, so it imports few modules to save memory.
 import './stacks.ts'
-import { runStackTask, Watchdog, type WatchdogPorts } from '#chaos/watchdog/watchdog.ts'
+import { runStackTasks, Watchdog, type WatchdogPorts } from '#chaos/watchdog/watchdog.ts'
 import { endLoad, healWorld } from '#harness/drill/heal-world.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -82,7 +82,7 @@ process.on('SIGHUP', () => {})
 process.title = `firedrill watchdog ${world}`
 log(`process ${process.pid} is watching world ${world}`)
 const watchdog = createWatchdog(watchdogLock)
-void runStackTask(() => open(watchdogLock), log)
+void runStackTasks(() => open(watchdogLock), log)
 let ended: string | null = null
 while (ended === null) {
   ended = await watchdog.round()

@@ -1,8 +1,7 @@
 // Every message that can raise a component's epoch has an upper limit.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { promiseRequest } from './reference/agent.ts'
-import { restoreRequest } from './reference/backups.ts'
+import { promiseRequest, restoreRequest } from './reference/agent.ts'
 import { controllerHeartbeat } from './reference/heartbeat.ts'
 import { drainRequest, permit, writeRegion } from './reference/permit.ts'
 import { fenceRequest } from './wan.ts'

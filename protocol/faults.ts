@@ -282,8 +282,8 @@ export const faultSpec = z.discriminatedUnion(
       ...commonFields,
       kind: z.literal('clock-skew'),
       target: servicesTarget(
-        // Object stores order their versions by time, so their clocks cannot be skewed.
-        Object.keys(regionHosts).filter((each) => each !== 'objects'),
+        // In `objects`, this affects replication and the catalog, but not the S3 gateway, which is a static Go binary.
+        Object.keys(regionHosts),
         '"controller.a" or "app.*"',
       ),
       by: skewText.meta({ description: 'Clock offset, such as `+90s` (ahead) or `-5m` (behind).' }),

@@ -16,6 +16,15 @@ export const exitCodes: Readonly<Record<Verdict, number>> = { pass: 0, fail: 1, 
 const ms = z.number().nullable()
 const count = z.number().int().nullable()
 
+/** A container that exited without a command or a fault to explain it. Also the `detail` of `container-died` events. */
+export const containerExit = z.object({
+  container: z.string(),
+  /** Null if Docker did not report it. */
+  exitCode: count,
+  /** The end of its output, oldest line first. Untrusted. */
+  lastLines: z.array(z.string()),
+})
+
 /** The result of one objective. The target and the measured value are formatted for display. */
 export const objectiveResult = z.object({
   name: z.string(),
@@ -364,6 +373,10 @@ export const journal = z.object({
   dataSets: z.record(entryName, dataSetMetrics).optional(),
   collection: z.record(areaName, areaCollection).default({}),
   stalls: z.array(stall).default([]),
+  /** The first unexpected exit of each container, and its number of exits. Absent if there was none. */
+  containerExits: z
+    .array(containerExit.extend({ atNs: z.string().regex(/^\d+$/), count: z.number().int() }))
+    .optional(),
   /** True after a `power-loss` fault: the host's page cache survives it, so a real power loss could lose more. */
   rpoIsLowerBound: z.boolean().default(false),
   /** For a stack without epochs, each time that a member began to claim the primary role. */

@@ -57,7 +57,7 @@ export const provisionerState = deviceFaultState.extend({
 })
 export type ProvisionerState = z.infer<typeof provisionerState>
 
-/** GET /provisioner/next: long-polls for the watchdog's next job. POST /provisioner/done/:id completes it. */
+/** GET /provisioner/next?skip=ID,ID: long-polls for the watchdog's next job. POST /provisioner/done/:id completes it. */
 export const nextJobReply = z.object({ order: provisionJob.nullable() })
 
 export function latestJobPerRegion(jobs: readonly ProvisionJob[]): readonly ProvisionJob[] {

@@ -48,34 +48,49 @@ export const awaitedEvents = [
 ] as const
 export type AwaitedEvent = (typeof awaitedEvents)[number]
 
+const actionMapping = z.strictObject({
+  kind: z.enum(['switchover', 'failover', 'failback']).meta({
+    description:
+      '`switchover` moves the primary to `to` without data loss, `failback` does the same to the home region, and `failover` forces an immediate promotion.',
+  }),
+  to: z
+    .union([regionName, z.literal('standby').brand<'region'>()], { error: `expected ${regionNameRule}` })
+    .optional()
+    .meta({ description: 'The region that becomes the primary, or `standby`. Required for `switchover`.' }),
+  'data-set': nonEmptyText.optional().meta({
+    description: 'The data set to move. By default the command applies to every data set that it would move.',
+  }),
+  'accept-data-loss': z.boolean().default(false).meta({
+    description:
+      'Fail over even if acknowledged writes will be lost. Valid only with `commit: async` or after the loss of a Postgres disk.',
+  }),
+  force: z.boolean().optional().meta({
+    description: 'Skip the checks of a switchover or failback, and continue as a failover if the drain fails.',
+  }),
+  outcomes: z
+    .array(z.enum(['completed', 'refused', 'aborted']))
+    .min(1)
+    .optional()
+    .meta({
+      description: 'The outcomes that pass the step: `completed` (the default), `refused` or `aborted`.',
+    }),
+  wait: z.boolean().default(true).meta({
+    description:
+      'Wait for the command to finish. If false, the drill continues immediately, and a rejected command is logged but does not fail the step.',
+  }),
+})
 const actionMessage = 'expected failback, failover, or a command such as { kind: switchover, to: b }'
 /** An operator command. Only `switchover` requires `to`. */
 export const actionSpec = z.union(
   [
-    z
-      .enum(['failback', 'failover'])
-      .transform((kind) => ({ kind, to: undefined, 'data-set': undefined, 'accept-data-loss': false, wait: true })),
-    z.strictObject({
-      kind: z.enum(['switchover', 'failover', 'failback']).meta({
-        description:
-          '`switchover` moves the primary to `to` without data loss, `failback` does the same to the home region, and `failover` forces an immediate promotion.',
-      }),
-      to: z
-        .union([regionName, z.literal('standby').brand<'region'>()], { error: `expected ${regionNameRule}` })
-        .optional()
-        .meta({ description: 'The region that becomes the primary, or `standby`. Required for `switchover`.' }),
-      'data-set': nonEmptyText.optional().meta({
-        description: 'The data set to move. By default the command applies to every data set that it would move.',
-      }),
-      'accept-data-loss': z.boolean().default(false).meta({
-        description:
-          'Fail over even if acknowledged writes will be lost. Valid only with `commit: async` or after the loss of a Postgres disk.',
-      }),
-      wait: z.boolean().default(true).meta({
-        description:
-          'Wait for the command to finish. If false, the drill continues immediately, and a rejected command is logged but does not fail the step.',
-      }),
-    }),
+    z.enum(['failback', 'failover']).transform((kind): z.infer<typeof actionMapping> => ({
+      kind,
+      to: undefined,
+      'data-set': undefined,
+      'accept-data-loss': false,
+      wait: true,
+    })),
+    actionMapping,
   ],
   { error: actionMessage },
 )

@@ -14,6 +14,7 @@ import { signedNanoseconds } from './nanoseconds.ts'
  * `followed`: a standby streams from the new primary.
  * `refused`: the data loss limit or a quorum rule prevented a promotion.
  * `switchover`: a planned switchover began (detail.to).
+ * `switchover-aborted`: the switchover that claimed this epoch was rolled back.
  * `region-down`, `region-up`: a steering agent stopped or resumed using a region because of its health (detail.region).
  * `writes-moved`: a steering agent now sends writes elsewhere (detail.from, detail.to).
  * `route-moved`: an edge router's route changed (detail.from and detail.to, which may be null; detail.brokenConnections).
@@ -24,7 +25,7 @@ export const timelineEvent = z.object({
   atNs: signedNanoseconds,
   /** Hybrid logical timestamp, which orders causally related events across machines. Absent in harness events. */
   hybrid: hybridStamp.optional(),
-  source: z.enum(['controller', 'agent', 'gate', 'app', 'bridge', 'wan', 'client', 'steering', 'harness']),
+  source: z.enum(['controller', 'agent', 'gate', 'app', 'bridge', 'objects', 'wan', 'client', 'steering', 'harness']),
   site: z.string(),
   kind: z.string(),
   dataSet: z.string().optional(),

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # See bad-backup.md.
 title: Lose the primary region while the newest backup is damaged
-description: The corruption goes unnoticed until the backup is needed.
+description: Every copy is corrupt, so the stores cannot repair each other.
 topology: { steering: glb, pattern: cold-standby }
 objectives: { rto: 60s, rpo: 5s }
 load: { rate: 50/s, reads: 0.5 }

@@ -75,23 +75,35 @@ export function pgbackrest(
     readonly gid?: number
     readonly signal?: AbortSignal
     readonly isUrgent?: true
+    readonly env?: Readonly<Record<string, string>>
+    readonly input?: Uint8Array
   } = {},
 ): Promise<string> {
-  const { isUrgent, ...spawning } = execOptions
+  const { isUrgent, input, ...spawning } = execOptions
   const variables = Object.entries(options).map(([name, value]) => [
     `PGBACKREST_${name.toUpperCase().replaceAll('-', '_')}`,
     value,
   ])
-  const env = { LC_ALL: 'C', PATH: '/usr/bin:/bin', ...Object.fromEntries(variables) } as Record<string, string>
+  const env = { LC_ALL: 'C', PATH: '/usr/bin:/bin', ...execOptions.env, ...Object.fromEntries(variables) } as Record<
+    string,
+    string
+  >
   const command = ['-n', isUrgent === true ? '5' : '15', 'pgbackrest', '--no-config', ...argv]
   return new Promise((resolve, reject) => {
-    execFile('nice', command, { ...spawning, env, cwd: '/', maxBuffer: 2 ** 26 }, (error, stdout, stderr) => {
-      if (error === null) return resolve(stdout)
-      if (execOptions.signal?.aborted === true) return reject(execOptions.signal.reason as Error)
-      const message = /ERROR: +(?:\[\d+\]: )?(.*)/.exec(`${stderr}\n${stdout}`)?.[1] ?? error.message
-      reject(
-        new PgbackrestFailed(`pgbackrest ${argv[0]}: ${message}`, typeof error.code === 'number' ? error.code : null),
-      )
-    })
+    const { stdin } = execFile(
+      'nice',
+      command,
+      { ...spawning, env, cwd: '/', maxBuffer: 2 ** 26 },
+      (error, stdout, stderr) => {
+        if (error === null) return resolve(stdout)
+        if (execOptions.signal?.aborted === true) return reject(execOptions.signal.reason as Error)
+        const message = /ERROR: +(?:\[\d+\]: )?(.*)/.exec(`${stderr}\n${stdout}`)?.[1] ?? error.message
+        reject(
+          new PgbackrestFailed(`pgbackrest ${argv[0]}: ${message}`, typeof error.code === 'number' ? error.code : null),
+        )
+      },
+    )
+    // If the command exits without reading its input, the callback reports the cause.
+    stdin?.on('error', () => {}).end(input)
   })
 }

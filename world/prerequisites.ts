@@ -83,11 +83,6 @@ export function checkHostResources(
   host: HostFacts = thisHost(engine),
 ): readonly Finding[] {
   const memory = engine.memoryBytes > 0 ? engine.memoryBytes : totalmem()
-  const processBytes = (deploymentOf(topology).memoryGiB?.(topology) ?? testbedMemoryGiB) * gibibyte
-  const tmpfsBytes = deploymentOf(topology).tmpfsBytes?.(topology) ?? 0
-  // An untrusted runbook can size and fill these disks, so they get at most half of the memory.
-  const neededMemory = Math.max(processBytes + tmpfsBytes, 2 * tmpfsBytes)
-  const memoryFix = `${tmpfsBytes > 0 ? 'lower topology.disk, which is kept in memory, or ' : ''}give Docker or the machine more memory`
   const disk = host.freeDiskBytes
   const neededDisk = hasImages ? neededDiskBytes.running : neededDiskBytes.building
   return [
@@ -96,7 +91,7 @@ export function checkHostResources(
       `${engine.cpus} CPUs for containers`,
       engine.cpus >= 2 ? null : 'give Docker at least 2 CPUs, or CPU contention will distort the results',
     ),
-    checkCapacity('memory for containers', memory, neededMemory, memoryFix),
+    checkMemory(memory, topology),
     ...(disk === null ? [] : [checkCapacity('disk', disk, neededDisk, 'docker system df; docker image prune')]),
     ...(host.lacksTun
       ? [finding('problem', '/dev/net/tun is missing, and the WAN requires it', 'sudo modprobe tun')]
@@ -121,6 +116,15 @@ function engineFindings({ product, version, endpoint }: Engine): readonly Findin
   const description = `${product.name} ${version} at ${endpoint.host} (context ${endpoint.context}), ports published on ${endpoint.publishedAt}`
   const found: Finding = finding('ok', description)
   return product.caveat === null ? [found] : [found, finding('warning', `${product.name}: ${product.caveat}`)]
+}
+
+export function checkMemory(memoryBytes: number, topology: Topology): Finding {
+  const processBytes = (deploymentOf(topology).memoryGiB?.(topology) ?? testbedMemoryGiB) * gibibyte
+  const tmpfsBytes = deploymentOf(topology).tmpfsBytes?.(topology) ?? 0
+  // An untrusted runbook can size and fill these disks, so they get at most half of the memory.
+  const neededMemory = Math.max(processBytes + tmpfsBytes, 2 * tmpfsBytes)
+  const memoryFix = `${tmpfsBytes > 0 ? 'lower topology.disk, which is kept in memory, or ' : ''}give Docker or the machine more memory`
+  return checkCapacity('memory for containers', memoryBytes, neededMemory, memoryFix)
 }
 
 function checkCapacity(resource: string, availableBytes: number, neededBytes: number, fix: string): Finding {

@@ -15,7 +15,7 @@ import { recreateCommand } from './topology-environment.ts'
 import { isUnfinished } from './unfinished.ts'
 import { creationIdLabel, missingContainers, readInventory, targetsOf, worldLabel } from './docker/world-containers.ts'
 import { targetName, type ContainerFacts } from './running-world.ts'
-import { deploymentOf, findService, includesTarget, jobsOf, listServices } from './deployment.ts'
+import { deploymentOf, dormantTargets, findService, includesTarget, listServices } from './deployment.ts'
 import { readComposeRoles } from './docker/compose-roles.ts'
 import { composeKey, fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
 
@@ -64,6 +64,7 @@ export interface RecreateOptions {
 
 /**
  * Recreates missing containers with the world's original settings. If any are missing, this also resumes stopped ones.
+ * Dormant containers are created but not started.
  * @throws EnvironmentError if compose fails or the settings cannot be recovered
  */
 export async function recreateMissingContainers(options: RecreateOptions): Promise<RecreateResult> {
@@ -113,11 +114,13 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
   await composeUp({ ...composing, services: ['wan'] })
   await using reached = await openWorldOn(docker, world)
   await waitForWan(reached, composing.signal)
-  if (hasPods) {
-    // Compose would wait for the health checks of stopped dependencies, but not for the routes of a pod.
-    for (const each of absent) await composeUp({ ...composing, services: [composeKey(each)], start: false })
-    await reached.start(services, 'normal')
-  } else await composeUp({ ...composing, services: services.map(composeKey) })
+  const dormant = await dormantTargets(reached)
+  const wanted = services.filter((each) => !includesTarget(dormant, each))
+  for (const each of absent.filter((service) => hasPods || includesTarget(dormant, service)))
+    await composeUp({ ...composing, services: [composeKey(each)], start: false })
+  // Compose would wait for the health checks of stopped dependencies, but not for the routes of a pod.
+  if (hasPods) await reached.start(wanted, 'normal')
+  else await composeUp({ ...composing, services: wanted.map(composeKey) })
   const newVolumes = new Set((await labelsOfVolumes(docker, world)).map((each) => each[volumeLabel]))
   for (const each of volumes) newVolumes.delete(each[volumeLabel])
   return {
@@ -126,7 +129,7 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
       .map((each) => ({ container: targetName(each), isEmpty: isRepair && newVolumes.has(composeKey(each)) }))
       .filter(({ container }) => missing.includes(container)),
     revived: containers
-      .filter((each) => each.state !== 'running' && !includesTarget(jobsOf(topology), each))
+      .filter((each) => each.state !== 'running' && !includesTarget(dormant, each))
       .map((each) => `${targetName(each)} (${each.state}) resumed`),
   }
 }

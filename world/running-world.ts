@@ -98,6 +98,8 @@ export interface DockerEvent extends Target {
   readonly action: string
   /** Signal number of a `kill` event. */
   readonly signal?: string
+  /** Exit code of a `die` event. */
+  readonly exitCode?: number
   /** Docker's wall clock, ms. */
   readonly wallMs: number
 }
@@ -168,6 +170,6 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
    * @param sinceMs replay events from this time on Docker's wall clock, or null for new events only
    */
   events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream>
-  /** The container's whole output so far, redacted. */
-  logs(target: Target): Promise<string>
+  /** The container's output so far, redacted. `tail` limits it to the last lines. */
+  logs(target: Target, tail?: number): Promise<string>
 }

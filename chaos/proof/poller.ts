@@ -141,7 +141,8 @@ export class WorldPoller {
     const latest = reportedNs > nowNs ? nowNs : reportedNs
     const atNs = this.#wallStepped && latest < this.#lastNs ? this.#lastNs : latest
     const betweenNs = this.#wallStepped ? ([this.#lastNs, nowNs] as const) : ([atNs, atNs] as const)
-    return { name: targetName(event), action: event.action, signal: event.signal ?? null, atNs, betweenNs }
+    const { action, signal = null, exitCode } = event
+    return { name: targetName(event), action, signal, ...(exitCode !== undefined && { exitCode }), atNs, betweenNs }
   }
 
   #setClocks(clocks: Clocks): void {

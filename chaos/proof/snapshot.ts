@@ -8,6 +8,8 @@ export interface ContainerEvent {
   readonly action: string
   /** Signal number of a `kill` event; otherwise null. */
   readonly signal: string | null
+  /** Exit code of a `die` event. */
+  readonly exitCode?: number
   /** Monotonic ns of the WAN's kernel. */
   readonly atNs: bigint
   /** Earliest and latest possible time of the event. They are equal unless Docker's wall clock was stepped. */

@@ -59,7 +59,7 @@ interface Rig {
 function rig(topology: Topology = defaultTopology): Rig {
   const [found, died]: [string[], string[]] = [[], []]
   const detector = new InterferenceDetector(topology, 'd', {
-    onDied: (name) => died.push(name),
+    onDied: ({ name }) => died.push(name),
     onFound: ({ id }) => found.push(id),
   })
   const seconds = (ns: string | null): string =>
@@ -452,4 +452,28 @@ void describe('a stack with pods', () => {
     const { faults } = observed(entryOf('partition', 'region us-east-1', 2, { drill: 'manual' }), []).detector
     assert.deepEqual(faults[0]?.isolatedAreas, ['us-east-1'])
   })
+})
+
+void test('an exit is reported during a fault that stops no process, and after a heal has started the container', () => {
+  const healing = entryOf('power-loss', 'region a', 2, { healing: true, healingNs: `${at(9)}` })
+  for (const entry of [entryOf('partition', 'region a', 9), entryOf('cpu-starvation', 'app.a', 9), healing])
+    assert.deepEqual(after([['app.a', 'die', 10]], [entry]).died, ['app.a'], entry.kind)
+  assert.deepEqual(after([['app.a', 'die', 3]], [healing]).died, [])
+})
+
+void test('a scale-down explains an exit, and a scale-up does not', async () => {
+  const wan = await readSnapshot(createFakeWorld())
+  for (const [size, died] of [
+    ['standby', []],
+    ['full', ['app.b']],
+  ] as const) {
+    const orders = [{ id: 1, region: b, size, epoch: 1, orderedNs: `${at(5)}`, doneNs: null }]
+    const world = rig()
+    const snapshot = snapshotOf(20, { events: [['app.b', 'die', 6]] })
+    world.detector.observe({
+      ...snapshot,
+      wan: { ...wan, provisioner: { ...wan.provisioner, hosts: ['app'], orders } },
+    })
+    assert.deepEqual([world.reported(), world.died], [[], died])
+  }
 })

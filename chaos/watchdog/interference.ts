@@ -31,6 +31,13 @@ const endings: Readonly<Record<string, readonly [kind: string, description: stri
   update: ['docker-update', 'was updated again'],
   connect: ['docker-disconnect', 'is attached again'],
 }
+/** Like the faults in the WAN, these stop no process, so they do not explain an exit. */
+const survivableKinds: ReadonlySet<string> = new Set([
+  'clock-skew',
+  'container-pause',
+  'cpu-starvation',
+  'region-freeze',
+])
 /** Maximum error in converting Docker's timestamps to the WAN's clock. */
 const clockToleranceNs = 100_000_000n
 
@@ -41,7 +48,7 @@ interface KnownFault {
 
 export interface InterferenceListener {
   /** Called when a container exits without a Docker command or a fault to explain it. */
-  onDied(name: string, atNs: bigint): void
+  onDied(event: ContainerEvent): void
   /** Called once for each new entry in `faults`. */
   onFound(fault: FaultRecord): void
 }
@@ -135,7 +142,9 @@ export class InterferenceDetector {
     const isStop = action === 'kill' && stopSignals.includes(signal ?? '9')
     if (action !== 'update' || !isExplained) this.#end(name, action, atNs)
     if (isStop) this.#stopping.add(name)
-    if (action === 'die' && !this.#stopping.delete(name) && !isExplained) this.#listener.onDied(name, atNs)
+    // Docker can report a kill after the exit that it caused.
+    if (action === 'start') this.#stopping.delete(name)
+    if (action === 'die' && !this.#stopping.delete(name) && !isExplained) this.#listener.onDied(event)
     if (isExplained) return
     if (isStop || action === 'pause' || action === 'update') this.#begin(`docker-${action}`, name, atNs)
     else if (action === 'kill')
@@ -198,17 +207,25 @@ function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readon
   const killed = kind === 'process-crash' ? services.filter(({ pod }) => pod !== undefined) : []
   const pods = kind === 'power-loss' ? services.map(namespaceOwner) : []
   const healSpan = { ...span, fromNs: BigInt(healingNs) }
+  const isSurvivable = survivableKinds.has(kind) || endsInWan(kind)
+  // A container that exits after the heal has started it again has failed to start.
+  const isRestarting = healing === true && ['container-kill', 'power-loss'].includes(kind)
+  const exitSpan = isRestarting ? { ...span, toNs: healSpan.fromNs } : span
   return [
     ...claimed,
-    { ...span, containers: services.map(targetName), actions: ['die'] },
+    { ...exitSpan, containers: isSurvivable ? [] : services.map(targetName), actions: ['die'] },
     { ...span, containers: killed.map(targetName), actions: ['kill'] },
     ...(healing === true
       ? [
-          { ...healSpan, containers: pods.map(targetName), actions: ['kill', 'die'] },
+          { ...healSpan, containers: pods.map(targetName), actions: ['kill'] },
           { ...healSpan, containers: [...services, ...pods].map(targetName), actions: ['update'] },
         ]
       : []),
   ]
+}
+
+function endsInWan(kind: string): boolean {
+  return parseOrDefault(() => handlerOf(kind).endsBy === 'the WAN', false)
 }
 
 function endedAt(atNs: bigint, healProof: string): Partial<FaultRecord> {
@@ -222,7 +239,7 @@ function externalRecord(firstNs: string, fields: Partial<FaultRecord>): FaultRec
 
 function recordOfEntry(topology: Topology, { entry, goneNs }: KnownFault): FaultRecord {
   const { id, kind, target, detail, injectedNs, expiresNs, healingNs } = entry
-  const hasExpiredInWan = goneNs !== null && parseOrDefault(() => handlerOf(kind).endsBy === 'the WAN', false)
+  const hasExpiredInWan = goneNs !== null && endsInWan(kind)
   const ends = [healingNs, goneNs?.toString(), hasExpiredInWan ? expiresNs : undefined].filter(
     (each) => each !== undefined,
   )

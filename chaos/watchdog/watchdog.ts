@@ -85,15 +85,25 @@ const retryDelayMs = 5000
 /** The watchdog and the dashboard exit after this long without Docker. The next command starts them again. */
 export const maxDockerOutageMs = 3_600_000
 
-/** Runs the stack's `watchdogTask`, if any, until it returns. Reconnects to the world after an error. */
-export async function runStackTask(open: WatchdogPorts['open'], log: (line: string) => void): Promise<void> {
+/** Runs each of the stack's `watchdogTasks` until it returns. */
+export async function runStackTasks(open: WatchdogPorts['open'], log: WatchdogPorts['log']): Promise<void> {
+  const tasks = await retryInWorld(open, log, async ({ topology }) => faultHooksOf(topology).watchdogTasks ?? [])
+  await Promise.all(tasks.map((task) => retryInWorld(open, log, (world) => task.run(world, log))))
+}
+
+/** Reconnects to the world after each error. */
+async function retryInWorld<Result>(
+  open: WatchdogPorts['open'],
+  log: WatchdogPorts['log'],
+  work: (world: RunningWorld) => Promise<Result>,
+): Promise<Result> {
   let lastError = ''
   for (;;) {
     try {
       const opened = await open()
       if (typeof opened !== 'string') {
         await using world = opened
-        return await faultHooksOf(world.topology).watchdogTask?.(world, log)
+        return await work(world)
       }
     } catch (error) {
       if (messageOf(error) !== lastError) log(`the stack's background task failed: ${messageOf(error)}`)

@@ -1,11 +1,8 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
-import { z } from 'zod'
-import type { Backup } from '#protocol/reference/backups.ts'
+import { type Command, Option } from 'commander'
+import type { BackupsReply } from '#protocol/reference/backups.ts'
 import { firstDataSet } from '#protocol/reference/data-set.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
-import { renderTable } from '#harness/report/distribution.ts'
-import { formatCount } from '#harness/report/format.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
@@ -13,29 +10,18 @@ import { lockWorld } from '#world/locks/world-lock.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { asReference, type DataSetView } from '#stacks/reference/control/data-set-view.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
-import {
-  restoreRows,
-  insertMissingRowsSql,
-  listBackups,
-  takeBackup,
-  verifyBackups,
-} from '#stacks/reference/control/backups.ts'
+import { listBackups, takeBackup, verifyBackups } from '#stacks/reference/control/backups.ts'
+import { acknowledgeDamage, readDamage } from '#stacks/reference/control/object-damage.ts'
+import { readRecoveryWindows } from '#stacks/reference/control/recovery-windows.ts'
+import { formatBackups, judgeVerification, type StoreContents } from '../backup-screen.ts'
 import { selectDataSetViews } from '../data-set-option.ts'
 import { hostConfig, print, printNotice, worldOption } from '../shared.ts'
+import { defineRestore } from './backup-restore.ts'
 
 interface Options {
   readonly world: string
   readonly dataSet: string
   readonly json?: true
-}
-
-type ListedBackup = Backup & { readonly flaw?: string | null }
-
-interface StoreContents {
-  readonly region: Region
-  readonly backups: readonly ListedBackup[]
-  readonly troubles: readonly string[]
-  readonly isRead: boolean
 }
 
 export function registerBackup(program: Command): void {
@@ -46,14 +32,14 @@ export function registerBackup(program: Command): void {
       .description(description)
       .addOption(worldOption())
       .addOption(new Option('--data-set <name>', 'data set name').default(firstDataSet))
-  command('list', 'list the backups of the last three epochs in each region')
+  command('list', 'list the backups, restorable ranges and WAL gaps in each region')
     .option('--json', 'print the result as JSON')
     .action((options: Options) => inWorld(options, null, (view) => show(view, options, listBackups)))
-  command('verify', 'verify the checksums of the backups and their WAL')
+  command('verify', 'verify the checksums of the backups and the continuity of their WAL')
     .option('--json', 'print the result as JSON')
     .addHelpText(
       'after',
-      '\nExit codes: 0 all intact, 1 damaged or missing files, 2 an object store could not be read.',
+      '\nExit codes: 0 all intact, 1 damaged or missing files, 2 an object store could not be read.\nA file that was damaged in every store fails the next verification even if it has been repaired.',
     )
     .action((options: Options) => inWorld(options, null, (view) => verify(view, options)))
   command('take', 'take a backup of the primary now')
@@ -64,16 +50,9 @@ export function registerBackup(program: Command): void {
         print(`created backup ${label} in epoch ${epoch}; it is being replicated to the other regions`)
       }),
     )
-  command('restore', 'recover deleted orders from a point-in-time copy')
-    .requiredOption('--before <time>', 'recovery target time, such as 2026-12-25T14:03:10Z', parseTimestamp)
-    .action((options: Options & { readonly before: number }) =>
-      inWorld(options, 'backup restore', (view) => restore(view, options.before)),
-    )
-}
-
-function parseTimestamp(text: string): number {
-  if (z.iso.datetime({ offset: true }).safeParse(text).success) return Date.parse(text)
-  throw new InvalidArgumentError('Use a timestamp with a time zone, such as 2026-12-25T14:03:10Z')
+  defineRestore(command('restore', 'restore lost rows, or the whole database if all disks are lost'), (options, work) =>
+    inWorld(options, 'backup restore', work),
+  )
 }
 
 /** @param doing command name to record in the world lock; null if the command needs no lock */
@@ -97,57 +76,34 @@ async function inWorld(
 async function show(
   view: DataSetView,
   { json }: Options,
-  read: (view: DataSetView, region: Region) => Promise<Pick<StoreContents, 'backups' | 'troubles'>>,
+  read: (view: DataSetView, region: Region) => Promise<BackupsReply>,
 ): Promise<readonly StoreContents[]> {
-  const stores = await Promise.all(
+  const listings = await Promise.all(
     view.topology.regions.map((region) =>
       read(view, region).then(
         (found) => ({ region, ...found, isRead: true }),
-        (error: unknown) => ({ region, backups: [], troubles: [`unreadable: ${messageOf(error)}`], isRead: false }),
+        (error: unknown) => ({ region, backups: [], errors: [`unreadable: ${messageOf(error)}`], isRead: false }),
       ),
     ),
   )
-  print(json === true ? JSON.stringify(stores, null, 2) : formatBackups(stores))
+  // Read these afterwards, because verification can find more damage.
+  const [windows, damage] = await Promise.all([readRecoveryWindows(view), readDamage(view)])
+  const stores = listings.map((store) => ({
+    ...store,
+    window: windows.find(({ region }) => region === store.region) ?? null,
+    damage: damage.filter(({ region }) => region === store.region),
+  }))
+  print(json === true ? JSON.stringify(stores, null, 2) : formatBackups(stores, read === verifyBackups))
   return stores
-}
-
-function formatBackups(stores: readonly StoreContents[]): string {
-  const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
-  const rows = stores.flatMap(({ region, backups }) =>
-    backups.map(({ epoch, label, endedMs, bytes, storedBytes, flaw }) => [
-      `objects.${region}`,
-      String(epoch),
-      label,
-      new Date(endedMs).toISOString().replace('.000', ''),
-      megabytes(bytes),
-      megabytes(storedBytes),
-      flaw === undefined ? '' : flaw === null ? 'intact' : `DAMAGED: ${flaw}`,
-    ]),
-  )
-  const troubles = stores.flatMap(({ region, backups, troubles: own, isRead }) =>
-    [...own, ...(isRead && backups.length === 0 ? ['no backups'] : [])].map((each) => `objects.${region}: ${each}`),
-  )
-  const table = renderTable([['store', 'epoch', 'backup', 'ended', 'data', 'stored', ''], ...rows])
-  return [...(rows.length === 0 ? [] : [table]), ...troubles].join('\n')
 }
 
 async function verify(view: DataSetView, options: Options): Promise<void> {
   const stores = await show(view, options, verifyBackups)
-  const isFlawed = ({ isRead, backups, troubles }: StoreContents): boolean =>
-    isRead && (troubles.length > 0 || backups.length === 0 || backups.some(({ flaw }) => flaw !== null))
-  if (stores.some(isFlawed)) {
-    printNotice(
-      `a restore uses the newest intact backup; to take a new one, run ./firedrill backup take --full --world ${view.world.name}`,
-    )
-    process.exitCode = exitCodes.fail
-  } else if (stores.some(({ isRead }) => !isRead)) process.exitCode = exitCodes.unknown
-}
-
-async function restore(view: DataSetView, beforeMs: number): Promise<void> {
-  let used = ''
-  const back = await restoreRows(view, beforeMs, (label) => {
-    used = label
-    return `WITH back AS (${insertMissingRowsSql} RETURNING 1) SELECT count(*) FROM back`
-  })
-  print(`restored ${formatCount(Number(back), 'order')} from backup ${used} and its WAL; no other order was changed`)
+  const { exitCode, advice } = judgeVerification(stores, view.world.name)
+  if (advice !== null) printNotice(advice)
+  if (exitCode !== exitCodes.pass) process.exitCode = exitCode
+  await acknowledgeDamage(
+    view,
+    stores.flatMap(({ damage }) => damage.map(({ key }) => key)),
+  )
 }

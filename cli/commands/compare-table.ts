@@ -1,8 +1,8 @@
 // The commands that fill a comparison table, such as `compare strategies`.
 import { randomInt } from 'node:crypto'
-import { existsSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
-import { dirname, join, relative, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { z } from 'zod'
 import { worstVerdict } from '#harness/lab/bench/failover.ts'
@@ -65,6 +65,11 @@ async function plan(table: Table, rows: readonly Row[]): Promise<PlannedVariant[
   return [...Map.groupBy(variants, ({ loaded }) => JSON.stringify(loaded.runbook.topology)).values()]
 }
 
+/** Like `realpathSync`, for a path that need not exist. */
+function resolveLinks(path: string): string {
+  return existsSync(path) ? realpathSync(path) : join(resolveLinks(dirname(path)), basename(path))
+}
+
 /** Report paths are stored relative to the folder, so that the results can be moved. */
 async function readStored(
   folder: string,
@@ -74,7 +79,9 @@ async function readStored(
   if (existsSync(folder)) await requireRegularFiles(folder)
   const report = z.string().transform((stored) => {
     const path = resolve(folder, stored)
-    if ([join(folder, '../..'), out].some((root) => !relative(root, dirname(path)).startsWith('..'))) return path
+    const isInside = (root: string): boolean =>
+      !relative(resolveLinks(root), resolveLinks(dirname(path))).startsWith('..')
+    if ([join(folder, '../..'), out].some(isInside)) return path
     throw new EnvironmentError(
       `${file} refers to ${path}, outside the drills folder; if you trust it, give --out the folder that contains that drill`,
     )

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { dataSetOption } from '../data-set-option.ts'
-import { movePrimary, type MovePrimaryOptions } from '../move-primary.ts'
+import { forceOption, movePrimary, type MovePrimaryOptions } from '../move-primary.ts'
 import { worldOption } from '../shared.ts'
 
 export function registerFailback(program: Command): void {
@@ -9,6 +9,7 @@ export function registerFailback(program: Command): void {
     .description('move the primary back to its home region')
     .addOption(worldOption())
     .addHelpText('after', '\nThe home region must have caught up with the primary.')
+    .addOption(forceOption())
     .addOption(dataSetOption())
     .action((options: MovePrimaryOptions) => movePrimary('failback', options))
 }

@@ -10,6 +10,9 @@ import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError, environmentExitCode } from '#world/host/environment-error.ts'
 import { isReference } from '#protocol/reference/topology.ts'
 import { describePermanentLosses } from '#stacks/reference/deployment/lost-disks.ts'
+import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
+import { waitForWatchdogOperations } from '#stacks/reference/control/pending-operations.ts'
+import { reapplyStandbySize } from '#stacks/reference/control/scaling.ts'
 import { deploymentOf } from '#world/deployment.ts'
 import { DecisionNeeded } from '#world/existing.ts'
 import { markCreationFinished } from '#world/unfinished.ts'
@@ -19,7 +22,7 @@ import { findContainer, listContainers } from '#world/docker/world-containers.ts
 import { convergeOverrides, newestOverrides, readAgents } from '#world/steering/traffic.ts'
 import { startWan } from '#world/wan-start.ts'
 import { ensureWatchdog } from '../watchdog.ts'
-import { hostConfig, print, printNotice, worldOption } from '../shared.ts'
+import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
 
 const waitNoticeIntervalMs = 10_000
 
@@ -66,37 +69,40 @@ async function heal(fault: string | undefined, options: HealOptions): Promise<vo
     recreated: remade,
     revived,
   } = await recreateMissingContainers({ engine, config: hostConfig(), world: options.world, say: printNotice })
-  for (const line of [...describeRecreated(topology, remade), ...revived]) print(`healed: ${line}`)
+  for (const line of [...describeRecreated(topology, remade), ...revived]) printEntry(`healed: ${line}`)
   const reconnected = await reconnect(docker, options.world)
-  for (const name of reconnected) print(`healed: reconnected ${name} to its network`)
+  for (const name of reconnected) printEntry(`healed: reconnected ${name} to its network`)
   const woken = hasWan ? wokenFirst : await ensureWanRunning(engine, options.world)
   if (!lock.isHeld) await lock.attach()
   await using world = await openWorldOn(docker, options.world)
   const { healed, left } = await healWorld(world)
-  for (const line of healed) print(`healed: ${line}`)
+  for (const line of healed) printEntry(`healed: ${line}`)
+  if (isReference(topology) && remade.length > 0 && left.length === 0)
+    await reapplyStandbySize(ordersView(asReference(world)))
   const lost = isReference(topology) ? describePermanentLosses(remade, world.name, topology) : []
   // Check readiness even if nothing needed healing, because an earlier heal may have been interrupted.
   const problems = lost.length + left.length > 0 ? lost : await findReadinessProblems(world)
-  for (const line of [...left, ...problems]) print(`unresolved: ${world.redact(line)}`)
+  for (const line of [...left, ...problems]) printEntry(`unresolved: ${world.redact(line)}`)
   if (woken === null && remade.length + reconnected.length + healed.length + left.length + problems.length === 0)
-    print(`world ${world.name} has no active faults or load`)
+    printEntry(`world ${world.name} has no active faults or load`)
   if (left.length + problems.length > 0) process.exitCode = environmentExitCode
 }
 
 async function findReadinessProblems(world: DockerWorld): Promise<readonly string[]> {
   let reason = ''
+  const note = (text: string): void => void (reason = `: ${text}`)
   const noticeTimer = setInterval(
     () => printNotice(`waiting for world ${world.name} to become ready${reason}`),
     waitNoticeIntervalMs,
   )
   try {
     await deploymentOf(world.topology).waitUntilReady(world, {
-      note: (text) => (reason = `: ${text}`),
+      note,
       isNew: false,
       signal: AbortSignal.any([]),
     })
     await markCreationFinished(world.name)
-    return []
+    return isReference(world.topology) ? await waitForWatchdogOperations(asReference(world), note) : []
   } catch (error) {
     if (error instanceof DecisionNeeded) return [error.message]
     return [`world ${world.name}: ${messageOf(error)}; see ./firedrill status --world ${world.name}`]
@@ -107,7 +113,7 @@ async function findReadinessProblems(world: DockerWorld): Promise<readonly strin
 
 async function ensureWanRunning(engine: Engine, world: string): Promise<string | null> {
   const woken = await startWan(engine.docker, world)
-  if (woken !== null) print(`healed: ${woken}`)
+  if (woken !== null) printEntry(`healed: ${woken}`)
   await ensureWatchdog(engine, world)
   return woken
 }
@@ -121,7 +127,7 @@ async function healOne(docker: Engine['docker'], name: string, fault: string): P
     const activeIds = ids.length === 0 ? 'none' : ids.join(', ')
     throw new EnvironmentError(`world ${name} has no fault ${JSON.stringify(fault)}; active faults: ${activeIds}`)
   }
-  print(`healed: ${entry.kind} of ${entry.target}: ${await healFault(world, entry)}`)
+  printEntry(`healed: ${entry.kind} of ${entry.target}: ${await healFault(world, entry)}`)
   const traffic = newestOverrides(await readAgents(world))
   if (traffic.version !== '0') for (const line of (await convergeOverrides(world, traffic)).left) printNotice(line)
 }

@@ -10,7 +10,7 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 import { checkRoleLabel, type LocatedResource, type Resource, type RoleFinding } from '#world/failover-roles.ts'
 import { liveResources } from '#world/live-roles.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { hostConfig, print, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
+import { hostConfig, printEntry, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
 import { composeText } from '../compose-text.ts'
 import { readStatus } from '../read-status.ts'
 import { addTopologyFile, topologyFromOptions } from '../topology-options.ts'
@@ -50,8 +50,8 @@ export function registerLint(program: Command): void {
         reports.push(await lintWorld(options.world, isWorldExplicit))
       const found = reports.flatMap((each) => each.findings)
       for (const { findings, clean } of reports) {
-        for (const each of findings) print(formatFinding(each))
-        if (findings.length === 0 && clean !== null) print(clean)
+        for (const each of findings) printEntry(formatFinding(each))
+        if (findings.length === 0 && clean !== null) printEntry(clean)
       }
       process.exitCode = found.some((each) => each.verdict !== 'moved') ? 1 : 0
     })

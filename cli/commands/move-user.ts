@@ -10,6 +10,7 @@ import { asReference } from '#stacks/reference/control/data-set-view.ts'
 import { moveUser, openHomeSessions, checkUserMovable } from '#stacks/reference/control/move-user.ts'
 import { selectDataSetViews } from '../data-set-option.ts'
 import { hostConfig, createInterruptSignal, print, printNotice, worldOption } from '../shared.ts'
+import { ensureWatchdog } from '../watchdog.ts'
 
 export function registerMoveUser(program: Command): void {
   program
@@ -19,17 +20,19 @@ export function registerMoveUser(program: Command): void {
     .requiredOption('--to <data-set>', 'destination data set, such as orders2')
     .addOption(worldOption())
     .action(async (customer: string, options: { readonly world: string; readonly to: string }) => {
-      const { docker } = await requireEngine(hostConfig())
+      const engine = await requireEngine(hostConfig())
+      const { docker } = engine
       await using opened = await openWorldOn(docker, options.world)
       const world = asReference(opened)
       const refusal = checkUserMovable(world.topology, customer)
       if (refusal !== null) throw new EnvironmentError(refusal)
       selectDataSetViews(world, options.to, '--to')
       await using _lock = await lockWorld({ docker, world: world.name, doing: 'move-user', say: printNotice })
+      await ensureWatchdog(engine, world.name)
       await using open = new AsyncDisposableStack()
       const homes = await openHomeSessions(world, open)
       createInterruptSignal('finishing the move before exiting')
-      const { orders, heldMs } = await moveUser(homes, customer, options.to)
+      const { orders, heldMs } = await moveUser(world.gateway, homes, customer, options.to)
       print(
         `moved ${customer} to ${options.to} with ${formatCount(orders, 'order')}; requests were paused for at most ${formatMs(heldMs)}`,
       )

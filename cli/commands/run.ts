@@ -30,6 +30,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { deploymentOf } from '#world/deployment.ts'
 import { siteSettings } from '#stacks/reference/deployment/settings.ts'
 import { promptYesNo, canPrompt } from '../prompt.ts'
+import { checkDiskMemory } from '../disk-memory.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
@@ -202,7 +203,9 @@ async function loadAll(
   if (wanted.length === 0)
     throw new EnvironmentError('specify a runbook or --all; ./firedrill list runbooks shows the built-in runbooks')
   const { valid, problems } = await loadRunbooks(wanted, loadOptions)
-  if (problems.length > 0) throw new RunbookInvalid(problems)
+  const oversized = await Array.fromAsync(valid, ({ file, runbook }) => checkDiskMemory(file, runbook.topology))
+  const allProblems = [...problems, ...oversized.flat()]
+  if (allProblems.length > 0) throw new RunbookInvalid(allProblems)
   return valid
 }
 

@@ -5,6 +5,7 @@ import { runbookSchema } from '#harness/runbook/schema.ts'
 import { loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { EnvironmentError, environmentExitCode } from '#world/host/environment-error.ts'
+import { checkDiskMemory } from '../disk-memory.ts'
 import { print, printNotice } from '../shared.ts'
 import { addTopologyFile, collectRepeatedOption, topologyFromOptions } from '../topology-options.ts'
 
@@ -54,13 +55,17 @@ async function validate(names: readonly string[], options: ValidateOptions): Pro
 
 async function validateFiles(names: readonly string[], options: ValidateOptions): Promise<ValidationResult> {
   if (names.length === 0 && options.topology !== undefined) {
-    for (const note of topologyNotes(await topologyFromOptions(options))) printNotice(note)
-    return { validFiles: [options.topology], problems: [] }
+    const topology = await topologyFromOptions(options)
+    for (const note of topologyNotes(topology)) printNotice(note)
+    const problems = await checkDiskMemory(options.topology, topology)
+    return { validFiles: problems.length === 0 ? [options.topology] : [], problems }
   }
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
   const files = (await Promise.all(names.map(expandFolder))).flat()
   const { valid, problems } = await loadRunbooks(files, { ...options, topology, canApprove: true })
-  return { validFiles: valid.map(({ file }) => file), problems }
+  const oversized = await Array.fromAsync(valid, ({ file, runbook }) => checkDiskMemory(file, runbook.topology))
+  const validFiles = valid.filter((_, index) => oversized[index]?.length === 0).map(({ file }) => file)
+  return { validFiles, problems: [...problems, ...oversized.flat()] }
 }
 
 function toFailedResult(error: unknown): ValidationResult {

@@ -154,3 +154,20 @@ void test('retries a failed heal at the end', async () => {
   assert.equal(rig.faults.records[0]?.healBeganNs, beganNs)
   assert.equal(rig.world.stateOf('app.b'), 'running')
 })
+
+void test('records the exit code and a bounded, escaped log of a container that exits', async () => {
+  const fake = createFakeWorld()
+  const world: FakeWorld = {
+    ...fake,
+    logs: async () => `${'old\n'.repeat(50)}${'x'.repeat(9999)}\n${'  at f\n'.repeat(50)}\u001b[2Jboom\n`,
+    events: (sinceMs, onEvent) => fake.events(sinceMs, (event) => onEvent({ ...event, exitCode: 7 })),
+  }
+  const details: unknown[] = []
+  const note = async (_kind: string, _reason: string, detail?: unknown) => BigInt(details.push(detail))
+  const faults = new LiveFaults({ world, drill: 'd', collector: { note } })
+  await faults.start()
+  world.emit('app.b', 'die')
+  assert.equal((await faults.stop()).status, 'pass')
+  const lastLines = [...Array<string>(7).fill('old'), `${'x'.repeat(299)}…`, '  at f', '\\u001b[2Jboom']
+  assert.deepEqual([details, faults.records], [[{ container: 'app.b', exitCode: 7, lastLines }], []])
+})

@@ -5,20 +5,25 @@ import { isolatedAreas } from '#chaos/affected-regions.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { sanitizeLine } from '#protocol/names.ts'
+import { listServices } from '#world/deployment.ts'
+import { type RunningWorld, targetName } from '#world/running-world.ts'
 import { InjectionFailed, isMomentary, NothingToBreak, type FaultEffect } from '#chaos/fault.ts'
 import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
 import { renewIntervalMs } from '#chaos/lease.ts'
 import { handlerOf } from '#chaos/library.ts'
+import type { ContainerEvent } from '#chaos/proof/snapshot.ts'
 import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
 import { clockNs } from '#world/wan-calls.ts'
 import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { withTimeout } from '#runtime/wait.ts'
 import type { IsolatingFault } from './isolation.ts'
 import type { Note } from './progress.ts'
 import type { Collector } from './collector.ts'
 import { checkExternalFaultMonitoring } from '#harness/measure/verdict/checks.ts'
+import { truncate } from '#harness/report/format.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 
 interface LiveFault {
@@ -32,6 +37,7 @@ interface LiveFault {
 type FaultIdentity = Pick<FaultRecord, 'id' | 'kind' | 'target' | 'requestedTarget' | 'isolatedAreas' | 'background'>
 
 const returnEveryMs = 1000
+const exitLog = { searchedLines: 500, maxLines: 10, maxLineLength: 300, timeoutMs: 5000 }
 
 export interface LiveFaultsContext {
   readonly world: RunningWorld
@@ -47,13 +53,14 @@ export class LiveFaults {
   readonly #injecting = new Set<FaultIdentity>()
   readonly #watch: FaultMonitor
   readonly #outside: InterferenceDetector
+  readonly #exitRecordings: Promise<void>[] = []
   #renewing: NodeJS.Timeout | undefined
   #stopped = false
 
   constructor(context: LiveFaultsContext) {
     this.#context = context
     this.#outside = new InterferenceDetector(context.world.topology, context.drill, {
-      onDied: (name, atNs) => this.#recordEvent('container-died', `container ${name} exited unexpectedly`, atNs),
+      onDied: (event) => void this.#exitRecordings.push(this.#recordExit(event)),
       onFound: ({ id, kind, target, firstNs }) =>
         this.#recordEvent('fault-outside', `${kind} of ${target}, not caused by this drill (${id})`, BigInt(firstNs)),
     })
@@ -94,7 +101,22 @@ export class LiveFaults {
     await this.#watch.poll()
     this.#watch.stop()
     this.#outside.finish()
+    await Promise.all(this.#exitRecordings)
     return checkExternalFaultMonitoring(this.#outside.blindMs)
+  }
+
+  /** Reads the log at once, because a restart would append to it. Never rejects. */
+  async #recordExit({ name, exitCode, atNs }: ContainerEvent): Promise<void> {
+    const { world } = this.#context
+    const { searchedLines, timeoutMs } = exitLog
+    const target = listServices(world.topology).find((each) => targetName(each) === name)
+    const reading = world.logs(target ?? { site: null, service: name }, searchedLines)
+    const log = await withTimeout(reading, timeoutMs, 'Docker did not respond').catch(
+      (error: unknown) => `(the log could not be read: ${messageOf(error)})`,
+    )
+    const lastLines = excerptOf(log)
+    const reason = `container ${name} exited unexpectedly with code ${exitCode ?? 'unknown'}`
+    this.#recordEvent('container-died', reason, atNs, { container: name, exitCode: exitCode ?? null, lastLines })
   }
 
   #recordEvent(kind: string, reason: string, atNs: bigint, detail: Readonly<Record<string, unknown>> = {}): void {
@@ -257,6 +279,16 @@ export class LiveFaults {
     this.#renewing = undefined
     if (left.length > 0 && !this.#stopped) this.#keepRenewing()
   }
+}
+
+/** Shortens each indented block to its first line, so that a stack trace does not displace the error above it. */
+function excerptOf(log: string): readonly string[] {
+  const lines = log.split('\n').filter((line) => line.trim() !== '')
+  const isIndented = (index: number): boolean => /^\s/.test(lines[index] ?? '')
+  return lines
+    .filter((_, index) => index === lines.length - 1 || !isIndented(index) || !isIndented(index - 1))
+    .slice(-exitLog.maxLines)
+    .map((line) => sanitizeLine(truncate(line.trimEnd(), exitLog.maxLineLength)))
 }
 
 function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultEffect): FaultRecord {

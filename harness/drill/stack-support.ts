@@ -7,7 +7,7 @@ import type { Topology } from '#protocol/topology.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Note } from './progress.ts'
 
-export interface OperatorCommand {
+export interface OperatorCommand extends Pick<ActionSpec, 'force' | 'outcomes'> {
   readonly kind: ActionSpec['kind']
   /** Null means the home region for a failback, and the best candidate for a failover. */
   readonly to: Region | null

@@ -302,14 +302,13 @@ void test('write-acked ignores writes acked during the injection, including in a
 })
 
 void test('timestamps a command after finding a responsive controller, and sends none after losing the lock', async () => {
-  const command = { action: { kind: 'switchover', to: 'b', wait: false } }
+  const command = { action: { kind: 'failover', to: 'b', wait: false } }
   const { steps, requests, fake } = createRig(runbook.parse({ ...runbookInput([command]), rollback: [command] }))
   // `b` does not answer.
   fake.responses.set('controller.c', [fakeControllerStatus(c, 1)])
   await steps.method()
   await steps.waitForCommands()
-  const commandIndex = requests.lastIndexOf('controller.c')
-  assert.deepEqual(requests.slice(commandIndex - 2, commandIndex), ['controller.c', 'GET /clock'])
+  assert.match(requests.join(), /controller\.c,GET \/clock,controller\.c/)
   requests.length = 0
   assert.match(reasonsOf(await steps.rollback(AbortSignal.abort(new Error('taken over')))).join(), /taken over/)
   assert.deepEqual(requests, [])

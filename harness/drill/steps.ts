@@ -292,7 +292,8 @@ export class StepRunner {
     const { to = null } =
       action.to === 'standby' ? resolveAction(dataSet.topology, action, await dataSet.roles()) : action
     this.#commands.set(at, { command: { kind: action.kind, to } })
-    return { kind: action.kind, to, acceptDataLoss: action['accept-data-loss'], dataSet: action['data-set'] }
+    const { kind, force, outcomes } = action
+    return { kind, to, force, outcomes, acceptDataLoss: action['accept-data-loss'], dataSet: action['data-set'] }
   }
 
   /** Waits for all commands with `wait: false`, and extends their steps so that new epochs are attributed to them. */
@@ -464,7 +465,10 @@ export class StepRunner {
         .then(() => null)
         .catch((error: unknown) => messageOf(error))
       commandSent.resolve()
-      const atNs = await collector.note('answered', failed ?? `the ${action.kind} completed`)
+      const atNs = await collector.note(
+        'answered',
+        failed ?? `the ${action.kind} ${action.outcomes === undefined ? 'completed' : 'ended'}`,
+      )
       return { failed, atNs }
     }
     this.#pendingCommands.push({ at, answered: answer() })

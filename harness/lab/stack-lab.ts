@@ -3,10 +3,12 @@ import type { z } from 'zod'
 import { describeStack, stackOf } from '#harness/stack.ts'
 import type { FaultKind } from '#protocol/faults.ts'
 import { sitesOf } from '#protocol/layout.ts'
-import type { runbook } from '#protocol/runbook.ts'
+import type { ActionSpec, runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import { freeze, type GeneratedFault, isolateRegion, killService, linkDegrade, powerLoss } from './fuzz/faults.ts'
+import type { StackInvariants } from './fuzz/invariant.ts'
+import type { FuzzScenario } from './fuzz/scenario.ts'
 
 export interface FaultGenerator {
   readonly kind: FaultKind
@@ -17,6 +19,11 @@ export interface FaultGenerator {
 export interface FuzzProfile {
   /** Changing their order changes what a seed produces. */
   readonly generators: readonly FaultGenerator[]
+  readonly scenarios: readonly FuzzScenario[]
+  /** Operator commands to send during faults. A repeated kind is more likely. */
+  readonly commands: readonly ActionSpec['kind'][]
+  /** May keep state from one run to the next. */
+  readonly invariants?: StackInvariants
   /** Set if the primary does not return to the home region between runs. */
   readonly usesRoles: boolean
   /** Multiplies the times of a schedule, so that some faults outlast the stack's failure detection. */
@@ -33,7 +40,6 @@ export interface FuzzProfile {
 export interface StackLab<T extends Topology = Topology> {
   /** Default runbooks of `bench failover`, in addition to those that fit any stack. */
   readonly benchRunbooks: readonly string[]
-  /** @throws EnvironmentError if the topology does not suit random faults */
   fuzzProfile(topology: T): FuzzProfile
 }
 
@@ -58,6 +64,8 @@ function genericProfile(topology: Topology): FuzzProfile {
       { kind: 'container-kill', generate: killService },
       ...(sitesOf(topology).length > 1 ? linkFaults : []),
     ],
+    scenarios: [],
+    commands: describeStack(topology).commands,
     usesRoles: true,
     timeScale,
     settings: objectives.rpo === 0 ? { objectives: { rpo: '0s' } } : {},

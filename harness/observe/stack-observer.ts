@@ -9,6 +9,8 @@ import type { SpanPlan } from './telemetry/span-plan.ts'
 export interface MetricSource extends Target {
   readonly dataSet: string
   readonly port: number
+  /** Defaults to /metrics. */
+  readonly path?: string
 }
 
 export interface StackObserver {

@@ -2,6 +2,7 @@
 import type { Journal, ObjectiveResult } from '#protocol/journal.ts'
 import { resultLines } from './consistency.ts'
 import { escapeMarkup } from './escape.ts'
+import { describeContainerExits } from './measurement-warnings.ts'
 
 interface Case {
   readonly name: string
@@ -47,7 +48,11 @@ export function suiteOf(journal: Journal): Suite {
     ),
   ]
   const { drill, runbook, startedAt, durationMs } = journal
-  return { name: drill, className: runbook, startedAt, durationMs, cases, output: resultLines(journal) }
+  const exits = describeContainerExits(journal).flatMap(({ text, lines }) => [
+    text,
+    ...lines.map((line) => `| ${line}`),
+  ])
+  return { name: drill, className: runbook, startedAt, durationMs, cases, output: [...exits, ...resultLines(journal)] }
 }
 
 function countsOf(suites: readonly Suite[]): string {

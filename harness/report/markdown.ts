@@ -17,6 +17,7 @@ import {
   lostIds,
 } from './format-metrics.ts'
 import {
+  describeContainerExits,
   describeLoadDeviations,
   describeEarlyEnd,
   describeExternalFaults,
@@ -150,6 +151,11 @@ function lines(journal: Journal, changed: readonly string[]): readonly string[] 
     ...(journal.description === null ? [] : [escapeParagraph(journal.description), '']),
     ...changed.flatMap((each) => [`**Changed:** ${escapeMarkdown(each)}`, '']),
     ...(journal.interruption === null ? [] : [`**Ended early:** ${escapeMarkdown(journal.interruption)}`, '']),
+    ...describeContainerExits(journal).flatMap((exit) => [
+      `**Exit:** ${escapeMarkdown(exit.text)}. Last log lines:`,
+      ...exit.lines.map((line) => `> ${escapeParagraph(line)}  `),
+      '',
+    ]),
     ...table(
       ['', 'objective', 'target', 'measured'],
       journal.objectives.map((each) => [

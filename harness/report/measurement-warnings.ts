@@ -80,6 +80,19 @@ export function describeExternalFaults(journal: Journal): readonly string[] {
     )
 }
 
+/** The lines are a container's own output, so callers must escape them. */
+export function describeContainerExits(journal: Journal): readonly { text: string; lines: readonly string[] }[] {
+  const loadFromNs = BigInt(journal.loadNs?.from ?? journal.originNs ?? 0)
+  return (journal.containerExits ?? []).map(({ container, exitCode, atNs, count, lastLines }) => {
+    const when = `${formatMs(Math.max(0, sinceMs(loadFromNs, atNs)))} into the load`
+    const repeats = count > 1 ? `, and ${formatCount(count - 1, 'more time')}` : ''
+    return {
+      text: `${container} exited with code ${exitCode ?? 'unknown'} on its own, ${when}${repeats}`,
+      lines: lastLines.length === 0 ? ['(no output)'] : lastLines,
+    }
+  })
+}
+
 /** A WAN stall cannot be observed directly, only as a lack of responses. */
 function describeStall({ part, kind }: Stall): string {
   const name = part === 'wan' ? 'WAN' : part

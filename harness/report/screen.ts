@@ -25,6 +25,7 @@ import {
   storeLosses,
 } from './format-metrics.ts'
 import {
+  describeContainerExits,
   describeLoadDeviations,
   describeEarlyEnd,
   describeExternalFaults,
@@ -199,6 +200,10 @@ function harnessRows(journal: Journal): readonly string[] {
       const text = describeEarlyEnd(fault)
       return text === null ? [] : [row('! fault', text)]
     }),
+    ...describeContainerExits(journal).flatMap(({ text, lines }) => [
+      row('! exit', text),
+      ...lines.map((line) => row('', `| ${line}`)),
+    ]),
     ...describeExternalFaults(journal).map((text) => row('! external', text)),
     ...describeStalls(journal).map((text) => row('! stall', text)),
     ...(busy === null ? [] : [row('! machine', busy)]),
@@ -239,6 +244,7 @@ export function renderTerminalReport(journal: Journal, folder: string, changed: 
 }
 
 const maxSummaryLines = 15
+const maxSummaryLogLines = 3
 const maxSummaryDetailLength = 240
 const severityOrder = { missed: 0, fail: 0, unknown: 1, met: 2, pass: 2 } as const
 
@@ -266,6 +272,22 @@ function summaryResultRows({ objectives, checks, interruption }: Journal, maxRow
   )
   const counts = [...omitted].map(([status, { length }]) => `${length} ${status}`)
   return [...rows.slice(0, maxRows - 1), row('...', `${counts.join(', ')} not shown; use --verbose`)]
+}
+
+/** Gives details of the first exit only, which often causes the others. */
+function summaryExitRows(journal: Journal): readonly string[] {
+  const [first] = describeContainerExits(journal)
+  if (first === undefined) return []
+  const others = (journal.containerExits ?? []).slice(1).map((each) => `${each.container} (code ${each.exitCode})`)
+  // Prefer messages to the frames and brackets of a stack trace.
+  const messages = first.lines.filter((line) => /^[^\s}]/.test(line))
+  const log = (messages.length > 0 ? messages : first.lines)
+    .slice(-maxSummaryLogLines)
+    .map((line) => `| ${truncate(line.trim(), maxSummaryDetailLength)}`)
+  return [
+    row('! exit', `${first.text}${others.length === 0 ? '' : `; also ${others.join(', ')}`}`),
+    row('', log.join(' ')),
+  ]
 }
 
 function summaryMetricRows(journal: Journal): readonly string[] {
@@ -304,6 +326,7 @@ export function renderTerminalSummary(journal: Journal, folder: string, changed:
     verdictLine(journal),
     ...changed.slice(0, 1).map((each) => row('! changed', `${each}${more}`)),
     ...(journal.interruption === null ? [] : [row('Ended early', journal.interruption)]),
+    ...summaryExitRows(journal),
   ]
   const tail = [
     ...(journal.checks.every(({ status }) => status === 'pass')

@@ -11,6 +11,7 @@ import {
   type FormattedMetric,
 } from './format-metrics.ts'
 import {
+  describeContainerExits,
   describeLoadDeviations,
   describeEarlyEnd,
   describeExternalFaults,
@@ -41,6 +42,13 @@ function alerts({ journal, integrity, additions }: ReportInput): readonly string
     ...describeStalls(journal).map((text) => ({ kind: '', text: `Measurement was interrupted: ${text}.` })),
     ...(busy === null ? [] : [{ kind: '', text: busy }]),
   ].map(({ kind, text }) => `<p class="alert ${kind}">${escapeMarkup(text)}</p>`)
+}
+
+function containerExits(journal: Journal): readonly string[] {
+  return describeContainerExits(journal).map(
+    ({ text, lines }) =>
+      `<div class="alert bad">${escapeMarkup(text)}. Last log lines:<pre>${escapeMarkup(lines.join('\n'))}</pre></div>`,
+  )
 }
 
 interface Tile extends FormattedMetric {
@@ -106,7 +114,7 @@ ${describeDrill(journal)
   .split('\n')
   .map((each) => `<p class="story">${escapeMarkup(each)}</p>`)
   .join('\n')}
-${alerts(input).join('\n')}
+${[...alerts(input), ...containerExits(journal)].join('\n')}
 ${tiles(journal)}
 ${notes.map((each) => `<p class="soft note">${escapeMarkup(each)}</p>`).join('\n')}</header>`
 }

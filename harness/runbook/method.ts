@@ -76,3 +76,8 @@ export function mapSteps(method: readonly Step[], map: (step: SingleStep) => Sin
     step.parallel === undefined ? map(step) : { ...step, parallel: mapLeaves(step.parallel, map) },
   )
 }
+
+/** Whether the drill continues only after the command has succeeded. */
+export function mustSucceed(action: SingleStep['action']): boolean {
+  return action?.wait === true && (action.outcomes ?? []).every((each) => each === 'completed')
+}

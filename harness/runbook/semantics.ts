@@ -14,7 +14,7 @@ import { formatExactMs } from '#runtime/exact-ms.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { faultTimeProblems } from './fault-times.ts'
 import { measurabilityProblems } from './measurability.ts'
-import { branchesOf, mapLeaves, mayDisturb, rollbackLeaves, type LeafStep, type Path } from './method.ts'
+import { branchesOf, mapLeaves, mayDisturb, mustSucceed, rollbackLeaves, type LeafStep, type Path } from './method.ts'
 import type { Problem } from './problems.ts'
 import { hasRole, nominalRoles, nominalTarget, resolveAction } from './role-targets.ts'
 import { minTimeToSteadyMs } from './spans.ts'
@@ -266,12 +266,8 @@ function recordFaultEffect(topology: Topology, fault: FaultSpec, state: CheckSta
 }
 
 /** Rejects an action that would not change the primary, because its objectives would be met trivially. */
-function noOpActionProblems(
-  path: Path,
-  { kind, to, wait: isWaitedFor, 'data-set': named }: ActionSpec,
-  runbook: Runbook,
-  state: CheckState,
-): readonly Problem[] {
+function noOpActionProblems(path: Path, action: ActionSpec, runbook: Runbook, state: CheckState): readonly Problem[] {
+  const { kind, to, 'data-set': named } = action
   const { primary } = state
   const { objectives, topology } = runbook
   // Only the primary of the first data set is tracked.
@@ -281,7 +277,7 @@ function noOpActionProblems(
   }
   const wanted = kind === 'failback' ? topology.home : kind === 'switchover' ? (to ?? null) : null
   // The result is certain only if the drill waits for the action and no active fault can undo it.
-  if (isWaitedFor && state.regionFaults.size === 0) state.primary = wanted
+  if (mustSucceed(action) && state.regionFaults.size === 0) state.primary = wanted
   else if (primary !== null) state.primary = wanted === primary ? primary : null
   if (primary === null || wanted !== primary) return []
   const judged =

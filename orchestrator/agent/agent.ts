@@ -70,7 +70,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   // Kill Postgres processes left by a previous agent, even in the middle of a promotion.
   await killPostgres(cluster, 10_000)
   const persisted = await prepareVolume(cluster, account, log)
-  await writeClusterConfig(cluster, config.backups ? dataSet.name : null)
+  await writeClusterConfig(cluster, config.backups)
   const regions = dataSet.replicas
   await writeHostRules(cluster, region, regions, config)
   const events = new EventLog('agent', region, dataSet.name, log)
@@ -82,7 +82,17 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     const { role: duty, persisted: now, epochCommitted } = node.view()
     return duty.kind === 'primary' && epochCommitted ? { epoch: duty.epoch, history: now.history } : null
   }
-  const backups = new Backups({ region, dataSet: dataSet.name, cluster, secrets, account, events, system, primaryTerm })
+  const backups = new Backups({
+    region,
+    regions: config.regions,
+    dataSet: dataSet.name,
+    cluster,
+    secrets,
+    account,
+    events,
+    system,
+    primaryTerm,
+  })
   const node: Node = new Node({
     cluster,
     regions,
@@ -95,7 +105,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     log,
     events,
     link,
-    restoreBackup: (signal) => backups.restoreCluster(signal),
+    restoreBackup: (signal, target) => backups.restoreCluster(signal, target),
     changed: () => heartbeats?.now(),
     // Timeline notices are only useful with `streamAhead`.
     announceTimeline: (notice) => (config.streamAhead ? peers.announceTimeline(notice) : undefined),

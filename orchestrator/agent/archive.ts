@@ -1,22 +1,31 @@
-// Archives a primary to its region's object store: a full backup at the start of each epoch, incremental backups, and
-// all WAL (docs/decisions/015).
-import { readdir } from 'node:fs/promises'
-import { type BackupReply, describeFullStore, maxArchiveLagMs } from '#protocol/reference/backups.ts'
+// Archives a primary's WAL and backups to its region's object store, as core/archiving.ts decides.
+import { readdir, rename } from 'node:fs/promises'
+import { type BackupReply, describeFullStore, type StoreStatus } from '#protocol/reference/backups.ts'
 import type { History } from '#protocol/reference/epoch.ts'
-import { siteEntries } from '#protocol/layout.ts'
+import type { EpochManifest } from '#protocol/reference/recovery.ts'
+import type { Region } from '#protocol/sites.ts'
+import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { Session } from '#runtime/postgres.ts'
+import { preparedStatement, Session } from '#runtime/postgres.ts'
 import { repeat } from '#runtime/repeat.ts'
-import { Refused } from './core/refused.ts'
 import type { BackupStore } from './backup-store.ts'
-import { type Cluster, paths } from './paths.ts'
+import { ArchivePolicy, type BackupType } from './core/archiving.ts'
+import { Refused } from './core/refused.ts'
+import { EpochRepository } from './epoch-repository.ts'
+import type { Cluster } from './paths.ts'
 import { localTarget } from './postgres-server.ts'
+import { readTimeline } from './timelines.ts'
 
 const pollIntervalMs = 500
-const backupEveryMs = 300_000
-const incrementalsPerFullBackup = 11
-const retryDelayMs = 2000
+const queryTimeoutMs = 5000
+const recreateIntervalMs = 3000
+/** Maximum wait of a requested backup for the repository, and then for its WAL to be archived. */
+const requestWaitMs = { repository: 10_000, wal: 60_000 }
+
+const sampleQuery = preparedStatement(
+  `SELECT pg_current_wal_flush_lsn()::text AS lsn, left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline`,
+)
 
 /** The epoch in which this node is primary. Exists only after the epoch's first commit. */
 export interface PrimaryTerm {
@@ -24,169 +33,245 @@ export interface PrimaryTerm {
   readonly history: History
 }
 
-interface Archiving extends PrimaryTerm {
+export interface ArchiveOptions {
+  readonly region: Region
+  /** The regions that have an object store. */
+  readonly regions: readonly Region[]
+  readonly dataSet: string
+  readonly system: string
+  readonly cluster: Cluster
+  readonly events: EventLog
+  readonly primaryTerm: () => PrimaryTerm | null
+}
+
+/** The work of one epoch. WAL uploads and backups run in the background, so that a hung store cannot delay an alarm. */
+interface Archiving {
+  readonly epoch: number
   readonly stop: AbortController
-  /** Settles when all queued backups have finished. */
-  queue: Promise<unknown>
-  hasRepository: boolean
-  taken: number
-  dueMs: number
-  /** Error message of the last backup; null if it succeeded. */
-  trouble: string | null
-  /** When the epoch's first backup reached the local object store. */
-  firstMs: number | null
+  readonly policy: ArchivePolicy
+  readonly repository: EpochRepository
+  /** When the repository was last created or checked; null until it exists. */
+  createdMs: number | null
+  isUploading: boolean
+  /** Settles when all queued backups and expiries have finished; null if there are none. */
+  queue: Promise<unknown> | null
+  /** The error message of each activity whose last attempt failed. */
+  readonly errors: Map<'archiving' | 'backup', string>
 }
 
 export class Archive {
-  readonly #cluster: Cluster
+  readonly #options: ArchiveOptions
   readonly #store: BackupStore
-  readonly #events: EventLog
-  readonly #primaryTerm: () => PrimaryTerm | null
+  readonly #rounds = new ConditionVariable()
+  #session: Session | null = null
   #archiving: Archiving | null = null
-  /** When each unarchived WAL segment was first observed. */
-  #waitingSinceMs = new Map<string, number>()
-  #lastCheck: { readonly epoch: number; readonly missing: readonly string[] } | null = null
-  #isBehind = false
+  #storeStatus: StoreStatus | null = null
+  #roundError: string | null = null
+  #isAlarmed = false
   #stop: () => void = () => {}
 
-  constructor(cluster: Cluster, store: BackupStore, events: EventLog, primaryTerm: () => PrimaryTerm | null) {
-    this.#cluster = cluster
+  constructor(options: ArchiveOptions, store: BackupStore) {
+    this.#options = options
     this.#store = store
-    this.#events = events
-    this.#primaryTerm = primaryTerm
   }
 
   start(): void {
-    this.#stop = repeat(() => this.#round(), pollIntervalMs)
+    this.#stop = repeat(async () => {
+      this.#roundError = await this.#round().then(() => null, messageOf)
+      this.#rounds.wake()
+    }, pollIntervalMs)
   }
 
   stop(): void {
     this.#stop()
-    this.#archiving?.stop.abort(new Error('the agent is shutting down'))
+    this.#end('the agent is shutting down')
   }
 
-  /** Reasons why the archive is not yet complete in every region. Empty if it is complete. */
+  /** Reasons why some region cannot restore the recent commits. Empty if all can. */
   missing(): readonly string[] {
-    const lastCheck = this.#lastCheck
-    return lastCheck !== null && lastCheck.epoch === this.#primaryTerm()?.epoch
-      ? lastCheck.missing
-      : ['nothing is archived yet']
-  }
-
-  /** Queues a backup. @throws Refused if the node is not a primary; Error with pgBackRest's message */
-  async take(type: 'full' | 'incr'): Promise<BackupReply> {
     const archiving = this.#current()
-    if (archiving === null) throw new Refused(0, 'cannot take a backup: this region is not the primary')
-    const taken = archiving.queue.then(() => this.#backUp(archiving, type))
-    archiving.queue = taken.catch(() => {})
-    return taken
+    if (this.#roundError !== null) return [`cannot check the archive: ${this.#roundError}`]
+    if (archiving === null) return ['nothing is archived yet']
+    const { alarms, pending } = archiving.policy.health()
+    if (this.#storeStatus === null) return [...alarms, `${this.#store.host} is not responding`]
+    const full = this.#storeStatus.isFull ? [describeFullStore(this.#store.host)] : []
+    return [...alarms, ...pending, ...full, ...archiving.errors.values()]
   }
 
   /**
-   * Waits until all WAL written so far is archived locally. No-op on a standby.
-   * @throws Error with pgBackRest's message
+   * Takes a backup, which is a full one if the previous one is unusable, and waits until the local store can restore it.
+   * @throws Refused if the node is not a primary; Error with the cause
    */
-  async flush(): Promise<void> {
+  async take(type: BackupType): Promise<BackupReply> {
+    const isPrimary = (): boolean => this.#options.primaryTerm() !== null
+    await this.#rounds.until(
+      () => !isPrimary() || typeof this.#current()?.createdMs === 'number',
+      requestWaitMs.repository,
+    )
     const archiving = this.#current()
-    if (archiving !== null) await this.#onCluster(archiving, ['check', '--archive-timeout=20'])
+    if (archiving === null) throw new Refused(0, 'cannot take a backup: this region is not the primary')
+    const { epoch, policy, stop } = archiving
+    return this.#enqueue(archiving, async () => {
+      await this.#rounds.until(() => policy.hasNewestBackup(), recreateIntervalMs, stop.signal)
+      const label = await this.#backUp(archiving, policy.hasNewestBackup() ? type : 'full')
+      await this.#rounds.until(() => policy.hasNewestBackup(), requestWaitMs.wal, stop.signal)
+      if (policy.hasNewestBackup()) return { epoch, label }
+      throw new Error(`backup ${label} cannot be restored yet: ${this.missing().join('; ')}`)
+    })
   }
 
   #current(): Archiving | null {
-    const term = this.#primaryTerm()
-    if (term?.epoch === this.#archiving?.epoch) return this.#archiving
-    this.#archiving?.stop.abort(new Error('the epoch has ended'))
-    const initialState = {
-      queue: Promise.resolve(),
-      hasRepository: false,
-      taken: 0,
-      dueMs: 0,
-      trouble: null,
-      firstMs: null,
-    }
-    this.#archiving = term === null ? null : { ...term, ...initialState, stop: new AbortController() }
+    if (this.#archiving !== null && this.#archiving.epoch !== this.#options.primaryTerm()?.epoch)
+      this.#end('the epoch has ended')
     return this.#archiving
   }
 
+  #end(reason: string): void {
+    this.#archiving?.stop.abort(new Error(reason))
+    this.#archiving = null
+    this.#session?.close()
+  }
+
+  async #begin(term: PrimaryTerm, timeline: number): Promise<Archiving> {
+    const { cluster, dataSet, system, region, regions } = this.#options
+    const timelineHistory = await readTimeline(cluster, timeline)
+    const manifest: EpochManifest = { ...term, dataSet, system, timeline, timelineHistory }
+    const stop = new AbortController()
+    const policy = new ArchivePolicy({ ...manifest, region, stores: regions }, performance.now())
+    const repository = new EpochRepository(this.#store, cluster, manifest, stop.signal)
+    return { ...term, stop, policy, repository, createdMs: null, isUploading: false, queue: null, errors: new Map() }
+  }
+
   async #round(): Promise<void> {
-    const archiving = this.#current()
-    if (archiving === null) return
-    if (performance.now() >= archiving.dueMs) {
-      archiving.dueMs = Number.POSITIVE_INFINITY
-      // A failure is reported through `archiving.trouble`.
-      this.take(archiving.taken % (incrementalsPerFullBackup + 1) === 0 ? 'full' : 'incr').catch(() => {})
+    const { cluster, primaryTerm } = this.#options
+    const term = primaryTerm()
+    const current = this.#current()
+    if (term === null) return
+    if (this.#session?.isOpen !== true) this.#session = await Session.open(localTarget(cluster, 'agent-archive'))
+    const session = this.#session
+    const { lsn, timeline } = (await session.query(sampleQuery, [], queryTimeoutMs)).rows[0] ?? {}
+    const archiving = current ?? (await this.#begin(term, Number.parseInt(String(timeline), 16)))
+    const { policy } = archiving
+    const [status, windows] = await Promise.all([
+      this.#store.status().catch(() => null),
+      this.#store.windows().catch(() => null),
+    ])
+    this.#archiving = archiving
+    // The timeline may belong to a later promotion.
+    if (this.#current() === null) return
+    this.#storeStatus = status
+    policy.observe(String(lsn), windows, performance.now())
+    this.#reportAlarms(archiving)
+    const ready = await this.#readyFiles()
+    if (policy.decideSwitch(ready)) await session.query('SELECT pg_switch_wal()', [], queryTimeoutMs)
+    if (status === null) return
+    this.#maintainBackups(archiving, ready)
+    if (archiving.isUploading) return
+    archiving.isUploading = true
+    void this.#track(archiving, 'archiving', this.#upload(archiving)).then(() => (archiving.isUploading = false))
+  }
+
+  #reportAlarms({ epoch, policy }: Archiving): void {
+    const { events } = this.#options
+    const { alarms, pending } = policy.health()
+    if (this.#isAlarmed ? alarms.length + pending.length > 0 : alarms.length === 0) return
+    this.#isAlarmed = !this.#isAlarmed
+    if (this.#isAlarmed) events.add('agent-archive-behind', epoch, `the RPO is growing: ${alarms.join('; ')}`)
+    else events.add('agent-archive-caught-up', epoch, "every region's object store is up to date again")
+  }
+
+  /** Postgres marks each finished WAL file as ready, and keeps it until it is marked as done. */
+  async #readyFiles(): Promise<readonly string[]> {
+    const marks = await readdir(`${this.#options.cluster.data}/pg_wal/archive_status`)
+    return marks.flatMap((mark) => /^(.+)\.ready$/.exec(mark)?.[1] ?? []).toSorted()
+  }
+
+  /**
+   * A store that lost its disk must first copy the repository from another region. New info files would be replicated
+   * over the complete ones, and hide their backups.
+   */
+  #isStoreRefilled(): boolean {
+    return this.#options.regions.length === 1 || (this.#storeStatus?.caughtUpWith.length ?? 0) > 0
+  }
+
+  async #upload(archiving: Archiving): Promise<void> {
+    const { epoch, policy, repository, createdMs, errors } = archiving
+    const isSuspect = (errors.size > 0 || policy.isRepositorySuspect()) && this.#isStoreRefilled()
+    if (createdMs === null) {
+      await repository.create()
+      archiving.createdMs = performance.now()
+    } else if (isSuspect && archiving.queue === null && performance.now() - createdMs > recreateIntervalMs)
+      // Queued, because stanza-create and backups take the same lock.
+      await this.#enqueue(archiving, () => repository.create()).finally(() => (archiving.createdMs = performance.now()))
+    const folder = `${this.#options.cluster.data}/pg_wal`
+    const ready = await this.#readyFiles()
+    const names = await readdir(folder)
+    for (const name of policy.decideRepairs(names.filter((each) => !ready.includes(each))))
+      await repository.push(name).then(
+        () =>
+          this.#options.events.add(
+            'agent-archive-repaired',
+            epoch,
+            `${this.#store.host} lacked ${name}; archived it from pg_wal`,
+          ),
+        // An unreadable old file must not block new WAL, so continue unless the store is down.
+        () => this.#store.status(),
+      )
+    for (const name of ready) {
+      if (policy.isInLineage(name) && names.includes(name)) await repository.push(name)
+      if (this.#current() !== archiving) return
+      await rename(`${folder}/archive_status/${name}.ready`, `${folder}/archive_status/${name}.done`)
     }
-    const { behind, lacking } = await this.#checkLag(archiving)
-    const { epoch, trouble } = archiving
-    this.#lastCheck = { epoch, missing: [...behind, ...lacking, ...(trouble === null ? [] : [trouble])] }
-    if (behind.length > 0 === this.#isBehind) return
-    this.#isBehind = behind.length > 0
-    if (this.#isBehind) this.#events.add('agent-archive-behind', epoch, `the RPO is growing: ${behind.join('; ')}`)
-    else this.#events.add('agent-archive-caught-up', epoch, "every region's object store is up to date again")
   }
 
-  async #checkLag({ epoch, firstMs }: Archiving): Promise<{ behind: string[]; lacking: string[] }> {
-    const { host } = this.#store
-    const nowMs = performance.now()
-    const names = await readdir(`${this.#cluster.data}/pg_wal/archive_status`).catch(() => [])
-    const waiting = names.filter((name) => name.endsWith('.ready'))
-    this.#waitingSinceMs = new Map(waiting.map((name) => [name, this.#waitingSinceMs.get(name) ?? nowMs]))
-    const status = await this.#store.status().catch(() => null)
-    const others = siteEntries(status?.behindMs ?? {}).map(([region, ms]) => ({ store: `objects.${region}`, ms }))
-    const own = { store: host, ms: nowMs - Math.min(nowMs, ...this.#waitingSinceMs.values()) }
-    const behind = [own, ...others]
-      .filter(({ ms }) => ms > maxArchiveLagMs)
-      .map(({ store, ms }) => `${store} is missing the last ${Math.round(ms / 1000)} s of WAL`)
-    if (status === null) return { behind, lacking: [`${host} is not responding`] }
-    if (status.isFull) return { behind, lacking: [describeFullStore(host)] }
-    const without = firstMs === null ? [own] : others.filter(({ ms }) => ms >= nowMs - firstMs)
-    return { behind, lacking: without.map(({ store }) => `${store} has no backup of epoch ${epoch} yet`) }
+  #maintainBackups(archiving: Archiving, ready: readonly string[]): void {
+    const { policy, repository, createdMs, queue, errors } = archiving
+    if (createdMs === null || queue !== null || errors.has('archiving')) return
+    const type = policy.dueBackup(ready)
+    const keep = type === null ? policy.decideExpiry() : null
+    if (type !== null) void this.#enqueue(archiving, () => this.#backUp(archiving, type))
+    if (keep !== null)
+      void this.#enqueue(archiving, () =>
+        repository
+          .expire(keep)
+          .catch((error: unknown) =>
+            this.#options.events.add('agent-backup-failed', archiving.epoch, `expiry failed: ${messageOf(error)}`),
+          ),
+      )
   }
 
-  async #backUp(archiving: Archiving, type: 'full' | 'incr'): Promise<BackupReply> {
-    const { epoch, history } = archiving
+  /** Runs `work` after the queued work. The caller need not handle a rejection. */
+  #enqueue<Result>(archiving: Archiving, work: () => Promise<Result>): Promise<Result> {
+    const result = Promise.resolve(archiving.queue).then(work)
+    const dequeue = (): void => {
+      if (archiving.queue === queue) archiving.queue = null
+    }
+    const queue = result.then(dequeue, dequeue)
+    archiving.queue = queue
+    return result
+  }
+
+  /** Records the outcome of `work`, and logs the first of consecutive failures. Never rejects. */
+  async #track(archiving: Archiving, activity: 'archiving' | 'backup', work: Promise<unknown>): Promise<void> {
+    const { epoch, errors } = archiving
     try {
-      const { host } = this.#store
-      const { isFull } = await this.#store.status().catch((error: unknown) => {
-        throw new Error(`${host} is not responding (${messageOf(error)})`, { cause: error })
-      })
-      if (isFull) throw new Error(describeFullStore(host))
-      if (!archiving.hasRepository) await this.#createRepository(archiving)
-      if (this.#primaryTerm()?.epoch !== epoch) throw new Error('the epoch has ended')
-      this.#store.archiveInto(epoch)
-      const flags = ['--start-fast', '--repo1-bundle', '--repo1-retention-full=2', '--no-resume']
-      const output = await this.#onCluster(archiving, [
-        'backup',
-        `--type=${type}`,
-        `--annotation=history=${JSON.stringify(history)}`,
-        '--log-level-console=info',
-        ...flags,
-      ])
-      const label = /new backup label = (\S+)/.exec(output)?.[1] ?? ''
-      const nowMs = performance.now()
-      Object.assign(archiving, { taken: archiving.taken + 1, dueMs: nowMs + backupEveryMs, trouble: null })
-      archiving.firstMs ??= nowMs
-      this.#events.add('agent-backup', epoch, `backup ${label} stored in ${host}`, { label })
-      return { epoch, label }
+      await work
+      errors.delete(activity)
     } catch (error) {
-      const errorMessage = `backup failed: ${messageOf(error)}`
-      if (archiving.trouble === null && !archiving.stop.signal.aborted)
-        this.#events.add('agent-backup-failed', epoch, errorMessage)
-      Object.assign(archiving, { dueMs: performance.now() + retryDelayMs, trouble: errorMessage })
-      throw error
+      const message = `${activity} failed: ${messageOf(error)}`
+      if (!errors.has(activity) && this.#current() === archiving)
+        this.#options.events.add('agent-backup-failed', epoch, message)
+      errors.set(activity, message)
     }
   }
 
-  async #createRepository(archiving: Archiving): Promise<void> {
-    // Until the first checkpoint after a promotion, the control file has the old timeline, which pgBackRest rejects.
-    const session = await Session.open(localTarget(this.#cluster, 'agent-archive'))
-    await session.query('CHECKPOINT').finally(() => session.close())
-    await this.#onCluster(archiving, ['stanza-create'])
-    archiving.hasRepository = true
-  }
-
-  #onCluster({ epoch, stop }: Archiving, argv: readonly string[]): Promise<string> {
-    const { data, port } = this.#cluster
-    const cluster = [`--pg1-path=${data}`, `--pg1-port=${port}`, `--pg1-socket-path=${paths.sockets}`]
-    return this.#store.run(epoch, [...argv, ...cluster, '--pg1-user=agent'], { signal: stop.signal })
+  async #backUp(archiving: Archiving, type: BackupType): Promise<string> {
+    const { epoch, policy, repository } = archiving
+    const backup = repository.backUp(type)
+    await this.#track(archiving, 'backup', backup)
+    policy.recordBackup(await backup.catch(() => null), performance.now())
+    const label = await backup
+    this.#options.events.add('agent-backup', epoch, `backup ${label} stored in ${this.#store.host}`, { label })
+    return label
   }
 }

@@ -1,5 +1,6 @@
-// Client for the local region's object store. Runs pgBackRest against it for one data set.
+// Client for one region's object store. Runs pgBackRest against it for one data set.
 import { renameSync, writeFileSync } from 'node:fs'
+import { z } from 'zod'
 import {
   backupsReply,
   type BackupsReply,
@@ -7,6 +8,14 @@ import {
   storeStatus,
   type StoreStatus,
 } from '#protocol/reference/backups.ts'
+import {
+  type EpochManifest,
+  recoveryPlan,
+  type RecoveryPlan,
+  type RecoveryTarget,
+  recoveryWindows,
+  type RecoveryWindows,
+} from '#protocol/reference/recovery.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Secrets } from '#runtime/config.ts'
 import { call } from '#runtime/http.ts'
@@ -22,18 +31,35 @@ export interface BackupStoreOptions {
   readonly account: Account
 }
 
+export type RunOptions = NonNullable<Parameters<typeof pgbackrest>[2]> & { readonly signal: AbortSignal }
+
+/**
+ * libfaketime settings that start a process at a Unix time. S3 rejects signatures that are 15 minutes off its own clock,
+ * and unlike the AWS SDKs, pgBackRest does not correct for that.
+ */
+const clockStartingAt = (ms: number): Record<string, string> => ({
+  LD_PRELOAD: '/usr/$LIB/faketime/libfaketime.so.1',
+  FAKETIME: `@${Math.floor(ms / 1000)}`,
+  FAKETIME_FMT: '%s',
+  FAKETIME_DISABLE_SHM: '1',
+  NO_FAKE_STAT: '1',
+})
+
 export class BackupStore {
+  readonly region: Region
   readonly host: string
   readonly #options: BackupStoreOptions
   #certificate = ''
+  #clock: { readonly wallMs: number; readonly readMs: number } | null = null
 
   constructor(options: BackupStoreOptions) {
     this.#options = options
+    this.region = options.region
     this.host = `objects.${options.region}`
   }
 
   /**
-   * Also saves the store's certificate for pgBackRest, because it changes when the store loses its disk.
+   * Also saves the store's time and its certificate, which changes after a disk loss, for pgBackRest.
    * @throws Error
    */
   async status(): Promise<StoreStatus> {
@@ -46,6 +72,7 @@ export class BackupStore {
     if (status.certificate !== this.#certificate)
       this.#replace(this.#options.cluster.storeCertificate, status.certificate)
     this.#certificate = status.certificate
+    this.#clock = { wallMs: status.gatewayMs, readMs: performance.now() }
     return status
   }
 
@@ -56,20 +83,49 @@ export class BackupStore {
     return call({ ...this.#requestDefaults(), path, reply: backupsReply, timeoutMs: 60_000 })
   }
 
-  /** Runs pgBackRest on the repository of an epoch. @throws PgbackrestFailed; the reason of `signal` */
-  run(
-    epoch: number,
-    argv: readonly string[],
-    options: { readonly signal: AbortSignal; readonly isUrgent?: true },
-  ): Promise<string> {
-    const { dataSet, account } = this.#options
-    return pgbackrest([...argv, `--stanza=${dataSet}`], this.#optionsOf(epoch), { ...account, ...options })
+  /** @param exclude backup labels @throws CallRefused if the target is out of reach; Error if the store does not respond */
+  async plan(target: RecoveryTarget, exclude: readonly string[]): Promise<RecoveryPlan> {
+    await this.status()
+    const body = { dataSet: this.#options.dataSet, target, exclude }
+    return call({
+      ...this.#requestDefaults(),
+      method: 'POST',
+      path: '/plan',
+      body,
+      reply: recoveryPlan,
+      timeoutMs: 120_000,
+    })
   }
 
-  /** Directs WAL archiving to this epoch's repository. */
-  archiveInto(epoch: number): void {
-    const lines = Object.entries(this.#optionsOf(epoch)).map((pair) => `${pair.join('=')}\n`)
-    this.#replace(this.#options.cluster.archiveConfig, `[global]\n${lines.join('')}`)
+  /** Runs pgBackRest on the repository of an epoch. @throws PgbackrestFailed; the reason of `signal` */
+  run(epoch: number, argv: readonly string[], options: RunOptions): Promise<string> {
+    const { dataSet, account } = this.#options
+    const env = { ...clockStartingAt(this.nowMs()), ...options.env }
+    return pgbackrest([...argv, `--stanza=${dataSet}`], this.#optionsOf(epoch), { ...account, ...options, env })
+  }
+
+  /** The last known window of every store. @throws Error */
+  windows(): Promise<RecoveryWindows> {
+    const path = `/windows?dataSet=${this.#options.dataSet}`
+    return call({ ...this.#requestDefaults(), path, reply: recoveryWindows, timeoutMs: 2000 })
+  }
+
+  /** @throws Error */
+  async putManifest(body: EpochManifest): Promise<void> {
+    await call({
+      ...this.#requestDefaults(),
+      method: 'PUT',
+      path: '/epoch',
+      body,
+      reply: z.unknown(),
+      timeoutMs: 10_000,
+    })
+  }
+
+  /** The store's Unix time, extrapolated with the monotonic clock. @throws Error before the first `status` */
+  nowMs(): number {
+    if (this.#clock === null) throw new Error(`${this.host} has not responded yet`)
+    return this.#clock.wallMs + performance.now() - this.#clock.readMs
   }
 
   #optionsOf(epoch: number): PgbackrestOptions {
@@ -81,7 +137,7 @@ export class BackupStore {
     return { method: 'GET', authority: `${this.host}:${ports.control}`, token: this.#options.secrets.control }
   }
 
-  /** Synchronous, so that the epoch cannot change between the caller's check and the write. */
+  /** Atomic, because pgBackRest may be reading the file. */
   #replace(path: string, text: string): void {
     writeFileSync(`${path}.next`, text, { mode: 0o644 })
     renameSync(`${path}.next`, path)

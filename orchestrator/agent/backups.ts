@@ -1,16 +1,43 @@
-// The agent's backup features: archiving, restoring the node, and point-in-time instances.
-import type { FastifyInstance } from 'fastify'
-import { type Backup, backupRequest, pointInTimeRestoreRequest } from '#protocol/reference/backups.ts'
-import type { History } from '#protocol/reference/epoch.ts'
+// The agent's backup features: archiving, restoring the node, and point-in-time restores.
+import type { FastifyInstance, FastifyReply } from 'fastify'
+import { backupRequest } from '#protocol/reference/backups.ts'
+import { compareLsns, comparePositions, type History } from '#protocol/reference/epoch.ts'
+import {
+  type RestoredQueryReply,
+  restoredQueryRequest,
+  type RestoredQueryRequest,
+  type RowRestoreReply,
+  rowRestoreRequest,
+  type RowRestoreRequest,
+} from '#protocol/reference/point-in-time.ts'
+import {
+  formatTarget,
+  type RecoveryPlan,
+  type RecoveryTarget,
+  type RecoveryWindows,
+} from '#protocol/reference/recovery.ts'
+import type { Region } from '#protocol/sites.ts'
 import type { EventLog } from '#runtime/event-log.ts'
-import { expectShape } from '#runtime/malformed.ts'
+import { expectShape, expectSite } from '#runtime/malformed.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import type { Session } from '#runtime/postgres.ts'
+import { waitUntil } from '#runtime/wait.ts'
 import { Archive, type PrimaryTerm } from './archive.ts'
-import { PointInTimeInstance } from './point-in-time-instance.ts'
 import { BackupStore, type BackupStoreOptions } from './backup-store.ts'
+import { compareWal } from './core/history.ts'
+import { Refused } from './core/refused.ts'
+import { PointInTimeInstance, withSession } from './point-in-time-instance.ts'
+import { localTarget } from './postgres-server.ts'
 import { replaceCluster } from './rebuild.ts'
-import { type RestoreResult, restoreNewest, type RestoreOptions } from './restore.ts'
+import { executePlan, type PlannedRestore, removeDirectory } from './restore.ts'
+import { restoreFromBestSource } from './restore-sources.ts'
+import { copyLostRows } from './row-restore.ts'
+
+/** Long enough for a new primary to create its repository, or to repair a gap. */
+const archiveWithinMs = 30_000
 
 export interface BackupsOptions extends BackupStoreOptions {
+  readonly regions: readonly Region[]
   readonly events: EventLog
   /** The Postgres system identifier, which all nodes share. */
   readonly system: string
@@ -19,64 +46,162 @@ export interface BackupsOptions extends BackupStoreOptions {
 
 export class Backups {
   readonly #options: BackupsOptions
-  readonly #store: BackupStore
+  /** The local store comes first. */
+  readonly #stores: readonly [BackupStore, ...BackupStore[]]
   readonly #archive: Archive
   readonly #pointInTime: PointInTimeInstance
-  readonly #shutdown = new AbortController()
 
   constructor(options: BackupsOptions) {
-    const { cluster, account, events, primaryTerm: reign } = options
+    const { cluster, account, regions } = options
     this.#options = options
-    this.#store = new BackupStore(options)
-    this.#archive = new Archive(cluster, this.#store, events, reign)
-    this.#pointInTime = new PointInTimeInstance(cluster, account, async (into, beforeMs) => {
-      // Ignore a failed flush: the archived WAL may suffice, and the restore fails if it does not.
-      await this.#archive.flush().catch(() => {})
-      return this.#restore({ into, beforeMs, signal: this.#shutdown.signal })
-    })
+    const remote = (region: Region): BackupStore =>
+      new BackupStore({
+        ...options,
+        region,
+        cluster: { ...cluster, storeCertificate: `${cluster.storeCertificate}.${region}` },
+      })
+    this.#stores = [new BackupStore(options), ...regions.filter((each) => each !== options.region).map(remote)]
+    this.#archive = new Archive(options, this.#stores[0])
+    this.#pointInTime = new PointInTimeInstance(cluster, account)
   }
 
   start(): void {
     this.#archive.start()
+    void this.#pointInTime.remove()
   }
 
   async stop(): Promise<void> {
     this.#archive.stop()
-    this.#shutdown.abort(new Error('the agent is shutting down'))
-    await this.#pointInTime.close()
+    await this.#pointInTime.remove()
   }
 
-  /** Replaces the node's data with the newest intact backup. @returns the backup's history @throws see `restoreNewest` */
-  async restoreCluster(signal: AbortSignal): Promise<History> {
+  /** Replaces the node's data. @returns the epoch history up to the target @throws see `restoreFromBestSource` */
+  async restoreCluster(signal: AbortSignal, target: RecoveryTarget): Promise<History> {
     const { cluster } = this.#options
-    const { backup } = await this.#restore({ into: cluster.dataNext, signal })
+    const { plan } = await this.#restore(this.#stores, target, cluster.dataNext, signal)
     await replaceCluster(cluster)
-    return backup.history
+    return plan.history
   }
 
-  async #restore(wanted: Pick<RestoreOptions, 'into' | 'beforeMs' | 'signal'>): Promise<RestoreResult> {
-    const { events, system } = this.#options
-    const { host } = this.#store
-    const refused = ({ label }: Backup, why: string): void =>
-      events.add('agent-backup-refused', undefined, `backup ${label} in ${host} can't be used: ${why}`, { label })
+  async #restore(
+    stores: readonly BackupStore[],
+    target: RecoveryTarget,
+    into: string,
+    signal: AbortSignal,
+  ): Promise<PlannedRestore> {
+    const { events } = this.#options
+    const reportUnusable = (host: string, label: string, reason: string): void =>
+      events.add('agent-backup-refused', undefined, `backup ${label} in ${host} can't be used: ${reason}`, { label })
+    const execute = async (attempt: PlannedRestore): Promise<void> => {
+      const { store, plan } = attempt
+      const [listed] = await Promise.all([store.backups().catch(() => null), executePlan(attempt, into, signal)])
+      // A plan skips damaged backups, which makes the restore slower.
+      for (const { label, stopLsn, error } of listed?.backups ?? [])
+        if (error !== null && compareLsns(stopLsn, plan.backup.stopLsn) > 0) reportUnusable(store.host, label, error)
+    }
     const beganMs = performance.now()
-    const restored = await restoreNewest({ ...wanted, store: this.#store, system, refused })
-    const { backup, segments } = restored
-    const detail = { label: backup.label, bytes: backup.bytes, segments, tookMs: performance.now() - beganMs }
-    const reason = `fetched backup ${backup.label} (${Math.round(backup.bytes / 1e6)} MB) and ${segments} WAL segments from ${host}`
-    events.add('agent-backup-fetched', undefined, reason, detail)
-    return restored
+    const { store, plan } = await restoreFromBestSource({
+      stores,
+      target,
+      signal,
+      execute,
+      validate: (offered) => this.#validate(offered, target),
+      onFailure: (failed, reason) => reportUnusable(failed.store.host, failed.plan.backup.label, reason),
+    }).catch(async (error: unknown) => {
+      await removeDirectory(into)
+      throw error
+    })
+    const { label, bytes } = plan.backup
+    const segments = plan.files.filter(({ name }) => !name.endsWith('.history')).length
+    const reason = `fetched backup ${label} (${Math.round(bytes / 1e6)} MB) and ${segments} WAL segments from ${store.host}`
+    events.add('agent-backup-fetched', undefined, reason, {
+      label,
+      bytes,
+      segments,
+      tookMs: performance.now() - beganMs,
+    })
+    return { store, plan }
+  }
+
+  /** A store that has missed a failover still offers the old primary's WAL. Only a time has the same meaning there. */
+  #validate({ backup, history, point }: RecoveryPlan, target: RecoveryTarget): string | null {
+    if (backup.system !== Number(this.#options.system))
+      return `backup ${backup.label} has a different system identifier`
+    const term = this.#options.primaryTerm()
+    if (term === null || target.kind === 'time') return null
+    const relation = compareWal(history, point.lsn, term.history)
+    return relation.kind === 'prefix' ? null : `its WAL diverges from the primary's; use --before ${relation.forkLsn}`
+  }
+
+  /** Waits until every commit so far is restorable. @returns why that is not so; empty on success */
+  async #archiveCommits(primary: Session, epoch: number, signal: AbortSignal): Promise<readonly string[]> {
+    // Only a later commit proves that the archive is complete up to a given time.
+    await primary.query(
+      `BEGIN; SET LOCAL synchronous_commit = local; SELECT pg_logical_emit_message(true, 'firedrill', 'restore'); COMMIT`,
+    )
+    const { rows } = await primary.query('SELECT pg_current_wal_flush_lsn() AS lsn, pg_switch_wal()')
+    const marker = { epoch, lsn: String(rows[0]?.['lsn']) }
+    const [store] = this.#stores
+    const check = async (): Promise<readonly string[]> => {
+      // Wait for a store that is busy, but not for one that is down.
+      const windows = await store.windows().catch(() => store.status().then((): RecoveryWindows => []))
+      const end = windows.find(({ region }) => region === store.region)?.ranges.at(-1)?.to
+      const isArchived = end !== undefined && comparePositions(end, marker) >= 0
+      return isArchived || !primary.isOpen ? [] : [`its recovery window does not reach ${marker.lsn}`]
+    }
+    const reasons = await waitUntil(check, archiveWithinMs, signal).catch((error: unknown) => [messageOf(error)])
+    signal.throwIfAborted()
+    return reasons.map((reason) => `the newest commits are not restorable from ${store.host}: ${reason}`)
+  }
+
+  /** Uses one session throughout. A demotion ends it, so the rows cannot be written in another epoch. */
+  async #restoreRows({ target, ...selection }: RowRestoreRequest, signal: AbortSignal): Promise<RowRestoreReply> {
+    const term = this.#options.primaryTerm()
+    if (term === null) throw new Refused(0, 'the primary is changing; repeat the restore')
+    const warnings: string[] = []
+    return withSession(localTarget(this.#options.cluster, 'agent-restore'), signal, (primary) =>
+      this.#pointInTime.run({
+        description: `restore to ${formatTarget(target)}`,
+        signal,
+        restore: async (into) => {
+          warnings.push(...(await this.#archiveCommits(primary, term.epoch, signal)))
+          return this.#restore(this.#stores, target, into, signal)
+        },
+        use: (instance) =>
+          withSession(instance, signal, async (source) => ({
+            ...(await copyLostRows(source, primary, selection)),
+            warnings,
+          })),
+      }),
+    )
+  }
+
+  #queryRestored({ target, store, sql }: RestoredQueryRequest, signal: AbortSignal): Promise<RestoredQueryReply> {
+    expectSite(this.#options.regions, 'store', store)
+    const stores = this.#stores.filter(({ region }) => region === store)
+    return this.#pointInTime.run({
+      description: `test restore to ${formatTarget(target)}`,
+      signal,
+      restore: (into) => this.#restore(stores, target, into, signal),
+      use: (instance) => withSession({ ...instance, user: 'firedrill' }, signal, (session) => session.query(sql)),
+    })
   }
 
   addRoutes(server: FastifyInstance): void {
     server.get('/archive', () => ({ missing: this.#archive.missing() }))
     server.post('/backup', async ({ body }) => this.#archive.take(expectShape(backupRequest, body).type))
-    server.post('/beside', async ({ body }) =>
-      this.#pointInTime.open(expectShape(pointInTimeRestoreRequest, body).beforeMs),
+    server.get('/point-in-time', () => this.#pointInTime.pending)
+    server.post('/point-in-time/rows', async ({ body }, reply) =>
+      this.#restoreRows(expectShape(rowRestoreRequest, body), disconnectSignal(reply)),
     )
-    server.delete('/beside', async () => {
-      await this.#pointInTime.close()
-      return {}
-    })
+    server.post('/point-in-time/query', async ({ body }, reply) =>
+      this.#queryRestored(expectShape(restoredQueryRequest, body), disconnectSignal(reply)),
+    )
   }
+}
+
+function disconnectSignal(reply: FastifyReply): AbortSignal {
+  const controller = new AbortController()
+  reply.raw.once('close', () => controller.abort(new Error('the caller disconnected')))
+  return controller.signal
 }

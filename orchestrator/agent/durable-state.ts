@@ -12,6 +12,7 @@ const shape = z.strictObject({
   promised: z.number().int().nonnegative(),
   history,
   begun: z.number().int().nonnegative(),
+  restoredIn: z.number().int().positive().optional(),
   incomplete: z.strictObject({ epoch: z.number().int().positive(), primary: regionName }).nullable(),
   ahead: z.strictObject({ epoch: z.number().int().positive(), timeline: z.number().int().positive() }).nullable(),
 })

@@ -2,6 +2,7 @@
 import type { PersistedState } from './core/decisions.ts'
 import type { TimelineNotice } from '#protocol/reference/agent.ts'
 import type { History } from '#protocol/reference/epoch.ts'
+import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
 import type { EventLog } from '#runtime/event-log.ts'
@@ -23,7 +24,7 @@ export type NodeOptions = {
   /** Proxy between the walreceiver and its source. */
   link: ReplicationLink
   /** See `NodeCommands.restoreBackup`. */
-  restoreBackup: (signal: AbortSignal) => Promise<History>
+  restoreBackup: (signal: AbortSignal, target: RecoveryTarget) => Promise<History>
   /** Called after each status change that controllers need to know about. */
   changed: () => void
   /** Maximum wait for Postgres to notice an installed timeline file before attaching without a predicted start. */

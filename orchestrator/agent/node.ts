@@ -1,5 +1,4 @@
 // Runs the procedures of core/node-steps.ts against a real Postgres.
-import { rm } from 'node:fs/promises'
 import { followerName, type PersistedState } from './core/decisions.ts'
 import type { StartedEpoch, NodeCommands, ServerState, Steps } from './core/node-commands.ts'
 import { NodeSteps } from './core/node-steps.ts'
@@ -10,8 +9,9 @@ import type {
   MarkOriginalReply,
   PromiseReply,
   PromoteReply,
+  RestoreRequest,
+  RestoreReply,
 } from '#protocol/reference/agent.ts'
-import type { RestoreRequest, RestoreReply } from '#protocol/reference/backups.ts'
 import type { Position } from '#protocol/reference/epoch.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
@@ -102,8 +102,6 @@ export class Node {
       findEndOfWal: async (signal) => awaitEndOfReplay(await this.#commandSession(), signal),
       readForks: () => readForks(cluster),
       promotePostgres: async (epoch, startLsn, signal) => {
-        // Keep this epoch's WAL out of the previous epoch's repository.
-        await rm(cluster.archiveConfig, { force: true })
         const timeline = await promotePostgres(await this.#commandSession(), cluster, startLsn, signal)
         announceTimeline({ epoch, primary: region, ...timeline })
       },

@@ -31,8 +31,6 @@ export type Cluster = Readonly<{
   settings: string
   services: string
   hostRules: string
-  /** Selects the archive repository. Removed on promotion, until the new epoch's repository exists. */
-  archiveConfig: string
   storeCertificate: string
   exports: string
 }>
@@ -54,7 +52,6 @@ export function clusterOf(region: Region, dataSet: DataSet): Cluster {
     settings: `${agent}/postgres.conf`,
     services: `${agent}/pg_service.conf`,
     hostRules: `${agent}/pg_hba.conf`,
-    archiveConfig: `${agent}/pgbackrest.conf`,
     storeCertificate: `${agent}/store.pem`,
     exports: `${folder}/exports`,
   }

@@ -1,93 +1,78 @@
-// Restores a data directory from the region's object store: a backup plus all WAL archived after it.
-import { readdir, rm, writeFile } from 'node:fs/promises'
-import { type Backup, hasEndedBy } from '#protocol/reference/backups.ts'
+// Builds a data directory from an object store's recovery plan. Its WAL ends at the target, so Postgres needs no recovery
+// target and cannot replay too far, even after a restart.
+import { createHash } from 'node:crypto'
+import { readFile, rm, writeFile } from 'node:fs/promises'
+import { basename, dirname } from 'node:path'
+import { lsnToBigInt } from '#protocol/reference/epoch.ts'
+import type { RecoveryPlan } from '#protocol/reference/recovery.ts'
+import { historyFileName, segmentBytes, segmentNumber } from '#protocol/reference/wal.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { PgbackrestFailed } from '#runtime/pgbackrest.ts'
-import { segmentAfter } from './core/wal-files.ts'
 import type { BackupStore } from './backup-store.ts'
+import { recordBoundary } from './core/wal-records.ts'
+import { readDiskSpace } from './disk-space.ts'
 
-const segmentsAtOnce = 4
-/** pgBackRest exit codes that mark the end of the usable archive: file not found (1) and invalid format (29). */
-const archiveEnds: ReadonlySet<number | null> = new Set([1, 29])
+const filesAtOnce = 4
+/** Left free for the live databases on the same disk; equal to `max_wal_size`. */
+const reservedBytes = 64 * 2 ** 20
 
-export interface RestoreResult {
-  readonly backup: Backup
-  readonly segments: number
+export type RestoreStore = Pick<BackupStore, 'region' | 'host' | 'backups' | 'plan' | 'run'>
+
+export interface PlannedRestore {
+  readonly store: RestoreStore
+  readonly plan: RecoveryPlan
 }
 
-export interface RestoreOptions {
-  readonly store: BackupStore
-  /** Target directory. Deleted before the restore and after a failure. */
-  readonly into: string
-  /** The system identifier that every node of the data set has. */
-  readonly system: string
-  /** Use only backups that finished by this time (Unix time in ms). */
-  readonly beforeMs?: number
-  /** Called for each unusable backup, before the next older one is tried. */
-  readonly refused: (backup: Backup, why: string) => void
-  readonly signal: AbortSignal
-}
+/** Retries, because the workers of a cancelled pgBackRest may still be writing. */
+export const removeDirectory = (path: string): Promise<void> =>
+  rm(path, { recursive: true, force: true, maxRetries: 10 })
 
-/** @throws Error that says why no backup could be used; the reason of `signal` */
-export async function restoreNewest(options: RestoreOptions): Promise<RestoreResult> {
-  const { store, into, beforeMs = Number.POSITIVE_INFINITY, signal } = options
-  const { backups, troubles } = await store.backups()
-  const reasons = [...troubles]
-  for (const backup of backups.filter((each) => hasEndedBy(each, beforeMs)))
-    try {
-      return { backup, segments: await restoreOne(options, backup) }
-    } catch (error) {
-      await rm(into, { recursive: true, force: true })
-      signal.throwIfAborted()
-      options.refused(backup, messageOf(error))
-      reasons.push(`${backup.label}: ${messageOf(error)}`)
-    }
-  const oldest = backups.at(-1)
-  const none =
-    oldest === undefined ? 'the store has none' : `the oldest ended at ${new Date(oldest.endedMs).toISOString()}`
-  const wanted = Number.isFinite(beforeMs) ? `from before ${new Date(beforeMs).toISOString()}` : 'that can be restored'
-  throw new Error(`found no backup ${wanted} in ${store.host}: ${reasons.slice(0, 3).join('; ') || none}`)
-}
+/** The only failure that an older backup can avoid: it needs all the WAL that a newer one does. */
+export class BackupUnusable extends Error {}
 
-/** @returns the number of WAL segments fetched */
-async function restoreOne({ store, into, system, signal }: RestoreOptions, backup: Backup): Promise<number> {
-  const { epoch, label, walFrom, walTo } = backup
-  if (backup.system !== Number(system)) throw new Error('it has a different system identifier')
-  const run = (...argv: readonly string[]): Promise<string> =>
+/** Replaces the directory `into`. @throws BackupUnusable; Error if a WAL file is missing or corrupt, or the disk is full */
+export async function executePlan({ store, plan }: PlannedRestore, into: string, signal: AbortSignal): Promise<void> {
+  const run = (epoch: number, ...argv: readonly string[]): Promise<string> =>
     store.run(epoch, [...argv, `--pg1-path=${into}`], { signal, isUrgent: true })
-  const fetch = (name: string): Promise<boolean> =>
-    run('archive-get', name, `${into}/pg_wal/${name}`).then(
-      () => true,
-      (error: unknown) => {
-        if (error instanceof PgbackrestFailed && archiveEnds.has(error.exitCode)) return false
-        throw error
-      },
-    )
-  await rm(into, { recursive: true, force: true })
-  await run('restore', `--set=${label}`, '--type=none', '--process-max=2', '--job-retry=0')
-  const timeline = `${walFrom.slice(0, 8)}.history`
-  if (!(await fetch(timeline))) throw new Error(`the archive lacks ${timeline}`)
-  const names = await fetchInOrder(walFrom, fetch)
-  if (!names.includes(walTo)) throw new Error(`the archive lacks WAL that it needs, from ${walFrom} to ${walTo}`)
-  await keepOnly(`${into}/pg_wal`, [timeline, ...names])
-  return names.length
-}
-
-/** Fetches consecutive segments until one is missing. */
-async function fetchInOrder(first: string, fetch: (name: string) => Promise<boolean>): Promise<readonly string[]> {
-  const names: string[] = []
-  for (;;) {
-    const next = Array.from({ length: segmentsAtOnce }, (_, index) => segmentAfter(first, names.length + index))
-    const missing = (await Promise.all(next.map(fetch))).indexOf(false)
-    names.push(...next.slice(0, missing === -1 ? undefined : missing))
-    if (missing !== -1) return names
+  const { epoch, label, bytes } = plan.backup
+  await removeDirectory(into)
+  const neededBytes = bytes + plan.files.length * segmentBytes + reservedBytes
+  if ((await readDiskSpace(dirname(into))).freeBytes < neededBytes)
+    throw new Error(`the restore needs ${Math.ceil(neededBytes / 1e6)} MB; free up space on the disk of Postgres`)
+  await run(epoch, 'restore', `--set=${label}`, '--type=none', '--process-max=2', '--job-retry=0').catch(
+    (error: unknown) => {
+      throw new BackupUnusable(messageOf(error), { cause: error })
+    },
+  )
+  const wal = `${into}/pg_wal`
+  const remaining = [...plan.files]
+  const errors: string[] = []
+  const fetchRemaining = async (): Promise<void> => {
+    for (let file = remaining.shift(); file !== undefined && errors.length === 0; file = remaining.shift()) {
+      const name = file.name.replace('.partial', '')
+      try {
+        await run(file.epoch, 'archive-get', file.name, `${wal}/${name}`)
+        if (!name.endsWith('.history')) await prepareSegment(`${wal}/${name}`, file.sha1, plan.stopLsn)
+        // Otherwise it would be archived again after a promotion.
+        await writeFile(`${wal}/archive_status/${name}.done`, '', { mode: 0o644 })
+      } catch (error) {
+        errors.push(`cannot fetch WAL file ${file.name} of epoch ${file.epoch}: ${messageOf(error).split('\n')[0]}`)
+      }
+    }
   }
+  await Promise.all(Array.from({ length: filesAtOnce }, fetchRemaining))
+  if (errors.length > 0) throw new Error(errors[0])
+  // Postgres searches for the newest timeline by counting up, so a skipped ID needs an empty history file.
+  for (let timeline = 2; timeline < plan.timeline; timeline += 1)
+    await writeFile(`${wal}/${historyFileName(timeline)}`, '', { flag: 'a', mode: 0o644 })
 }
 
-/** Deletes segments beyond a gap. Marks the rest as archived, so that they are not uploaded again after a promotion. */
-async function keepOnly(folder: string, names: readonly string[]): Promise<void> {
-  const namesToKeep = new Set(names)
-  for (const entry of await readdir(folder, { withFileTypes: true }))
-    if (entry.isFile() && !namesToKeep.has(entry.name)) await rm(`${folder}/${entry.name}`)
-  for (const name of names) await writeFile(`${folder}/archive_status/${name}.done`, '', { mode: 0o644 })
+/** Verifies a fetched segment and erases the records that start at or after `stopLsn`. */
+async function prepareSegment(path: string, sha1: string | null, stopLsn: string | null): Promise<void> {
+  const contents = await readFile(path)
+  // archive-get does not verify checksums, and Postgres takes a corrupt record for the end of the WAL.
+  if (createHash('sha1').update(contents).digest('hex') !== sha1) throw new Error('its checksum is wrong')
+  if (stopLsn === null) return
+  const offset = Math.max(0, Number(lsnToBigInt(stopLsn)) - segmentNumber(basename(path)) * segmentBytes)
+  const end = recordBoundary(new DataView(contents.buffer, contents.byteOffset, contents.length), offset)
+  if (end < segmentBytes) await writeFile(path, contents.fill(0, end))
 }

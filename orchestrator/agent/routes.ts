@@ -11,8 +11,8 @@ import {
   awaitLsnRequest,
   timelineNotice,
   type AgentStatus,
+  restoreRequest,
 } from '#protocol/reference/agent.ts'
-import { restoreRequest } from '#protocol/reference/backups.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'

@@ -2,7 +2,6 @@
 import { rename, writeFile } from 'node:fs/promises'
 import { followerName } from './core/decisions.ts'
 import { startupPacket } from './core/replication-framing.ts'
-import { archiveTimeoutS } from '#protocol/reference/backups.ts'
 import { regionHosts } from '#protocol/reference/hosts.ts'
 import { type AddressPlan, addressOf } from '#protocol/site-networks.ts'
 import { type Region } from '#protocol/sites.ts'
@@ -92,16 +91,8 @@ export async function writeSettings(cluster: Cluster, settings: Settings): Promi
   await replaceFile(cluster.settings, `${lines.join('\n')}\n`)
 }
 
-/**
- * Writes the fixed settings that distinguish this cluster from others on the same host.
- * @param stanza pgBackRest's name for the data set; null if backups are disabled
- */
-export async function writeClusterConfig(cluster: Cluster, stanza: string | null): Promise<void> {
-  const archiving = [
-    'archive_mode = on',
-    `archive_timeout = ${archiveTimeoutS}s`,
-    `archive_command = 'pgbackrest --config=${cluster.archiveConfig} --stanza=${stanza} --pg1-path=${cluster.data} archive-push %p'`,
-  ]
+/** Writes the fixed settings that distinguish this cluster from others on the same host. */
+export async function writeClusterConfig(cluster: Cluster, hasBackups: boolean): Promise<void> {
   const lines = [
     `include '${paths.settings}'`,
     `cluster_name = '${cluster.name}'`,
@@ -109,7 +100,8 @@ export async function writeClusterConfig(cluster: Cluster, stanza: string | null
     `data_directory = '${cluster.data}'`,
     `hba_file = '${cluster.hostRules}'`,
     `ident_file = '${cluster.data}/pg_ident.conf'`,
-    ...(stanza === null ? [] : archiving),
+    // Without an archive_command, Postgres keeps each finished WAL file until the agent has archived it (archive.ts).
+    `archive_mode = ${hasBackups ? 'on' : 'off'}`,
     `include_if_exists '${cluster.settings}'`,
   ]
   await replaceFile(cluster.config, `${lines.join('\n')}\n`)

@@ -12,14 +12,17 @@ import {
   promoteReply,
   awaitLsnReply,
   refusal,
+  type RestoreRequest,
+  restoreReply,
+  type RestoreReply,
 } from '#protocol/reference/agent.ts'
 import { type DataSet, portsOf } from '#protocol/reference/data-set.ts'
 import type { History } from '#protocol/reference/epoch.ts'
-import { drainReply, type Permit, permitRequest, type PermitRequest } from '#protocol/reference/permit.ts'
+import { diskCapacity } from '#protocol/reference/capacity.ts'
+import { checkReply, drainReply, type Permit, permitRequest, type PermitRequest } from '#protocol/reference/permit.ts'
 import { provisionJob } from '#protocol/provisioner.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
-import { type RestoreRequest, restoreReply, type RestoreReply } from '#protocol/reference/backups.ts'
 import { fenceReply } from '#protocol/wan.ts'
 import { CallRefused, refusalReason } from '#runtime/call-refused.ts'
 import { type Call, call, type WarmConnections } from '#runtime/http.ts'
@@ -130,14 +133,26 @@ export class RemoteCalls {
       })
       return reply.drained ? { lsn: reply.lsn } : { reason: `${reply.inFlight} writes are still in flight` }
     } catch (error) {
-      return { reason: toFailure(error).reason }
+      return { reason: refusalReason(error) }
     }
   }
 
-  async undrain(region: Region): Promise<void> {
+  async checkGate(region: Region, to: Region): Promise<string | null> {
+    const request = { method: 'POST', path: '/check', body: { to }, reply: checkReply } as const
+    return (await this.#gate(region, { ...request, timeoutMs: callTimeouts.checkMs })).problem
+  }
+
+  async freeBytes(region: Region): Promise<number> {
+    const request = { method: 'GET', authority: `postgres.${region}:${this.#port}`, path: '/disk' } as const
+    const token = this.#options.controlToken
+    return (await call({ ...request, token, reply: diskCapacity, timeoutMs: callTimeouts.checkMs })).freeBytes
+  }
+
+  async undrain(region: Region, epoch: number): Promise<void> {
     await this.#gate(region, {
       method: 'DELETE',
       path: '/drain',
+      body: { epoch },
       reply: z.unknown(),
       timeoutMs: callTimeouts.undrainMs,
     })

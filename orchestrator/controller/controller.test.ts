@@ -27,6 +27,8 @@ function portsWith(store: Pick<ControllerPorts['store'], 'read'>): ControllerPor
       reach: neverCalled,
       drain: neverCalled,
       undrain: neverCalled,
+      checkGate: neverCalled,
+      freeBytes: neverCalled,
       requestPermit: neverCalled,
       givePermit: neverCalled,
       fence: neverCalled,
@@ -71,7 +73,7 @@ void test('a command uses the current epoch record instead of the cached one', a
   const before = await controller.runCommand({ kind: 'switchover', to: a }, 1000)
   assert.equal(before.reason, 'a is already the primary')
   const after = await controller.runCommand({ kind: 'switchover', to: a }, 1000)
-  assert.deepEqual(after, { done: false, epoch: 2, primary: 'c', reason: 'the agent of a is not reachable' })
+  assert.deepEqual(after, { outcome: 'refused', epoch: 2, primary: 'c', reason: 'the agent of a is not reachable' })
 })
 
 void test('a command is refused if etcd cannot be read', async () => {

@@ -19,8 +19,8 @@ import {
   type NotificationEffect,
 } from './core/execute-effect.ts'
 import { dueTasks, nextTickMs, type Task } from './core/pacing.ts'
-import { type Settings, timings } from './core/settings.ts'
-import { heartbeatOf, isPostgresHealthy } from './core/self-report.ts'
+import type { Settings } from './core/settings.ts'
+import { heartbeatOf, isPostgresHealthy, pendingMove } from './core/self-report.ts'
 import { initialState, ownEpoch, type State } from './core/state.ts'
 import { step } from './core/step.ts'
 import { LatenessTracker } from './core/lateness.ts'
@@ -58,6 +58,7 @@ export class Controller {
   #extraTick: { readonly atMs: number; readonly timer: NodeJS.Timeout } | null = null
   #state: State
   #requestCount = 0
+  #lastIdleMs = 0
 
   constructor(settings: Settings, ports: ControllerPorts) {
     this.#settings = settings
@@ -103,10 +104,12 @@ export class Controller {
 
   /**
    * Runs an operator command. Reads etcd first, because the cached record is stale if this controller was paused.
-   * Resolves with the outcome of the move, or after `withinMs` with `done: false`.
+   * Resolves with the outcome of the move, or after `withinMs` as `failed`.
    */
   async runCommand(
-    command: { kind: 'switchover'; to: Region } | { kind: 'failover'; to: Region | null; acceptDataLoss: boolean },
+    command:
+      | { kind: 'switchover'; to: Region; force?: boolean }
+      | Omit<Extract<Input, { kind: 'failover' }>, 'request'>,
     withinMs: number,
   ): Promise<MoveReply> {
     this.#requestCount += 1
@@ -116,7 +119,7 @@ export class Controller {
         this.#requests.delete(request)
         const record = this.#state.record?.record
         const reason = `the move did not finish within ${withinMs} ms and may still be in progress; see GET /events`
-        resolve({ done: false, epoch: record?.epoch ?? 0, primary: record?.primary ?? null, reason })
+        resolve({ outcome: 'failed', epoch: record?.epoch ?? 0, primary: record?.primary ?? null, reason })
       }, withinMs)
       this.#requests.set(request, (reply) => {
         clearTimeout(timer)
@@ -145,12 +148,13 @@ export class Controller {
           status: view?.status ?? null,
         }
       }),
-      busy: state.move?.goal.kind ?? null,
+      move: pendingMove(state, Math.round(now - this.#lastIdleMs)),
     }
   }
 
   #dispatch(input: Input): void {
     const now = monotonicMs()
+    if (this.#state.move === null && this.#state.preflight === null) this.#lastIdleMs = now
     const { state, effects } = step(this.#state, input, now)
     this.#state = state
     for (const effect of effects) this.#perform(effect)
@@ -206,9 +210,11 @@ export class Controller {
       promote: (region, epoch, disk) => calls.promote(region, epoch, disk),
       follow: (region, order) => calls.follow(region, order),
       confirm: (region, order) => calls.confirm(region, order),
-      reach: (region, lsn) => calls.reach(region, lsn, timings.drainMs),
+      reach: (region, lsn, withinMs) => calls.reach(region, lsn, withinMs),
+      checkGate: (region, to) => calls.checkGate(region, to),
+      freeBytes: (region) => calls.freeBytes(region),
       drain: (region, epoch, forwardTo) => calls.drain(region, epoch, forwardTo),
-      undrain: (region) => calls.undrain(region),
+      undrain: (region, epoch) => calls.undrain(region, epoch),
       requestPermit: (region) => calls.requestPermit(region),
       givePermit: (permit) => {
         this.#metrics.permitSent()

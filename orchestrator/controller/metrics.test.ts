@@ -9,7 +9,7 @@ import { ControllerMetrics } from './metrics.ts'
 const metrics = (): ControllerMetrics =>
   new ControllerMetrics(settingsOf(), () => {
     const etcd = { reachable: false, leader: null }
-    const none = { epoch: null, holdsEpoch: false, etcd, agents: [], busy: null }
+    const none = { epoch: null, holdsEpoch: false, etcd, agents: [], move: null }
     return {
       status: { region: b, incarnation: 'b1', ...none, suspects: [{ region: a, why: 'silent' }] },
       epochHeld: null,

@@ -138,7 +138,7 @@ export class ControllerMetrics {
       registry,
       name('move_under_way'),
       '1 while this controller is running a failover or switchover.',
-      () => Number(facts().status.busy !== null),
+      () => Number(facts().status.move !== null),
     )
     registerGauge(
       registry,

@@ -26,10 +26,15 @@ function serverThat(done: boolean): ReturnType<typeof createServer> {
       etcd: { reachable: false, leader: null },
       suspects: [],
       agents: [],
-      busy: null,
+      move: null,
     }),
     runCommand: async () =>
-      Promise.resolve({ done, epoch: 2, primary: a, reason: done ? 'steered' : 'a does not stream' }),
+      Promise.resolve({
+        outcome: done ? 'completed' : 'refused',
+        epoch: 2,
+        primary: a,
+        reason: done ? 'steered' : 'a does not stream',
+      }),
   }
   return createServer({ settings, token: 'token-of-this-world', port: 9000, controller, events })
 }

@@ -6,6 +6,7 @@ import {
   failoverRequest,
   moveReply,
   type MoveReply,
+  restoreTimeoutMs,
   switchoverRequest,
 } from '#protocol/reference/controller.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -38,20 +39,23 @@ export function createServer(options: ServerOptions): FastifyInstance {
   addEventsRoute(server, events)
   server.post('/switchover', async (request, reply) => {
     const body = expectShape(switchoverRequest, request.body)
-    return switchOver(options, reply, body.dataSet, body.to)
+    return switchOver(options, reply, body)
   })
   server.post('/failback', async (request, reply) => {
     const body = expectShape(failbackRequest, request.body)
-    return switchOver(options, reply, body.dataSet, settings.home)
+    return switchOver(options, reply, { ...body, to: settings.home })
   })
   server.post('/failover', async (request, reply) => {
     const body = expectShape(failoverRequest, request.body)
     expectDataSet(settings.dataSet, body.dataSet)
-    const { to, acceptDataLoss } = body
+    const { to, acceptDataLoss, restore } = body
     if (to !== undefined) expectSite(settings.regions, 'to', to)
     return answer(
       reply,
-      await controller.runCommand({ kind: 'failover', to: to ?? null, acceptDataLoss }, moveTimeoutMs),
+      await controller.runCommand(
+        { kind: 'failover', to: to ?? null, acceptDataLoss, restore },
+        restore === undefined ? moveTimeoutMs : restoreTimeoutMs,
+      ),
     )
   })
   return server
@@ -61,20 +65,19 @@ export function createServer(options: ServerOptions): FastifyInstance {
 async function switchOver(
   options: ServerOptions,
   reply: FastifyReply,
-  dataSet: string,
-  to: Region,
+  { dataSet, to, force }: { dataSet: string; to: Region; force: boolean },
 ): Promise<FastifyReply> {
   expectDataSet(options.settings.dataSet, dataSet)
   expectSite(options.settings.regions, 'to', to)
   if (to === options.settings.region)
-    return answer(reply, await options.controller.runCommand({ kind: 'switchover', to }, moveTimeoutMs))
+    return answer(reply, await options.controller.runCommand({ kind: 'switchover', to, force }, moveTimeoutMs))
   try {
     const forwarded = await call({
       method: 'POST',
       authority: `controller.${to}:${options.port}`,
       path: '/switchover',
       token: options.token,
-      body: { dataSet, to },
+      body: { dataSet, to, force },
       reply: moveReply,
       timeoutMs: moveTimeoutMs,
     })
@@ -84,10 +87,10 @@ async function switchOver(
     const record = options.controller.status().epoch
     const why = messageOf(error)
     const reason = `the controller of ${to}, which runs the switchover, did not respond (${why}); see its GET /events`
-    return answer(reply, { done: false, epoch: record?.epoch ?? 0, primary: record?.primary ?? null, reason })
+    return answer(reply, { outcome: 'failed', epoch: record?.epoch ?? 0, primary: record?.primary ?? null, reason })
   }
 }
 
-function answer(reply: FastifyReply, outcome: MoveReply): FastifyReply {
-  return reply.code(outcome.done ? 200 : 409).send(outcome)
+function answer(reply: FastifyReply, body: MoveReply): FastifyReply {
+  return reply.code(body.outcome === 'completed' ? 200 : 409).send(body)
 }

@@ -1,6 +1,7 @@
 // The HTTP API of the Postgres agent (on ports.control, with the bearer token `control`).
 import { z } from 'zod'
 import { history, lsn, position } from './epoch.ts'
+import { recoveryTarget } from './recovery.ts'
 import { commitModes } from './topology.ts'
 import { regionName } from '../sites.ts'
 import { epochNumber } from '../epoch-limits.ts'
@@ -60,6 +61,8 @@ export const promiseReply = z.object({
   history,
   /** The highest epoch in which this node was promoted; 0 if it never was. */
   begun: z.number().int().nonnegative(),
+  /** The epoch in which the node was last restored from backups. */
+  restoredIn: epochNumber.optional(),
   atNs: z.string(),
 })
 export type PromiseReply = z.infer<typeof promiseReply>
@@ -125,10 +128,26 @@ export const followRequest = z.strictObject({
    * uses cascading replication, and its promise does not count until the command is repeated with the full history.
    */
   ahead: z.boolean().optional(),
+  /** From the epoch record. It releases the node from a promise above `epoch` and up to this one. */
+  abandoned: epochNumber.optional(),
 })
 export type FollowRequest = z.infer<typeof followRequest>
 export const followReply = z.object({ epoch: z.number(), way: z.enum(['already', 'attach', 'rewind', 'basebackup']) })
 export type FollowReply = z.infer<typeof followReply>
+
+/**
+ * POST /restore: restores an empty node from backups. Has the preconditions of POST /follow. Returns immediately, with 409
+ * if the restore has failed. Without `target` (cold standby), it restores the latest point and the node's promise then
+ * counts. With an operator's `target`, the node stays `empty`, so only a failover that accepts data loss can promote it.
+ */
+export const restoreRequest = z.strictObject({
+  epoch: epochNumber,
+  disk: z.string().min(1),
+  target: recoveryTarget.optional(),
+})
+export type RestoreRequest = z.infer<typeof restoreRequest>
+export const restoreReply = z.object({ isDone: z.boolean() })
+export type RestoreReply = z.infer<typeof restoreReply>
 
 /** POST /reach: returns when the node has replayed up to `lsn`, or after `withinMs`. */
 export const awaitLsnRequest = z.strictObject({ lsn, withinMs: z.number().int().positive().max(60_000) })

@@ -1,8 +1,7 @@
 // The backup APIs of the object stores and the Postgres agents (docs/decisions/015).
 import { z } from 'zod'
-import { history } from './epoch.ts'
+import { lsn } from './epoch.ts'
 import { regionName } from '../sites.ts'
-import { epochNumber } from '../epoch-limits.ts'
 
 /** Versioned, and locked: no version can be removed for a day. */
 export const backupBucket = 'backups'
@@ -12,8 +11,8 @@ export function repositoryOf(dataSet: string, epoch: number): string {
   return `${dataSet}/epoch-${epoch}`
 }
 
-/** Postgres's `archive_timeout`: the maximum time until a WAL segment is closed and can be archived. */
-export const archiveTimeoutS = 2
+/** Interval at which the primary closes its WAL segment, so that it can be archived. */
+export const segmentSwitchMs = 2000
 /** A greater archive lag makes the world unhealthy and is logged in the timeline. */
 export const maxArchiveLagMs = 5000
 
@@ -21,7 +20,7 @@ export const maxArchiveLagMs = 5000
 export const storeStatus = z.object({
   /** Self-signed, in PEM format. */
   certificate: z.string(),
-  /** Timestamp of the newest object version; empty if there is none. */
+  /** Logical timestamp of the newest object version; empty if there is none. */
   newest: z.string(),
   versions: z.number().int(),
   /** Total size of all object versions. */
@@ -32,6 +31,8 @@ export const storeStatus = z.object({
   caughtUpWith: z.array(regionName),
   /** True if the disk has too little free space to start a backup. */
   isFull: z.boolean(),
+  /** Unix time of the S3 gateway, for signing requests. */
+  gatewayMs: z.number(),
 })
 export type StoreStatus = z.infer<typeof storeStatus>
 
@@ -53,31 +54,26 @@ export const backup = z.object({
   /** The range of WAL segments needed to make the backup consistent. */
   walFrom: z.string(),
   walTo: z.string(),
-  /** Epoch history of the primary that was backed up. */
-  history,
+  /** The position from which the restored cluster is consistent. */
+  stopLsn: lsn,
   /** Postgres's system identifier, rounded to the precision of a JSON number. */
   system: z.number(),
 })
 export type Backup = z.infer<typeof backup>
 
-/** Whether the backup had certainly finished by `ms`. Adds a second because `endedMs` is truncated. */
-export function hasEndedBy({ endedMs }: Pick<Backup, 'endedMs'>, ms: number): boolean {
-  return endedMs + 1000 <= ms
-}
-
-/** Query of GET /backups and POST /verify. Defaults to the latest epochs that have backups. */
+/** Query of GET /backups and POST /verify. Defaults to all epochs. */
 export const backupsQuery = z.object({ dataSet: z.string(), epoch: z.coerce.number().int().positive().optional() })
 
-/** GET /backups, newest first. `troubles` has an error message for each unreadable repository. */
-export const backupsReply = z.object({ backups: z.array(backup), troubles: z.array(z.string()) })
-export type BackupsReply = z.infer<typeof backupsReply>
+/** `error` is the reason why the backup cannot be restored; null if it can. */
+const listedBackup = backup.extend({ error: z.string().nullable() })
+export type ListedBackup = z.infer<typeof listedBackup>
 
-/** POST /verify: verifies the checksum of every file. `flaw` is null if the backup is intact. */
-export const verifyReply = z.object({
-  backups: z.array(backup.extend({ flaw: z.string().nullable() })),
-  troubles: z.array(z.string()),
-})
-export type VerifyReply = z.infer<typeof verifyReply>
+/**
+ * GET /backups, newest first by epoch and LSN. `errors` has a message for each unusable repository. POST /verify rereads
+ * every file first, and adds a message for each gap in the WAL.
+ */
+export const backupsReply = z.object({ backups: z.array(listedBackup), errors: z.array(z.string()) })
+export type BackupsReply = z.infer<typeof backupsReply>
 
 /**
  * POST /undelete restores every key that was deleted after the timestamp `since`. GET /deleted takes the same query and
@@ -93,25 +89,3 @@ export const archiveStatus = z.object({ missing: z.array(z.string()) })
 export const backupRequest = z.strictObject({ type: z.enum(['full', 'incr']) })
 export const backupReply = z.object({ epoch: z.number(), label: z.string() })
 export type BackupReply = z.infer<typeof backupReply>
-
-/**
- * POST /restore: restores an empty node from the newest backup and WAL in its region's store. Has the preconditions of
- * POST /follow. Returns immediately, with 409 if the restore has failed. The node's promise counts once it has finished.
- */
-export const restoreRequest = z.strictObject({ epoch: epochNumber, disk: z.string().min(1) })
-export type RestoreRequest = z.infer<typeof restoreRequest>
-export const restoreReply = z.object({ isDone: z.boolean() })
-export type RestoreReply = z.infer<typeof restoreReply>
-
-/**
- * POST /beside on an agent: starts a temporary Postgres instance, recovered to just before `beforeMs`. It listens on a
- * Unix socket in the container until DELETE /beside. Returns 409 if the archive does not cover that time.
- */
-export const pointInTimeRestoreRequest = z.strictObject({ beforeMs: z.number() })
-export const pointInTimeRestoreReply = z.object({
-  host: z.string(),
-  port: z.number(),
-  label: z.string(),
-  segments: z.number(),
-})
-export type PointInTimeRestoreReply = z.infer<typeof pointInTimeRestoreReply>

@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { agentStatus } from './agent.ts'
 import { epochRecord } from './epoch.ts'
+import { recoveryTarget } from './recovery.ts'
 import { regionName } from '../sites.ts'
 
 /** GET /status. `epoch` is null until the first epoch has been claimed. */
@@ -16,15 +17,25 @@ export const controllerStatus = z.object({
   agents: z.array(
     z.object({ region: regionName, receivedMsAgo: z.number().nullable(), status: agentStatus.nullable() }),
   ),
-  /** The operation in progress (`failover` or `switchover`); null if idle. */
-  busy: z.string().nullable(),
+  /** The move that this controller is running; null if idle. `to` is null until a failover has chosen a region. */
+  move: z
+    .object({
+      kind: z.string(),
+      from: regionName.nullable(),
+      to: regionName.nullable(),
+      phase: z.string(),
+      ageMs: z.number(),
+    })
+    .nullable(),
 })
 export type ControllerStatus = z.infer<typeof controllerStatus>
 
-/** POST /switchover: moves the primary without data loss. Returns 409 unless the target is a caught-up standby. */
-export const switchoverRequest = z.strictObject({ dataSet: z.string(), to: regionName })
+/** Skips the probes before a planned move, and continues as a failover where the move would be aborted. */
+const force = z.boolean().default(false)
+/** POST /switchover: moves the primary without data loss or failed requests. */
+export const switchoverRequest = z.strictObject({ dataSet: z.string(), to: regionName, force })
 /** POST /failback: a switchover to the home region. */
-export const failbackRequest = z.strictObject({ dataSet: z.string() })
+export const failbackRequest = z.strictObject({ dataSet: z.string(), force })
 /**
  * POST /failover: forces a failover. `acceptDataLoss` overrides the data loss limit of `commit: async` and allows a
  * failover after disk loss. With `commit: quorum` the option is rejected unless a disk was lost.
@@ -33,10 +44,15 @@ export const failoverRequest = z.strictObject({
   dataSet: z.string(),
   to: regionName.optional(),
   acceptDataLoss: z.boolean().default(false),
+  /** If the loss of disks must be accepted, first restores one of them from backups up to this target. */
+  restore: recoveryTarget.optional(),
 })
-/** Response to a switchover, failback or failover. A 409 response has `done: false` and a reason. */
+/** Time limit of a failover with `restore`, ms. */
+export const restoreTimeoutMs = 30 * 60_000
+/** Response to a switchover, failback or failover. The status is 409 unless it completed. */
 export const moveReply = z.object({
-  done: z.boolean(),
+  /** `refused`: nothing changed. `aborted`: rolled back to the old primary. `failed`: any other or an unknown result. */
+  outcome: z.enum(['completed', 'refused', 'aborted', 'failed']),
   epoch: z.number(),
   primary: regionName.nullable(),
   reason: z.string(),

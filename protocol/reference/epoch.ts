@@ -37,6 +37,10 @@ export type History = z.infer<typeof history>
 export const position = z.object({ epoch: z.number().int().nonnegative(), lsn })
 export type Position = z.infer<typeof position>
 
+export function comparePositions(left: Position, right: Position): number {
+  return left.epoch - right.epoch || compareLsns(left.lsn, right.lsn)
+}
+
 /** The value of etcd key `/firedrill/<dataSet>/epoch`. Changed by compare-and-swap on its mod revision only. */
 export const epochRecord = z.object({
   epoch: z.number().int().positive(),
@@ -55,5 +59,12 @@ export const epochRecord = z.object({
    * requires its promise. Null if both nodes have all writes, and in other topologies.
    */
   alone: regionName.nullable().default(null),
+  /** Set by an aborted switchover: no epoch above `epoch`, up to this one, will ever have a primary (docs/decisions/024). */
+  abandoned: z.number().int().positive().optional(),
 })
 export type EpochRecord = z.infer<typeof epochRecord>
+
+/** The highest epoch that has been claimed; 0 if none. Unlike `record.epoch`, it never decreases. */
+export function lastClaimedEpoch(record: EpochRecord | null | undefined): number {
+  return record?.abandoned ?? record?.epoch ?? 0
+}

@@ -38,7 +38,7 @@ export type WriteRegion = z.infer<typeof writeRegion>
  * not ready for reads and forwards all writes to `forwardTo`, or keeps them queued if that is its own region.
  *
  * The drain ends with DELETE /drain or the announcement of a later epoch's write region. Returns 409 unless `epoch` is
- * newer than any that the gate knows, and 503 if the in-flight writes take more than 1.5 s.
+ * newer than any that the gate knows, and 503 if the in-flight writes take more than 0.8 s.
  */
 export const drainRequest = z.strictObject({
   dataSet: z.string(),
@@ -46,7 +46,16 @@ export const drainRequest = z.strictObject({
   forwardTo: regionName,
   holdMs: z.number().positive(),
 })
+/** DELETE /drain: ends the drain of `epoch` or an earlier one, and rejects its request if that is still in transit. */
+export const undrainRequest = z.strictObject({ epoch: epochNumber })
 export const drainReply = z.object({ drained: z.boolean(), inFlight: z.number(), lsn, atNs: z.string() })
+
+/**
+ * POST /check: tests the gate's part in a switchover to `to`. The target reads from its database through its app. The
+ * primary tests its route to the target's gate, and that its open write transactions finish.
+ */
+export const checkRequest = z.strictObject({ to: regionName })
+export const checkReply = z.object({ problem: z.string().nullable() })
 
 /**
  * POST /leave: makes a gate that is about to stop report not ready for `forMs`, while it continues to serve reads.

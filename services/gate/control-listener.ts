@@ -2,9 +2,11 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { BusReply } from '#protocol/reference/bus.ts'
 import {
+  checkRequest,
   drainRequest,
   leaveRequest,
   permit,
+  undrainRequest,
   writeRegion,
   type Permit,
   type PermitRequest,
@@ -23,7 +25,8 @@ export interface ControlHandlers {
   takeWriteRegion(writeRegion: WriteRegion): boolean
   /** Resolves when all in-flight writes have reached the WAL, or with null if the drain is refused. */
   drain(request: DrainRequest): Promise<{ inFlight: number; lsn: string; atNs: string } | null>
-  undrain(): void
+  undrain(epoch: number): void
+  check(to: Region): Promise<string | null>
   leave(forMs: number): void
   epoch(): number
   bus(): Promise<BusReply>
@@ -60,8 +63,13 @@ export function createGateControl(token: string, handlers: ControlHandlers): Fas
       return reply.code(503).send({ error: 'not-drained', reason: (error as Error).message })
     }
   })
-  control.delete('/drain', async () => {
-    handlers.undrain()
+  control.post('/check', async (incoming, reply) => {
+    const { to } = expectShape(checkRequest, incoming.body)
+    expectSite(handlers.regions, 'to', to)
+    return reply.send({ problem: await handlers.check(to) })
+  })
+  control.delete('/drain', (incoming) => {
+    handlers.undrain(expectShape(undrainRequest, incoming.body).epoch)
     return { drained: false }
   })
   control.post('/leave', (incoming) => {

@@ -44,6 +44,12 @@ export async function forwardWrite(
   }
 }
 
+/** Also opens a connection for the writes that follow. @throws Error if the gate does not respond within `withinMs` */
+export async function probeGate(authority: string, withinMs: number): Promise<void> {
+  const { body } = await request(`http://${authority}/livez`, { dispatcher, signal: AbortSignal.timeout(withinMs) })
+  await body.dump()
+}
+
 /**
  * Hedged read: queries the gates in order, moving on when one lacks the resource or is slow. A standby may lag, and a
  * partitioned region never responds.

@@ -23,7 +23,7 @@ import { checkIntervalMs, GateSteps } from './core/gate-steps.ts'
 import { cacheEpoch, knownPrimary } from './core/authority.ts'
 import type { DrainRequest } from './core/drain.ts'
 import type { Readiness } from './core/readiness.ts'
-import { forwardRead, forwardWrite, isAbsent } from './forward.ts'
+import { forwardRead, forwardWrite, isAbsent, probeGate } from './forward.ts'
 import { createMetrics, type Metrics } from './metrics.ts'
 import { PostgresWatch } from './postgres-watch.ts'
 import { Projection } from './projection.ts'
@@ -80,8 +80,8 @@ export class Gate implements PublicHandlers, ControlHandlers {
   readonly #relay: Relay
   readonly #projection: Projection | null = null
   readonly #redis: readonly RedisPort[] = []
-  /** The app is assumed to be up until the first check. */
-  #isServing = true
+  /** Null until the first check. Requests are then passed to the app, but controllers are not told that it has started. */
+  #isServing: boolean | null = null
   #pendingAppCheck: Promise<boolean> | null = null
   #leavingUntilMs = 0
   #isStopped = false
@@ -126,7 +126,7 @@ export class Gate implements PublicHandlers, ControlHandlers {
       nowNs: monotonicNs,
       nowMs: () => performance.now(),
       isStopped: () => this.#isStopped,
-      isServing: () => this.#isServing,
+      isServing: () => this.#isServing !== false,
       start: (steps) => void this.#runProcedure(steps),
       wake: () => {
         this.#waiting.wake()
@@ -148,6 +148,10 @@ export class Gate implements PublicHandlers, ControlHandlers {
       endProbe: (commits) => watch.endProbe(commits),
       settle: (deadlineMs) => watch.settle(deadlineMs),
       reopen: () => watch.reopen(),
+      awaitWriters: (withinMs) => watch.awaitWriters(withinMs),
+      // To answer 404, the app must query its database.
+      probeApp: async () => void (await this.#app.read(`/orders/${randomUUID()}`)),
+      probeGate: (region) => probeGate(this.#options.gate(region), forwardReadMs),
       serve: (write, deadlineMs) => this.#serve(write, deadlineMs),
       handOver: (to, write, holdMs, deadlineMs) => forwardWrite(this.#options.gate(to), write, holdMs, deadlineMs),
       until: (condition, withinMs) => this.#waiting.until(condition, withinMs),
@@ -191,7 +195,7 @@ export class Gate implements PublicHandlers, ControlHandlers {
   }
 
   isAppAlive(): boolean {
-    return this.#isServing
+    return this.#isServing === true
   }
 
   async stop(): Promise<void> {
@@ -229,8 +233,12 @@ export class Gate implements PublicHandlers, ControlHandlers {
     return lsn === null ? null : { inFlight: this.#watch.committing, lsn, atNs: String(monotonicNs()) }
   }
 
-  undrain(): void {
-    this.#steps.undrain()
+  check(to: Region): Promise<string | null> {
+    return this.#runProcedure(this.#steps.check(to))
+  }
+
+  undrain(epoch: number): void {
+    this.#steps.undrain(epoch)
   }
 
   leave(forMs: number): void {
@@ -296,7 +304,7 @@ export class Gate implements PublicHandlers, ControlHandlers {
     if (to !== null) return { state: 'none', reason: `the region is handing over the primary role to ${to}` }
     if (performance.now() < this.#leavingUntilMs && this.primary() !== this.#options.region)
       return { state: 'none', reason: 'the region is about to be scaled down' }
-    if (!this.#isServing) return { state: 'none', reason: 'the app in this region is not responding' }
+    if (this.#isServing === false) return { state: 'none', reason: 'the app in this region is not responding' }
     if (!this.#steps.isAnswering) return { state: 'none', reason: 'Postgres in this region is not responding' }
     if (this.#steps.isStale)
       return {

@@ -15,6 +15,15 @@ FROM (VALUES (1)) AS one LEFT JOIN (SELECT epoch, region FROM firedrill.epoch OR
 
 const probeStatements = 'UPDATE firedrill.probe SET probed_at = clock_timestamp(); COMMIT'
 
+const isWriter = `(backend_xid IS NOT NULL
+  OR pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = 1718186597 AND objid = 2))`
+
+// Includes every role, because a switchover would also terminate an administrator's transaction. The start time only
+// identifies a transaction: its age would depend on the wall clock.
+const writersStatement = `
+SELECT concat(pid, ' ', xact_start) AS id, format('pid %s (user %s, %s)', pid, usename, state) AS who FROM pg_stat_activity
+WHERE backend_type = 'client backend' AND wait_event IS DISTINCT FROM 'SyncRep' AND ${isWriter}`
+
 // Counts active sessions of the app and the gate. A session waiting for synchronous replication writes no more WAL.
 // Unless $1 is true, it omits the app's readers: transactions that have neither written nor called begin_write().
 const busyStatement = `
@@ -22,15 +31,14 @@ SELECT count(*) FILTER (WHERE wait_event IS DISTINCT FROM 'SyncRep')::integer AS
   count(*) FILTER (WHERE wait_event = 'SyncRep' AND usename = 'app')::integer AS committing,
   string_agg(application_name || ' ' || state, ', ') FILTER (WHERE wait_event IS DISTINCT FROM 'SyncRep') AS who
 FROM pg_stat_activity WHERE usename IN ('app', 'firedrill') AND pid <> pg_backend_pid() AND state <> 'idle'
-  AND ($1 OR usename <> 'app' OR backend_xid IS NOT NULL
-    OR pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = 1718186597 AND objid = 2))`
+  AND ($1 OR usename <> 'app' OR ${isWriter})`
 
 // Flushes all WAL written so far, including uncommitted records, so that nothing lies beyond the LSN that a drain returns.
 const flushStatement = "SELECT pg_logical_emit_message(false, 'firedrill', 'drained', true)::text AS lsn"
 
 type Commands = Pick<
   CommandHandlers<GateCommands<never>>,
-  'pollPostgres' | 'beginProbe' | 'endProbe' | 'settle' | 'reopen'
+  'pollPostgres' | 'beginProbe' | 'endProbe' | 'settle' | 'reopen' | 'awaitWriters'
 >
 
 export class PostgresWatch implements Commands {
@@ -86,6 +94,18 @@ export class PostgresWatch implements Commands {
       if (performance.now() > deadlineMs)
         throw new Error(`the drain timed out; sessions still active: ${String(rows[0]?.['who'])}`)
       await sleep(5)
+    }
+  }
+
+  async awaitWriters(withinMs: number): Promise<void> {
+    const deadlineMs = performance.now() + withinMs
+    const list = async () => (await (await this.#monitor.get()).query(writersStatement, [], answerTimeoutMs)).rows
+    for (let open = await list(); open.length > 0;) {
+      if (performance.now() > deadlineMs)
+        throw new Error(`the write transaction of ${String(open[0]?.['who'])} is still open after ${withinMs} ms`)
+      await sleep(20)
+      const ids = new Set(open.map((each) => each['id']))
+      open = (await list()).filter((each) => ids.has(each['id']))
     }
   }
 

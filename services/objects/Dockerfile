@@ -1,10 +1,10 @@
-# A region's object store: Versity S3 Gateway, the replication process, and pgBackRest to list and verify backups.
+# A region's object store: Versity S3 Gateway, and the process that replicates, repairs and catalogs its objects.
 ARG RUNTIME=firedrill-runtime
 ARG VERSITY=firedrill-versity
 FROM ${VERSITY} AS versity
 
 FROM ${RUNTIME}
-RUN unpack-packages --without '.*perl.*|postgresql-.*' pgbackrest openssl \
+RUN unpack-packages openssl \
  && install -d -o nobody /var/lib/firedrill/objects
 COPY --from=versity /versitygw /usr/local/bin/
 COPY .firedrill/artifacts/objects /firedrill/services/objects

@@ -53,10 +53,13 @@ export class Attachments {
     await this.#store.write(this.#keyOf(upload), content)
   }
 
-  /** Returns null if the object is missing or corrupt. */
+  /** Returns null if the object is missing or corrupt, and schedules its repair. */
   async get(wanted: Attachment): Promise<Buffer | null> {
     const content = await this.#store.current(this.#keyOf(wanted))
-    return content !== null && hash('sha256', content) === wanted.sha256 ? content : null
+    if (content !== null && hash('sha256', content) === wanted.sha256) return content
+    // The background scrub repeats a check that fails.
+    this.#store.verify(this.#keyOf(wanted)).catch(() => {})
+    return null
   }
 
   async find(wanted: readonly Attachment[]): Promise<FindAttachmentsReply> {

@@ -3,13 +3,15 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { HybridClock } from '#runtime/hybrid-clock.ts'
 import { type Change, ChangeLog } from './changes.ts'
 
 const version = (key: string, stamp: string): Change => ({
   key,
   versionId: `here-${stamp}`,
   stamp,
-  etag: '"x"',
+  md5: 'x',
+  fingerprint: null,
   bytes: 10,
 })
 
@@ -22,10 +24,25 @@ function fileOf(context: TestContext): string {
 void test('a remote version is copied only if it is newer than all local versions and delete markers', (context) => {
   const changes = new ChangeLog(fileOf(context), () => 0)
   changes.add(version('info', '2'))
-  changes.add({ ...version('info', '4'), etag: null })
-  const wanted = ['1', '2', '3', '4', '5'].filter((stamp) => changes.wants({ key: 'info', stamp }))
+  changes.add({ ...version('info', '4'), md5: null })
+  const wanted = ['1', '2', '3', '4', '5'].filter((stamp) => changes.isNewer({ key: 'info', stamp }))
   assert.deepEqual(wanted, ['5'])
-  assert.ok(changes.wants({ key: 'other', stamp: '1' }))
+  assert.ok(changes.isNewer({ key: 'other', stamp: '1' }))
+})
+
+void test('after a restart, a new stamp follows one from a clock that was ahead', (context) => {
+  const file = fileOf(context)
+  const ahead = new HybridClock(() => Date.now() + 3_600_000).next()
+  new ChangeLog(file, () => 0).add(version('info', `${ahead}-Z`))
+  const changes = new ChangeLog(file, () => 0)
+  assert.ok(changes.isNewer({ key: 'info', stamp: changes.nextStamp('A') }))
+})
+
+void test('a corrupt line does not hide the others', (context) => {
+  const file = fileOf(context)
+  appendFileSync(file, 'corrupt\n')
+  new ChangeLog(file, () => 0).add(version('one', '1'))
+  assert.deepEqual(new ChangeLog(file, () => 0).keys(), ['one'])
 })
 
 void test('the log survives a crash in the middle of a line', (context) => {

@@ -1,16 +1,19 @@
 // Append-only log of the object versions in a store, in arrival order. Other regions replicate by following it.
 import { appendFileSync, existsSync, readFileSync, truncateSync } from 'node:fs'
 import { z } from 'zod'
+import { hybridClock } from '#runtime/hybrid-clock.ts'
 
 export const change = z.object({
-  key: z.string(),
-  /** Version ID in this store. */
+  key: z.string().refine((key) => !key.split('/').includes('..'), 'expected a key without ".."'),
+  /** Version ID in this store. Empty if the content could not be obtained. */
   versionId: z.string(),
-  /** Version ID in the store of origin. It is a ULID, so the greatest stamp of a key is its current version. */
+  /** Assigned by the store of origin. The greatest stamp of a key is its current version. A repair keeps the stamp. */
   stamp: z.string(),
-  /** Null: a delete marker. */
-  etag: z.string().nullable(),
+  /** Checksum of the whole content, in hex. Null for a delete marker. */
+  md5: z.string().nullable(),
   bytes: z.number(),
+  /** The fingerprint of the file in this store when it was written. */
+  fingerprint: z.string().nullable(),
 })
 export type Change = z.infer<typeof change>
 
@@ -19,6 +22,14 @@ export const changesReply = z.object({ run: z.string(), from: z.number().int(), 
 
 /** Page size. A shorter page means that the end of the log was reached. */
 export const maxChanges = 500
+
+function parseLine(line: string): readonly Change[] {
+  try {
+    return [change.parse(JSON.parse(line))]
+  } catch {
+    return []
+  }
+}
 
 export class ChangeLog {
   readonly #file: string
@@ -31,14 +42,14 @@ export class ChangeLog {
   #bytes = 0
   #newest = ''
 
-  /** Ignores a last line that a crash truncated. The next scan of the store finds that version again. */
+  /** Ignores truncated and corrupt lines. The next scan of the store finds those versions again. */
   constructor(file: string, nowMs: () => number) {
     this.#file = file
     this.#nowMs = nowMs
     const text = existsSync(file) ? readFileSync(file, 'utf8') : ''
     const completeLines = text.slice(0, text.lastIndexOf('\n') + 1)
     this.#length = Buffer.byteLength(completeLines)
-    for (const line of completeLines.split('\n').slice(0, -1)) this.#remember(change.parse(JSON.parse(line)))
+    for (const each of completeLines.split('\n').flatMap(parseLine)) this.#remember(each)
   }
 
   /** @throws Error if the disk is full. The next call removes any partial line. */
@@ -62,6 +73,26 @@ export class ChangeLog {
     return { versions: this.#all.length, bytes: this.#bytes, newest: this.#newest }
   }
 
+  /**
+   * Returns a stamp greater than every logged one, whatever the wall clock shows. The hybrid clock also advances with
+   * each request, so a store that lost its log still orders the primary's new writes after the earlier ones.
+   * @param versionId breaks ties between stores
+   */
+  nextStamp(versionId: string): string {
+    hybridClock.receive(this.#newest.split('-')[0])
+    return `${hybridClock.next()}-${versionId}`
+  }
+
+  /** Returns undefined if the key is unknown or deleted. */
+  live(key: string): Change | undefined {
+    const last = this.versionsOf(key).at(-1)
+    return last?.md5 === null ? undefined : last
+  }
+
+  liveKeys(prefix = ''): readonly string[] {
+    return this.keys().filter((key) => key.startsWith(prefix) && this.live(key) !== undefined)
+  }
+
   keys(): readonly string[] {
     return [...this.#byKey.keys()]
   }
@@ -81,7 +112,7 @@ export class ChangeLog {
   }
 
   /** Whether a remote version is newer than all local ones. Copying an older version would wrongly make it current. */
-  wants({ key, stamp }: Pick<Change, 'key' | 'stamp'>): boolean {
+  isNewer({ key, stamp }: Pick<Change, 'key' | 'stamp'>): boolean {
     return this.versionsOf(key).every((each) => each.stamp < stamp)
   }
 

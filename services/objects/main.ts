@@ -12,18 +12,24 @@ import { otherRegions } from '#protocol/layout.ts'
 import { regionHosts } from '#protocol/reference/hosts.ts'
 import { addressOf } from '#protocol/site-networks.ts'
 import { ports } from '#protocol/sites.ts'
-import { monotonicNs } from '#runtime/clock.ts'
+import { monotonicMs } from '#runtime/clock.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
+import { addEventsRoute, EventLog } from '#runtime/event-log.ts'
 import { createLog } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { repositoryOptions, storeCredentials, storeRegion } from '#runtime/pgbackrest.ts'
+import { storeCredentials, storeRegion } from '#runtime/pgbackrest.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { Attachments, createAppListener } from './attachments.ts'
-import { Backups } from './backups.ts'
+import { BucketFiles } from './bucket-files.ts'
+import { Catalog } from './catalog.ts'
 import { ChangeLog } from './changes.ts'
+import { DamageLog } from './damage-log.ts'
+import { signWithGatewayClock } from './gateway-clock.ts'
+import { addMonitoringRoutes } from './monitoring-routes.ts'
 import { replicate } from './replicate.ts'
 import { type Bucket, createRoutes } from './routes.ts'
+import { startScrubbing } from './scrub.ts'
 import { ObjectStore } from './store.ts'
 
 const volume = '/var/lib/firedrill/objects'
@@ -42,11 +48,16 @@ const host = `objects.${region}`
 const log = createLog('objects', config.logLevel, { site: region })
 const secrets = await loadSecrets(config)
 const credentials = storeCredentials(secrets)
+const timeline = new EventLog('objects', region, undefined, log)
+const damageLog = new DamageLog(host, timeline, monotonicMs)
+const logScanError = (error: unknown): void => log.warn({ reason: messageOf(error) }, 'failed to scan the store')
 
 function createCertificate(): void {
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', keyFile]
   const names = ['-subj', `/CN=${host}`, '-addext', `subjectAltName=DNS:${host}`]
-  execFileSync('openssl', ['req', '-x509', '-days', '3650', ...key, ...names, '-out', `${certificateFile}.next`], {
+  // Clients pin this certificate, and must accept it even if their clock is wrong.
+  const validity = ['-not_before', '19700101000000Z', '-not_after', '99991231235959Z']
+  execFileSync('openssl', ['req', '-x509', ...validity, ...key, ...names, '-out', `${certificateFile}.next`], {
     stdio: 'pipe',
   })
   renameSync(`${certificateFile}.next`, certificateFile)
@@ -69,6 +80,12 @@ function startVersity(): void {
     log.fatal({ code }, 'the S3 server exited')
     process.exit(1)
   })
+  // The gateway cannot recover from the loss of its working directory. A restart replicates everything again.
+  setInterval(() => {
+    if (existsSync(current)) return
+    log.fatal(`${current} has disappeared`)
+    process.exit(1)
+  }, 1000)
 }
 
 const eventObject = z.object({ key: z.string(), versionId: z.string().nullish() })
@@ -80,12 +97,12 @@ const notification = z.object({
 })
 
 /** Only the backup bucket needs notifications. This process writes and logs attachments itself. */
-async function listenForEvents(store: ObjectStore, notice: (prefix: string) => Promise<void>): Promise<void> {
+async function listenForEvents(store: ObjectStore): Promise<void> {
   const server = fastify({ logger: false })
   server.post('/', (incoming) => {
     for (const { s3 } of notification.parse(incoming.body).Records)
-      if (s3.bucket.name === backupBucket && !store.changes.has(s3.object.key, s3.object.versionId ?? ''))
-        void notice(s3.object.key)
+      if (s3.bucket.name === backupBucket && !store.changes.has(s3.object.key, s3.object.versionId || 'unknown'))
+        store.notice(s3.object.key).catch(logScanError)
     return {}
   })
   await server.listen({ host: '127.0.0.1', port: eventsPort })
@@ -104,31 +121,31 @@ const s3 = new S3Client({
   // Callers retry, because the SDK cannot replay a streamed body.
   maxAttempts: 1,
 })
+const gatewayMs = signWithGatewayClock(s3)
 const buckets = new Map<string, Bucket>()
 function addStore(name: string): ObjectStore {
-  const added = new ObjectStore(s3, name, new ChangeLog(`${volume}/${name}.ndjson`, () => Number(monotonicNs()) / 1e6))
+  const changes = new ChangeLog(`${volume}/${name}.ndjson`, monotonicMs)
+  const added = new ObjectStore(s3, new BucketFiles(volume, name), changes, damageLog)
   buckets.set(name, { store: added, caughtUpWith: new Set() })
   return added
 }
 const store = addStore(backupBucket)
 const attached = config.attachments ? addStore(attachmentBucket) : null
-const notice = (prefix: string): Promise<void> =>
-  store.scan(prefix).catch((error: unknown) => log.warn({ reason: messageOf(error) }, 'failed to list the store'))
 
-await listenForEvents(store, notice)
+await listenForEvents(store)
 startVersity()
 for (const { store: each } of buckets.values()) {
   await retryUntilSuccess(() => each.createBucket(), startsWithinMs, new AbortController().signal)
   // Scan before replicating. Otherwise versions missing from the log would be fetched again.
-  await each.scan('')
+  await each.scan()
+  await each.check().catch(logScanError)
+  startScrubbing(each, logScanError)
 }
-repeat(() => notice(''), scanEveryMs)
+repeat(() => store.scan().catch(logScanError), scanEveryMs)
 
 const others = otherRegions(config, region)
-const backups = new Backups(
-  () => store.changes.keys(),
-  (dataSet, epoch) => repositoryOptions({ host, certificateFile, secrets, dataSet, epoch }),
-)
+const dataSets = config.dataSets.map(({ name }) => name)
+const catalog = new Catalog(store, dataSets)
 const attachments = new Map<string, Attachments>()
 if (attached !== null)
   for (const dataSet of config.dataSets) {
@@ -142,16 +159,27 @@ const server = createRoutes({
   others,
   certificate,
   isFull,
+  gatewayMs,
   buckets,
   store,
-  backups,
   attachments,
   log,
+})
+catalog.addRoutes(server)
+addEventsRoute(server, timeline)
+addMonitoringRoutes(server, {
+  region,
+  others,
+  token: secrets.control,
+  dataSets,
+  stores: [...buckets.values()].map((bucket) => bucket.store),
+  damageLog,
+  windowOf: (dataSet) => catalog.window(dataSet),
 })
 await server.listen({ host: '0.0.0.0', port: ports.control })
 for (const other of others)
   for (const [bucket, { store: each, caughtUpWith }] of buckets) {
-    const source = { authority: `objects.${other}:${ports.control}`, token: secrets.control, bucket, region }
+    const source = { host: `objects.${other}`, token: secrets.control, bucket, region }
     void replicate(source, each, log.child({ from: other, bucket }), () => caughtUpWith.add(other))
   }
 log.info(store.changes.totals, 'listening')

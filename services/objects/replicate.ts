@@ -1,16 +1,17 @@
-// Replicates another region's store. Backups are copied in log order, so the replica is always a prefix of the source.
+// Replicates another region's store. Also repairs damaged objects from it. Backups are copied in log order.
 import { buffer } from 'node:stream/consumers'
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { request } from 'undici'
 import { attachmentBucket } from '#protocol/reference/attachments.ts'
-import type { Region } from '#protocol/sites.ts'
+import { ports, type Region } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
+import { monotonicMs } from '#runtime/clock.ts'
 import { call, createKeepAlivePool } from '#runtime/http.ts'
 import type { Log } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { type Change, changesReply, maxChanges } from './changes.ts'
-import type { ObjectStore } from './store.ts'
+import type { Content, DamagedObject, ObjectStore } from './store.ts'
 
 /** Time after which the source returns an empty page. */
 export const longPollMs = 1000
@@ -18,54 +19,46 @@ export const longPollMs = 1000
 const idleTimeoutMs = 15_000
 const pollWithinMs = longPollMs + 4000
 const retryDelayMs = 500
-/** Retry interval for corrupt objects, which may be repaired at the source. */
-const damagedEveryMs = 10_000
+/** The process that damaged a file may still be writing to it or deleting its folder. */
+const repairAfterMs = 500
 /** Small objects are prefetched concurrently to avoid one round trip each. */
 const prefetch = { count: 16, bytes: 256 * 1024 }
 
 export interface ReplicationSource {
-  /** `host:port` of the source's control API. */
-  readonly authority: string
+  /** For example `objects.b`. */
+  readonly host: string
   readonly token: string
   readonly bucket: string
   /** The destination region. */
   readonly region: Region
 }
 
+/** Status codes of GET /<bucket>/version for content that the store cannot supply. */
+export const unavailableStatus = { lost: 410, obsolete: 404 } as const
+
 const dispatcher = createKeepAlivePool(prefetch.count)
 
-async function fetchVersion(
-  { authority, bucket, token }: ReplicationSource,
-  { key, versionId }: Change,
-): Promise<Readable> {
+async function fetchVersion({ host, bucket, token }: ReplicationSource, { key, md5 }: Change): Promise<Content> {
   const headers = { authorization: `Bearer ${token}` }
-  const { statusCode, body } = await request(`http://${authority}/${bucket}/version`, {
+  const { statusCode, body } = await request(`http://${host}:${ports.control}/${bucket}/version`, {
     dispatcher,
     headers,
-    query: { key, versionId },
+    query: { key, md5 },
     headersTimeout: idleTimeoutMs,
     bodyTimeout: idleTimeoutMs,
   })
   if (statusCode === 200) return body
-  throw new Error(`failed to fetch ${key} from ${authority}: status ${statusCode}: ${await body.text()}`)
+  const text = await body.text()
+  if (statusCode === unavailableStatus.lost) return 'lost'
+  if (statusCode === unavailableStatus.obsolete) return 'obsolete'
+  throw new Error(`failed to fetch ${key} from ${host}: status ${statusCode}: ${text}`)
 }
 
-/** @returns the versions that failed checksum verification */
-async function copyAll(
-  source: ReplicationSource,
-  store: ObjectStore,
-  changes: readonly Change[],
-): Promise<readonly Change[]> {
-  const damaged: Change[] = []
-  const copy = (each: Change, fetched: Promise<Buffer | null> | null): Promise<void> =>
-    store
-      .copy(each, async () => (await fetched) ?? fetchVersion(source, each))
-      .catch((error: Error) => {
-        if (error.name !== 'BadDigest') throw error
-        damaged.push(each)
-      })
+async function copyAll(source: ReplicationSource, store: ObjectStore, changes: readonly Change[]): Promise<void> {
+  const copy = (each: Change, fetched: Promise<Content | null> | null): Promise<void> =>
+    store.copy(each, source.host, async () => (await fetched) ?? fetchVersion(source, each))
   for (let first = 0; first < changes.length; first += prefetch.count) {
-    const some = changes.slice(first, first + prefetch.count).filter((each) => store.changes.wants(each))
+    const some = changes.slice(first, first + prefetch.count).filter((each) => store.wants(each))
     if (source.bucket === attachmentBucket) {
       // Attachments are independent, so order does not matter. No prefetch: another region may be supplying the same one.
       await settleAllOrThrow(some.map((each) => copy(each, null)))
@@ -73,15 +66,14 @@ async function copyAll(
     }
     // A failed prefetch is retried in order, so that earlier objects are still copied.
     const small = some.map((each) =>
-      each.etag === null || each.bytes > prefetch.bytes
+      each.md5 === null || each.bytes > prefetch.bytes
         ? null
         : fetchVersion(source, each)
-            .then(buffer)
+            .then<Content>((content) => (content instanceof Readable ? buffer(content) : content))
             .catch(() => null),
     )
     for (const [index, each] of some.entries()) await copy(each, small[index] ?? null)
   }
-  return damaged
 }
 
 /** Runs forever. After either side restarts, it rereads the log from the start and fetches the missing versions. */
@@ -93,22 +85,23 @@ export async function replicate(
 ): Promise<never> {
   let cursor = { run: '', from: 0 }
   let lastError = ''
-  let damaged: Change[] = []
-  let damagedAgainMs = 0
+  const authority = `${source.host}:${ports.control}`
+  /** One request is enough: if the source obtains the object later, it appears in its log. */
+  const requested = new WeakSet<DamagedObject>()
   for (;;) {
     try {
       const path = `/${source.bucket}/changes?region=${source.region}&run=${cursor.run}&from=${cursor.from}`
-      const poll = { ...source, method: 'GET', path, reply: changesReply, timeoutMs: pollWithinMs } as const
+      const poll = { ...source, authority, method: 'GET', path, reply: changesReply, timeoutMs: pollWithinMs } as const
       const { run, from, changes } = await call(poll)
-      const left = await copyAll(source, store, changes)
-      for (const { key } of left) log.warn({ key }, 'skipping a corrupt object; another region may have an intact copy')
-      damaged.push(...left)
+      await copyAll(source, store, changes)
       cursor = { run, from: from + changes.length }
       if (changes.length < maxChanges) caughtUp()
-      if (performance.now() >= damagedAgainMs) {
-        damaged = [...(await copyAll(source, store, damaged))]
-        damagedAgainMs = performance.now() + damagedEveryMs
-      }
+      const due = store
+        .damaged('')
+        .filter((each) => !requested.has(each) && monotonicMs() - each.foundMs >= repairAfterMs)
+      const repairs = due.slice(0, maxChanges)
+      await copyAll(source, store, repairs)
+      for (const each of repairs) requested.add(each)
       lastError = ''
     } catch (error) {
       if (messageOf(error) !== lastError) log.warn({ reason: messageOf(error) }, 'replication failed; retrying')

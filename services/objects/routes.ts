@@ -3,18 +3,18 @@ import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { findAttachmentsRequest } from '#protocol/reference/attachments.ts'
-import { backupsQuery, type StoreStatus, undeleteRequest } from '#protocol/reference/backups.ts'
+import { type StoreStatus, undeleteRequest } from '#protocol/reference/backups.ts'
 import { mapSites } from '#protocol/layout.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
 import { expectShape, expectSite, MalformedRequest } from '#runtime/malformed.ts'
 import type { Attachments } from './attachments.ts'
-import type { Backups } from './backups.ts'
 import { change, type Change, maxChanges } from './changes.ts'
-import { longPollMs } from './replicate.ts'
+import { longPollMs, unavailableStatus } from './replicate.ts'
 import type { ObjectStore } from './store.ts'
 
+const versionQuery = change.pick({ key: true, md5: true })
 const changesQuery = z.object({ region: regionName, run: z.string(), from: z.coerce.number().int().nonnegative() })
 
 /** A bucket, and the regions from which it has been fully replicated at least once. */
@@ -28,10 +28,10 @@ export interface RouteOptions {
   readonly others: readonly Region[]
   readonly certificate: string
   readonly isFull: () => boolean
+  readonly gatewayMs: () => number
   readonly buckets: ReadonlyMap<string, Bucket>
   /** The backup bucket. */
   readonly store: ObjectStore
-  readonly backups: Backups
   /** By data set. */
   readonly attachments: ReadonlyMap<string, Attachments>
   readonly log: Log
@@ -41,7 +41,7 @@ function addBucket(
   server: FastifyInstance,
   name: string,
   bucket: Bucket,
-  { certificate, isFull, others }: RouteOptions,
+  { certificate, isFull, gatewayMs, others }: RouteOptions,
 ): void {
   const { store, caughtUpWith } = bucket
   const { changes } = store
@@ -56,21 +56,29 @@ function addBucket(
     copied.set(query.region, from)
     // Respond early only for local writes or a full page. The caller usually has replicated versions already.
     const isUrgent = (news: readonly Change[]): boolean =>
-      news.length === maxChanges || news.some(({ stamp, versionId }) => stamp === versionId)
+      news.length === maxChanges || news.some(({ stamp, versionId }) => stamp.endsWith(versionId))
     await store.waiting.until(() => isUrgent(changes.from(from, maxChanges)), longPollMs)
     return { run, from, changes: changes.from(from, maxChanges) }
   })
-  server.get(`/${name}/version`, async (incoming) =>
-    store.read(expectShape(change.pick({ key: true, versionId: true }), incoming.query)),
-  )
+  server.get(`/${name}/version`, async ({ query }, reply) => {
+    const content = await store.read(expectShape(versionQuery, query))
+    return typeof content === 'string' ? reply.code(unavailableStatus[content]).send() : content
+  })
   server.get(`/${name}/store`, (): StoreStatus => {
     const behindMs = mapSites(others, (region) => changes.ageMs(copied.get(region) ?? 0))
-    return { certificate, ...changes.totals, behindMs, caughtUpWith: [...caughtUpWith], isFull: isFull() }
+    return {
+      certificate,
+      ...changes.totals,
+      behindMs,
+      caughtUpWith: [...caughtUpWith],
+      isFull: isFull(),
+      gatewayMs: gatewayMs(),
+    }
   })
 }
 
 export function createRoutes(options: RouteOptions): FastifyInstance {
-  const { token, buckets, store, backups, attachments, log } = options
+  const { token, buckets, store, attachments, log } = options
   const server = createControlListener(token, { onError: (error) => log.error({ err: error }, 'a call failed') })
   for (const [name, bucket] of buckets) addBucket(server, name, bucket, options)
 
@@ -80,14 +88,6 @@ export function createRoutes(options: RouteOptions): FastifyInstance {
     if (own === undefined)
       throw new MalformedRequest(`field dataSet: expected a data set with attachments, found ${dataSet}`)
     return own.find(wanted)
-  })
-  server.get('/backups', async (incoming) => {
-    const { dataSet, epoch } = expectShape(backupsQuery, incoming.query)
-    return backups.list(dataSet, epoch)
-  })
-  server.post('/verify', async (incoming) => {
-    const { dataSet, epoch } = expectShape(backupsQuery, incoming.query)
-    return backups.verify(dataSet, epoch)
   })
   server.post('/delete-all', () => store.deleteAll().then(() => ({})))
   server.get('/deleted', ({ query }) => store.countDeleted(expectShape(undeleteRequest, query).since))

@@ -17,7 +17,7 @@ async function derive(context: TestContext, more: string, topology = threeRegion
   const input = {
     definition,
     project,
-    images: { services: { db1: image, db2: image, db3: image, names: image } },
+    images: { services: { db1: image, db2: image, db3: image, names: image }, driver: image },
     copies: planCopies(project, definition.outline),
     secrets: [],
     dockerRoot: '/docker',
@@ -124,4 +124,14 @@ test('refuses a service with a reserved label', async (context) => {
   for (const label of ['firedrill.site', 'firedrill.maker', 'com.docker.compose.project'])
     await assert.rejects(derive(context, `    labels: [${label}=x]`), /compose.yml:7:5: .*is reserved/)
   await derive(context, '    labels: [failover_role=primary, team=x]')
+})
+
+test("a driver has memory and process limits, and the stack's services keep their own", async (context) => {
+  const topology = threeRegions.replace(
+    /^workload: .*/m,
+    'workload: { image: python, command: [driver] }\nprimary: none\nmembers: [db1, db2, db3]',
+  )
+  const { services } = await derive(context, '    mem_limit: 4g', topology)
+  assert.partialDeepStrictEqual(services['driver-south'], { mem_limit: '1024m', pids_limit: 4096 })
+  assert.equal(services['db3-south']?.['mem_limit'], '4g')
 })

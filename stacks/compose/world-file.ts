@@ -50,6 +50,9 @@ const droppedKeys = [
 /** The pod image's statically linked BusyBox, which connects a driver command to the load client in any image. */
 const toolsFolder = '/opt/firedrill'
 
+/** Enough for a JVM. The stack's own services get no default, because many size their heap from the limit. */
+const driverLimits = { mem_limit: '1024m', pids_limit: 4096 }
+
 /** Logs must be readable and bounded, and all containers of a world must compete for the CPU as equals. */
 const hostSettings = { logging: containerDefaults.logging, cgroup_parent: containerDefaults.cgroup_parent }
 
@@ -365,6 +368,7 @@ class WorldFile {
       throw new TypeError('the workload is not a command')
     return escapeDollars({
       image: image.reference,
+      ...driverLimits,
       init: true,
       entrypoint: [`${toolsFolder}/busybox`, 'nc', '-ll', '-p', String(driverCommandPort), '-e', ...workload.command],
       healthcheck: { disable: true },

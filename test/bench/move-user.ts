@@ -151,7 +151,7 @@ export async function benchMoveUser({ world, progress, signal }: DeveloperBenchO
     // Move through every other data set, then back to the first.
     for (const { name } of [...homes.slice(1), ...homes.slice(0, 1)]) {
       await stay()
-      moves.push(await progress.step(`Move to ${name}`, () => moveUser(homes, user.name, name)))
+      moves.push(await progress.step(`Move to ${name}`, () => moveUser(world.gateway, homes, user.name, name)))
     }
     await stay()
   } finally {

@@ -59,10 +59,16 @@ export interface IncidentMetrics {
   readonly failed: number | null
 }
 
+function claimsOf({ timeline }: Drill['files']): Drill['files']['timeline'] {
+  const isAborted = (epoch?: number): boolean =>
+    timeline.some((each) => each.kind === 'switchover-aborted' && each.epoch === epoch)
+  return timeline.filter(({ kind, epoch }) => kind === 'epoch-taken' && !isAborted(epoch))
+}
+
 function epochAt({ acks, files }: Drill, t0: number): number {
   const origin = BigInt(files.record.originNs)
-  const taken = files.timeline.flatMap(({ kind, epoch, atNs }) =>
-    kind === 'epoch-taken' && epoch !== undefined && nanoseconds(atNs, origin) <= t0 ? [epoch] : [],
+  const taken = claimsOf(files).flatMap(({ epoch, atNs }) =>
+    epoch !== undefined && nanoseconds(atNs, origin) <= t0 ? [epoch] : [],
   )
   const acked = acks.filter(({ done }) => done <= t0).map(({ epoch }) => epoch ?? 0)
   return [...taken, ...acked].reduce((highest, each) => Math.max(highest, each), files.record.epochBefore?.epoch ?? 0)
@@ -89,7 +95,7 @@ interface Change {
 
 function changeOf(drill: Drill, cause: Cause): Change {
   const { files, counted, causes, thresholds, load } = drill
-  const { record, timeline } = files
+  const { record } = files
   const change = (at: number, isNew: Change['isNew']): Change => {
     const acks = counted.filter((op) => isNew(op)).sort((left, right) => left.done - right.done)
     return { at, isNew, acks, first: acks.find(({ sent }) => (sent ?? 0) > cause.t0) }
@@ -99,7 +105,7 @@ function changeOf(drill: Drill, cause: Cause): Change {
     return change(at, (op) => isAck(op) && op.done > at)
   }
   const isNew = newEpochs(drill, cause.t0)
-  const claims = timeline.filter(({ kind, epoch = 0 }) => kind === 'epoch-taken' && isNew(epoch))
+  const claims = claimsOf(files).filter(({ epoch = 0 }) => isNew(epoch))
   const claimed = Math.min(...claims.map(({ atNs }) => nanoseconds(atNs, BigInt(record.originNs))))
   const at = drill.acks.reduce((first, { epoch, done }) => (isNew(epoch ?? 0) ? Math.min(first, done) : first), claimed)
   return change(at, (op) => isAck(op) && isNew(op.epoch ?? 0))

@@ -20,7 +20,7 @@ const status = {
   etcd: { reachable: true, leader: 'b' },
   suspects: [],
   agents: [],
-  busy: null,
+  move: null,
 }
 /** Reports a running watchdog, so that commands do not start one. */
 const locks = {
@@ -230,9 +230,9 @@ describe('a broken world', () => {
   for (const argv of [['failover', '--to', 'b'], ['failback']] as const) {
     test(`${argv.join(' ')} that is refused says why`, async () => {
       broken.containers = [wan('running')]
-      const reply = { done: false, epoch: 4, primary: 'b', reason: 'b is the primary already' }
+      const reply = { outcome: 'refused', epoch: 4, primary: 'b', reason: 'b is the primary already' }
       broken.onCommand = (response) => void response.writeHead(409).end(JSON.stringify(reply))
-      await oneLine(argv, /failed: controller [ab] reported: b is the primary already; .*\.\/firedrill status/)
+      await oneLine(argv, /was refused: controller [ab] reported: b is the primary already; .*\.\/firedrill status/)
     })
 
     test(`${argv.join(' ')} whose outcome is not received says that it is unknown`, async () => {

@@ -93,9 +93,11 @@ describe('the order service behind its gate', () => {
     )
   }
   const publish = async (region: Region) => await control('PUT', '/write-region', { dataSet: 'orders', epoch, region })
+  /** Above every epoch that the tests begin. A cancelled epoch cannot be used again. */
+  let drainEpoch = 1000
   /** Starts a drain that outlasts any test. */
   const drain = async (forwardTo: Region) =>
-    await control('POST', '/drain', { dataSet: 'orders', epoch: epoch + 1, forwardTo, holdMs: 60_000 })
+    await control('POST', '/drain', { dataSet: 'orders', epoch: (drainEpoch += 1), forwardTo, holdMs: 60_000 })
   const control = async (method: 'PUT' | 'POST' | 'DELETE' | 'GET', path: string, payload?: object) =>
     await gate.controlListener.inject({
       method,
@@ -288,7 +290,7 @@ describe('the order service behind its gate', () => {
     assert.equal(peer.forwardedWrites[0]?.key, 'a-held-write')
     await postgres.startVoter()
     assert.equal((await inFlight).statusCode, 201)
-    await control('DELETE', '/drain')
+    await control('DELETE', '/drain', { epoch: drainEpoch })
     assert.equal((await post()).statusCode, 201)
   })
 
@@ -309,7 +311,7 @@ describe('the order service behind its gate', () => {
       assert.equal(await transactions(), before)
       await new Promise((resolve) => setTimeout(resolve, 20))
     }
-    await control('DELETE', '/drain')
+    await control('DELETE', '/drain', { epoch: drainEpoch })
     await eventually('fresh reads', async () => (await get('/readyz')).statusCode === 200)
     await eventually('a probe commit', async () => (await transactions()) !== before)
   })
@@ -322,7 +324,7 @@ describe('the order service behind its gate', () => {
     await session.query('ROLLBACK; BEGIN; SELECT count(*) FROM orders')
     assert.equal((await drain(b)).statusCode, 200)
     await assert.rejects(session.query('SELECT firedrill.begin_write()'), /writes are being handed over/)
-    await control('DELETE', '/drain')
+    await control('DELETE', '/drain', { epoch: drainEpoch })
   })
 
   test('a drain forwards queued writes instead of waiting for them', async () => {
@@ -343,7 +345,7 @@ describe('the order service behind its gate', () => {
     assert.deepEqual([(await queued).statusCode, (await queued).json().region], [201, 'b'])
     await postgres.startVoter()
     for (const write of inFlight) assert.ok([201, 504].includes((await write).statusCode))
-    await control('DELETE', '/drain')
+    await control('DELETE', '/drain', { epoch: drainEpoch })
   })
 
   test('a drain to the same region delays writes until the next epoch, which ends the drain', async () => {

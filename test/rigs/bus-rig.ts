@@ -268,12 +268,12 @@ export class PostgresContainer extends StoreContainer {
     return { host: '127.0.0.1', port: this.port, user: 'app', database: 'firedrill' }
   }
 
-  async open(duty: string, user = 'firedrill'): Promise<Session> {
+  async open(duty: string, user = 'firedrill', database = 'firedrill'): Promise<Session> {
     return await Session.open({
       host: '127.0.0.1',
       port: this.port,
       user,
-      database: 'firedrill',
+      database,
       applicationName: `firedrill-gate-${duty}`,
       connectTimeoutMs: 1000,
     })

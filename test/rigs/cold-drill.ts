@@ -6,7 +6,7 @@ import { firedrill } from './firedrill.ts'
 export const downMs = 3000
 const method = [
   { hold: '3s' },
-  { fault: { id: 'rot', kind: 'bad-backup', target: 'objects.b, objects.c', background: true } },
+  { fault: { id: 'rot', kind: 'bad-backup', target: 'objects.*', background: true } },
   { fault: { id: 'cloud', kind: 'provisioner-down', target: 'provisioner', background: true } },
   { fault: { id: 'outage', kind: 'power-loss', target: 'region a' } },
   { hold: `${downMs}ms` },
@@ -14,6 +14,7 @@ const method = [
   { 'wait-for': { event: 'failover-complete', within: '120s' } },
   { hold: '4s' },
   { heal: 'outage' },
+  { heal: 'rot' },
   { 'wait-for': { event: 'resynced', within: '120s' } },
   { action: 'failback' },
   { hold: '3s' },

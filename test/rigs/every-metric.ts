@@ -13,6 +13,7 @@ import type { ControllerStatus } from '#protocol/reference/controller.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import { createMetrics } from '#services/gate/metrics.ts'
+import { createStoreMetrics } from '#services/objects/metrics.ts'
 import { createClientMetrics } from '#testbed/client/metrics.ts'
 import { createOperationLog } from '#testbed/client/operation-log.ts'
 import { createWanMetrics } from '#testbed/wan/metrics.ts'
@@ -28,7 +29,7 @@ export interface MetricDescription {
 
 export async function describeAllMetrics(): Promise<ReadonlyMap<string, MetricDescription>> {
   const found = new Map<string, MetricDescription>()
-  const registries = [app(), controller(), agent(), wan(), client(), drills(), scrapes()]
+  const registries = [app(), controller(), agent(), objects(), wan(), client(), drills(), scrapes()]
   for (const registry of registries)
     for (const each of await registry.getMetricsAsJSON()) {
       const labels = new Set(each.values.flatMap((value) => Object.keys(value.labels)))
@@ -70,7 +71,7 @@ export const controllerStatus: ControllerStatus = {
   etcd: { reachable: true, leader: c },
   suspects: [{ region: a, why: 'silent' }],
   agents: [],
-  busy: null,
+  move: null,
 }
 
 function controller(): Registry {
@@ -110,6 +111,11 @@ function agent(): Registry {
   )
   metrics.timeCommand('promise')('obeyed')
   return metrics.registry
+}
+
+function objects(): Registry {
+  const point = { epoch: 1, lsn: '0/1000', commitMs: 1000 }
+  return createStoreMetrics({ ranges: [{ from: point, to: point }], gaps: [] }, 0, 0)
 }
 
 function wan(): Registry {

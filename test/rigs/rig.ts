@@ -24,7 +24,7 @@ import { testWorldName } from './world-name.ts'
 // Cleanup uses the label. The reaper's image cannot be pulled in every environment.
 process.env['TESTCONTAINERS_RYUK_DISABLED'] = 'true'
 
-export type ImageName = 'node' | 'postgres' | 'redis' | 'kafka' | 'etcd' | 'glb' | 'resolver' | 'anycast'
+export type ImageName = 'node' | 'postgres' | 'redis' | 'kafka' | 'etcd' | 'glb' | 'resolver' | 'anycast' | 'objects'
 export type PublishedPort = number | `${number}/udp`
 
 /** Polls until the result is not null, undefined or false. @throws AssertionError on timeout */
@@ -111,7 +111,7 @@ const builds = new Map<ImageName, Promise<unknown>>()
 /** The test runner builds only the images of the default steering mode. */
 async function buildOnDemand(image: ImageName): Promise<void> {
   const build = async () => buildImages(await connectEngine(hostConfig(), printNotice), hostConfig(), [image])
-  if (['resolver', 'anycast'].includes(image) && !builds.has(image)) builds.set(image, build())
+  if (['resolver', 'anycast', 'objects'].includes(image) && !builds.has(image)) builds.set(image, build())
   await builds.get(image)
 }
 

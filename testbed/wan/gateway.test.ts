@@ -31,6 +31,7 @@ function createRig(context: TestContext) {
     device: new FenceDevice(standardPlan, join(folder, 'fence.json'), links, log),
     ledger: new Ledger(join(folder, 'ledger.json')),
     locksFile: join(folder, 'locks.json'),
+    intentsFile: join(folder, 'intents.json'),
     log,
   })
   return { gateway, links }

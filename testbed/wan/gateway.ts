@@ -14,6 +14,7 @@ import { expectShape, expectSite, MalformedRequest } from '#runtime/malformed.ts
 import { addMetricsRoute } from '#runtime/metrics.ts'
 import { handleConnect } from './connect.ts'
 import type { FenceDevice } from './fence-device.ts'
+import { addIntentRoutes } from './intents.ts'
 import type { Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
 import { addLockRoutes } from './locks.ts'
@@ -23,6 +24,7 @@ import type { Provisioner } from './provisioner.ts'
 
 const byId = z.object({ id: z.string().min(1) })
 const byNumber = z.object({ id: z.coerce.number().int() })
+const nextJobQuery = z.object({ skip: z.string().default('') })
 const bySite = z.object({ site: regionName })
 
 export interface GatewayDependencies {
@@ -36,6 +38,7 @@ export interface GatewayDependencies {
   readonly provisioner: Provisioner
   readonly ledger: Ledger
   readonly locksFile: string
+  readonly intentsFile: string
   readonly log: Log
 }
 
@@ -117,7 +120,10 @@ function addProvisionerRoutes(server: FastifyInstance, { provisioner }: GatewayD
     const { status, body } = provisioner.submit('operator', request.body)
     return reply.code(status).send(body)
   })
-  server.get('/provisioner/next', async () => ({ order: await provisioner.next() }))
+  server.get('/provisioner/next', async (request, reply) => {
+    const skipped = expectShape(nextJobQuery, request.query).skip.split(',').map(Number)
+    return reply.send({ order: await provisioner.next(skipped) })
+  })
   server.post('/provisioner/done/:id', (request) => {
     provisioner.done(expectShape(byNumber, request.params).id)
     return provisioner.state()
@@ -162,6 +168,7 @@ export function createGateway(parts: GatewayDependencies): FastifyInstance {
   addFenceRoutes(server, parts)
   addProvisionerRoutes(server, parts)
   addLockRoutes(server, parts.locksFile)
+  addIntentRoutes(server, parts.intentsFile)
   server.get('/snapshot', () => snapshotOf(parts))
   const { links, device, ledger } = parts
   const metrics = createWanMetrics(parts.layout.regions, {

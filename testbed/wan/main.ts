@@ -82,7 +82,8 @@ async function start(): Promise<void> {
     }
   }
   const hosts = hostAddresses(addressing)
-  const gateway = createGateway({ token, tokenFile, layout, hosts, links, device, provisioner, ledger, locksFile, log })
+  const files = { tokenFile, locksFile, intentsFile: `${stateFolder}/intents.json` }
+  const gateway = createGateway({ ...files, token, layout, hosts, links, device, provisioner, ledger, log })
   await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })
   log.info({ outOfBand: interfaces.outOfBand, gatewayPort: ports.gateway }, 'wan is up')
 }

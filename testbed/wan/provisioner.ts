@@ -99,10 +99,10 @@ export class Provisioner {
   }
 
   /** Long-polls for the next request. It is returned until it is marked as done, so a watchdog crash cannot lose it. */
-  async next(): Promise<ProvisionJob | null> {
+  async next(skippedIds: readonly number[] = []): Promise<ProvisionJob | null> {
     if (this.#pending().length === 0) await this.#waiting.until(() => this.#pending().length > 0, idleWaitMs)
-    else await this.#waiting.until(() => this.#due() !== null, recheckMs)
-    return this.#due()
+    else await this.#waiting.until(() => this.#due(skippedIds) !== null, recheckMs)
+    return this.#due(skippedIds)
   }
 
   #pending(): readonly ProvisionJob[] {
@@ -110,10 +110,10 @@ export class Provisioner {
   }
 
   /** Scaling up comes first: clients wait for it. */
-  #due(): ProvisionJob | null {
+  #due(skippedIds: readonly number[]): ProvisionJob | null {
     const { mode, delayMs } = this.breakage.failure ?? {}
     if (mode === 'down') return null
-    const open = this.#pending()
+    const open = this.#pending().filter(({ id }) => !skippedIds.includes(id))
     const hasCapacity = ({ orderedNs }: ProvisionJob): boolean =>
       mode === undefined || (delayMs !== undefined && Number(monotonicNs() - BigInt(orderedNs)) / 1e6 >= delayMs)
     return (

@@ -60,10 +60,9 @@ function parseEvent(world: EventSource, line: string): DockerEvent | null {
   if (!parsed.success) return null
   const { Action: action, Actor, timeNano } = parsed.data
   const target = targetIn(world, Actor.Attributes)
-  const { signal } = Actor.Attributes
-  return target === null
-    ? null
-    : { ...target, action, ...(signal === undefined ? {} : { signal }), wallMs: timeNano / 1e6 }
+  const { signal, exitCode } = Actor.Attributes
+  const details = { ...(signal && { signal }), ...(exitCode && { exitCode: Number(exitCode) }) }
+  return target === null ? null : { ...target, action, ...details, wallMs: timeNano / 1e6 }
 }
 
 /** A container event carries the container's labels; a network event only its id. */

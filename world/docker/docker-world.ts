@@ -302,8 +302,8 @@ export class DockerWorld implements RunningWorld {
     }
   }
 
-  async logs(target: Target): Promise<string> {
-    return this.redact(await this.on(target, readContainerOutput))
+  async logs(target: Target, tail?: number): Promise<string> {
+    return this.redact(await this.on(target, (container) => readContainerOutput(container, tail)))
   }
 
   /** @throws EnvironmentError if the world has no such container */

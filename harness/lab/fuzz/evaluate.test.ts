@@ -129,7 +129,7 @@ void test('an unread store or a slow run is inconclusive', () => {
 })
 
 function endedRun(schedule: FuzzSchedule, journal: Journal, more: Partial<FuzzRun> = {}): FuzzRun {
-  const nothing = { violations: [], unknown: [] }
+  const nothing = { violations: [], unknown: [], checks: [] }
   return { run: 1, schedule, journal, verdict: 'pass', tookMs: 20_000, folder: null, ...nothing, ...more }
 }
 
@@ -154,10 +154,7 @@ void test('coverage counts kinds, overlapping pairs, and commands during faults'
   const schedules = Array.from({ length: 40 }, (_, index) =>
     generateSchedule({ seed: 3, run: index + 1, topology: referenceTopology.parse({}) }),
   )
-  const coverage = coverageOf(
-    generators.map(({ kind }) => kind),
-    schedules,
-  )
+  const coverage = coverageOf([...generators.map(({ kind }) => kind), 'clock-skew'], schedules)
   const faults = schedules.flatMap((each) => each.faults)
   assert.equal(
     Object.values(coverage.generated).reduce((sum, each) => sum + each, 0),
@@ -165,5 +162,5 @@ void test('coverage counts kinds, overlapping pairs, and commands during faults'
   )
   assert.ok(Object.values(coverage.withCommand).every((each) => each > 0))
   assert.ok(coverage.overlaps.size > 10)
-  assert.match(renderCoverage(coverage), /of 21 pairs of kinds overlapped$/)
+  assert.match(renderCoverage(coverage), /of 28 pairs of kinds overlapped$/)
 })

@@ -4,6 +4,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { formatRequestCounts } from '#harness/report/format-metrics.ts'
 import type { PlannedFault, PlannedCommand } from './schedule.ts'
 import type { FuzzRun } from './fuzz-run.ts'
+import type { InvariantCheck } from './invariant.ts'
 
 function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)}s`
@@ -34,11 +35,29 @@ function requestsText(journal: Journal): string {
   return why === null ? text.replaceAll(',', '') : `requests ${text}`
 }
 
+export function describeChecks(checks: readonly InvariantCheck[], status: InvariantCheck['status']): readonly string[] {
+  return checks
+    .filter((each) => each.status === status)
+    .map((each) => `${each.invariant} (${each.variant}): ${each.reason}`)
+}
+
+/** One line per invariant with the number of conclusive checks of each variant. */
+export function formatInvariantCounts(names: readonly string[], checks: readonly InvariantCheck[]): readonly string[] {
+  return names.map((name) => {
+    const own = checks.filter(({ invariant, status }) => invariant === name && status !== 'unknown')
+    const counts = [...Map.groupBy(own, ({ variant }) => variant)].map(
+      ([variant, { length }]) => `${length} ${variant}`,
+    )
+    return `${name}: ${own.length === 0 ? 'never checked' : `${own.length} checked (${counts.join('; ')})`}`
+  })
+}
+
 export function describeRun(ended: FuzzRun): readonly string[] {
   const { run, schedule, verdict, tookMs, journal, folder } = ended
   const answers = commandErrors(ended)
   const commands = schedule.commands.toSorted((left, right) => left.atMs - right.atMs)
   const events = [
+    schedule.scenario,
     ...schedule.faults.map(faultText),
     ...commands.map((order, index) => formatCommand(order, answers[index] ?? null)),
     ...(schedule.requiresService ? ['service required during the faults'] : []),
@@ -47,6 +66,7 @@ export function describeRun(ended: FuzzRun): readonly string[] {
   const requests = journal === null ? '' : `, ${requestsText(journal)}`
   return [
     `run ${run}: ${verdict} in ${seconds(tookMs)}${epochs === '' ? '' : `, epochs ${epochs}`}${requests}: ${events.join('; ')}`,
+    ...describeChecks(ended.checks, 'pass').map((each) => `  checked    ${each}`),
     ...ended.violations.map((each) => `  violation  ${each}`),
     ...ended.unknown.map((each) => `  unknown    ${each}`),
     ...(folder === null ? [] : [`  files      ${folder}`]),

@@ -1,6 +1,7 @@
 import type { Journal, Verdict } from '#protocol/journal.ts'
 import type { FuzzSchedule } from './schedule.ts'
 import type { FuzzFindings } from './evaluate.ts'
+import type { InvariantCheck } from './invariant.ts'
 
 /** The result of one fuzzing run. `folder` is null unless the drill was kept. */
 export interface FuzzRun extends FuzzFindings {
@@ -8,6 +9,7 @@ export interface FuzzRun extends FuzzFindings {
   readonly schedule: FuzzSchedule
   readonly verdict: Verdict
   readonly journal: Journal | null
+  readonly checks: readonly InvariantCheck[]
   readonly tookMs: number
   readonly folder: string | null
 }

@@ -14,6 +14,7 @@ import { DrillRefused } from '#harness/drill/preflight.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { generateSchedule, defaultFuzzRate } from './schedule.ts'
+import type { DataSetEvidence } from './invariant.ts'
 import { runFuzz, type FuzzOptions, type FuzzResult, type FuzzPorts } from './run-fuzz.ts'
 
 function goodJournal(): Journal {
@@ -49,6 +50,7 @@ describe('a session', () => {
   let made: string[]
   /** Capacity shortages to report for the next run. */
   let full: string[]
+  let evidence: readonly DataSetEvidence[]
   let interruption: AbortController
 
   beforeEach(async () => {
@@ -56,6 +58,7 @@ describe('a session', () => {
     lines = []
     made = []
     full = []
+    evidence = []
     interruption = new AbortController()
   })
   afterEach(async () => rm(root, { recursive: true }))
@@ -67,6 +70,7 @@ describe('a session', () => {
     const rig: FuzzPorts = {
       ready: (world) => Promise.resolve(world),
       findCapacityShortfalls: () => Promise.resolve(full.splice(0)),
+      readEvidence: () => Promise.resolve(evidence),
       bringHome: () => Promise.resolve(),
       drill: async ({ drillsFolder, loaded }) => {
         const journal = journals[next] ?? null
@@ -127,6 +131,17 @@ describe('a session', () => {
     assert.deepEqual(runbook, generateSchedule({ seed: 5, run: 1, topology: referenceTopology.parse({}) }).runbook)
     assert.deepEqual(made, ['run 1 failed'])
     assert.ok(lines.includes(`violation: run 1, ${savedFolder}`))
+  })
+
+  test('fails if a request fails during a planned move', async () => {
+    const topology = referenceTopology.parse({})
+    const moves = Array.from({ length: 9 }, (_, run) => generateSchedule({ seed: 5, run, topology }).moves)
+    const run = moves.findLastIndex((each) => each.length > 0)
+    const step = { title: '', kind: '', fromNs: '0', toNs: '0', failed: null }
+    const steps = ['method[0]', moves[run]?.[0]?.at ?? ''].map((at) => Object.assign({ at }, step))
+    evidence = [{ journal: { ...goodJournal(), steps }, operations: goodRecord().operations }]
+    assert.equal((await session([goodJournal()], { runs: [run] })).verdict, 'fail')
+    assert.match(lines.join('\n'), /30 requests failed[^]*^a planned move fails no request: 1 checked/m)
   })
 
   test('reports an epoch lower than one in an earlier run', async () => {

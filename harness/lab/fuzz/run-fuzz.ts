@@ -6,6 +6,8 @@ import type { Runbook } from '#protocol/runbook.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
+import { Interrupted } from '#runtime/wait.ts'
 import type { Progress } from '#harness/drill/progress.ts'
 import {
   restoreHomePrimary,
@@ -21,7 +23,9 @@ import { generateSchedule, type FuzzSchedule } from './schedule.ts'
 import type { FuzzRun } from './fuzz-run.ts'
 import { highestEpochOf, evaluateRun } from './evaluate.ts'
 import { dropDrill, keepDrill } from './keep-drill.ts'
-import { describeRun, formatFuzzSummary } from './format.ts'
+import { describeChecks, describeRun, formatFuzzSummary, formatInvariantCounts } from './format.ts'
+import { type DataSetEvidence, type InvariantCheck, type InvariantWatcher, readEvidence } from './invariant.ts'
+import { checkPlannedMoves, moveInvariant } from './planned-moves.ts'
 
 export interface FuzzOptions {
   readonly world: RunningWorld
@@ -53,6 +57,7 @@ export interface FuzzPorts {
   ready(world: RunningWorld, options: FuzzOptions): Promise<RunningWorld>
   findCapacityShortfalls(world: RunningWorld, runbook: Runbook): Promise<readonly string[]>
   drill(options: DrillOptions): Promise<DrillResult>
+  readEvidence(drill: DrillResult): Promise<readonly DataSetEvidence[]>
   bringHome(world: RunningWorld, note: (text: string) => void, signal: AbortSignal): Promise<void>
 }
 
@@ -60,12 +65,14 @@ const realPorts: FuzzPorts = {
   ready: prepareWorld,
   findCapacityShortfalls,
   drill: runDrill,
+  readEvidence,
   bringHome: restoreHomePrimary,
 }
 
 export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts): Promise<FuzzResult> {
   const { signal, print, runs, seed, rate, stated } = options
   const { topology } = options.world
+  const { generators, scenarios, invariants, maxRunMs } = fuzzProfileOf(topology)
   const beganMs = performance.now()
   const done: FuzzRun[] = []
   let { world } = options
@@ -84,15 +91,18 @@ export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts
       break
     }
     if (signal.aborted) break
-    const ended = await runOne({ ...options, world }, ports, { run, schedule, epochKnown })
+    using watcher = await invariants?.watch(world, signal)
+    const ended = await runOne({ ...options, world }, ports, { run, schedule, epochKnown, watcher })
     // Discard a run that was interrupted by Ctrl-C.
     if (signal.aborted) break
     done.push(ended)
     for (const line of describeRun(ended)) print(line)
     epochKnown = ended.journal === null ? epochKnown : (highestEpochOf(ended.journal) ?? epochKnown)
   }
-  const { generators, maxRunMs } = fuzzProfileOf(topology)
-  const kinds = generators.map(({ kind }) => kind)
+  const injected = done.flatMap(({ schedule }) => schedule.faults.map(({ spec }) => spec))
+  const kinds = [...new Set([...generators, ...injected].map(({ kind }) => kind))]
+  const names = [...(scenarios.some((each) => 'script' in each) ? [moveInvariant] : []), ...(invariants?.names ?? [])]
+  const checks = done.flatMap((each) => each.checks)
   const coverage = renderCoverage(
     coverageOf(
       kinds,
@@ -100,7 +110,8 @@ export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts
     ),
   )
   const wallMs = performance.now() - beganMs
-  for (const line of ['', coverage, '', ...formatFuzzSummary(done, runs.length, wallMs, maxRunMs)]) print(line)
+  const summary = [...formatInvariantCounts(names, checks), ...formatFuzzSummary(done, runs.length, wallMs, maxRunMs)]
+  for (const line of ['', coverage, '', ...summary]) print(line)
   return {
     runs: done,
     verdict: verdictOf(
@@ -123,10 +134,10 @@ async function worldFor(
   let { world } = options
   // Recreate after a violation so that the next run does not report it again. `unknown` may only mean a busy machine.
   if (last?.verdict === 'fail') world = await options.recreate(`run ${last.run} failed`)
-  else if (last?.verdict !== 'pass') world = await ports.ready(world, options)
+  if (last?.verdict !== 'pass') world = await ports.ready(world, options)
   const shortfalls = await ports.findCapacityShortfalls(world, runbook)
   if (shortfalls.length === 0) return world
-  world = await options.recreate(shortfalls.join('; '))
+  world = await ports.ready(await options.recreate(shortfalls.join('; ')), options)
   await requireCapacity(world, runbook, ports)
   return world
 }
@@ -140,10 +151,31 @@ interface Task {
   readonly run: number
   readonly schedule: FuzzSchedule
   readonly epochKnown: number | null
+  readonly watcher: InvariantWatcher | undefined
+}
+
+async function checkInvariants(
+  { seed, progress, signal }: FuzzOptions,
+  ports: FuzzPorts,
+  { run, schedule, watcher }: Task,
+  drill: DrillResult,
+): Promise<readonly InvariantCheck[]> {
+  if (signal.aborted) return []
+  const evidence = await ports.readEvidence(drill)
+  const moves = checkPlannedMoves(schedule.moves, evidence)
+  if (watcher === undefined || drill.journal.interruption !== null) return moves
+  const random = new SeededRandom(loadSeedOf(seed, run), run)
+  try {
+    return [...moves, ...(await progress.step("Check the stack's invariants", () => watcher.check(evidence, random)))]
+  } catch (error) {
+    if (error instanceof Interrupted) return moves
+    throw error
+  }
 }
 
 /** Runs one drill, then restores the world's initial state. A failure to do so counts as a violation. */
-async function runOne(options: FuzzOptions, ports: FuzzPorts, { run, schedule, epochKnown }: Task): Promise<FuzzRun> {
+async function runOne(options: FuzzOptions, ports: FuzzPorts, task: Task): Promise<FuzzRun> {
+  const { run, schedule, epochKnown } = task
   const { world, progress, signal } = options
   const beganMs = performance.now()
   const ended = await ports
@@ -161,18 +193,20 @@ async function runOne(options: FuzzOptions, ports: FuzzPorts, { run, schedule, e
       throw error
     })
   const tookMs = (): number => performance.now() - beganMs
-  const start = { run, schedule, violations: [], journal: null, folder: null }
+  const start = { run, schedule, violations: [], checks: [], journal: null, folder: null }
   if (ended instanceof DrillRefused) return { ...start, unknown: [ended.message], verdict: 'unknown', tookMs: tookMs() }
+  const checks = await checkInvariants(options, ports, task, ended)
   const goal = fuzzProfileOf(world.topology).usesRoles ? 'the world healthy' : 'the home region primary'
   const stuck = await progress
     .step(`Make ${goal}`, (note) => ports.bringHome(world, note, signal))
     .then(() => [])
     .catch((error: unknown) => [`could not make ${goal} again: ${messageOf(error)}`])
   const judged = evaluateRun(ended.journal, tookMs(), epochKnown)
-  const violations = [...judged.violations, ...stuck]
-  const verdict = violations.length > 0 ? 'fail' : judged.unknown.length > 0 ? 'unknown' : 'pass'
-  const folder = await keepOrDrop(ended.folder, verdict, options, { run, schedule, epochKnown })
-  return { ...start, journal: ended.journal, violations, unknown: judged.unknown, verdict, tookMs: tookMs(), folder }
+  const violations = [...judged.violations, ...describeChecks(checks, 'fail'), ...stuck]
+  const unknown = [...judged.unknown, ...describeChecks(checks, 'unknown')]
+  const verdict = violations.length > 0 ? 'fail' : unknown.length > 0 ? 'unknown' : 'pass'
+  const folder = await keepOrDrop(ended.folder, verdict, options, task)
+  return { ...start, journal: ended.journal, violations, unknown, checks, verdict, tookMs: tookMs(), folder }
 }
 
 function loadSeedOf(seed: number, run: number): number {

@@ -1,17 +1,17 @@
 // Deterministically generates a runbook of random faults and operator commands from a seed and a run number.
 import { stringify } from 'yaml'
-import type { z } from 'zod'
-import { describeStack } from '#harness/stack.ts'
 import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { type FaultKind, faultSpec } from '#protocol/faults.ts'
 import type { Layout } from '#protocol/layout.ts'
-import type { Runbook, runbook as runbookShape } from '#protocol/runbook.ts'
+import type { Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
 import { isUnverifiable, takesAllRegionsDown, lostRegion } from '#harness/runbook/fault-times.ts'
 import { parseRunbook } from '#harness/runbook/validate.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import { type GeneratedFault, claimedContainers, withRoleTarget } from './faults.ts'
+import type { ExpectedMove } from './planned-moves.ts'
+import { shuffleDeck, type FaultOpening, type MoveScript, type RunbookInput, type StepInput } from './scenario.ts'
 import { type FuzzProfile, fuzzProfileOf, scheduleEndMs } from '../stack-lab.ts'
 
 export interface ScheduleOptions {
@@ -41,6 +41,9 @@ export interface PlannedCommand {
 export interface FuzzSchedule {
   /** Name of the drill, and of the file that replays it. */
   readonly name: string
+  readonly scenario: string
+  /** A run has either checked moves, or random faults and commands. */
+  readonly moves: readonly ExpectedMove[]
   readonly faults: readonly PlannedFault[]
   readonly commands: readonly PlannedCommand[]
   /** Whether service must come back before anything is healed. */
@@ -50,10 +53,7 @@ export interface FuzzSchedule {
   readonly runbook: Runbook
 }
 
-type RunbookInput = z.input<typeof runbookShape>
-type StepInput = RunbookInput['method'][number]
-
-const triesPerFault = 20
+const triesPerFault = 100
 /** Limited because a region is slow to restart, especially on a busy machine. */
 const maxPowerLosses = 2
 /** Typical injection and heal times in ms, measured on two cores. They are subtracted from the holds between steps. */
@@ -63,6 +63,8 @@ const takesMs: Partial<Record<FaultKind, { readonly inject: number; readonly hea
   'region-freeze': { inject: 1000, heal: 200 },
   'link-degrade': { inject: 0, heal: 0 },
   'container-kill': { inject: 1000, heal: 1000 },
+  'clock-skew': { inject: 1500, heal: 1500 },
+  'disk-loss': { inject: 1000, heal: 2000 },
 }
 
 /** For the other kinds, which run one command in a container. */
@@ -71,32 +73,59 @@ const defaultTakesMs = { inject: 500, heal: 0 }
 /** Operations per second. */
 export const defaultFuzzRate = 60
 
-export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
-  const { topology, stated = {} } = options
-  const profile = fuzzProfileOf(topology)
-  const random = new SeededRandom(options.seed, options.run)
-  const named = generateFaults(random, options, profile)
-  const commands = describeStack(topology).commands.length > 0 ? generateCommands(topology, random, named) : []
+type Plan = Pick<FuzzSchedule, 'faults' | 'commands' | 'moves' | 'requiresService'> & {
+  readonly sections: Pick<RunbookInput, 'method' | 'rollback' | 'objectives'>
+}
+
+function planMoves({ steps, rollback }: MoveScript, profile: FuzzProfile): Plan {
+  const moves = steps.flatMap(({ move }, index) => (move === undefined ? [] : [{ ...move, at: `method[${index}]` }]))
+  // Keep the load running until the last move has finished scaling down.
+  const method = [
+    ...steps.map(({ move: _move, ...step }) => step),
+    waitFor('resynced', profile),
+    waitFor('steady', profile),
+  ]
+  return { faults: [], commands: [], moves, requiresService: false, sections: { method, rollback } }
+}
+
+function planFaults(random: SeededRandom, opening: FaultOpening, options: ScheduleOptions, profile: FuzzProfile): Plan {
+  const { topology } = options
+  const named = generateFaults(random, opening, options, profile)
+  const commands = profile.commands.length > 0 ? generateCommands(topology, random, named, profile) : []
   const requiresService =
     profile.mustSurvive(named.map(({ spec }) => spec)) &&
     canLastTogether(topology, named) &&
     random.withProbability(0.7)
   const faults = profile.usesRoles ? withLeadingRole(topology, named) : named
+  const method = methodOf(faults, commands, requiresService, profile)
+  const sections = { method, ...(opening.mayLoseData === true && { objectives: {} }) }
+  return { faults, commands, moves: [], requiresService, sections }
+}
+
+export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
+  const { topology, stated = {} } = options
+  const profile = fuzzProfileOf(topology)
+  const random = new SeededRandom(options.seed, options.run)
+  const deck = shuffleDeck(profile.scenarios, options.seed)
+  const scenario = deck[options.run % deck.length]!
+  const { sections, ...plan } =
+    'script' in scenario
+      ? planMoves(scenario.script(random), profile)
+      : planFaults(random, scenario.opening(random), options, profile)
   const name = `fuzz-${options.seed}-${options.run}`
   const isWhole: boolean = isWholeTopology(topology)
   const input = {
-    title: `Random faults, run ${options.run} of seed ${options.seed}`,
+    title: `Run ${options.run} of seed ${options.seed}: ${scenario.name}`,
     ...profile.settings,
     ...(isWhole ? {} : { topology: { ...profile.settings.topology, ...withoutRunbookDefaults(stated) } }),
     load: { rate: `${options.rate ?? defaultFuzzRate}/s`, reads: 0.3 },
-    method: methodOf(faults, commands, requiresService, profile),
+    ...sections,
   }
   const text = stringify(input, { lineWidth: 120, aliasDuplicateObjects: false })
   return {
     name,
-    faults,
-    commands,
-    requiresService,
+    scenario: scenario.name,
+    ...plan,
     text,
     runbook: parseRunbook(`${name}.yaml`, text, { set: [], canApprove: false, ...(isWhole && { topology }) }),
   }
@@ -104,26 +133,31 @@ export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
 
 function generateFaults(
   random: SeededRandom,
+  opening: FaultOpening,
   { seed, run, topology }: ScheduleOptions,
-  { generators, timeScale }: FuzzProfile,
+  { generators, scenarios, timeScale }: FuzzProfile,
 ): readonly PlannedFault[] {
-  // The first fault cycles through all kinds, in an order determined by the seed.
-  const lead = new SeededRandom(seed, 0).shuffle(generators)[run % generators.length]
-  const count = random.pick([1, 2, 2, 3, 3, 4])
+  // The first random fault cycles through all kinds. Each round is shuffled, so that every kind meets every scenario.
+  const deck = shuffleDeck(scenarios, seed)
+  const earlier = Array.from({ length: run - 1 }, (_, index) => deck[(index + 1) % deck.length]!)
+  const turn = earlier.filter((each) => 'opening' in each).length
+  const round = Math.floor(turn / generators.length)
+  const lead = new SeededRandom(seed ^ (round + 1), 0).shuffle(generators)[turn % generators.length]
+  const count = Math.max(1, random.pick([1, 2, 2, 3, 3, 4]) - opening.faults.length)
   const planned: PlannedFault[] = []
+  const place = (generated: GeneratedFault, fromMs: number): PlannedFault => ({
+    ...generated,
+    id: `f${planned.length + 1}`,
+    fromMs: timeScale * fromMs,
+    toMs: timeScale * Math.min(fromMs + generated.lastsMs, scheduleEndMs),
+  })
+  for (const each of opening.faults) planned.push(place(each, each.fromMs))
   for (let index = 0; index < count; index += 1) {
     const powerLosses = planned.filter((each) => each.spec.kind === 'power-loss').length
     const allowed = generators.filter(({ kind }) => powerLosses < maxPowerLosses || kind !== 'power-loss')
     const generator = index === 0 && lead !== undefined ? lead : random.pick(allowed)
     for (let attempt = 0; attempt < triesPerFault; attempt += 1) {
-      const generated = generator.generate(random, topology)
-      const fromMs = index === 0 ? 0 : randomStartMs(random)
-      const fault = {
-        ...generated,
-        id: `f${index + 1}`,
-        fromMs: timeScale * fromMs,
-        toMs: timeScale * Math.min(fromMs + generated.lastsMs, scheduleEndMs),
-      }
+      const fault = place(generator.generate(random, topology), planned.length === 0 ? 0 : randomStartMs(random))
       if (planned.some((other) => conflict(topology, fault, other)) || loseEverything(topology, [...planned, fault]))
         continue
       if (hasHiddenFault(topology, [...planned, fault])) continue
@@ -186,6 +220,7 @@ function generateCommands(
   { regions }: Layout,
   random: SeededRandom,
   faults: readonly PlannedFault[],
+  { commands }: FuzzProfile,
 ): readonly PlannedCommand[] {
   const turns = faults.flatMap(({ fromMs, toMs }) => [fromMs, toMs])
   const count = random.pick([0, 0, 1, 1, 2])
@@ -193,7 +228,7 @@ function generateCommands(
     const atMs = random.withProbability(0.6)
       ? Math.max(0, random.pick(turns) + random.between(-600, 600, 50))
       : random.between(0, Math.max(...turns) + 1500, 50)
-    const action = random.pick(['switchover', 'switchover', 'failback', 'failover'] as const)
+    const action = random.pick(commands)
     const to =
       action === 'switchover' || (action === 'failover' && random.withProbability(0.5)) ? random.pick(regions) : null
     return { action, to, atMs }
@@ -206,11 +241,15 @@ interface TimedStep {
   readonly step: StepInput
 }
 
+function waitFor(event: keyof FuzzProfile['within'], { within }: FuzzProfile): StepInput {
+  return { 'wait-for': { event, within: `${within[event] / 1000}s` } }
+}
+
 function methodOf(
   faults: readonly PlannedFault[],
   commands: readonly PlannedCommand[],
   requiresService: boolean,
-  { within }: FuzzProfile,
+  profile: FuzzProfile,
 ): RunbookInput['method'] {
   const begins = [
     ...commands.map(({ atMs, action, to }): TimedStep => {
@@ -229,17 +268,14 @@ function methodOf(
     return { atMs: toMs, takesMs: (takesMs[spec.kind] ?? defaultTakesMs).heal, step: { heal: id } }
   })
   // The steady-state check examines the preceding seconds, so hold until those are free of disturbances.
-  const steady: readonly StepInput[] = [
-    { hold: '4s' },
-    { 'wait-for': { event: 'steady', within: `${within.steady / 1000}s` } },
-  ]
+  const steady: readonly StepInput[] = [{ hold: '4s' }, waitFor('steady', profile)]
   return [
     { hold: '1s' },
     ...(requiresService
       ? [...inOrder(begins, 0), ...steady, ...inOrder(heals, Math.min(...heals.map((each) => each.atMs)))]
       : inOrder([...begins, ...heals], 0)),
     ...steady,
-    { 'wait-for': { event: 'resynced', within: `${within.resynced / 1000}s` } },
+    waitFor('resynced', profile),
   ]
 }
 

@@ -1,7 +1,7 @@
 // Generates a soak's runbook from a seed: one fault at a time, with exponentially distributed up and repair times.
 import { stringify } from 'yaml'
 import type { z } from 'zod'
-import { describeStack } from '#harness/stack.ts'
+import { describeStack, stackOf } from '#harness/stack.ts'
 import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import type { runbook as runbookShape } from '#protocol/runbook.ts'
@@ -69,7 +69,11 @@ export function generateSoak(plan: SoakPlan): GeneratedSoak {
   }
 }
 
-function validatePlan({ forMs, mtbfMs, mttrMs }: SoakPlan): void {
+function validatePlan({ forMs, mtbfMs, mttrMs, topology }: SoakPlan): void {
+  if (stackOf(topology).drills?.needsInitialReset(topology) === true)
+    throw new EnvironmentError(
+      `a soak test cannot use ${describeStack(topology).label}, because the first failover would leave the standbys scaled up. Use a pattern with full-size regions, or use fuzz`,
+    )
   const faults = forMs / (mtbfMs + mttrMs)
   if (faults > maxFaults)
     throw new EnvironmentError(

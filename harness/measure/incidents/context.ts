@@ -53,7 +53,8 @@ export interface MeasurementContext extends History {
 }
 
 function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
-  const taken = record.events.filter(({ kind }) => kind === 'epoch-taken')
+  const aborted = new Set(record.events.filter(({ kind }) => kind === 'switchover-aborted').map(({ epoch }) => epoch))
+  const taken = record.events.filter(({ kind, epoch }) => kind === 'epoch-taken' && !aborted.has(epoch))
   const observed = [
     { epoch: record.epochBefore?.epoch ?? 0, fromMs: Number.NEGATIVE_INFINITY },
     ...acks.map(({ epoch, doneMs }) => ({ epoch: epoch ?? 0, fromMs: doneMs })),

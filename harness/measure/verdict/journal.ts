@@ -1,5 +1,13 @@
 // Converts the metrics into the fields of the journal.
-import { noPhases, type Incident, type Journal, type Phases, type Range, type StoreLoss } from '#protocol/journal.ts'
+import {
+  containerExit,
+  noPhases,
+  type Incident,
+  type Journal,
+  type Phases,
+  type Range,
+  type StoreLoss,
+} from '#protocol/journal.ts'
 import { countOrLowerBound, countsTowardsRto } from '#harness/runbook/objectives.ts'
 import { parameterValues } from '#harness/runbook/parameters.ts'
 import { resolutionOf, unknownTiming, worstOf, type Timing } from '#harness/runbook/timing.ts'
@@ -217,6 +225,17 @@ function requestsOf({ account, missing }: History, reasons: Reasons): Journal['r
   return { ok: count('ok'), failed: count('failed'), unknown: count('unknown') }
 }
 
+function containerExitsOf({ record }: History): Pick<Journal, 'containerExits'> {
+  const exits = new Map<string, NonNullable<Journal['containerExits']>[number]>()
+  for (const { source, kind, detail, atNs } of record.events) {
+    const exit = source === 'harness' && kind === 'container-died' ? containerExit.safeParse(detail).data : undefined
+    if (exit === undefined) continue
+    const first = exits.get(exit.container) ?? { ...exit, atNs, count: 0 }
+    exits.set(exit.container, { ...first, count: first.count + 1 })
+  }
+  return exits.size === 0 ? {} : { containerExits: [...exits.values()] }
+}
+
 export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
   const { context, incidents, gap, gapSpan, stores, split } = metrics
   const { record, account } = context
@@ -235,6 +254,7 @@ export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
     incidents: incidents.map((each, index) => incidentOf(metrics, each, `incidents[${index}]`, reasons)),
     collection: collectionOf(account, record.originNs),
     stalls: [...record.stalls],
+    ...containerExitsOf(context),
     ...describeRoles(context),
     ...measureSteering(context),
     ...(context.consistency && { consistency: context.consistency }),

@@ -83,6 +83,7 @@ export function stackContainersIn(observed: WorldObservations, site: Site): read
     .filter((each) => includesTarget(services, each))
     .map((each) => ({
       service: each.service,
-      state: each.state === 'exited' && includesTarget(observed.dormant, each) ? 'dormant' : each.state,
+      state:
+        ['exited', 'created'].includes(each.state) && includesTarget(observed.dormant, each) ? 'dormant' : each.state,
     }))
 }

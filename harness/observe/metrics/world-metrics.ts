@@ -69,8 +69,8 @@ export function createScrapeMetrics(
   return registry
 }
 
-async function scrape(world: RunningWorld, { service, site, port }: MetricSource): Promise<string> {
-  const call = { method: 'GET', path: '/metrics', reply: z.string(), timeoutMs } as const
+async function scrape(world: RunningWorld, { service, site, port, path = '/metrics' }: MetricSource): Promise<string> {
+  const call = { method: 'GET', path, reply: z.string(), timeoutMs } as const
   if (site === null) return world.gateway.wan(call)
   const host = `${service}.${site}`
   const { status, body } = await getFromSite(world, host, port, call.path, timeoutMs)

@@ -26,6 +26,8 @@ export type PersistedState = {
   promised: number
   history: History
   begun: number
+  /** The epoch in which the node was last restored from backups. */
+  restoredIn?: number | undefined
   incomplete: IncompleteCopy | null
   ahead: EarlyAttachment | null
 }
@@ -55,7 +57,7 @@ const refuse = (reason: string): RefuseDecision => ({ kind: 'refuse', reason })
 export function promiseStateOf(
   persisted: PersistedState,
   lsn: string | null,
-): Pick<PromiseReply, 'consistent' | 'disk' | 'empty' | 'position' | 'history' | 'begun'> {
+): Pick<PromiseReply, 'consistent' | 'disk' | 'empty' | 'position' | 'history' | 'begun' | 'restoredIn'> {
   const isKnown = lsn !== null && persisted.incomplete === null && persisted.ahead === null
   return {
     consistent: persisted.incomplete === null,
@@ -64,6 +66,7 @@ export function promiseStateOf(
     position: isKnown ? positionAt(persisted.history, lsn) : null,
     history: isKnown ? effectiveHistory(persisted.history, lsn) : persisted.history,
     begun: persisted.begun,
+    ...(persisted.restoredIn === undefined ? {} : { restoredIn: persisted.restoredIn }),
   }
 }
 
@@ -111,7 +114,14 @@ const describeDiskMismatch = (persisted: PersistedState, disk: string): string =
 /**
  * `disk` is the follower's disk ID. With `ahead`, `primary` is not promoted yet, so `history` does not include `epoch`.
  */
-export type FollowCommand = { epoch: number; disk: string; primary: Region; history: History; ahead: boolean }
+export type FollowCommand = {
+  epoch: number
+  disk: string
+  primary: Region
+  history: History
+  ahead: boolean
+  abandoned?: number | undefined
+}
 
 /**
  * - `adopt`: promise the command's epoch, which disconnects the current source, then decide again.
@@ -129,7 +139,8 @@ export type FollowDecision =
 
 export function decideFollow(view: NodeView, command: FollowCommand): FollowDecision {
   const { persisted, role } = view
-  if (command.epoch < persisted.promised)
+  // No node is ever promoted in an abandoned epoch, so nothing relies on a promise of it.
+  if ((command.abandoned ?? command.epoch) < persisted.promised)
     return refuse(`epoch ${command.epoch} is below the promised epoch ${persisted.promised}`)
   if (command.disk !== persisted.disk) return refuse(describeDiskMismatch(persisted, command.disk))
   if (command.primary === view.region) return refuse('a node cannot follow itself')
@@ -138,7 +149,7 @@ export function decideFollow(view: NodeView, command: FollowCommand): FollowDeci
   if (flaw !== null) return refuse(flaw)
   if (command.ahead && lastEpoch >= command.epoch)
     return refuse(`the history must end below epoch ${command.epoch}, but ends with ${lastEpoch}`)
-  if (command.epoch > persisted.promised) return { kind: 'adopt' }
+  if (command.epoch !== persisted.promised) return { kind: 'adopt' }
   if (role.kind === 'primary') return refuse(`the node itself is the primary of epoch ${role.epoch}`)
   if (role.kind === 'follower') {
     if (role.primary === command.primary) return { kind: 'repeat' }

@@ -1,15 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { lsnFromBigInt, type History } from '#protocol/reference/epoch.ts'
-import {
-  comparePositions,
-  effectiveHistory,
-  extendHistory,
-  validateHistory,
-  positionAt,
-  compareWal,
-} from './history.ts'
+import { comparePositions, lsnFromBigInt, type History } from '#protocol/reference/epoch.ts'
+import { effectiveHistory, extendHistory, validateHistory, positionAt, compareWal } from './history.ts'
 
 const lsn = (value: number): string => lsnFromBigInt(BigInt(value))
 const entry = (epoch: number, start: number): History[number] => ({ epoch, startLsn: lsn(start) })

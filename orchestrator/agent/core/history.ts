@@ -13,10 +13,6 @@ export function positionAt(history: History, lsn: string): Position {
   return { epoch: effectiveHistory(history, lsn).at(-1)?.epoch ?? 0, lsn }
 }
 
-export function comparePositions(left: Position, right: Position): number {
-  return left.epoch - right.epoch || compareLsns(left.lsn, right.lsn)
-}
-
 /** The history of a node that is promoted under `epoch` with its WAL ending at `lsn`. */
 export function extendHistory(history: History, lsn: string, epoch: number): History {
   return [...effectiveHistory(history, lsn), { epoch, startLsn: lsn }]

@@ -1,5 +1,6 @@
 // The I/O that `NodeSteps` requires. The agent implements it on a real Postgres, the simulator on a model.
 import type { History } from '#protocol/reference/epoch.ts'
+import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
 import type { Procedure } from '#runtime/procedure.ts'
@@ -59,10 +60,10 @@ export interface NodeCommands<Signal extends StopSignal> {
   rewind(primary: Region, signal: Signal): string | null
   baseBackup(primary: Region, signal: Signal): void
   /**
-   * Replaces the data with the region's newest backup, without replaying the archived WAL.
-   * @returns the backup's history
+   * Replaces the data with a backup and the archived WAL up to `target`, without replaying it.
+   * @returns the history up to `target`
    */
-  restoreBackup(signal: Signal): History
+  restoreBackup(signal: Signal, target: RecoveryTarget): History
   /** Waits until the condition is true or `withinMs` has passed. The condition is re-evaluated on each `wake`. */
   until(condition: () => boolean, withinMs: number, signal: Signal | null): void
   pause(ms: number): void

@@ -1,7 +1,6 @@
 // Procedures that execute promise, promote and follow commands on a Postgres node, one command at a time.
 // The rules are in decisions.ts. Both the agent and the simulator run this code.
-import type { FollowReply, NodeState } from '#protocol/reference/agent.ts'
-import type { RestoreRequest, RestoreReply } from '#protocol/reference/backups.ts'
+import type { FollowReply, NodeState, RestoreRequest, RestoreReply } from '#protocol/reference/agent.ts'
 import type { Position } from '#protocol/reference/epoch.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
 import { createCommandCaller } from '#runtime/procedure.ts'
@@ -271,7 +270,7 @@ export class NodeSteps<Signal extends StopSignal> {
 
   // ---- promise
 
-  /** Raises the promised epoch and cuts replication (rule 1). The caller must have the command lock. */
+  /** Sets the promised epoch and cuts replication (rule 1). The caller must have the command lock. */
   *#raise(epoch: number): Steps<Signal, void> {
     this.#ports.cutStream()
     this.#endBackground(new Superseded(epoch))

@@ -6,6 +6,7 @@
 // altered here. After an early START_REPLICATION, the walsender has no flush position and so does not count towards
 // a quorum (SyncRepGetCandidateStandbys).
 import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
+import { segmentBytes } from '#protocol/reference/wal.ts'
 import {
   copyDone,
   bytesEqual,
@@ -17,7 +18,7 @@ import {
   describeMessage,
   type FramePosition,
 } from './replication-framing.ts'
-import { segmentBytes, walRemovedSqlState } from './wal-files.ts'
+import { walRemovedSqlState } from './wal-files.ts'
 
 const nothing = new Uint8Array()
 
@@ -244,7 +245,7 @@ function switches(text: string): Switch[] {
 /** Postgres always requests WAL from the start of a segment. */
 function segmentStart(lsn: string): string {
   const at = lsnToBigInt(lsn)
-  return lsnFromBigInt(at - (at % segmentBytes))
+  return lsnFromBigInt(at - (at % BigInt(segmentBytes)))
 }
 
 /**

@@ -1,8 +1,8 @@
-// Restores a node without data from its region's backups when there is no primary to copy (docs/decisions/015).
-import type { RestoreRequest } from '#protocol/reference/backups.ts'
+// Restores a node without data from backups when there is no primary to copy (docs/decisions/015).
+import type { RestoreRequest } from '#protocol/reference/agent.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
 import { createCommandCaller } from '#runtime/procedure.ts'
-import type { PersistedState, NodeView, RefuseDecision } from './decisions.ts'
+import { type PersistedState, type NodeView, quorumStandbys, type RefuseDecision } from './decisions.ts'
 import type { NodeCommands, NodePorts, Steps, StopSignal } from './node-commands.ts'
 import { Refused } from './refused.ts'
 
@@ -18,13 +18,13 @@ export function decideRestore(
   commit: CommitMode,
 ): RestoreDecision {
   const refuse = (reason: string): RefuseDecision => ({ kind: 'refuse', reason })
-  if (commit === 'quorum')
-    return refuse('restoring requires commit: async, because a backup may lack quorum-confirmed writes')
+  if (commit === 'quorum' && command.target === undefined)
+    return refuse('an automatic restore requires commit: async, because a backup may lack quorum-confirmed writes')
   if (command.epoch < persisted.promised)
     return refuse(`epoch ${command.epoch} is below the promised epoch ${persisted.promised}`)
   if (command.disk !== persisted.disk)
     return refuse(`the command is for disk ${command.disk}; the current disk is ${persisted.disk}`)
-  if (hasData(persisted)) return { kind: 'whole' }
+  if (hasData(persisted) || persisted.restoredIn === command.epoch) return { kind: 'whole' }
   if (command.epoch > persisted.promised) return { kind: 'adopt' }
   return role.kind === 'none' ? { kind: 'restore' } : refuse(`the node is ${role.kind} in epoch ${role.epoch}`)
 }
@@ -58,6 +58,7 @@ export class NodeRestore<Signal extends StopSignal> {
     const decision = decideRestore(node.view(), command, commit)
     this.#ports.decided('restore', decision.kind)
     if (decision.kind === 'refuse') throw new Refused(node.view().persisted.promised, decision.reason)
+    if (decision.kind === 'whole') return true
     if (decision.kind === 'adopt') yield* node.raise(command.epoch)
     const { persisted } = node.view()
     if (hasData(persisted) || this.isUnderWay) return hasData(persisted)
@@ -68,19 +69,22 @@ export class NodeRestore<Signal extends StopSignal> {
     // The restored cluster's WAL ends at a different LSN.
     node.forgetEnd()
     this.isUnderWay = true
-    this.#ports.begin(this.#fromBackup(command.epoch, node.background()))
+    this.#ports.begin(this.#fromBackup(command, commit, node.background()))
     return false
   }
 
-  *#fromBackup(epoch: number, signal: Signal): Steps<Signal, void> {
+  *#fromBackup({ epoch, target }: RestoreRequest, commit: CommitMode, signal: Signal): Steps<Signal, void> {
     try {
       yield* this.#io('stop', 'immediate')
-      const history = yield* this.#io('restoreBackup', signal)
-      yield* this.#io('configure', 'async', '', null, null)
+      const history = yield* this.#io('restoreBackup', signal, target ?? { kind: 'latest' })
+      const standbys = commit === 'quorum' ? quorumStandbys(this.#ports.regions, this.#ports.region, 0) : ''
+      yield* this.#io('configure', commit, standbys, null, null)
       yield* this.#io('start')
       yield* this.#io('ready', () => false, signal)
+      // The backup may lack commits that the lost disk confirmed, so the node must not count towards a majority.
+      const empty = target !== undefined
       // Reset `begun`: the backup may lack writes that this node made as primary.
-      yield* this.#node.persist({ incomplete: null, empty: false, history, begun: 0, ahead: null })
+      yield* this.#node.persist({ incomplete: null, empty, history, begun: 0, ahead: null, restoredIn: epoch })
       this.#ports.note('agent-restored', epoch, 'restored from a backup; replaying the remaining archived WAL')
     } catch (error) {
       this.#failure = signal.aborted ? null : (error as Error)

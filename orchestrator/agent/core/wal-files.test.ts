@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { oldestContiguousLsn, segmentAfter } from './wal-files.ts'
+import { oldestContiguousLsn } from './wal-files.ts'
 
 void test('finds the oldest contiguous WAL segment across timelines', () => {
   const file = (timeline: number, id: number, segment: number): string =>
@@ -17,9 +17,4 @@ void test('finds the oldest contiguous WAL segment across timelines', () => {
   assert.equal(oldestContiguousLsn([...names, file(2, 0, 0xffd)], '1/42'), '0/FFD00000')
   assert.equal(oldestContiguousLsn([file(1, 0, 8)], '0/900000'), '0/800000')
   assert.equal(oldestContiguousLsn([], '0/900010'), '0/900000')
-})
-
-void test('segment names roll over at 4 GiB and keep their timeline', () => {
-  assert.equal(segmentAfter('000000030000000000000FFE', 1), '000000030000000000000FFF')
-  assert.equal(segmentAfter('000000030000000000000FFE', 2), '000000030000000100000000')
 })

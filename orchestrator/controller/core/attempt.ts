@@ -1,4 +1,5 @@
 // Starts and abandons attempts to establish a new epoch, and replies to the operator who requested them.
+import type { MoveReply } from '#protocol/reference/controller.ts'
 import type { EpochRecord } from '#protocol/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { timings } from './settings.ts'
@@ -55,7 +56,7 @@ export function endAttempt(transition: Transition, why: string): void {
   const notBeforeMs = transition.now + timings.retryMs * Math.min(attempts, 5)
   const epoch = move.phase === 'claiming' ? move.epoch : claimOf(move).epoch
   announce(transition, 'attempt-ended', why, epoch)
-  replyToOperator(transition, move.goal, false, why)
+  replyToOperator(transition, move.goal, 'failed', why)
   if (move.goal.kind === 'switchover' && move.phase !== 'claiming')
     transition.effects.push({ kind: 'undrain', claim: claimOf(move), region: move.goal.from })
   // No node was promoted, so the fenced region can safely resume.
@@ -82,13 +83,22 @@ export function yieldToHigherEpoch(transition: Transition, region: Region, promi
   endAttempt(transition, `${region} has promised epoch ${promised}, which is higher`)
 }
 
-export function replyToOperator(transition: Transition, goal: MoveGoal, done: boolean, reason: string): void {
-  if (goal.kind === 'first-start' || goal.request === null) return
+export function replyToOperator(
+  transition: Transition,
+  goal: MoveGoal,
+  outcome: MoveReply['outcome'],
+  reason: string,
+): void {
+  if (goal.kind !== 'first-start' && goal.request !== null) answerRequest(transition, goal.request, outcome, reason)
+}
+
+export function answerRequest(
+  transition: Transition,
+  request: string,
+  outcome: MoveReply['outcome'],
+  reason: string,
+): void {
   const record = transition.state.record?.record ?? null
   const primary = transition.state.leadership?.promotion.region ?? record?.primary ?? null
-  transition.effects.push({
-    kind: 'answer',
-    request: goal.request,
-    reply: { done, epoch: record?.epoch ?? 0, primary, reason },
-  })
+  transition.effects.push({ kind: 'answer', request, reply: { outcome, epoch: record?.epoch ?? 0, primary, reason } })
 }

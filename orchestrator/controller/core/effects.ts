@@ -2,10 +2,21 @@
 import type { EpochRecord, History } from '#protocol/reference/epoch.ts'
 import type { MoveReply } from '#protocol/reference/controller.ts'
 import type { PermitRequest } from '#protocol/reference/permit.ts'
+import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitAloneGrant, Claim, Fence, Promotion } from './evidence.ts'
 
+/** A probe for a switchover: of either gate, of the target's free space, or that a standby replays up to `lsn`. */
+export type Check =
+  | { readonly of: 'target' | 'disk'; readonly region: Region }
+  | { readonly of: 'source'; readonly region: Region; readonly to: Region }
+  | { readonly of: 'replay'; readonly region: Region; readonly lsn: string }
+
 export type Effect =
+  /** Answered by `check-reply`. */
+  | { readonly kind: 'check'; readonly request: string | null; readonly check: Check }
+  /** Replace the claimed record with that of the previous epoch, then read it. */
+  | { readonly kind: 'abandon'; readonly claim: Claim; readonly record: EpochRecord }
   /** Compare-and-swap on the epoch record; answered by `claim-reply`. */
   | { readonly kind: 'claim'; readonly record: EpochRecord; readonly expectRevision: string }
   | { readonly kind: 'read-record' }
@@ -50,6 +61,7 @@ export type Effect =
     }
   | {
       readonly kind: 'follow'
+      readonly abandoned?: number | undefined
       readonly fence: Fence
       readonly region: Region
       readonly disk: string
@@ -67,8 +79,14 @@ export type Effect =
     }
   /** Scale a region to full size; answered by `provision-reply`. */
   | { readonly kind: 'provision'; readonly claim: Claim; readonly region: Region }
-  /** Restore an empty node from its region's backups; answered by `restore-reply`. */
-  | { readonly kind: 'restore'; readonly claim: Claim; readonly region: Region; readonly disk: string }
+  /** Restore an empty node from backups; answered by `restore-reply`. */
+  | {
+      readonly kind: 'restore'
+      readonly claim: Claim
+      readonly region: Region
+      readonly disk: string
+      readonly target: RecoveryTarget | undefined
+    }
   | { readonly kind: 'write-region'; readonly promotion: Promotion }
   | {
       readonly kind: 'activate'

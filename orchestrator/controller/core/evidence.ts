@@ -60,6 +60,8 @@ export interface CountedPromise {
   readonly region: Region
   readonly disk: string
   readonly position: Position
+  /** See `promiseReply`. */
+  readonly restoredIn?: number | undefined
   readonly history: History
 }
 
@@ -100,8 +102,8 @@ export function toEmptyDiskPromise(reply: PromiseReply): CountedPromise | null {
   return reply.empty ? positioned(reply) : null
 }
 
-function positioned({ region, disk, consistent, position, history }: PromiseReply): CountedPromise | null {
-  return consistent && position !== null ? { region, disk, position, history } : null
+function positioned({ region, disk, consistent, position, history, restoredIn }: PromiseReply): CountedPromise | null {
+  return consistent && position !== null ? { region, disk, position, history, restoredIn } : null
 }
 
 /**

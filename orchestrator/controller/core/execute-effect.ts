@@ -1,11 +1,18 @@
 // Maps each effect to a call, and the call's result to an input. Shared by the controller and the simulator.
-import type { ConfirmRequest, FollowRequest, FollowReply, PromiseReply } from '#protocol/reference/agent.ts'
-import type { RestoreRequest, RestoreReply } from '#protocol/reference/backups.ts'
+import type {
+  ConfirmRequest,
+  FollowRequest,
+  FollowReply,
+  PromiseReply,
+  RestoreRequest,
+  RestoreReply,
+} from '#protocol/reference/agent.ts'
 import type { EpochRecord, History } from '#protocol/reference/epoch.ts'
 import type { Permit, PermitRequest } from '#protocol/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
-import type { Effect } from './effects.ts'
+import { timings } from './settings.ts'
+import type { Check, Effect } from './effects.ts'
 import type { Failure, Input, ProvisionOutcome, SwapOutcome } from './inputs.ts'
 
 /** Failures that the core must handle are returned as values. Other calls throw and are retried periodically. */
@@ -28,9 +35,12 @@ export interface ControllerCommands {
   /** True once the command has taken effect. */
   confirm(region: Region, command: ConfirmRequest): boolean
   /** True as soon as the node's position covers `lsn`. */
-  reach(region: Region, lsn: string): boolean
+  reach(region: Region, lsn: string, withinMs: number): boolean
+  /** Why the gate of `region` is not ready for a switchover to `to`; null if it is. */
+  checkGate(region: Region, to: Region): string | null
+  freeBytes(region: Region): number
   drain(region: Region, epoch: number, forwardTo: Region): { readonly lsn: string } | { readonly reason: string }
-  undrain(region: Region): void
+  undrain(region: Region, epoch: number): void
   /** This and `givePermit` both return the gate's request for its next permit. */
   requestPermit(region: Region): PermitRequest
   givePermit(permit: Omit<Permit, 'dataSet'>): PermitRequest
@@ -73,6 +83,12 @@ export function* executeEffect(effect: CallEffect): Procedure<ControllerCommands
       const isDone = yield* io('confirm', promotion.region, { epoch, turn, alone: alone !== null })
       return { kind: 'confirm-reply', epoch, turn, way: !isDone ? null : alone === null ? 'together' : 'alone' }
     }
+    case 'check':
+      return { ...effect, kind: 'check-reply', problem: yield* runCheck(effect.check) }
+    case 'abandon':
+      yield* io('activate', effect.record, effect.claim.revision)
+      yield* io('readRecord')
+      return null
     case 'attach-holder':
       yield* io('attachLeaderKey', effect.promotion.fence.claim.epoch, effect.revision)
       yield* io('readRecord')
@@ -94,7 +110,7 @@ export function* executeEffect(effect: CallEffect): Procedure<ControllerCommands
       yield* io('unfence', effect.region, effect.claim.epoch)
       return null
     case 'undrain':
-      yield* io('undrain', effect.region)
+      yield* io('undrain', effect.region, effect.claim.epoch)
       return null
     case 'ask-for-request':
     case 'permit':
@@ -111,6 +127,25 @@ export function* executeEffect(effect: CallEffect): Procedure<ControllerCommands
       break
   }
   return yield* move(effect)
+}
+
+/** @returns the problem, or null if the check passed */
+function* runCheck(check: Check): Procedure<ControllerCommands, string | null> {
+  const { region } = check
+  const { switchoverLagMs, switchoverFreeBytes } = timings
+  if (check.of === 'replay')
+    return (yield* io('reach', region, check.lsn, switchoverLagMs))
+      ? null
+      : `${region} did not replay the primary's WAL up to ${check.lsn} within ${switchoverLagMs} ms`
+  try {
+    if (check.of !== 'disk') return yield* io('checkGate', region, check.of === 'source' ? check.to : region)
+    const free = yield* io('freeBytes', region)
+    return free < switchoverFreeBytes
+      ? `the disk of ${region} has ${free} bytes free, but needs ${switchoverFreeBytes}`
+      : null
+  } catch (error) {
+    return `the ${check.of === 'disk' ? 'agent' : 'gate'} of ${region} is not responding (${(error as Error).message})`
+  }
 }
 
 function* permit(
@@ -156,14 +191,14 @@ function* move(effect: MoveEffect): Procedure<ControllerCommands, Input> {
       return { kind: 'prepare-reply', epoch, region, outcome }
     }
     case 'follow': {
-      const { disk, primary, history } = effect
-      const outcome = yield* io('follow', region, { epoch, disk, primary, history: [...history] })
+      const { disk, primary, history, abandoned } = effect
+      const outcome = yield* io('follow', region, { epoch, disk, primary, history: [...history], abandoned })
       return { kind: 'follow-reply', epoch, region, outcome }
     }
     case 'drain':
       return { kind: 'drain-reply', epoch, outcome: yield* io('drain', region, epoch, effect.forwardTo) }
     case 'await-position':
-      return { kind: 'positioned', epoch, region, reached: yield* io('reach', region, effect.lsn) }
+      return { kind: 'positioned', epoch, region, reached: yield* io('reach', region, effect.lsn, timings.drainMs) }
     case 'promise':
       return { kind: 'promise-reply', epoch, region, outcome: yield* io('promise', region, epoch) }
     case 'fence':
@@ -175,7 +210,7 @@ function* move(effect: MoveEffect): Procedure<ControllerCommands, Input> {
         kind: 'restore-reply',
         epoch,
         region,
-        outcome: yield* io('restore', region, { epoch, disk: effect.disk }),
+        outcome: yield* io('restore', region, { epoch, disk: effect.disk, target: effect.target }),
       }
     case 'promote':
       break

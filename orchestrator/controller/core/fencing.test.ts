@@ -28,7 +28,15 @@ function drained(): State {
     alone: null,
     history,
   } as const
-  const goal = { kind: 'switchover', from: a, to: a, why: 'orphan', request: null } as const
+  const goal = {
+    kind: 'switchover',
+    from: a,
+    to: a,
+    why: 'orphan',
+    request: null,
+    standbys: [],
+    rollback: null,
+  } as const
   const move = fencingMove(goal, claimFromSwap(4, '7', 'active'), { floor: drainedLsn })
   return {
     ...initialState(settings, 0),
@@ -123,7 +131,15 @@ suite('commit: async, an old primary that has promised and is restarting', () =>
   }
 
   test('is not awaited if the switchover target has every drained write', () => {
-    const plan = fencingState({ kind: 'switchover', from: a, to: b, why: 'asked for', request: null })
+    const plan = fencingState({
+      kind: 'switchover',
+      from: a,
+      to: b,
+      why: 'asked for',
+      request: null,
+      standbys: [],
+      rollback: null,
+    })
     const promotedAt = (atMs: number): readonly Region[] => {
       const promises = [
         [50, promise(b, drainedLsn)],

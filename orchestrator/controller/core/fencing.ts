@@ -1,17 +1,15 @@
 // The fencing phase: collect promises from the nodes, choose the one with the most WAL, and promote it.
 import type { PromiseReply } from '#protocol/reference/agent.ts'
-import { compareLsns, type History } from '#protocol/reference/epoch.ts'
+import { comparePositions, compareLsns, type History } from '#protocol/reference/epoch.ts'
 import { mapSites, valueForSite } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
-import { comparePositions } from '../../agent/core/history.ts'
-import { replyToOperator, yieldToHigherEpoch } from './attempt.ts'
+import { yieldToHigherEpoch } from './attempt.ts'
 import {
   commitAloneGrantFromSwap,
   type Attachment,
   type Claim,
   type Fence,
-  fenceByAcceptedLoss,
   fenceByAuthority,
   fenceByLastPrimary,
   fenceByPromises,
@@ -20,6 +18,7 @@ import {
   toEmptyDiskPromise,
 } from './evidence.ts'
 import { hasIntactData } from './disks.ts'
+import { acceptedFence, reportStuck } from './accepted-loss.ts'
 import { checkDataLoss } from './loss-check.ts'
 import { agentSilenceMs, controllerSilenceMs, lossWindowEndMs } from './health.ts'
 import type { Failure } from './inputs.ts'
@@ -49,10 +48,12 @@ export function beginFencing(
     if (promises.some((each) => each.region === region)) return null
     // An attached node's promise is needed only if the target's promise does not count.
     if (attached.some((each) => each.region === region)) return now + timings.plannedPreferMs
+    if (isHandover(goal) && region !== oldPrimary(goal)) return now + timings.handoverSettleMs
     return needsSettleDelay(goal, region, transition.state.settings.commit) ? now + timings.settleMs : now
   })
   const old = oldPrimary(goal)
-  const cut = transition.state.settings.commit === 'async' && goal.kind === 'failover' && old !== null
+  const cut =
+    transition.state.settings.commit === 'async' && goal.kind === 'failover' && old !== null && !isHandover(goal)
   const move: Fencing = {
     phase: 'fencing',
     goal,
@@ -102,6 +103,8 @@ function needsSettleDelay(goal: MoveGoal, region: Region, commit: CommitMode): b
   if (goal.kind !== 'switchover' || commit === 'async') return false
   return goal.from === goal.to || region === goal.from
 }
+
+const isHandover = (goal: MoveGoal): boolean => goal.kind === 'failover' && goal.isHandover === true
 
 function oldPrimary(goal: MoveGoal): Region | null {
   if (goal.kind === 'first-start') return null
@@ -167,7 +170,8 @@ export function onPromiseReply(
   if (counted !== null || !move.promised.includes(region)) announcePromise(transition, epoch, outcome)
   const promises = counted === null ? move.promises : withPromise(move.promises, counted)
   const empty = toEmptyDiskPromise(outcome)
-  const empties = empty === null ? move.empties : withPromise(move.empties, empty)
+  const empties =
+    empty === null ? move.empties.filter((each) => each.region !== region) : withPromise(move.empties, empty)
   // It is unknown which epochs a node started on a lost disk.
   const begun = outcome.empty ? move.begun : { ...move.begun, [region]: outcome.begun }
   const others = move.lost.filter((each) => each !== region)
@@ -306,37 +310,6 @@ export function convertToFailover(
   tryPromote(transition)
 }
 
-/**
- * Last resort after disk loss, if an operator accepts data loss and no lossless fence exists. That consent covers only the
- * lost disks, so this waits for every intact node that is still starting to report its position.
- */
-function acceptedFence({ settings }: State, move: Fencing, now: number): Fence | null {
-  const { goal, claim, promised, promises, lost, empties, awaitingPosition } = move
-  if (goal.kind !== 'failover' || !goal.acceptDataLoss || lost.length === 0 || awaitingPosition.length > 0) return null
-  if (now - move.sinceMs <= timings.lastPrimaryMs) return null
-  return fenceByAcceptedLoss(claim, settings.regions, promised, [...promises, ...empties])
-}
-
-/** Reports that lost disks prevent a majority, so that an operator must intervene. */
-function reportStuck(transition: Transition, move: Fencing): void {
-  const { settings } = transition.state
-  const isAnswered = settings.regions.every((each) => move.promised.includes(each))
-  const { lost, awaitingPosition, refused, sinceMs, claim } = move
-  const isEarly = transition.now - sinceMs < timings.lastPrimaryMs
-  const isStarting = awaitingPosition.some((each) => transition.now - each.sinceMs < timings.recoveryMs)
-  if (refused || lost.length === 0 || !isAnswered || isEarly || isStarting) return
-  const left =
-    awaitingPosition.length > 0
-      ? `${awaitingPosition.map(({ region }) => region).join(', ')} has its disk, but its Postgres has not started, so its position is unknown`
-      : 'the remaining nodes may lack acknowledged writes; use accept-data-loss to continue'
-  const reason = `no node can be promoted: the disk of ${lost.join(', ')} is lost, and ${left}`
-  announce(transition, 'refused', reason, claim.epoch, { lost })
-  replyToOperator(transition, move.goal, false, reason)
-  // The operator's consent to data loss ends with the refused command.
-  const goal = move.goal.kind === 'failover' ? { ...move.goal, acceptDataLoss: false, request: null } : move.goal
-  transition.state = { ...transition.state, move: { ...move, goal, refused: true } }
-}
-
 function raiseFence(state: State, move: Fencing, now: number): Fence | null {
   const old = oldPrimary(move.goal)
   if (state.settings.commit === 'async') {
@@ -365,9 +338,10 @@ function targetOf(state: State, goal: MoveGoal): Region | null {
   return goal.kind === 'first-start' ? state.settings.home : goal.to
 }
 
-function targetWaitMs(state: State, { kind }: MoveGoal): number {
+function targetWaitMs(state: State, goal: MoveGoal): number {
+  const { kind } = goal
   if (kind === 'first-start' && hasIntactData(state, state.settings.home)) return timings.firstStartHomeMs
-  return kind === 'failover' ? timings.preferMs : timings.plannedPreferMs
+  return kind === 'failover' && !isHandover(goal) ? timings.preferMs : timings.plannedPreferMs
 }
 
 /**
@@ -384,7 +358,11 @@ function mustWait(state: State, move: Fencing, now: number): boolean {
   const old = oldPrimary(move.goal)
   // If the previous epoch never became active, any node may have been its primary and have unreplicated writes.
   const mayHaveMostWal = (region: Region): boolean => region === old || move.claim.replaced === 'claimed'
-  if (move.awaitingPosition.some(({ region, sinceMs }) => mayHaveMostWal(region) && now - sinceMs < timings.positionMs))
+  const patienceMs = (region: Region): number =>
+    isHandover(move.goal) && agentSilenceMs(state, region, now) <= timings.controllerSilentMs
+      ? timings.recoveryMs
+      : timings.positionMs
+  if (move.awaitingPosition.some(({ region, sinceMs }) => mayHaveMostWal(region) && now - sinceMs < patienceMs(region)))
     return true
   const missing = state.settings.regions.some((each) => {
     const view = state.agents[each]

@@ -23,5 +23,11 @@ export function needsFollowCommand(state: State, following: FollowerAssignment, 
   if (view === undefined || now - view.receivedMs > timings.reachableMs) return false
   const { status } = view
   const isRebuilding = status.state === 'rewinding' && status.promised === following.epoch
-  return !isFollowing(state, following) && !isRebuilding && status.promised <= following.epoch
+  const isFree = status.promised <= (abandonedAfter(state, following.epoch) ?? following.epoch)
+  return !isFollowing(state, following) && !isRebuilding && isFree
+}
+
+/** The last epoch that was abandoned in favour of `epoch`, if any. */
+export function abandonedAfter({ record }: State, epoch: number): number | undefined {
+  return record?.record?.epoch === epoch ? record.record.abandoned : undefined
 }

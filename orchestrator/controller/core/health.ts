@@ -1,9 +1,9 @@
 // The failure detector. It is fast and may be wrong; safety never depends on it.
 import { siteEntries } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { patterns } from '#protocol/reference/patterns/patterns.ts'
 import { isPair } from '#protocol/reference/topology.ts'
 import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import { standbysRunApp } from './app-health.ts'
 import { graceMs } from './lifeguard.ts'
 import { relayedPrimaryTimesMs } from './primary-wal.ts'
 import { taskIntervals, timings } from './settings.ts'
@@ -154,6 +154,8 @@ function suspectUnhealthy(state: State, primary: Region, now: number): Suspicion
   const appDown = state.controllers[primary]?.appDownSinceMs ?? null
   if (
     appDown !== null &&
+    // A crash loop may follow the primary to any region, so it is left to handover.ts.
+    state.apps[primary]?.isCrashLooping !== true &&
     isAppFailureRegional(state, appDown) &&
     now - appDown - excusedMs(state, primary, now) > timings.unhealthyMs
   ) {
@@ -166,8 +168,7 @@ function suspectUnhealthy(state: State, primary: Region, now: number): Suspicion
 /** Whether the app's outage is specific to its region, so that a failover could help. */
 function isAppFailureRegional({ settings, local, activeSinceMs }: State, downSinceMs: number): boolean {
   // Standbys run no app to compare with. An app that was down before the takeover is still waiting to be provisioned.
-  if (patterns[settings.pattern].standby?.stopped.includes('app') === true)
-    return activeSinceMs !== null && downSinceMs > activeSinceMs
+  if (!standbysRunApp(settings)) return activeSinceMs !== null && downSinceMs > activeSinceMs
   // If the local app is down too, the cause is not regional. A witness has no app to compare with.
   return local.app || !settings.regions.includes(settings.region)
 }

@@ -1,10 +1,11 @@
 // Inputs to the core. Each is accompanied by `now`, in milliseconds on a monotonic clock.
-import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/reference/agent.ts'
+import type { AgentStatus, FollowReply, PromiseReply, RestoreReply } from '#protocol/reference/agent.ts'
 import type { ControllerHeartbeat } from '#protocol/reference/heartbeat.ts'
 import type { EpochRecord, History } from '#protocol/reference/epoch.ts'
 import type { PermitRequest } from '#protocol/reference/permit.ts'
-import type { RestoreReply } from '#protocol/reference/backups.ts'
+import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
+import type { Check } from './effects.ts'
 
 /** A failed call. `promised` is the node's promised epoch if it refused, and null if the outcome is unknown. */
 export type Failure =
@@ -93,12 +94,19 @@ export type Input =
       readonly turn: number
       readonly way: 'alone' | 'together' | null
     }
-  | { readonly kind: 'switchover'; readonly request: string; readonly to: Region }
+  | { readonly kind: 'switchover'; readonly request: string; readonly to: Region; readonly force?: boolean }
+  | {
+      readonly kind: 'check-reply'
+      readonly request: string | null
+      readonly check: Check
+      readonly problem: string | null
+    }
   | {
       readonly kind: 'failover'
       readonly request: string
       readonly to: Region | null
       readonly acceptDataLoss: boolean
+      readonly restore?: RecoveryTarget | undefined
     }
 
 /** `refused` includes the case that the provisioner did not respond. */

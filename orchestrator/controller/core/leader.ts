@@ -8,7 +8,7 @@ import type { Promotion } from './evidence.ts'
 import type { Failure, SwapOutcome } from './inputs.ts'
 import { replyToOperator } from './attempt.ts'
 import { diskForCommand, hasIntactData } from './disks.ts'
-import { isFollowing, needsFollowCommand } from './following.ts'
+import { abandonedAfter, isFollowing, needsFollowCommand } from './following.ts'
 import { liftFences } from './unfencing.ts'
 import { initialEligibility, placeEtcdLeader } from './etcd-leader-placement.ts'
 import { initialPairing, supervisePairing } from './pairing.ts'
@@ -51,6 +51,7 @@ export function beginLeadership(
     unfenceMs: transition.now,
     pairing: initialPairing(move.alone, transition.now),
     provisioning: { askedMs: never, stage: null },
+    handover: { startedMs: Infinity, nextMs: never, isAnnounced: false },
   }
   transition.state = { ...transition.state, leadership }
   announce(
@@ -75,11 +76,24 @@ export function endLeadership(transition: Transition, why: string): void {
   transition.state = {
     ...transition.state,
     leadership: null,
-    releases: [...transition.state.releases, { epoch, atMs }],
+    releases: [...transition.state.releases, { epoch, atMs, leadership }],
   }
   announce(transition, 'deposed', `This controller no longer leads epoch ${epoch}: ${why}`, epoch)
-  replyToOperator(transition, leadership.goal, leadership.steered, why)
+  replyToOperator(transition, leadership.goal, leadership.steered ? 'completed' : 'failed', why)
   transition.effects.push({ kind: 'heartbeat' })
+}
+
+/**
+ * Leads an epoch again whose record an aborted switchover has restored. If the leader key may be gone or a pairing reply
+ * was missed, the epoch stays without a leader, and failure detection replaces it.
+ */
+function resumeLeadership(transition: Transition): void {
+  const { state } = transition
+  const ended = state.releases.find(({ epoch }) => abandonedAfter(state, epoch) !== undefined)
+  if (ended === undefined || ended.leadership.pairing?.isBusy === true) return
+  const releases = state.releases.filter((each) => each !== ended)
+  transition.state = { ...state, leadership: ended.leadership, releases }
+  announce(transition, 'resumed', `This controller leads epoch ${ended.epoch} again`, ended.epoch)
 }
 
 function activate(transition: Transition): void {
@@ -120,6 +134,7 @@ export function onActivateReply(transition: Transition, epoch: number, outcome: 
 
 /** Checks that this controller still leads the current epoch. Call after storing a new read of the record. */
 export function verifyLeadership(transition: Transition): void {
+  resumeLeadership(transition)
   const { leadership, record: view } = transition.state
   if (leadership === null || view === null) return
   const { claim } = leadership.promotion.fence
@@ -181,6 +196,8 @@ export function runLeaderTasks(transition: Transition): void {
 }
 
 function release(transition: Transition): void {
+  // The claim may still be abandoned, and only with commit: async does a failover wait for the key.
+  if (transition.state.settings.commit === 'quorum' && transition.state.record?.record?.state === 'claimed') return
   const due = transition.state.releases.filter((each) => each.atMs <= transition.now)
   if (due.length === 0) return
   for (const each of due) transition.effects.push({ kind: 'release-holder', epoch: each.epoch })
@@ -263,7 +280,7 @@ export function onSteered(transition: Transition, epoch: number, region: Region)
   replyToOperator(
     transition,
     goal,
-    !elsewhere,
+    elsewhere ? 'failed' : 'completed',
     elsewhere ? `${region} had the greatest position and was promoted instead of ${requestedRegion}` : reason,
   )
 }
@@ -301,6 +318,7 @@ function followLate(transition: Transition): void {
       disk,
       primary: promotion.region,
       history: promotion.history,
+      abandoned: abandonedAfter(transition.state, epoch),
     })
   }
   if (next !== leadership) transition.state = { ...transition.state, leadership: next }

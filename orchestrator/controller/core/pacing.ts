@@ -1,4 +1,5 @@
 // Schedules a controller's periodic work. In steady state there is a single timer, which fires every heartbeat interval.
+import { lastClaimedEpoch } from '#protocol/reference/epoch.ts'
 import { isPair } from '#protocol/reference/topology.ts'
 import { mayAct } from './candidate.ts'
 import { detectFailure } from './health.ts'
@@ -9,7 +10,7 @@ export type Task = 'heartbeat' | 'probe' | 'lease' | 'leader' | 'read'
 
 /** Requires a recent lease renewal, so that etcd problems are detected between the infrequent reads. */
 function isSteady({ record, maxObservedEpoch, suspicion, move, etcdReachable, lease }: State, now: number): boolean {
-  const isSettled = record?.record?.state === 'active' && record.record.epoch >= maxObservedEpoch
+  const isSettled = record?.record?.state === 'active' && lastClaimedEpoch(record.record) >= maxObservedEpoch
   const hasLease = lease !== null && now - lease.sentMs <= steadyIntervals.leaseMs + timings.reachableMs
   return isSettled && suspicion === null && move === null && etcdReachable && hasLease
 }

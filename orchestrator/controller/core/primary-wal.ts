@@ -2,7 +2,7 @@
 // a broken link does not cause data loss to be underestimated.
 import type { ControllerHeartbeat } from '#protocol/reference/heartbeat.ts'
 import type { Region } from '#protocol/sites.ts'
-import { comparePositions } from '../../agent/core/history.ts'
+import { comparePositions } from '#protocol/reference/epoch.ts'
 import type { ReceivedWal, State } from './state.ts'
 
 /** Retention period and sampling interval of positions. */

@@ -15,7 +15,7 @@ function refuse(run: FailoverFixture, region: Region, promised: number | null = 
 }
 
 suite('restoring a region', () => {
-  test('only cold standby restores', () => {
+  test('only cold standby restores automatically', () => {
     const run = new FailoverFixture({ ...cold, pattern: 'pilot-light' })
     run.tick(pace, c)
     assert.deepEqual(run.commandedRegions('provision'), [])
@@ -77,6 +77,15 @@ suite('restoring a region', () => {
     assert.deepEqual(run.commandedRegions('provision'), [b])
   })
 
+  test('a region whose node does not start is given up', () => {
+    const run = new FailoverFixture(cold)
+    run.tick(pace, c)
+    run.take({ kind: 'provision-reply', epoch: 4, region: b, outcome: { stage: 'done' } })
+    run.tick(timings.restoreSilentMs + 1, c)
+    run.tick(pace, c)
+    assert.deepEqual(run.commandedRegions('provision'), [c])
+  })
+
   test('a command without a response is repeated; a higher promise ends the attempt', () => {
     const run = new FailoverFixture(cold)
     run.tick(pace, c)
@@ -103,7 +112,15 @@ suite('restoring a region', () => {
 })
 
 void test('a switchover that loses all nodes with data becomes a failover and restores', () => {
-  const run = new FailoverFixture(cold, { kind: 'switchover', from: a, to: a, why: 'orphan', request: null })
+  const run = new FailoverFixture(cold, {
+    kind: 'switchover',
+    from: a,
+    to: a,
+    why: 'orphan',
+    request: null,
+    standbys: [],
+    rollback: null,
+  })
   run.receiveAgentHeartbeat(a)
   run.tick(pace, c)
   assert.equal(run.state.move?.goal.kind, 'switchover')
@@ -139,5 +156,51 @@ suite('an old primary that was restored', () => {
     const run = new FailoverFixture(cold)
     promiseRestored(run)
     assert.match(run.eventReasons('refused'), /of unknown length/)
+  })
+})
+
+suite('an operator restores lost disks', () => {
+  const command = {
+    kind: 'failover',
+    request: 'x',
+    to: null,
+    acceptDataLoss: true,
+    restore: { kind: 'latest' },
+  } as const
+
+  function requested(...nodes: readonly Region[]): FailoverFixture {
+    const run = new FailoverFixture({ region: b })
+    run.now += timings.restoreSilentMs
+    for (const region of nodes) {
+      run.receiveAgentHeartbeat(region, { empty: true })
+      run.promise(region, '0/9000', { empty: true, restoredIn: 3 })
+    }
+    run.read()
+    run.take(command)
+    run.tick(1)
+    return run
+  }
+
+  test('only a node restored in this epoch is promoted, even if an earlier restore went further', () => {
+    const run = requested(a, b, c)
+    assert.deepEqual(run.commandedRegions('restore'), [a])
+    run.promise(a, '0/2000', { empty: true, restoredIn: 4 })
+    assert.deepEqual(run.commandedRegions('promote'), [a])
+  })
+
+  test('an unreachable node fails the command', () => {
+    assert.match(requested(a, b).eventReasons('refused'), /c may have newer data/)
+  })
+
+  test('the command fails if no node can be restored, and is repeated in a new epoch', () => {
+    const run = requested(a, b, c)
+    for (const region of [a, b, c]) {
+      run.tick(pace)
+      refuse(run, region)
+    }
+    assert.match(run.eventReasons('refused'), /no backup/)
+    run.receiveAgentHeartbeat(a, { empty: true })
+    run.take(command)
+    assert.ok(run.did('claim'))
   })
 })

@@ -1,8 +1,10 @@
 // Cold standby: if no node with data is reachable, starts a region and restores its node from backups. The node then
 // promises as usual, and the data-loss check applies to its position (docs/decisions/015).
-import type { RestoreReply } from '#protocol/reference/backups.ts'
+// Other patterns restore a node only on an operator's command (accepted-loss.ts).
+import type { RestoreReply } from '#protocol/reference/agent.ts'
 import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
+import { isLossAccepted, refusePromotion, restoreTarget } from './accepted-loss.ts'
 import { yieldToHigherEpoch } from './attempt.ts'
 import { diskForCommand, hasIntactData } from './disks.ts'
 import { convertToFailover } from './fencing.ts'
@@ -40,9 +42,10 @@ function regionToRestore({ state, now }: Transition, { goal, restoring }: Fencin
 export function restoreRegion(transition: Transition): void {
   const { state, now } = transition
   const { move, settings } = state
-  if (move?.phase !== 'fencing' || move.goal.kind === 'first-start' || !isCold(settings.pattern)) return
+  if (move?.phase !== 'fencing' || move.goal.kind === 'first-start' || now < move.restoring.nextMs) return
+  if (!isCold(settings.pattern)) return restoreLostDisk(transition, move)
   const hasData = (region: Region): boolean => isReachable(state, region, now) && hasIntactData(state, region)
-  if (now < move.restoring.nextMs || move.promises.length > 0 || settings.regions.some(hasData)) return
+  if (move.promises.length > 0 || settings.regions.some(hasData)) return
   const { claim, goal, restoring } = move
   if (goal.kind === 'switchover') return convertToFailover(transition, move, goal, 'no node with data is reachable')
   const region = regionToRestore(transition, move)
@@ -50,17 +53,52 @@ export function restoreRegion(transition: Transition): void {
     return updateRestore(transition, move, { region, failed: [], nextMs: now + timings.restoreRetryMs })
   if (region !== restoring.region) {
     const whyNot = (each: Region): string => (restoring.failed.includes(each) ? 'has failed' : 'is unreachable')
-    const reason = `No node with data is reachable: restoring ${region} from its backups${describePolicyChoice(state, goal, region, whyNot)}`
+    const reason = `No node with data is reachable: restoring ${region} from backups${describePolicyChoice(state, goal, region, whyNot)}`
     announce(transition, 'restore', reason, claim.epoch, { region })
   }
+  const isStarted = region === restoring.region && restoring.stage === 'done'
+  const { startedMs = now } = isStarted ? restoring : {}
+  if (Math.min(now - startedMs, agentSilenceMs(state, region, now)) > timings.restoreSilentMs)
+    return failRestore(transition, move, region, 'its node is not responding')
   updateRestore(transition, move, {
     region,
+    startedMs,
     nextMs: now + timings.restorePaceMs,
     stage: region === restoring.region ? restoring.stage : null,
   })
   transition.effects.push({ kind: 'provision', claim, region })
+  sendRestore(transition, move, region)
+}
+
+function restoreLostDisk(transition: Transition, move: Fencing): void {
+  const { state, now } = transition
+  const { claim, goal, restoring, lost } = move
+  if (goal.kind !== 'failover' || goal.restore === undefined || !goal.acceptDataLoss) return
+  const absent = state.settings.regions.find(
+    (each) =>
+      !move.promised.includes(each) &&
+      Math.min(now - move.sinceMs, agentSilenceMs(state, each, now)) > timings.restoreSilentMs,
+  )
+  if (absent !== undefined) return refusePromotion(transition, move, `${absent} may have newer data but is unreachable`)
+  if (!isLossAccepted(state, move, now)) return
+  const usable = lost.filter(
+    (each) => !restoring.failed.includes(each) && agentSilenceMs(state, each, now) <= timings.restoreSilentMs,
+  )
+  // The old primary's region is already at full size.
+  const region = [restoring.region, goal.to, goal.old, ...usable].find((each) => each !== null && usable.includes(each))
+  if (region == null) return refusePromotion(transition, move, 'no node that could be restored is responding')
+  if (region !== restoring.region)
+    announce(transition, 'restore', `Disks are lost: restoring ${region} from backups`, claim.epoch, { region })
+  updateRestore(transition, move, { region, nextMs: now + timings.restorePaceMs })
+  sendRestore(transition, move, region)
+}
+
+function sendRestore(transition: Transition, move: Fencing, region: Region): void {
+  const { state, now } = transition
+  const { claim } = move
+  const target = isCold(state.settings.pattern) ? undefined : restoreTarget(move)
   const disk = isReachable(state, region, now) ? diskForCommand(state, region, claim.epoch) : null
-  if (disk !== null) transition.effects.push({ kind: 'restore', claim, region, disk })
+  if (disk !== null) transition.effects.push({ kind: 'restore', claim, region, disk, target })
   // The node's disk appeared after the last read of the record.
   else if (isReachable(state, region, now)) transition.effects.push({ kind: 'read-record' })
 }
@@ -76,6 +114,14 @@ export function onRestoreReply(
   if (move?.phase !== 'fencing' || move.claim.epoch !== epoch || move.restoring.region !== region) return
   if ('isDone' in outcome || outcome.promised === null) return
   if (outcome.promised > epoch) return yieldToHigherEpoch(transition, region, outcome.promised)
-  announce(transition, 'restore-failed', `${region} can't be restored: ${outcome.reason}`, epoch, { region })
-  updateRestore(transition, move, { region: null, failed: [...move.restoring.failed, region] })
+  failRestore(transition, move, region, outcome.reason)
+}
+
+function failRestore(transition: Transition, move: Fencing, region: Region, why: string): void {
+  const reason = `${region} can't be restored: ${why}`
+  announce(transition, 'restore-failed', reason, move.claim.epoch, { region })
+  const restoring = { ...move.restoring, region: null, failed: [...move.restoring.failed, region] }
+  if (restoreTarget(move) !== undefined && move.lost.every((each) => restoring.failed.includes(each)))
+    refusePromotion(transition, { ...move, restoring }, reason)
+  else updateRestore(transition, move, restoring)
 }

@@ -1,4 +1,6 @@
 // Derives a controller's heartbeat and local health from its state.
+import type { ControllerStatus } from '#protocol/reference/controller.ts'
+import { lastPrimary } from './attempt.ts'
 import type { ReceivedControllerHeartbeat } from './inputs.ts'
 import { walReportOf } from './primary-wal.ts'
 import { timings } from './settings.ts'
@@ -24,4 +26,12 @@ export function heartbeatOf(state: State, now: number): ReceivedControllerHeartb
 export function isPostgresHealthy(state: State, now: number): boolean {
   const agent = state.agents[state.settings.region]
   return agent !== undefined && now - agent.receivedMs <= timings.reachableMs && agent.status.responsive
+}
+
+export function pendingMove({ move, preflight, record }: State, ageMs: number): ControllerStatus['move'] {
+  const from = lastPrimary(record?.record ?? null)
+  if (move === null) return preflight && { kind: 'switchover', from, to: preflight.to, phase: 'checking', ageMs }
+  const { goal, phase } = move
+  const requested = goal.kind === 'first-start' ? null : goal.to
+  return { kind: goal.kind, from, to: phase === 'promoting' ? move.region : requested, phase, ageMs }
 }

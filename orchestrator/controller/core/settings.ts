@@ -63,6 +63,12 @@ export const timings = Object.freeze({
   settleMs: 150,
   prepareMs: 2000,
   drainMs: 2000,
+  /** A switchover is aborted if the drain and the catch-up take longer. Gates delay a write for at most 2 s. */
+  abortAfterMs: 1200,
+  /** After a drain that took longer, the target is probed again. */
+  targetProbeValidMs: 200,
+  /** How long an aborted switchover tries to restore the epoch record before it leaves the repair to a failover. */
+  abortingMs: 3000,
   /** Timeout of a promotion. The longer one applies while the node is alive, since it may be waiting for a rewind. */
   promotingMs: 3000,
   promotingLongMs: 120_000,
@@ -85,6 +91,9 @@ export const timings = Object.freeze({
   clockDrift: 0.001,
   /** Maximum replication lag at which a switchover may start. */
   switchoverLagBytes: 1_048_576,
+  switchoverLagMs: 500,
+  /** Room for the WAL of a promotion and of the seconds after it. */
+  switchoverFreeBytes: 8 * 2 ** 20,
   drainHoldMs: 5000,
   /**
    * Two-node cluster: the primary commits alone after the standby has lagged for `behindMs`, until it has kept up for
@@ -99,6 +108,18 @@ export const timings = Object.freeze({
   restorePaceMs: 200,
   /** Retry delay after the restore has failed in every region. */
   restoreRetryMs: 5000,
+  /** A restore moves on to the next region if the node stays unreachable for this long after it was started. */
+  restoreSilentMs: 15_000,
+  /** The leader gives up on an app that is not alive this long after its region has started, or after it failed. */
+  appStartMs: 25_000,
+  appDownMs: 5000,
+  /** Until an app works, one more region is started at this interval. */
+  nextCandidateMs: 8000,
+  appStableMs: 2000,
+  /** An app that starts twice within this time must then stay alive for as long, instead of `appStableMs`. */
+  crashLoopMs: 20_000,
+  /** Time for the target of a handover to receive the last WAL of the stopped primary. */
+  handoverSettleMs: 600,
 })
 
 export const callTimeouts = Object.freeze({
@@ -116,6 +137,8 @@ export const callTimeouts = Object.freeze({
   /** Added to the node's own timeout. */
   reachGraceMs: 500,
   undrainMs: 1000,
+  /** Longer than the gate's own limits, so that its reason arrives. */
+  checkMs: 2500,
   /** At least the permit's lifetime, so that on a slow link the response still delivers the next permit request. */
   permitMs: permitValidMs,
   fenceMs: 1500,

@@ -3,6 +3,7 @@ import type { AgentStatus } from '#protocol/reference/agent.ts'
 import type { ControllerHeartbeat } from '#protocol/reference/heartbeat.ts'
 import type { EpochRecord, History, Position } from '#protocol/reference/epoch.ts'
 import type { PermitRequest } from '#protocol/reference/permit.ts'
+import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
 import { mapSites } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { mapStores, storeNames } from '#protocol/reference/stores.ts'
@@ -55,6 +56,15 @@ export interface ControllerView {
   readonly votesFromMs: number
 }
 
+export interface AppHealth {
+  readonly isAlive: boolean
+  /** When the app last became alive; -Infinity if never. */
+  readonly startedMs: number
+  /** The end of its last stable run, or its first probe if it has had none. */
+  readonly failedMs: number
+  readonly isCrashLooping: boolean
+}
+
 export interface RecordView {
   /** Null if etcd has no record yet. */
   readonly record: EpochRecord | null
@@ -73,6 +83,10 @@ export type MoveGoal =
       readonly why: string
       readonly suspectedMs: number
       readonly acceptDataLoss: boolean
+      /** With `acceptDataLoss`: restore a lost disk from backups before choosing the new primary. */
+      readonly restore?: RecoveryTarget | undefined
+      /** Only the app of `old` has failed. Its node is stopped first, so that no write is lost. */
+      readonly isHandover?: true
       readonly request: string | null
     }
   | {
@@ -81,7 +95,20 @@ export type MoveGoal =
       readonly to: Region
       readonly why: string
       readonly request: string | null
+      /** The standbys that passed the checks, including the target. */
+      readonly standbys: readonly Region[]
+      /** The record that an abort restores; null if the switchover continues as a failover instead. */
+      readonly rollback: EpochRecord | null
     }
+
+/** A requested switchover with `pending` unanswered checks. It is not a move yet, so failure detection continues. */
+export interface Preflight {
+  readonly request: string
+  readonly from: Region
+  readonly to: Region
+  readonly standbys: readonly Region[]
+  readonly pending: number
+}
 
 /** Time of the next request to each node; null while one is pending or none is needed. */
 export type RequestSchedule = Readonly<Record<Region, number | null>>
@@ -113,6 +140,18 @@ export type Move =
       /** The third node's promise, if it made one before the drain. */
       readonly promises: readonly CountedPromise[]
       readonly lsn: string | null
+      /** The number of replies from the target that are still required: its catch-up and any probes. */
+      readonly pending: number
+    }
+  | {
+      readonly phase: 'aborting'
+      readonly goal: MoveGoal
+      readonly claim: Claim
+      readonly sinceMs: number
+      readonly why: string
+      /** The record to write, and the time of the next attempt. */
+      readonly record: EpochRecord
+      readonly nextMs: number
     }
   | {
       readonly phase: 'fencing'
@@ -202,16 +241,20 @@ export interface Leadership {
    * Time of the last request to scale up the primary's region, and its reported stage (null before the first response).
    */
   readonly provisioning: { readonly askedMs: number; readonly stage: ProvisionStage }
+  /** Paces the search for a working app (handover.ts). `startedMs`: when the primary's region was found running. */
+  readonly handover: { readonly startedMs: number; readonly nextMs: number; readonly isAnnounced: boolean }
 }
 
 export type ProvisionStage = 'taken' | 'done' | 'refused' | null
 
-/** Cold standby: the region being restored, the time of the next request, and the regions whose restore failed. */
+/** The region being restored, the time of the next request, and the regions whose restore failed. */
 export interface RestoreProgress {
   readonly region: Region | null
   readonly stage: ProvisionStage
   readonly nextMs: number
   readonly failed: readonly Region[]
+  /** Since when the node of `region` should have been running. */
+  readonly startedMs?: number
 }
 
 export interface Suspicion {
@@ -235,6 +278,7 @@ export interface State {
   readonly agents: Readonly<Record<Region, AgentView | undefined>>
   readonly controllers: Readonly<Record<Region, ControllerView | undefined>>
   readonly local: ControllerHeartbeat['local']
+  readonly apps: Readonly<Partial<Record<Region, AppHealth>>>
   readonly record: RecordView | null
   readonly etcdReachable: boolean
   readonly etcdLeader: Region | null
@@ -253,11 +297,13 @@ export interface State {
   readonly originalMs: Readonly<Partial<Record<Region, number>>>
   readonly attempts: number
   readonly notBeforeMs: number
+  readonly preflight: Preflight | null
   readonly move: Move | null
   readonly leadership: Leadership | null
   /** The last epoch that this process claimed, or may have claimed, and abandoned before sending a promote command. */
   readonly unused: { readonly epoch: number; readonly replaced: ReplacedRecordState } | null
-  readonly releases: readonly { readonly epoch: number; readonly atMs: number }[]
+  /** Leader keys to delete at `atMs`. Until then, the leadership can resume if a switchover is aborted. */
+  readonly releases: readonly { readonly epoch: number; readonly atMs: number; readonly leadership: Leadership }[]
   /**
    * commit: async: the last WAL position received directly from the primary. `primaryWal` also has older and relayed
    * ones.
@@ -276,6 +322,7 @@ export function initialState(settings: Settings, now: number): State {
     agents: mapSites(settings.regions, () => undefined),
     controllers: mapSites(settings.electorate, () => undefined),
     local: { app: false, ...mapStores(storeNames, () => false) },
+    apps: {},
     record: null,
     etcdReachable: false,
     etcdLeader: null,
@@ -289,6 +336,7 @@ export function initialState(settings: Settings, now: number): State {
     originalMs: {},
     attempts: 0,
     notBeforeMs: Number.NEGATIVE_INFINITY,
+    preflight: null,
     move: null,
     leadership: null,
     unused: null,

@@ -1,11 +1,15 @@
 // The controller's state machine: a pure function from a state and an input to the next state and an ordered list of effects.
 import type { AgentStatus } from '#protocol/reference/agent.ts'
 import { isCold } from '#protocol/reference/patterns/patterns.ts'
+import { lastClaimedEpoch } from '#protocol/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { isPair } from '#protocol/reference/topology.ts'
 import { isPrimaryWithoutLeader, mayAct, mayStartFirst, standbyReadyCount } from './candidate.ts'
 import type { Effect } from './effects.ts'
-import { replyToOperator, beginAttempt, endAttempt, lastPrimary } from './attempt.ts'
+import { answerRequest, replyToOperator, beginAttempt, endAttempt, lastPrimary } from './attempt.ts'
+import { restoreTarget } from './accepted-loss.ts'
+import { recordAppProbe } from './app-health.ts'
+import { superviseApp } from './handover.ts'
 import { onClaimReply } from './claiming.ts'
 import { hasIntactData, lostDisks, markOriginalDisks } from './disks.ts'
 import { requestPromises, tryPromote, forgetPromise, onFenceReply, onPromiseReply } from './fencing.ts'
@@ -22,6 +26,7 @@ import {
 import type { ReceivedControllerHeartbeat, Input } from './inputs.ts'
 import { noteLateness, noteRefutation, timeVote } from './lifeguard.ts'
 import { trackStandbyLag, onAloneReply, onConfirmReply } from './pairing.ts'
+import { onPreflightReply, onSwitchover } from './preflight.ts'
 import { recordDirectWal, recordRelayedWal } from './primary-wal.ts'
 import { onProvisionReply } from './provisioning.ts'
 import { onRestoreReply, restoreRegion } from './restoring.ts'
@@ -30,7 +35,7 @@ import {
   onEarlyPromise,
   onCatchUpReply,
   onPrepareReply,
-  onSwitchover,
+  onTargetReply,
   superviseSwitchover,
 } from './switchover.ts'
 import { majorityOf, timings } from './settings.ts'
@@ -61,7 +66,7 @@ function handleInput(transition: Transition, input: Input): void {
       return adjustGrace(transition, input.heartbeat)
     case 'local':
       transition.state = { ...transition.state, local: input.probes }
-      return
+      return recordAppProbe(transition, transition.state.settings.region, input.probes.app)
     case 'record':
       return onRecord(transition, input)
     case 'record-unreadable':
@@ -109,7 +114,10 @@ function handleInput(transition: Transition, input: Input): void {
     case 'confirm-reply':
       return onConfirmReply(transition, input.epoch, input.turn, input.way)
     case 'switchover':
-      return onSwitchover(transition, input.request, input.to)
+      return onSwitchover(transition, input)
+    case 'check-reply':
+      onTargetReply(transition, input.request, input.problem)
+      return onPreflightReply(transition, input)
     case 'failover':
       return onFailover(transition, input)
   }
@@ -123,6 +131,7 @@ function tick(transition: Transition): void {
   superviseSwitchover(transition)
   superviseMove(transition)
   runLeaderTasks(transition)
+  superviseApp(transition)
 }
 
 function adjustGrace(
@@ -199,7 +208,11 @@ function onControllerHeartbeat(transition: Transition, heartbeat: ReceivedContro
         })
       : state
   transition.state = { ...state, controllers, directWal, primaryWal }
+  recordAppProbe(transition, heartbeat.region, heartbeat.local.app)
   noteEpoch(transition, heartbeat.epoch)
+  // The owner of a claim reports the previous epoch again after it has aborted a switchover.
+  const record = state.record?.record
+  if (record?.incarnation === heartbeat.incarnation && heartbeat.epoch < record.epoch) requestRecordRead(transition)
 }
 
 /** Records a higher epoch. `decide` then reads etcd, which is authoritative, before acting. */
@@ -214,11 +227,15 @@ function noteEpoch(transition: Transition, epoch: number): void {
 
 function onRecord(transition: Transition, input: Extract<Input, { kind: 'record' }>): void {
   const before = transition.state.record
-  const beforeEpoch = before?.record?.epoch ?? 0
-  const epoch = input.record?.epoch ?? 0
+  const beforeEpoch = lastClaimedEpoch(before?.record)
+  const epoch = lastClaimedEpoch(input.record)
   if (!transition.state.etcdReachable) transition.state = { ...transition.state, etcdReachable: true }
   if (before !== null && (input.askedMs < before.askedMs || epoch < beforeEpoch)) return
-  const activated = input.record?.state === 'active' && (epoch > beforeEpoch || before?.record?.state !== 'active')
+  const isRestored = input.record?.abandoned !== undefined
+  // An overtaken read can still show the claim that has been abandoned.
+  if (before?.record?.abandoned === epoch && !isRestored) return
+  const isNew = isRestored ? before === null : epoch > beforeEpoch || before?.record?.state !== 'active'
+  const activated = input.record?.state === 'active' && isNew
   transition.state = {
     ...transition.state,
     record: { record: input.record, revision: input.revision, askedMs: input.askedMs, holders: input.holders },
@@ -230,6 +247,7 @@ function onRecord(transition: Transition, input: Extract<Input, { kind: 'record'
   const { move } = transition.state
   if (move !== null && move.phase !== 'claiming' && epoch > claimOf(move).epoch)
     endAttempt(transition, `${input.record?.owner} took epoch ${epoch}`)
+  superviseSwitchover(transition)
   tryPromote(transition)
 }
 
@@ -254,17 +272,17 @@ function releaseStaleLeaderKeys(transition: Transition): void {
 function onFailover(transition: Transition, input: Extract<Input, { kind: 'failover' }>): void {
   const { state, now } = transition
   const record = state.record?.record ?? null
-  const refuse = (reason: string): void => {
-    const reply = { done: false, epoch: record?.epoch ?? 0, primary: record?.primary ?? null, reason }
-    transition.effects.push({ kind: 'answer', request: input.request, reply })
-  }
+  const refuse = (reason: string): void => answerRequest(transition, input.request, 'refused', reason)
   const hasLostDisks = lostDisks(state, now).length > 0
   if (input.acceptDataLoss && state.settings.commit === 'quorum' && !hasLostDisks)
     return refuse(
       'there is nothing to accept: commit: quorum loses no acked write unless a disk is lost; restore the unreachable regions',
     )
-  if (state.move?.phase === 'fencing' && input.acceptDataLoss) return acceptLoss(transition, state.move, input.request)
-  if (state.move !== null) return refuse(`a ${state.move.goal.kind} is in progress; retry when it has finished`)
+  if (state.move?.phase === 'fencing' && input.acceptDataLoss) {
+    if (restoreTarget(state.move) === undefined) return acceptLoss(transition, state.move, input)
+    // A node is restored at most once per epoch.
+    endAttempt(transition, 'the operator repeated the command')
+  } else if (state.move !== null) return refuse(`a ${state.move.goal.kind} is in progress; retry when it has finished`)
   if (!state.etcdReachable) return refuse('etcd cannot be read, so no epoch can be taken')
   if (input.to !== null && input.to === record?.primary) return refuse(`${input.to} is already the primary`)
   const blocker = input.acceptDataLoss ? null : checkMajority(state, now)
@@ -277,16 +295,21 @@ function onFailover(transition: Transition, input: Extract<Input, { kind: 'failo
     why: 'requested by the operator',
     suspectedMs: lossWindowEndMs(state, old, now),
     acceptDataLoss: input.acceptDataLoss,
+    restore: input.restore,
     request: input.request,
   })
 }
 
 /** Converts the current move, whatever its goal, into a failover that accepts data loss. */
-function acceptLoss(transition: Transition, move: Extract<Move, { phase: 'fencing' }>, request: string): void {
+function acceptLoss(
+  transition: Transition,
+  move: Extract<Move, { phase: 'fencing' }>,
+  { request, restore }: Extract<Input, { kind: 'failover' }>,
+): void {
   const { goal } = move
   const old = goal.kind === 'failover' ? goal.old : lastPrimary(transition.state.record?.record ?? null)
   const before = goal.kind === 'failover' ? goal : { to: null, why: 'requested by the operator' }
-  if (goal.kind !== 'failover') replyToOperator(transition, goal, false, 'the operator requested a failover instead')
+  if (goal.kind !== 'failover') replyToOperator(transition, goal, 'failed', 'the operator requested a failover instead')
   const accepted = {
     kind: 'failover',
     old,
@@ -294,6 +317,7 @@ function acceptLoss(transition: Transition, move: Extract<Move, { phase: 'fencin
     why: before.why,
     suspectedMs: goal.kind === 'failover' ? goal.suspectedMs : lossWindowEndMs(transition.state, old, transition.now),
     acceptDataLoss: true,
+    restore,
     request,
   } as const
   transition.state = { ...transition.state, move: { ...move, goal: accepted, floor: null, refused: false } }
@@ -330,7 +354,7 @@ function decide(transition: Transition): void {
   updateSuspicion(transition)
   if (transition.state.record?.record == null) updateReadiness(transition)
   const { state, now } = transition
-  const lowRecord = (state.record?.record?.epoch ?? 0) < state.maxObservedEpoch
+  const lowRecord = lastClaimedEpoch(state.record?.record) < state.maxObservedEpoch
   const covered = state.record !== null && state.record.askedMs >= state.maxObservedEpochMs
   const lacksRead = markOriginalDisks(transition)
   if ((lowRecord && !covered) || lacksRead) return requestRecordRead(transition)
@@ -362,7 +386,7 @@ function act(transition: Transition, suspicion: NonNullable<State['suspicion']>)
     view.status.responsive
   const keepsRole = suspicion.rule === 'orphan' || isPrimaryWithoutLeader(state, suspicion)
   if (keepsRole && primary !== null && isHealthy) {
-    const goal = { from: primary, to: primary, why: suspicion.why, request: null } as const
+    const goal = { from: primary, to: primary, why: suspicion.why, request: null, standbys: [], rollback: null }
     announce(
       transition,
       'switchover',

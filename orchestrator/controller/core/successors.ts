@@ -1,5 +1,6 @@
 // Ranks failover targets by the topology's `failover-region` policy. It only breaks ties between nodes with the most WAL.
 import type { Region } from '#protocol/sites.ts'
+import { isAppDead } from './app-health.ts'
 import { regionsByPriority } from './candidate.ts'
 import { hasIntactData } from './disks.ts'
 import { agentSilenceMs } from './health.ts'
@@ -15,8 +16,17 @@ function policyApplies({ settings }: State, goal: MoveGoal): goal is Extract<Mov
   return goal.kind === 'failover' && goal.to === null && settings.successors.by !== 'most-wal'
 }
 
-/** All replicas by preference. Without a policy the local region comes first, because promoting it avoids the WAN. */
+/** All replicas by preference. In a failover, regions with a dead app come last. */
 export function successors(state: State, goal: MoveGoal): readonly Region[] {
+  const penalty = (region: Region): number =>
+    Number(
+      goal.kind === 'failover' && (isAppDead(state, region) || (region === goal.old && policyApplies(state, goal))),
+    )
+  return rankByPolicy(state, goal).toSorted((left, right) => penalty(left) - penalty(right))
+}
+
+/** Without a policy the local region comes first, because promoting it avoids the WAN. */
+function rankByPolicy(state: State, goal: MoveGoal): readonly Region[] {
   const { regions, region: own, successors: policy } = state.settings
   if (!policyApplies(state, goal))
     return [...new Set([own, ...regionsByPriority(state.settings)])].filter((each) => regions.includes(each))

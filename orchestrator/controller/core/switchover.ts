@@ -1,61 +1,21 @@
 // Planned switchover: prepare a third node, drain the old primary, wait for the target to catch up, then fence as usual.
+// Until fencing begins, a failure aborts the move and restores the previous epoch (docs/decisions/024).
 import type { FollowReply, PromiseReply } from '#protocol/reference/agent.ts'
-import { type History, lsnToBigInt } from '#protocol/reference/epoch.ts'
+import type { History } from '#protocol/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type Attachment, type Claim, toCountedPromise, type CountedPromise } from './evidence.ts'
-import { beginAttempt, yieldToHigherEpoch } from './attempt.ts'
-import { diskForCommand, hasIntactData } from './disks.ts'
+import { endAttempt, replyToOperator, yieldToHigherEpoch } from './attempt.ts'
+import { diskForCommand } from './disks.ts'
 import { announcePromise, beginFencing } from './fencing.ts'
-import { agentSilenceMs, lossWindowEndMs } from './health.ts'
+import { lossWindowEndMs } from './health.ts'
 import type { Failure } from './inputs.ts'
+import { standbyProblem } from './preflight.ts'
 import { majorityOf, timings } from './settings.ts'
 import { type AgentView, announce, type MoveGoal, type Move, type State, type Transition } from './state.ts'
 
 type SwitchoverGoal = Extract<MoveGoal, { kind: 'switchover' }>
 type Preparing = Extract<Move, { phase: 'preparing' }>
-
-/** Why a switchover to `to` can't start now; null if it can. */
-export function checkSwitchover(state: State, to: Region, now: number): string | null {
-  const record = state.record?.record ?? null
-  if (state.move !== null) return `a ${state.move.goal.kind} is in progress; retry when it has finished`
-  if (!state.etcdReachable || record === null) return 'etcd cannot be read, so no epoch can be taken'
-  if (record.state !== 'active' || record.primary === null)
-    return `epoch ${record.epoch} is not active yet; a move is in progress`
-  if (record.primary === to) return `${to} is already the primary`
-  const target = state.agents[to]
-  if (target === undefined || agentSilenceMs(state, to, now) > timings.reachableMs)
-    return `the agent of ${to} is not reachable`
-  const { status } = target
-  if (status.state !== 'standby' || !hasIntactData(state, to))
-    return `the node of ${to} is ${status.consistent ? status.state : 'incomplete'}, but the target must be a consistent standby`
-  if (!status.streaming || status.following !== record.primary)
-    return `${to} does not stream from ${record.primary} yet`
-  if (record.alone !== null && record.alone !== to) return `${to} does not confirm the commits of ${record.alone} yet`
-  const source = state.agents[record.primary]
-  if (source === undefined || source.status.position === null || status.position === null)
-    return 'the WAL position of the primary or the target is still unknown'
-  const lag = lsnToBigInt(source.status.position.lsn) - lsnToBigInt(status.position.lsn)
-  if (lag > BigInt(timings.switchoverLagBytes))
-    return `${to} lags ${lag} bytes behind, at most ${timings.switchoverLagBytes} are allowed`
-  return null
-}
-
-export function onSwitchover(transition: Transition, request: string, to: Region): void {
-  const reason = checkSwitchover(transition.state, to, transition.now)
-  const record = transition.state.record?.record ?? null
-  if (reason !== null || record === null || record.primary === null) {
-    const reply = {
-      done: false,
-      epoch: record?.epoch ?? 0,
-      primary: record?.primary ?? null,
-      reason: reason ?? 'no primary',
-    }
-    transition.effects.push({ kind: 'answer', request, reply })
-    return
-  }
-  announce(transition, 'switchover', `Switchover requested from ${record.primary} to ${to}`, record.epoch, { to })
-  beginAttempt(transition, { kind: 'switchover', from: record.primary, to, why: 'requested by the operator', request })
-}
+type Draining = Extract<Move, { phase: 'draining' }>
 
 /**
  * Detaches a third node from the old primary before the drain, if enough others remain to confirm its last commits.
@@ -64,10 +24,9 @@ export function onSwitchover(transition: Transition, request: string, to: Region
 export function beginPreparing(transition: Transition, goal: SwitchoverGoal, claim: Claim): void {
   const target = transition.state.agents[goal.to]
   const { regions, commit } = transition.state.settings
-  const followers = regions.filter((each) => each !== goal.from && ready(transition, each))
+  const followers = goal.standbys
   const confirming = commit === 'quorum' ? majorityOf(regions.length) - 1 : 0
-  const third =
-    goal.from === goal.to || followers.length <= confirming ? undefined : followers.find((each) => each !== goal.to)
+  const third = followers.length <= confirming ? undefined : followers.find((each) => each !== goal.to)
   const disk = third === undefined ? null : diskForCommand(transition.state, third, claim.epoch)
   if (third === undefined || target === undefined || disk === null)
     return drain(transition, { goal, claim, attached: [], promises: [] })
@@ -86,12 +45,6 @@ function fullHistory(transition: Transition, { status }: AgentView): History {
     recorded.some((each) => each.epoch === entry?.epoch && each.startLsn === entry.startLsn)
   const last = status.history.at(-1)
   return last?.epoch === recorded.at(-1)?.epoch && status.history.every(isRecorded) ? recorded : status.history
-}
-
-function ready(transition: Transition, region: Region): boolean {
-  const view = transition.state.agents[region]
-  if (view === undefined || transition.now - view.receivedMs > timings.reachableMs) return false
-  return view.status.state === 'standby' && hasIntactData(transition.state, region) && view.status.streaming
 }
 
 export function onPrepareReply(
@@ -133,10 +86,15 @@ export function onEarlyPromise(
   drain(transition, { goal: move.goal, claim: move.claim, attached: [], promises: promised === null ? [] : [promised] })
 }
 
-/** Advances when the third node is attached or a phase times out. Call on every tick and agent heartbeat. */
+/** Advances when the third node is attached or a phase times out. Call on every tick, agent heartbeat and read. */
 export function superviseSwitchover(transition: Transition): void {
-  const { move } = transition.state
-  if (move === null) return
+  const { state, now } = transition
+  const { move } = state
+  if (move?.phase === 'aborting') return superviseAbort(transition, move)
+  if (move?.phase !== 'preparing' && move?.phase !== 'draining') return
+  const isForced = move.goal.rollback === null
+  const problem = move.goal.standbys.flatMap((each) => standbyProblem(state, each, now) ?? [])[0]
+  if (problem !== undefined && !isForced) return abortOrForce(transition, move, problem)
   if (move.phase === 'preparing') {
     const { goal, claim } = move
     if (isAttached(transition.state, move))
@@ -144,8 +102,10 @@ export function superviseSwitchover(transition: Transition): void {
     else if (transition.now - move.sinceMs > timings.prepareMs)
       drain(transition, { goal, claim, attached: [], promises: [] })
   }
-  if (move.phase === 'draining' && transition.now - move.sinceMs > 2 * timings.drainMs)
-    continueAsFailover(transition, 'the drain took too long')
+  const limitMs = isForced ? 2 * timings.drainMs : timings.abortAfterMs
+  if (move.phase !== 'draining' || now - move.sinceMs <= limitMs) return
+  const late = move.lsn === null ? `${move.goal.from} was not drained` : `${move.goal.to} did not catch up and respond`
+  abortOrForce(transition, move, `${late} within ${limitMs} ms`)
 }
 
 function isAttached(state: State, move: Preparing): boolean {
@@ -167,11 +127,20 @@ function drain(
   const { goal, claim, attached } = prepared
   transition.state = {
     ...transition.state,
-    move: { phase: 'draining', ...prepared, sinceMs: transition.now, lsn: null },
+    move: { phase: 'draining', ...prepared, sinceMs: transition.now, lsn: null, pending: 1 },
   }
   const note = attached.map((each) => `; ${each.region} is attached to ${each.to} already`).join('')
   announce(transition, 'drain', `New writes are paused in ${goal.from}${note}`, claim.epoch, { region: goal.from })
   transition.effects.push({ kind: 'drain', claim, region: goal.from, forwardTo: goal.to })
+  probeTarget(transition)
+}
+
+/** The app may have failed since the preflight. This local call overlaps the drain, so it does not lengthen the gap. */
+function probeTarget(transition: Transition): void {
+  const { move } = transition.state
+  if (move?.phase !== 'draining' || move.goal.rollback === null) return
+  transition.state = { ...transition.state, move: { ...move, pending: move.pending + 1 } }
+  transition.effects.push({ kind: 'check', request: move.goal.request, check: { of: 'target', region: move.goal.to } })
 }
 
 export function onDrainReply(
@@ -182,7 +151,7 @@ export function onDrainReply(
   const { move } = transition.state
   if (move?.phase !== 'draining' || move.claim.epoch !== epoch) return
   if ('reason' in outcome)
-    return continueAsFailover(transition, `the app of ${move.goal.from} was not drained: ${outcome.reason}`)
+    return abortOrForce(transition, move, `the app of ${move.goal.from} was not drained: ${outcome.reason}`)
   announce(transition, 'drained', `Every write in flight at ${move.goal.from} is at or below ${outcome.lsn}`, epoch, {
     lsn: outcome.lsn,
   })
@@ -195,26 +164,54 @@ export function onDrainReply(
       floor: outcome.lsn,
     })
   transition.state = { ...transition.state, move: { ...move, lsn: outcome.lsn } }
+  if (transition.now - move.sinceMs > timings.targetProbeValidMs) probeTarget(transition)
   transition.effects.push({ kind: 'await-position', claim: move.claim, region: move.goal.to, lsn: outcome.lsn })
 }
 
 export function onCatchUpReply(transition: Transition, epoch: number, region: Region, reached: boolean): void {
   const { move } = transition.state
-  if (move?.phase !== 'draining' || move.claim.epoch !== epoch || move.goal.to !== region || move.lsn === null) return
-  if (!reached) return continueAsFailover(transition, `${region} did not reach ${move.lsn}`)
-  beginFencing(transition, {
-    goal: move.goal,
-    claim: move.claim,
-    attached: move.attached,
-    promises: move.promises,
-    floor: move.lsn,
-  })
+  if (move?.phase === 'draining' && move.claim.epoch === epoch)
+    onTargetReply(transition, move.goal.request, reached ? null : `${region} did not reach ${move.lsn}`)
 }
 
-/** The epoch is already claimed, so a failed switchover cannot be cancelled and continues as a failover. */
-function continueAsFailover(transition: Transition, why: string): void {
+/** Handles the target's reply to a probe or the catch-up. The last one is the point of no return. */
+export function onTargetReply(transition: Transition, request: string | null, problem: string | null): void {
   const { move } = transition.state
-  if (move?.phase !== 'draining') return
+  if (move?.phase !== 'draining' || move.goal.request !== request) return
+  if (problem !== null) abortOrForce(transition, move, problem)
+  else if (move.pending > 1) transition.state = { ...transition.state, move: { ...move, pending: move.pending - 1 } }
+  else beginFencing(transition, { ...move, floor: move.lsn })
+}
+
+/** An abort is safe only in these phases: no promote command was sent, and the old primary has promised nothing. */
+function abortOrForce(transition: Transition, move: Preparing | Draining, why: string): void {
+  const { goal, claim } = move
+  if (goal.rollback === null) return continueAsFailover(transition, move, why)
+  announce(transition, 'switchover-aborted', `${why}; ${goal.from} remains the primary`, claim.epoch)
+  transition.effects.push({ kind: 'undrain', claim, region: goal.from })
+  const { state, now } = transition
+  const record = { ...goal.rollback, abandoned: claim.epoch }
+  transition.state = { ...state, move: { phase: 'aborting', goal, claim, why, record, sinceMs: now, nextMs: now } }
+  superviseSwitchover(transition)
+}
+
+/** Repeats the compare-and-swap until a read shows its result. The previous leader then reattaches the third node. */
+function superviseAbort(transition: Transition, move: Extract<Move, { phase: 'aborting' }>): void {
+  const { state, now } = transition
+  const { goal, claim, record, why } = move
+  if (state.record?.record?.abandoned === claim.epoch) {
+    transition.state = { ...state, move: null }
+    transition.effects.push({ kind: 'heartbeat' })
+    replyToOperator(transition, goal, 'aborted', why)
+  } else if (now - move.sinceMs > timings.abortingMs) {
+    endAttempt(transition, `${why}, and epoch ${record.epoch} could not be restored in etcd`)
+  } else if (now >= move.nextMs) {
+    transition.state = { ...state, move: { ...move, nextMs: now + timings.retryMs } }
+    transition.effects.push({ kind: 'abandon', claim, record })
+  }
+}
+
+function continueAsFailover(transition: Transition, move: Preparing | Draining, why: string): void {
   const { goal, claim } = move
   announce(transition, 'switchover-forced', `${why}; continuing as a failover`, claim.epoch)
   transition.effects.push({ kind: 'undrain', claim, region: goal.from })

@@ -60,6 +60,12 @@ export interface GateCommands<Write> {
    */
   settle(deadlineMs: number): string
   reopen(): void
+  /** Waits for the write transactions that are open now, without blocking others. @throws if one outlasts `withinMs` */
+  awaitWriters(withinMs: number): void
+  /** @throws unless the local app answers a read from its database */
+  probeApp(): void
+  /** @throws unless the gate responds on the route of forwarded writes */
+  probeGate(region: Region): void
 
   /** Sends a write to the local app, which may still complete it after `deadlineMs`. */
   serve(write: Write, deadlineMs: number): AppWriteResult

@@ -53,7 +53,7 @@ test('a drain blocks writes, and cancelling it unblocks Postgres', async () => {
   const { calls, drain, gate, run } = setUp(() => '0/1')
   assert.equal(await drain(), '0/1')
   assert.deepEqual([calls, gate.mayWrite], [['settle'], false])
-  gate.undrain()
+  gate.undrain(1)
   await new Promise(setImmediate)
   assert.deepEqual([calls, gate.mayWrite], [['settle', 'reopen'], true])
   assert.equal((await run(gate.write('a-write', 0))).status, 201)
@@ -74,4 +74,17 @@ test('Postgres is unblocked when the drain times out', async () => {
   await assert.rejects(drain, /the drain timed out/)
   await new Promise(setImmediate)
   assert.deepEqual(calls, ['settle', 'reopen'])
+})
+
+test('a drain that arrives after its cancellation is refused', async () => {
+  const { drain, gate } = setUp(() => '0/1')
+  gate.undrain(1)
+  assert.equal(await drain(), null)
+})
+
+test('the late cancellation of an earlier drain does not end the current one', async () => {
+  const { drain, gate } = setUp(() => '0/1')
+  await drain()
+  gate.undrain(0)
+  assert.equal(gate.mayWrite, false)
 })

@@ -1,6 +1,7 @@
 // The gate's failover logic: tracks the right to write, polls Postgres, drains and routes writes.
 // The gate and the simulator both run these procedures.
 import { type Permit, type PermitRequest, permitValidMs, type WriteRegion } from '#protocol/reference/permit.ts'
+import type { Region } from '#protocol/sites.ts'
 import { createCommandCaller } from '#runtime/procedure.ts'
 import { decideAcknowledgement } from './acknowledge.ts'
 import type { WriteResponse, GateCommands, GatePorts, Steps } from './gate-commands.ts'
@@ -21,7 +22,7 @@ import { type WriteAttempt, WritePath } from './write-path.ts'
 /** Interval between checks of Postgres and of the app. */
 export const checkIntervalMs = 500
 /** Shorter than the controller's drain timeout, so that the controller receives the reason for a failure. */
-const settleTimeoutMs = 1500
+const settleTimeoutMs = 800
 /** How long Postgres is considered up after its last response. */
 const answerValidMs = 2000
 
@@ -37,6 +38,7 @@ export class GateSteps<Write> {
   #pollsFinished = 0
   #isProbing = false
   #wasReady = false
+  #cancelledEpoch = 0
 
   constructor(ports: GatePorts<Write>) {
     this.#ports = ports
@@ -50,6 +52,8 @@ export class GateSteps<Write> {
       writeHere: (write, deadlineMs) => this.#writeHere(write, deadlineMs),
       refuse: (reason) => this.#refuse(reason),
       reopen: () => ports.start(this.#reopen()),
+      start: ports.start,
+      wake: ports.wake,
       decided: ports.decided,
     })
   }
@@ -209,15 +213,45 @@ export class GateSteps<Write> {
 
   // ---- drains
 
+  /** @returns why this gate is not ready for a switchover to `to`, as its target or its source; null if it is */
+  *check(to: Region): Steps<Write, string | null> {
+    const { region } = this.#ports
+    if (to === region) {
+      if (!this.isAnswering) return `the gate of ${to} cannot query its database`
+      return yield* this.#attempt(this.#io('probeApp'), `the app of ${to} does not answer a test read`)
+    }
+    return (
+      (yield* this.#attempt(this.#io('probeGate', to), `the gate of ${region} cannot reach the gate of ${to}`)) ??
+      (yield* this.#attempt(this.#io('awaitWriters', settleTimeoutMs), `${region} cannot be drained`))
+    )
+  }
+
+  *#attempt(probe: Steps<Write, void>, problem: string): Steps<Write, string | null> {
+    try {
+      yield* probe
+      return null
+    } catch (error) {
+      return `${problem}: ${(error as Error).message}`
+    }
+  }
+
+  /** A drain suspends probe commits. That alone must not make steering withdraw the only region that accepts writes. */
+  #extendReadiness(): void {
+    const nowNs = this.#ports.nowNs()
+    if (this.readiness().ready) this.#probe = { ...this.#probe, committedNs: nowNs, freshNs: nowNs }
+  }
+
   /**
    * Blocks new writes and waits until every in-flight write has its commit record in the WAL.
    * @returns an LSN that covers those writes, or null if the request is stale. @throws if they do not finish in time
    */
   *drain(request: DrainRequest): Steps<Write, string | null> {
     const { dataSet, nowMs, note, start, turnAway } = this.#ports
-    const drain = request.dataSet === dataSet ? this.#path.beginDrain(request) : null
+    const drain =
+      request.dataSet === dataSet && request.epoch > this.#cancelledEpoch ? this.#path.beginDrain(request) : null
     if (drain === null) return null
     note('drain', request.epoch, `draining; forwarding writes to ${request.forwardTo}`)
+    this.#extendReadiness()
     start(this.#endInTime(drain))
     turnAway('writes are being handed over')
     this.changed()
@@ -226,7 +260,7 @@ export class GateSteps<Write> {
       note('drained', request.epoch, `all in-flight writes are below LSN ${lsn}`)
       return lsn
     } catch (error) {
-      this.undrain()
+      this.#endDrain(drain)
       throw error
     }
   }
@@ -237,11 +271,20 @@ export class GateSteps<Write> {
 
   *#endInTime(drain: Drain): Steps<Write, void> {
     yield* this.#io('pause', drain.request.holdMs)
-    if (this.#path.has(drain)) this.undrain()
+    this.#endDrain(drain)
   }
 
-  undrain(): void {
-    if (!this.#path.endDrain()) return
+  /** Requests can overtake each other, so this cancels the drains up to `epoch` even if they have not arrived yet. */
+  undrain(epoch: number): void {
+    this.#cancelledEpoch = Math.max(this.#cancelledEpoch, epoch)
+    const { drain } = this.#path
+    if (drain !== null && drain.request.epoch <= epoch) this.#endDrain(drain)
+  }
+
+  #endDrain(drain: Drain): void {
+    if (this.#path.drain !== drain) return
+    this.#path.endDrain()
+    this.#extendReadiness()
     const { note, relay, start } = this.#ports
     note('drain-ended', this.#authority.epoch, 'writes are no longer held')
     start(this.poll())

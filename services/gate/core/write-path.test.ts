@@ -37,6 +37,8 @@ function setUp(answers: WriteAttempt[], isReady = true) {
     },
     refuse: () => answer(503),
     reopen: () => undefined,
+    start: () => undefined,
+    wake: () => undefined,
     decided: () => undefined,
   })
   const commands: Partial<CommandHandlers<GateCommands<string>>> = {
@@ -89,10 +91,10 @@ test('a region that was not ready recently rejects writes without waiting', asyn
 test('a drain is cleared when a later epoch supersedes it', () => {
   const { path, wake, world } = setUp([])
   const drain = path.beginDrain({ dataSet: 'orders', epoch: 2, forwardTo: a, holdMs: 60_000 })
-  assert.ok(drain !== null && path.has(drain))
+  assert.ok(drain !== null && path.drain === drain)
   world.epoch = 2
   wake()
-  assert.ok(!path.has(drain))
+  assert.ok(!(path.drain === drain))
 })
 
 test('a drain to the same region delays a write until Postgres is ready in the next epoch', async () => {

@@ -2,7 +2,7 @@
 // undecided. A local write is retried only if it was definitely not applied.
 import type { Region } from '#protocol/sites.ts'
 import { createCommandCaller } from '#runtime/procedure.ts'
-import type { WriteResponse, GateCommands, Steps } from './gate-commands.ts'
+import type { ForwardResult, WriteResponse, GateCommands, Steps } from './gate-commands.ts'
 import type { Authority } from './authority.ts'
 import {
   acceptDrain,
@@ -47,6 +47,8 @@ export interface WritePathContext<Write> {
   readonly refuse: (reason: string) => WriteResponse
   /** Lets Postgres accept writes again after a drain. */
   readonly reopen: () => void
+  readonly start: (steps: Steps<Write, void>) => void
+  readonly wake: () => void
   readonly decided: (decision: string, kind: string) => void
 }
 
@@ -68,16 +70,13 @@ export class WritePath<Write> {
     return drain
   }
 
-  /** Returns false if no drain was active. */
-  endDrain(): boolean {
-    if (this.#drain === null) return false
+  endDrain(): void {
     this.#drain = null
     this.#facts.reopen()
-    return true
   }
 
-  has(drain: Drain): boolean {
-    return this.#drain === drain
+  get drain(): Drain | null {
+    return this.#drain
   }
 
   /** Starts the forwarding grace period after another region became the write region. */
@@ -149,19 +148,32 @@ export class WritePath<Write> {
     let maybeDone = false
     for (let leftMs = untilMs - nowMs(); leftMs > 0 && isStillTo(); leftMs = untilMs - nowMs()) {
       // The idempotency key makes retries safe.
-      const handed = yield* this.#io(
-        'handOver',
-        to,
-        write,
-        Math.max(1, Math.min(maxForwardedDelayMs, leftMs)),
-        deadlineMs,
-      )
+      const handed = yield* this.#forward(write, to, Math.max(1, Math.min(maxForwardedDelayMs, leftMs)), deadlineMs)
       if (handed.kind === 'answered') return handed.answer
       if (handed.kind === 'lost') maybeDone = true
       yield* this.#io('pause', pauseMs)
     }
+    if (maybeDone && this.route().kind === 'open') {
+      const { answer } = yield* this.#facts.writeHere(write, deadlineMs)
+      // A local failure says nothing about the forwarded copy.
+      if (answer.status < 500) return answer
+    }
     if (maybeDone) return unknown(`the write was forwarded to region ${to}, but the response was lost`)
     return isStillTo() ? refuse(`region ${to} did not become the write region in time`) : null
+  }
+
+  /** Stops waiting when a switchover is aborted, because its target may never respond. */
+  *#forward(write: Write, to: Region, holdMs: number, deadlineMs: number): Steps<Write, ForwardResult> {
+    const { start, wake } = this.#facts
+    const request = this.#io('handOver', to, write, holdMs, deadlineMs)
+    let result: ForwardResult | undefined
+    function* send(): Steps<Write, void> {
+      result = yield* request
+      wake()
+    }
+    start(send())
+    yield* this.#io('until', () => result !== undefined || this.route().kind === 'open', Number.POSITIVE_INFINITY)
+    return result ?? { kind: 'lost' }
   }
 
   *#keep(route: Extract<WriteRoute, { kind: 'hold' }>, keepUntilMs: number): Steps<Write, void> {

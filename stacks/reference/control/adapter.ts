@@ -58,11 +58,13 @@ export function dataSetAdapters(world: ReferenceWorld): readonly [DataSetAdapter
 function adapterFor(view: DataSetView): DataSetAdapter {
   const { world, dataSet, topology } = view
   const port = portsOf(dataSet).control
+  // The object stores serve all data sets on the port of the first.
+  const stores = dataSet.place === 0 ? ['objects'] : []
   return {
     name: dataSet.name,
     topology,
     clientPort: port,
-    eventSources: serviceInstances(topology, ['controller', 'postgres']).map(({ service, site }) => ({
+    eventSources: serviceInstances(topology, ['controller', 'postgres', ...stores]).map(({ service, site }) => ({
       host: `${service}.${site}`,
       port,
       isRequired: service === 'controller',

@@ -1,14 +1,6 @@
-// Lists, takes and verifies a data set's backups, and restores lost rows. See docs/explanation/backups.md.
-import { z } from 'zod'
-import {
-  backupReply,
-  type BackupReply,
-  backupsReply,
-  type BackupsReply,
-  pointInTimeRestoreReply,
-  verifyReply,
-  type VerifyReply,
-} from '#protocol/reference/backups.ts'
+// Lists, takes and verifies a data set's backups. See docs/explanation/backups.md.
+import type { z } from 'zod'
+import { backupReply, type BackupReply, backupsReply, type BackupsReply } from '#protocol/reference/backups.ts'
 import { portsOf } from '#protocol/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
@@ -32,9 +24,9 @@ export function listBackups(view: DataSetView, region: Region): Promise<BackupsR
 }
 
 /** @throws Error if the store does not respond */
-export function verifyBackups(view: DataSetView, region: Region): Promise<VerifyReply> {
+export function verifyBackups(view: DataSetView, region: Region): Promise<BackupsReply> {
   const path = `/verify?dataSet=${view.dataSet.name}`
-  return queryObjectStore(view.world, region, { method: 'POST', path, reply: verifyReply }, copyWithinMs)
+  return queryObjectStore(view.world, region, { method: 'POST', path, reply: backupsReply }, copyWithinMs)
 }
 
 /** @throws EnvironmentError if the data set has no primary */
@@ -46,7 +38,8 @@ export async function primaryOf(view: DataSetView): Promise<Region> {
   )
 }
 
-async function callAgent<Shape extends z.ZodType>(
+/** @throws EnvironmentError whose cause is the error of the call */
+export async function callAgent<Shape extends z.ZodType>(
   view: DataSetView,
   region: Region,
   call: Omit<GatewayCall<Shape>, 'timeoutMs'>,
@@ -68,54 +61,11 @@ export async function takeBackup(view: DataSetView, type: 'full' | 'incr'): Prom
   })
 }
 
-const psql = (port: number): string =>
-  `psql -X -q -A -t -v ON_ERROR_STOP=1 -h /var/run/postgresql -p ${port} -U agent -d firedrill`
-
-/** Runs a shell script in a Postgres container and returns its output. @throws EnvironmentError on failure */
-async function inPostgres(view: DataSetView, site: Region, script: string, ...args: string[]): Promise<string> {
-  const argv = ['bash', '-o', 'pipefail', '-c', script, 'bash', ...args]
-  const { exitCode, stdout, stderr } = await view.world.exec({ site, service: 'postgres' }, argv, copyWithinMs)
-  if (exitCode !== 0) throw new EnvironmentError(`postgres.${site}: ${stderr.trim().split('\n')[0]}`)
-  return stdout.trim()
-}
-
 /** Runs SQL as the superuser in one transaction and returns its output. @throws EnvironmentError on failure */
-export function runSql(view: DataSetView, region: Region, sql: string): Promise<string> {
-  return inPostgres(view, region, `${psql(portsOf(view.dataSet).postgres)} -c "$1"`, sql)
-}
-
-/** SQL that restores missing orders from the table `earlier`. It skips orders that were moved to another data set. */
-export const insertMissingRowsSql = `INSERT INTO orders SELECT (jsonb_populate_record(NULL::orders, "order")).* FROM earlier
-WHERE ("order" ->> 'id')::uuid NOT IN (SELECT id FROM firedrill.moved_orders) ON CONFLICT DO NOTHING`
-
-/**
- * Restores the data as of just before `beforeMs` into a temporary instance, then runs SQL on the primary in one
- * transaction. The restored orders are available to the SQL as JSON in the table `earlier ("order")`.
- * @param beforeMs Unix time in milliseconds
- * @param sqlFor receives the label of the backup that was used
- * @returns the output of the SQL
- * @throws EnvironmentError, without changing anything, if the archive does not cover that time
- */
-export async function restoreRows(
-  view: DataSetView,
-  beforeMs: number,
-  sqlFor: (label: string) => string,
-): Promise<string> {
-  const primary = await primaryOf(view)
-  const beside = await callAgent(view, primary, {
-    method: 'POST',
-    path: '/beside',
-    body: { beforeMs },
-    reply: pointInTimeRestoreReply,
-  })
-  try {
-    const read = `${psql(beside.port)} -c 'COPY (SELECT to_jsonb(orders) FROM orders) TO STDOUT' > "$copy"`
-    const load = `-c 'CREATE TEMPORARY TABLE earlier ("order" jsonb)' -c 'COPY earlier FROM STDIN'`
-    const write = `${psql(portsOf(view.dataSet).postgres)} --single-transaction ${load} -c "$1" < "$copy"`
-    // Use a file, because a broken pipe would commit a partial copy.
-    const script = `copy=$(mktemp); trap 'rm "$copy"' EXIT; ${read} && ${write}`
-    return await inPostgres(view, primary, script, sqlFor(beside.label))
-  } finally {
-    await callAgent(view, primary, { method: 'DELETE', path: '/beside', reply: z.unknown() })
-  }
+export async function runSql(view: DataSetView, region: Region, sql: string): Promise<string> {
+  const psql = `psql -X -q -A -t -h /var/run/postgresql -p ${portsOf(view.dataSet).postgres} -U agent -d firedrill -c`
+  const argv = [...psql.split(' '), sql]
+  const { exitCode, stdout, stderr } = await view.world.exec({ site: region, service: 'postgres' }, argv, copyWithinMs)
+  if (exitCode !== 0) throw new EnvironmentError(`postgres.${region}: ${stderr.trim().split('\n')[0]}`)
+  return stdout.trim()
 }

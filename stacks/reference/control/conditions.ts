@@ -102,7 +102,7 @@ export function unmetHealthConditions(view: WorldView): readonly string[] {
     if (region !== primary && view.readyForWrites[region])
       missing.push(`gate.${region} accepts writes outside the primary's region`)
     if (status === null) missing.push(`controller.${region} is not responding`)
-    else if (status.busy !== null) missing.push(`controller.${region} is busy with a ${status.busy}`)
+    else if (status.move !== null) missing.push(`controller.${region} is busy with a ${status.move.kind}`)
   }
   return [...missing, ...siteKeys(view.agents).flatMap((region) => missingOf(view, region, primary, primaryStatus))]
 }

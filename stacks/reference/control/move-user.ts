@@ -1,12 +1,16 @@
 // Moves a user's orders to another data set online. docs/decisions/017 explains the six steps and why they are safe.
 import { areasOf } from '#protocol/layout.ts'
+import type { UserMove } from '#protocol/reference/intents.ts'
 import { isSyntheticCustomer } from '#protocol/reference/own-customers.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { QueryResponse, Session } from '#runtime/postgres.ts'
+import { pollFor } from '#runtime/wait.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { primaryOf } from './backups.ts'
-import { dataSetViews, type ReferenceWorld } from './data-set-view.ts'
+import { type DataSetView, dataSetViews, type ReferenceWorld } from './data-set-view.ts'
+import { type IntentStore, readIntents, withIntent } from './intents.ts'
 import { openRegionSession } from './region-session.ts'
 
 /** A data set and a session on its primary. */
@@ -22,20 +26,24 @@ export interface UserMoveResult {
   readonly heldMs: number
 }
 
-const answerWithinMs = 20_000
+const answerWithinMs = 10_000
+const earlierMoveWithinMs = 30_000
+/** Short, because the user may be unable to write until the watchdog takes over. */
+const leaseS = 3
 const ordersAtATime = 1000
 
-/** Opens a session on each data set's primary. @throws EnvironmentError if one has no primary */
-export async function openHomeSessions(
-  world: ReferenceWorld,
-  open: AsyncDisposableStack,
-): Promise<readonly HomeSession[]> {
-  const homes: HomeSession[] = []
-  for (const view of dataSetViews(world)) {
-    const { session } = open.use(await openRegionSession(view, await primaryOf(view), 'move-user'))
-    homes.push({ name: view.dataSet.name, session })
-  }
-  return homes
+/** Opens a session on the data set's primary. @throws EnvironmentError if it has none, or it does not respond */
+export async function openHomeSession(view: DataSetView, open: AsyncDisposableStack): Promise<HomeSession> {
+  const { name } = view.dataSet
+  const opened = await openRegionSession(view, await primaryOf(view), 'move-user').catch((error: unknown) => {
+    throw new EnvironmentError(`cannot connect to data set ${name}: ${messageOf(error)}`, { cause: error })
+  })
+  return { name, session: open.use(opened).session }
+}
+
+/** @throws as `openHomeSession` */
+export function openHomeSessions(world: ReferenceWorld, open: AsyncDisposableStack): Promise<readonly HomeSession[]> {
+  return Array.fromAsync(dataSetViews(world), (view) => openHomeSession(view, open))
 }
 
 /** Returns why the user cannot be moved, or null if they can. */
@@ -50,17 +58,70 @@ export function checkUserMovable(topology: ReferenceTopology, customer: string):
 }
 
 /**
- * Moves the user's orders from all other data sets to `to`. Also completes an interrupted move.
- * @throws EnvironmentError if a step fails. No order is lost, but the user's requests may fail until the move is repeated.
+ * Moves the user's orders from all other data sets to `to`.
+ * @throws EnvironmentError if a step fails. The watchdog then calls `recoverUserMove`, as it does if this process dies.
  */
-export async function moveUser(homes: readonly HomeSession[], customer: string, to: string): Promise<UserMoveResult> {
-  const target = homes.find(({ name }) => name === to)
-  if (target === undefined) throw new RangeError(`unknown data set ${to}`)
-  const others = homes.filter((each) => each !== target)
+export async function moveUser(
+  store: IntentStore,
+  homes: readonly HomeSession[],
+  customer: string,
+  to: string,
+): Promise<UserMoveResult> {
+  const isOnlyMove = async (): Promise<boolean> =>
+    (await readIntents(store)).every(
+      ({ operation }) => operation.kind !== 'move-user' || operation.customer !== customer,
+    )
+  if ((await pollFor(isOnlyMove, earlierMoveWithinMs)) === null)
+    throw new EnvironmentError(`an earlier move of ${customer} is still pending; the status command shows why`)
+  const operation = { kind: 'move-user', customer, to, move: await nextMoveNumber(homes, customer) } as const
+  return withIntent(store, { operation, leaseS }, (commit) => runSteps(homes, operation, commit)).catch(
+    (error: unknown) => {
+      const advice =
+        'No order is lost. The watchdog completes the move or rolls it back; the status command shows which'
+      throw new EnvironmentError(`${messageOf(error)}. ${advice}`, { cause: error })
+    },
+  )
+}
+
+/**
+ * Completes a committed move and rolls back any other. Idempotent. Each data set rolls back on its own, so the old home
+ * accepts writes again even while the destination is down.
+ * @throws Error if it must be retried later
+ */
+export async function recoverUserMove(
+  connecting: readonly Promise<HomeSession>[],
+  operation: UserMove,
+  isCommitted: boolean,
+): Promise<'completed' | 'rolled back'> {
+  const { customer, move } = operation
+  if (isCommitted) {
+    await settleAllOrThrow(connecting)
+    const homes = await Promise.all(connecting)
+    await runSteps(homes, { ...operation, move: await nextMoveNumber(homes, customer) }, async () => {})
+    return 'completed'
+  }
+  const rollBack = (home: HomeSession): Promise<unknown> =>
+    query(home, 'SELECT firedrill.roll_back_move($1, $2, $3)', customer, move, home.name)
+  await settleAllOrThrow(connecting.map((home) => home.then(rollBack)))
+  return 'rolled back'
+}
+
+async function nextMoveNumber(homes: readonly HomeSession[], customer: string): Promise<number> {
   const moves = await Promise.all(
     homes.map((home) => query(home, 'SELECT move FROM firedrill.homes WHERE customer = $1', customer)),
   )
-  const move = 1 + Math.max(0, ...moves.flat().map((row) => Number(row['move'])))
+  return 1 + Math.max(0, ...moves.flat().map((row) => Number(row['move'])))
+}
+
+/** @param commit called before the new home accepts writes, which rules out a rollback */
+async function runSteps(
+  homes: readonly HomeSession[],
+  { customer, to, move }: UserMove,
+  commit: () => Promise<unknown>,
+): Promise<UserMoveResult> {
+  const target = homes.find(({ name }) => name === to)
+  if (target === undefined) throw new RangeError(`unknown data set ${to}`)
+  const others = homes.filter((each) => each !== target)
   const mark = (state: 'arriving' | 'here' | 'leaving' | 'away', ...where: readonly HomeSession[]): Promise<unknown> =>
     Promise.all(
       where.map((home) => query(home, 'SELECT firedrill.mark_home($1, $2, $3, $4)', customer, move, to, state)),
@@ -70,6 +131,7 @@ export async function moveUser(homes: readonly HomeSession[], customer: string, 
   const beganMs = performance.now()
   await Promise.all([mark('arriving', target), mark('leaving', ...others)])
   const rest = await copyMissing(others, target, customer, move)
+  await commit()
   await mark('here', target)
   await mark('away', ...others)
   const heldMs = performance.now() - beganMs
@@ -114,11 +176,6 @@ async function query(
     if (unconfirmed) throw new Error('no other region has confirmed a commit')
     return rows
   } catch (error) {
-    throw new EnvironmentError(
-      `data set ${name}: ${messageOf(error)}; no order is lost: repeat the move, or move the user back`,
-      {
-        cause: error,
-      },
-    )
+    throw new EnvironmentError(`data set ${name}: ${messageOf(error)}`, { cause: error })
   }
 }

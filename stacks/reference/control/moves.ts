@@ -1,22 +1,36 @@
 // Sends operator commands (switchover, failover, failback) through the gateway to any responsive controller.
 import type { CommandWatcher, OperatorCommand } from '#harness/drill/stack-support.ts'
-import { type MoveReply, moveReply } from '#protocol/reference/controller.ts'
+import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
+import { type MoveReply, moveReply, restoreTimeoutMs } from '#protocol/reference/controller.ts'
 import { otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { DataSetView } from './data-set-view.ts'
+import { describeDiskLoss, requiredRestore } from './disk-loss.ts'
 import { queryController } from './query-status.ts'
 import { currentPrimary, acceptsWrites } from './conditions.ts'
-import { scaleDown, scaleUp } from './scaling.ts'
+import { scaleDown, scaleUp, withScalingIntent } from './scaling.ts'
 import { GatewayFailed } from '#world/site-http.ts'
+import { stoppedServiceProblem, targetProblem } from './target-checks.ts'
 import { readWorldView } from './view-world.ts'
 
 const moveTimeoutMs = 60_000
 
 /** Called once a responsive controller is found, just before the command is sent. */
 type OnSend = () => Promise<void>
+
+/** A move that did not complete. */
+class MoveFailed extends EnvironmentError {
+  readonly outcome: MoveReply['outcome']
+
+  constructor({ world }: DataSetView, move: string, outcome: MoveReply['outcome'], reason: string) {
+    const result = outcome === 'failed' ? outcome : `was ${outcome}`
+    super(`the ${move} ${result}: ${reason}; see: ./firedrill status --world ${world.name}`)
+    this.outcome = outcome
+  }
+}
 
 /**
  * A target at its standby size is scaled up first.
@@ -27,26 +41,45 @@ export async function switchover(
   to: Region,
   onSend?: OnSend,
   signal?: AbortSignal,
+  force = false,
 ): Promise<MoveReply> {
-  await scaleUp(view, to, signal)
+  const refuseIf = (problem: string | null): void => {
+    if (problem !== null) throw new MoveFailed(view, 'switchover', 'refused', problem)
+  }
+  refuseIf(await stoppedServiceProblem(view, to))
+  await scaleUp(view, to, signal).catch((error: unknown) => {
+    if (!(error instanceof EnvironmentError)) throw error
+    refuseIf(error.message.replace(/; see: .*/, ''))
+  })
+  if (!force) refuseIf(await targetProblem(view, to, signal))
   const candidates = [to, ...otherElectors(view.topology, to)]
-  return sendCommand(view, '/switchover', { dataSet: view.dataSet.name, to }, candidates, onSend)
+  return sendCommand(view, '/switchover', { dataSet: view.dataSet.name, to, force }, candidates, onSend)
 }
 
 /** @throws EnvironmentError if the command is rejected, no controller responds, or the outcome is unknown */
 export async function failover(
   view: DataSetView,
-  options: { readonly to: Region | null; readonly acceptDataLoss: boolean },
+  options: {
+    readonly to: Region | null
+    readonly acceptDataLoss: boolean
+    readonly restore?: RecoveryTarget | undefined
+  },
   onSend?: OnSend,
 ): Promise<MoveReply> {
   const body = {
     dataSet: view.dataSet.name,
     acceptDataLoss: options.acceptDataLoss,
+    restore: options.acceptDataLoss ? (options.restore ?? (await requiredRestore(view))) : undefined,
     ...(options.to === null ? {} : { to: options.to }),
   }
   const { home } = view.topology
   const first = options.to ?? view.dataSet.replicas.find((region) => region !== home) ?? home
-  return sendCommand(view, '/failover', body, [first, ...otherElectors(view.topology, first)], onSend)
+  return sendCommand(view, '/failover', body, [first, ...otherElectors(view.topology, first)], onSend).catch(
+    async (error: unknown) => {
+      const advice = error instanceof MoveFailed ? await describeDiskLoss(view) : null
+      throw advice === null ? error : new EnvironmentError(`${messageOf(error)}\n${advice}`, { cause: error })
+    },
+  )
 }
 
 /** Returns the region that should become primary, or null if the controllers choose. */
@@ -121,22 +154,30 @@ export async function movePrimaries(
       const { name, place } = view.dataSet
       const to = moveDestination(move, view)
       const notifySend = async (): Promise<void> => watcher.onSend?.(name, to)
-      const pending =
-        move.kind === 'failover'
-          ? failover(view, { to, acceptDataLoss: move.acceptDataLoss }, notifySend)
-          : switchover(view, to ?? view.topology.home, notifySend, watcher.signal)
-      const error = await pending.then(
-        ({ primary, epoch, reason }) => {
-          watcher.report(
-            `region ${primary ?? 'none'} is primary${place === 0 ? '' : ` of ${name}`} in epoch ${epoch}: ${reason}`,
-          )
-          return null
-        },
-        (failure: Error) => failure,
+      const destination = to ?? view.topology.home
+      let hasEnded = false
+      const end = async (error: Error | null): Promise<void> => {
+        hasEnded = true
+        const failure = unexpectedOutcome(move, error)
+        if (failure !== null) failures.push({ name, error: failure })
+        else if (error !== null) watcher.report(error.message)
+        await watcher.ended?.(name, failure?.message ?? null)
+      }
+      const isPlanned = move.kind !== 'failover'
+      const run = async (): Promise<void> => {
+        const { primary, epoch, reason } = await (isPlanned
+          ? switchover(view, destination, notifySend, watcher.signal, move.force)
+          : failover(view, { to, acceptDataLoss: move.acceptDataLoss }, notifySend))
+        watcher.report(
+          `region ${primary ?? 'none'} is primary${place === 0 ? '' : ` of ${name}`} in epoch ${epoch}: ${reason}`,
+        )
+        await end(null)
+        if (isPlanned && primary !== null) await scaleDown(view, { primary, epoch, hasClients: true }, watcher.signal)
+      }
+      // A failure to scale down does not fail the move: the watchdog retries it.
+      await (isPlanned ? withScalingIntent(view, destination, run) : run()).catch((error: Error) =>
+        hasEnded ? watcher.report(error.message) : end(error),
       )
-      if (error !== null) failures.push({ name, error })
-      await watcher.ended?.(name, error === null ? null : error.message)
-      if (error === null && move.kind !== 'failover') await scaleDownAfter(view, await pending, watcher)
     }),
   )
   const [first] = failures
@@ -146,29 +187,26 @@ export async function movePrimaries(
   throw new EnvironmentError(reasons.join('; '), { cause: first.error })
 }
 
-/** A failure to scale down is reported but does not fail the move. */
-async function scaleDownAfter(
-  view: DataSetView,
-  { primary, epoch }: MoveReply,
-  watcher: CommandWatcher,
-): Promise<void> {
-  if (primary !== null)
-    await scaleDown(view, { primary, epoch, hasClients: true }, watcher.signal).catch((error: unknown) =>
-      watcher.report(messageOf(error)),
-    )
+/** @param error null if the move completed. @returns null if the command allows that outcome */
+function unexpectedOutcome({ kind, outcomes = ['completed'] }: OperatorCommand, error: Error | null): Error | null {
+  const outcome = error instanceof MoveFailed ? error.outcome : error === null ? 'completed' : 'failed'
+  if (outcomes.some((each) => each === outcome)) return null
+  return error ?? new EnvironmentError(`the ${kind} completed, but the step expects it to be ${outcomes.join(' or ')}`)
 }
 
 /** Sends the command to the first responsive controller. Never retries, because it may already have taken effect. */
 async function sendCommand(
   view: DataSetView,
   path: '/switchover' | '/failover',
-  body: unknown,
+  body: Readonly<Record<string, unknown>>,
   candidates: readonly Region[],
   onSend: OnSend = async () => {},
 ): Promise<MoveReply> {
   const region = await firstResponsive(view, candidates)
-  await onSend()
   const move = path.slice(1)
+  if (move === 'switchover' && region !== candidates[0])
+    throw new MoveFailed(view, move, 'refused', `the controller of ${candidates[0]} is not responding`)
+  await onSend()
   const statusCommand = `./firedrill status --world ${view.world.name}`
   try {
     const reply = await view.control(`controller.${region}`, {
@@ -176,9 +214,9 @@ async function sendCommand(
       path,
       body,
       reply: moveReply,
-      timeoutMs: moveTimeoutMs,
+      timeoutMs: moveTimeoutMs + (body['restore'] === undefined ? 0 : restoreTimeoutMs),
     })
-    if (reply.done) return reply
+    if (reply.outcome === 'completed') return reply
     throw new CallRefused(path, 409, reply)
   } catch (error) {
     if (error instanceof GatewayFailed)
@@ -189,7 +227,7 @@ async function sendCommand(
     if (!(error instanceof CallRefused)) throw error
     const refusal = moveReply.safeParse(error.body)
     const reason = refusal.success ? `controller ${region} reported: ${refusal.data.reason}` : error.message
-    throw new EnvironmentError(`the ${move} failed: ${reason}; see: ${statusCommand}`, { cause: error })
+    throw new MoveFailed(view, move, refusal.data?.outcome ?? 'failed', reason)
   }
 }
 

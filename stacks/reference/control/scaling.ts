@@ -2,14 +2,16 @@
 import { otherRegions, valueForSite } from '#protocol/layout.ts'
 import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import { latestJobPerRegion, provisionJob, type ProvisionRequest } from '#protocol/provisioner.ts'
+import type { Scaling } from '#protocol/reference/intents.ts'
 import type { Region } from '#protocol/sites.ts'
 import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { DataSetView } from './data-set-view.ts'
-import { currentEpoch } from './conditions.ts'
-import { hasStandbySize } from './sizes.ts'
+import { acceptsWrites, currentEpoch, type WorldView } from './conditions.ts'
+import { readIntents, withIntent } from './intents.ts'
+import { hasStandbySize, readStandbyRegions } from './sizes.ts'
 import { readWorldView } from './view-world.ts'
 import { readProvisioner } from './provisioner-calls.ts'
 
@@ -18,6 +20,8 @@ const readyWithinMs = 60_000
 const filledWithinMs = 120_000
 /** Time for all steering agents to notice that a gate is not ready. */
 const noticedWithinMs = 2000
+/** Generous, because a region that stays at full size harms no client. */
+const leaseS = 10
 
 /** @throws EnvironmentError with the provisioner's reason */
 async function requestSize(view: DataSetView, body: ProvisionRequest): Promise<void> {
@@ -85,9 +89,69 @@ export async function scaleDown(
   const { topology } = view
   if (!hasStandbySize(topology)) return
   if (isCold(topology.pattern)) await untilArchived(view, primary, signal)
-  const check = steeringOf(topology)['health-check']
-  const pollingMs = check.url === undefined ? 0 : check.fall * check.interval
-  const drainMs = hasClients ? noticedWithinMs + pollingMs + cacheLifetimeMs(topology) : 0
+  const drainMs = hasClients ? clientDrainMs(view) : 0
   for (const region of otherRegions(topology, primary))
     await requestSize(view, { region, size: 'standby', epoch, drainMs })
+}
+
+function clientDrainMs({ topology }: DataSetView): number {
+  const check = steeringOf(topology)['health-check']
+  const pollingMs = check.url === undefined ? 0 : check.fall * check.interval
+  return noticedWithinMs + pollingMs + cacheLifetimeMs(topology)
+}
+
+/** Recreated containers have the limits of full size. @throws EnvironmentError if the provisioner refuses */
+export async function reapplyStandbySize(view: DataSetView): Promise<void> {
+  const { orders } = await readProvisioner(view.world)
+  const epoch = orders.at(-1)?.epoch ?? 0
+  for (const { region, size, doneNs } of latestJobPerRegion(orders))
+    if (size === 'standby' && doneNs !== null) await requestSize(view, { region, size, epoch })
+}
+
+/** Runs a planned move with its scaling. If `move` throws or this process dies, the watchdog calls `recoverScaling`. */
+export async function withScalingIntent(view: DataSetView, to: Region, move: () => Promise<void>): Promise<void> {
+  if (!hasStandbySize(view.topology)) return move()
+  const wasStandby = (await readStandbyRegions(view.world)).includes(to)
+  return withIntent(view.world.gateway, { operation: { kind: 'scaling', to, wasStandby }, leaseS }, move)
+}
+
+/**
+ * Selects the regions to scale down after an unfinished move: all others if the primary has moved, and otherwise the
+ * destination if the move scaled it up. Pure.
+ * @param erasesDisks whether scaling down discards a region's data
+ * @throws Error with the reason if scaling down is not safe yet
+ */
+export function planScalingRecovery(
+  snapshot: WorldView,
+  { to, wasStandby }: Scaling,
+  erasesDisks: boolean,
+): { readonly hasMoved: boolean; readonly regions: readonly Region[]; readonly epoch: number } {
+  const { controllers, agents, sizes, unarchived } = snapshot
+  const record = currentEpoch(snapshot)
+  if (record === null || !acceptsWrites(snapshot)) throw new Error('no primary accepts writes')
+  if (Object.values(controllers).some((status) => status !== null && status.move !== null))
+    throw new Error('the primary is being moved')
+  // The primary's region is always at full size.
+  if (sizes.full.length === 0) throw new Error('the sizes of the regions are unknown')
+  const hasMoved = record.primary === to
+  const regions = sizes.full.filter((region) => (hasMoved ? region !== to : wasStandby && region === to))
+  if (erasesDisks && regions.length > 0) {
+    if (unarchived.length > 0) throw new Error(unarchived.join('; '))
+    // A failover may have moved the primary. The old one exports its lost writes when it rejoins.
+    const absent = hasMoved ? regions.filter((region) => valueForSite(agents, region)?.following !== to) : []
+    if (absent.length > 0) throw new Error(`region ${absent.join(', ')} does not follow the new primary yet`)
+  }
+  return { hasMoved, regions, epoch: record.epoch }
+}
+
+/** Idempotent. @throws Error if it must be retried later */
+export async function recoverScaling(view: DataSetView, scaling: Scaling): Promise<'completed' | 'rolled back'> {
+  const snapshot = await readWorldView(view)
+  const { hasMoved, regions, epoch } = planScalingRecovery(snapshot, scaling, isCold(view.topology.pattern))
+  const intents = await readIntents(view.world.gateway)
+  if (intents.some(({ operation, abandoned }) => operation.kind === 'scaling' && abandoned === null))
+    throw new Error('another planned move is in progress')
+  for (const region of regions)
+    await requestSize(view, { region, size: 'standby', epoch, drainMs: clientDrainMs(view) })
+  return hasMoved ? 'completed' : 'rolled back'
 }

@@ -11,7 +11,7 @@ import {
   type WorldView,
 } from './conditions.ts'
 import { switchover } from './moves.ts'
-import { scaleDown } from './scaling.ts'
+import { scaleDown, withScalingIntent } from './scaling.ts'
 import { hasStandbySize } from './sizes.ts'
 import { readControllersView, readWorldView } from './view-world.ts'
 
@@ -55,7 +55,6 @@ export async function resetWorld(
     if (missing.length > 0)
       throw new Error(`the world was not ready within ${readyWithinMs / 1000} s: ${missing.join('; ')}`)
   }
-  await waitFor(() => unmetConditionsAcrossDataSets(world, (view) => tryFailback(view, rig)))
   const orders = ordersView(world)
   const { home } = world.topology
   // After a failback etcd's leader is briefly in the primary's region, which would add an election to the next RTO.
@@ -64,10 +63,13 @@ export async function resetWorld(
     const { controllers } = await (rig === undefined ? readControllersView(orders) : rig.view(orders))
     return controllers[home]?.etcd.leader === home ? [`etcd's leader is still in region ${home}`] : []
   }
-  if (world.topology.regions.length > 1) await waitUntil(leaderProblems, leaderMoveTimeoutMs, signal, note)
-  if (!hasStandbySize(world.topology)) return
-  const record = currentEpoch(await readControllersView(orders))
-  if (record?.primary === home)
-    await scaleDown(orders, { primary: home, epoch: record.epoch, hasClients: false }, signal)
-  await waitFor(async () => unmetFreshWorldConditions(await readWorldView(orders), home))
+  await withScalingIntent(orders, home, async () => {
+    await waitFor(() => unmetConditionsAcrossDataSets(world, (view) => tryFailback(view, rig)))
+    if (world.topology.regions.length > 1) await waitUntil(leaderProblems, leaderMoveTimeoutMs, signal, note)
+    if (!hasStandbySize(world.topology)) return
+    const record = currentEpoch(await readControllersView(orders))
+    if (record?.primary === home)
+      await scaleDown(orders, { primary: home, epoch: record.epoch, hasClients: false }, signal)
+    await waitFor(async () => unmetFreshWorldConditions(await readWorldView(orders), home))
+  })
 }

@@ -76,7 +76,7 @@ function hostSettings(
       environment: clock,
     },
     redis: { environment: lateClock },
-    objects: { command: [...busyNode, 'services/objects/main.ts'], sysctls: walSysctls },
+    objects: { command: [...busyNode, 'services/objects/main.ts'], sysctls: walSysctls, environment: clock },
     kafka: { mem_limit: `${fullMemoryMiB('kafka')}m`, environment: lateClock },
     // Once the cluster has formed, a member without data must rejoin it rather than bootstrap a new one.
     etcd: { environment: { ...lateClock, ...members, FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}' } },

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
 import { referenceTopology } from '#protocol/reference/topology.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import { usesOriginalDisks, needsDataLossApproval, lostDisks } from './lost-disks.ts'
+import { usesOriginalDisks, assessDisks, lostDisks } from './lost-disks.ts'
 import type { Controllers } from './status.ts'
 
 /** @param agents for each region, whether its disk is empty and the state of its Postgres */
@@ -22,6 +22,14 @@ function statusWith(
     others: [],
     controllers: [{ region: a, reason: null, status: status as never }],
   }
+}
+
+function needsDataLossApproval({ topology, controllers }: Controllers): boolean {
+  const disks = assessDisks(
+    topology,
+    controllers.flatMap(({ status }) => status ?? []),
+  )
+  return disks.needsRecovery && disks.unreachable.length === 0
 }
 
 const lost = [

@@ -1,14 +1,14 @@
 // Detects Postgres nodes that have lost their disks, and whether an operator must accept data loss to continue.
-import { dataSetsOf } from '#protocol/reference/data-set.ts'
+import type { Position } from '#protocol/reference/epoch.ts'
+import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import type { ControllerStatus } from '#protocol/reference/controller.ts'
 import { electorateOf, type Layout, majorityOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { writeQuorumSize } from '#protocol/reference/topology.ts'
+import { type ReferenceTopology, writeQuorumSize } from '#protocol/reference/topology.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { RecreatedContainer } from '#world/recreate-containers.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
 import { latestAgents } from './roles.ts'
-import type { Controllers } from './status.ts'
 
 const receivedWithinMs = 2000
 
@@ -26,34 +26,31 @@ export function usesOriginalDisks(layout: Layout, statuses: readonly ControllerS
   return lostDisks(layout, statuses)?.length === 0 && statuses.every(({ epoch }) => (epoch?.epoch ?? 0) <= 1)
 }
 
-/** Whether any data set cannot get a primary until an operator accepts data loss. */
-export function needsDataLossApproval({ controllers, others, topology }: Controllers): boolean {
-  const all = [controllers, ...others.map((each) => each.controllers)]
-  return dataSetsOf(topology).some(({ replicas, place }) =>
-    lacksVotes({ ...topology, regions: [...replicas] }, all[place] ?? []),
-  )
+export interface DiskAssessment {
+  /** There is no primary, and too few nodes have kept their disks for a lossless promotion. */
+  readonly needsRecovery: boolean
+  /** Nodes that must respond before a loss can be accepted. */
+  readonly unreachable: readonly Region[]
+  /** The positions of the nodes with intact data. */
+  readonly surviving: readonly Position[]
 }
 
-/**
- * True if there is no primary and too few nodes have kept their disks for a lossless promotion. With `commit: async`,
- * one node is enough.
- */
-function lacksVotes(topology: Controllers['topology'], controllers: Controllers['controllers']): boolean {
-  const statuses = controllers.flatMap(({ status }) => status ?? [])
+/** @param topology restricted to the replicas of one data set */
+export function assessDisks(topology: ReferenceTopology, statuses: readonly ControllerStatus[]): DiskAssessment {
   const { regions } = topology
-  const agents = Object.values(latestAgents(statuses, receivedWithinMs))
+  const byRegion = latestAgents(statuses, receivedWithinMs)
+  const agents = Object.values(byRegion)
+  const surviving = agents.flatMap(({ empty, position }) => (empty ? [] : (position ?? [])))
+  const hasPrimary = agents.some(({ state }) => state === 'primary' || state === 'promoting')
+  if (isCold(topology.pattern)) {
+    const isFailingOver = statuses.some(({ epoch }) => epoch?.state === 'claimed' && epoch.previous !== null)
+    return { needsRecovery: !hasPrimary && isFailingOver, unreachable: [], surviving }
+  }
   const lost = lostDisks(topology, statuses) ?? []
   // With two regions, the lost node may have committed without its standby.
   const isAlone = statuses.some(({ epoch }) => epoch !== null && lost.some((region) => region === epoch.alone))
-  return (
-    (regions.length - lost.length < writeQuorumSize(topology) || isAlone) &&
-    agents.length === regions.length &&
-    agents.every(({ state }) => state !== 'primary' && state !== 'promoting')
-  )
-}
-
-export function acceptLossMessage(world: string): string {
-  return `most Postgres nodes have lost their disks. No node can be promoted until you accept the data loss: ./firedrill failover --accept-data-loss --world ${world}`
+  const needsRecovery = !hasPrimary && (regions.length - lost.length < writeQuorumSize(topology) || isAlone)
+  return { needsRecovery, unreachable: regions.filter((each) => byRegion[each] === undefined), surviving }
 }
 
 /** Describes lost data that cannot be restored from another region. */

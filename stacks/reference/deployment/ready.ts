@@ -1,12 +1,12 @@
 // Waits for a world to become ready, and fails early if it cannot.
+import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import { pollEvery } from '#runtime/poll.ts'
 import type { ReadyOptions } from '#world/deployment.ts'
 import { DecisionNeeded } from '#world/existing.ts'
 import { findExit } from '#world/find-exit.ts'
-import type { ReferenceWorld } from '../control/data-set-view.ts'
+import { dataSetViews, type ReferenceWorld } from '../control/data-set-view.ts'
 import { waitUntilWorldReady } from '../control/readiness.ts'
-import { acceptLossMessage, needsDataLossApproval } from './lost-disks.ts'
-import { readControllers } from './status.ts'
+import { describeDiskLoss, readDisks } from '../control/disk-loss.ts'
 
 const pollIntervalMs = 2000
 
@@ -28,5 +28,12 @@ export async function waitUntilReady(world: ReferenceWorld, options: ReadyOption
 }
 
 async function findDiskLoss(world: ReferenceWorld): Promise<Error | null> {
-  return needsDataLossApproval(await readControllers(world)) ? new DecisionNeeded(acceptLossMessage(world.name)) : null
+  // Cold standby restores automatically.
+  if (isCold(world.topology.pattern)) return null
+  for (const view of dataSetViews(world)) {
+    const disks = await readDisks(view)
+    const message = disks.unreachable.length === 0 ? await describeDiskLoss(view, disks) : null
+    if (message !== null) return new DecisionNeeded(message)
+  }
+  return null
 }

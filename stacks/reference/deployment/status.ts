@@ -2,13 +2,17 @@
 import { electorateOf } from '#protocol/layout.ts'
 import type { ControllerStatus } from '#protocol/reference/controller.ts'
 import type { DataSet } from '#protocol/reference/data-set.ts'
+import { hasObjectStores } from '#protocol/reference/hosts.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import type { Region } from '#protocol/sites.ts'
 import { readWorldCapacity, type WorldCapacity } from '../control/capacity.ts'
 import { type DataSetView, dataSetViews, ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
+import { describeDiskLoss } from '../control/disk-loss.ts'
+import { type PendingOperation, readPendingOperations } from '../control/pending-operations.ts'
 import { queryController } from '../control/query-status.ts'
 import { readStandbyRegions } from '../control/sizes.ts'
 import { unmetArchiveConditions } from '../control/view-world.ts'
+import { readRecoveryStatus, type RecoveryStatus } from './recovery-status.ts'
 
 const timeoutMs = 2500
 
@@ -32,6 +36,12 @@ export interface ReferenceDetails extends Controllers {
   readonly standbys: readonly Region[]
   /** Object store problems of the first data set. Empty if it has no primary. */
   readonly unarchived: readonly string[]
+  /** Recovery advice for each data set that has lost too many disks. */
+  readonly diskLoss: readonly string[]
+  /** One entry for each data set. Empty without object stores. */
+  readonly recovery: readonly RecoveryStatus[]
+  /** Null if the WAN is unreachable. */
+  readonly pending: readonly PendingOperation[] | null
   /** Capacity of the stores. Null if the WAN is not running. */
   readonly room: WorldCapacity | null
 }
@@ -44,19 +54,34 @@ export async function readReferenceDetails(
 ): Promise<ReferenceDetails> {
   if (world === null) {
     const controllers = electorateOf(topology).map((region) => ({ region, status: null, reason }))
-    return { topology, controllers, others: [], standbys: [], unarchived: [], room: null }
+    return {
+      topology,
+      controllers,
+      others: [],
+      standbys: [],
+      unarchived: [],
+      diskLoss: [],
+      recovery: [],
+      room: null,
+      pending: null,
+    }
   }
-  const [all, room, standbys] = await Promise.all([
+  const [diskLoss, all, room, recovery, standbys, pending] = await Promise.all([
+    Promise.all(dataSetViews(world).map(async (view) => (await describeDiskLoss(view)) ?? [])),
     readControllers(world),
     readWorldCapacity(world),
+    Promise.all(
+      (hasObjectStores(topology) ? dataSetViews(world) : []).map((view) => readRecoveryStatus(view, timeoutMs)),
+    ),
     readStandbyRegions(world).catch(() => []),
+    readPendingOperations(world).catch(() => null),
   ])
   const primary = all.controllers.find(({ status }) => status?.holdsEpoch === true)?.status?.epoch?.primary ?? null
   const unarchived = primary === null ? [] : await unmetArchiveConditions(ordersView(world), primary)
-  return { ...all, standbys, unarchived, room }
+  return { ...all, diskLoss: diskLoss.flat(), standbys, unarchived, recovery, room, pending }
 }
 
-export async function readControllers(world: ReferenceWorld): Promise<Controllers> {
+async function readControllers(world: ReferenceWorld): Promise<Controllers> {
   const [first, ...others] = await Promise.all(
     dataSetViews(world).map(async (view) => ({ dataSet: view.dataSet, controllers: await controllersOf(view) })),
   )

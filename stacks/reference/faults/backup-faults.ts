@@ -6,8 +6,9 @@ import { backupBucket, deletedReply, repositoryOf, undeleteRequest } from '#prot
 import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import { waitUntil } from '#runtime/wait.ts'
-import { listBackups, takeBackup, verifyBackups } from '../control/backups.ts'
+import { pollFor, waitUntil } from '#runtime/wait.ts'
+import { listBackups, takeBackup } from '../control/backups.ts'
+import { readDamage } from '../control/object-damage.ts'
 import { queryObjectStore, readObjectStoreStatus } from '../control/object-stores.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
 import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
@@ -23,7 +24,7 @@ const copiedWithinMs = 60_000
 /** Generous, because the store makes one request per object version. */
 const deletedWithinMs = 30 * 60_000
 const volume = '/var/lib/firedrill/objects'
-const aside = `${volume}/whole`
+const aside = `${volume}/original`
 
 export const needsBackups = {
   checkTopology: ({ backups }) =>
@@ -47,6 +48,12 @@ async function runningStores(world: ReferenceWorld): Promise<readonly Region[]> 
   return world.topology.regions.filter((region) => running.has(`objects.${region}`))
 }
 
+/** The labels of the usable backups in a store. */
+async function labelsIn(world: ReferenceWorld, region: Region): Promise<readonly string[]> {
+  const { backups } = await listBackups(ordersView(world), region)
+  return backups.filter(({ error }) => error === null).map(({ label }) => label)
+}
+
 /** Returns the regions whose backup list satisfies the predicate within a minute. Other regions may be partitioned. */
 async function storesWhere(
   world: ReferenceWorld,
@@ -56,19 +63,24 @@ async function storesWhere(
   const found = new Set<Region>()
   const poll = async (): Promise<readonly string[]> => {
     for (const region of all.filter((each) => !found.has(each)))
-      if (predicate((await listBackups(ordersView(world), region)).backups.map(({ label }) => label))) found.add(region)
+      if (predicate(await labelsIn(world, region))) found.add(region)
     return all.filter((each) => !found.has(each))
   }
   await waitUntil(poll, copiedWithinMs, new AbortController().signal)
   return all.filter((each) => found.has(each))
 }
 
-/** Script that saves a copy of the backup's largest file, then overwrites 512 bytes in the middle of the original. */
-const corruptScript = (folder: string): string =>
+/** Script that saves a copy of the backup's largest file. */
+const saveScript = (folder: string): string =>
   `set -e; file=$(ls -S ${folder}/bundle/* | head -n 1); mkdir ${aside}.next; cp "$file" ${aside}.next/content
-  echo "$file" > ${aside}.next/name; mv ${aside}.next ${aside}
-  yes rotten | head -c 512 | dd of="$file" bs=1 seek=$(($(stat -c %s "$file") / 2)) conv=notrunc status=none`
-const restoreScript = `set -e; if [ -d ${aside} ]; then cat ${aside}/content > "$(cat ${aside}/name)"; fi; rm -rf ${aside} ${aside}.next`
+  echo "$file" > ${aside}.next/name; mv ${aside}.next ${aside}`
+/** Script that overwrites 512 bytes in the middle of that file. */
+const corruptScript = `set -e; file=$(cat ${aside}/name)
+  yes corrupt | head -c 512 | dd of="$file" bs=1 seek=$(($(stat -c %s "$file") / 2)) conv=notrunc status=none`
+/** Script that puts the copy back, unless the store has repaired the file. */
+const restoreScript = `set -e; if [ -f ${aside}/content ]; then file=$(cat ${aside}/name)
+  if [ -f "$file" ]; then cmp -s ${aside}/content "$file" || cat ${aside}/content > "$file"
+  elif [ -d "$(dirname "$file")" ]; then mv ${aside}/content "$file"; fi; fi; rm -rf ${aside} ${aside}.next`
 
 async function corruptedStores(world: ReferenceWorld, target: string): Promise<readonly string[]> {
   const running = await runningContainerNames(world)
@@ -80,7 +92,7 @@ async function corruptedStores(world: ReferenceWorld, target: string): Promise<r
 export const badBackup: FaultHandler<'bad-backup', ReferenceTopology> = {
   ...storeFaultDefaults,
   summary: 'take a backup and corrupt it on the disks of the target object stores',
-  expected: (_, spec) => `no effect until the newest backup in ${spec.target} is verified or restored`,
+  expected: (_, spec) => `the damage in ${spec.target} is detected, and repaired if another store has an intact copy`,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('disk')),
   detail: () => ({}),
 
@@ -90,9 +102,11 @@ export const badBackup: FaultHandler<'bad-backup', ReferenceTopology> = {
     await storesWhere(world, (labels) => labels.includes(label))
     const { name } = ordersView(world).dataSet
     const folder = `${volume}/buckets/${backupBucket}/${repositoryOf(name, epoch)}/backup/${name}/${label}`
-    return timeOnWanClock(world, () =>
-      Promise.all(stores.map((store) => runShellScript(world, store, corruptScript(folder)))),
-    )
+    const runInStores = (script: string): Promise<unknown> =>
+      Promise.all(stores.map((store) => runShellScript(world, store, script)))
+    // Saving is a separate step, so that all copies are corrupted before one store can repair another.
+    await runInStores(saveScript(folder))
+    return timeOnWanClock(world, () => runInStores(corruptScript))
   },
 
   async prove(world, { target }) {
@@ -100,9 +114,12 @@ export const badBackup: FaultHandler<'bad-backup', ReferenceTopology> = {
     const hit = targetRegions(world, target).filter((region) => running.includes(region))
     if (hit.length === 0) throw new FaultUnproven(`no object store in ${target} is running`)
     const results = hit.map(async (region) => {
-      const damaged = (await verifyBackups(ordersView(world), region)).backups.find(({ flaw }) => flaw !== null)
-      if (damaged === undefined) throw new FaultUnproven(`verification found no damaged backup in objects.${region}`)
-      return `objects.${region}: backup ${damaged.label} is damaged (${damaged.flaw})`
+      const file = (await runShellScript(world, { site: region, service: 'objects' }, `cat ${aside}/name`)).trim()
+      const isDetected = async (): Promise<boolean> =>
+        (await readDamage(ordersView(world))).some((each) => each.region === region && file.endsWith(each.key))
+      if ((await pollFor(isDetected, copiedWithinMs, 250)) === null)
+        throw new FaultUnproven(`objects.${region} did not detect the corruption of ${file}`)
+      return `objects.${region}: backup ${file.split('/').at(-3)} failed its checksum`
     })
     return (await Promise.all(results)).join('; ')
   },
@@ -129,6 +146,14 @@ export const badBackup: FaultHandler<'bad-backup', ReferenceTopology> = {
 
 const targetRegion = (world: ReferenceWorld, target: string): Region => regionAt(targetRegions(world, target), 0)
 
+const deletionDetail = z.object({ labels: z.array(z.string()) })
+
+/** Considers only the backups from before the fault, because the primary soon takes a new one. */
+const areDeleted =
+  (detail: unknown) =>
+  (listed: readonly string[]): boolean =>
+    !deletionDetail.parse(detail).labels.some((label) => listed.includes(label))
+
 function deletedIn(world: ReferenceWorld, target: string, detail: unknown): Promise<z.infer<typeof deletedReply>> {
   const path = `/deleted?since=${undeleteRequest.parse(detail).since}`
   return queryObjectStore(
@@ -143,7 +168,7 @@ export const backupsDeleted: FaultHandler<'backups-deleted', ReferenceTopology> 
   ...storeFaultDefaults,
   summary: 'delete every object in a store, as ransomware would; healing restores the locked versions',
   expected: (_, spec) =>
-    `${spec.target} refuses to remove any version; the deletes are copied, and no store lists a backup`,
+    `${spec.target} refuses to remove any version; the deletes are copied, and no store lists an earlier backup`,
   claims: () => ['broken:backups'],
   validate: (topology, { target }) =>
     servicesOf(topology, target).length === 1
@@ -159,7 +184,8 @@ export const backupsDeleted: FaultHandler<'backups-deleted', ReferenceTopology> 
 
   async survey(world, { target }) {
     await runningTargets(world, target)
-    return { since: (await readObjectStoreStatus(world, targetRegion(world, target))).newest }
+    const region = targetRegion(world, target)
+    return { since: (await readObjectStoreStatus(world, region)).newest, labels: await labelsIn(world, region) }
   },
 
   inject(world, { target }) {
@@ -168,22 +194,24 @@ export const backupsDeleted: FaultHandler<'backups-deleted', ReferenceTopology> 
   },
 
   async prove(world, { target, detail }) {
-    const without = await storesWhere(world, (labels) => labels.length === 0)
+    const without = await storesWhere(world, areDeleted(detail))
     if (!without.includes(targetRegion(world, target)))
       throw new FaultUnproven(`${target} still lists backups after the deletion`)
     const { keys, kept } = await deletedIn(world, target, detail)
-    return `${keys} objects are deleted, and no backup is listed in region ${without.join(', ')}; object lock preserved the versions of ${kept}`
+    return `${keys} objects are deleted, and no earlier backup is listed in region ${without.join(', ')}; object lock preserved the versions of ${kept}`
   },
 
-  async probeEnded(world, { target }) {
-    return (await listBackups(ordersView(world), targetRegion(world, target))).backups.length === 0
+  async probeEnded(world, { target, detail }) {
+    return areDeleted(detail)(await labelsIn(world, targetRegion(world, target)))
       ? null
-      : `${target} lists a backup`
+      : `${target} lists a deleted backup`
   },
 
   async heal(world, { target, detail }) {
     const call = { method: 'POST', path: '/undelete', body: undeleteRequest.parse(detail), reply: z.unknown() } as const
     await queryObjectStore(world, targetRegion(world, target), call, deletedWithinMs)
+    // A backup in progress overwrites the restored index, and the next one rebuilds it. Without a primary, none is running.
+    await takeBackup(ordersView(world), 'incr').catch(() => {})
   },
 
   async isHealed(world, { target, detail }) {

@@ -3,6 +3,7 @@ import type { FaultHooks } from '#chaos/fault-hooks.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import { repairFenceDevice } from '#world/wan-calls.ts'
+import { recoverIntents } from '../control/recover-intents.ts'
 import { readStandbyRegions } from '../control/sizes.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'
 import { serveProvisioner } from './provision.ts'
@@ -27,9 +28,9 @@ export const referenceFaultHooks: FaultHooks<ReferenceTopology> = {
   plannedActivities: ({ provisioner: { hosts, orders } }) =>
     orders.map(({ region, size, orderedNs, doneNs }) => ({
       containers: hosts.map((host) => `${host}.${region}`),
-      actions: size === 'standby' ? ['update', 'kill'] : ['update'],
+      actions: size === 'standby' ? ['update', 'kill', 'die'] : ['update'],
       fromNs: BigInt(orderedNs),
       toNs: doneNs === null ? null : BigInt(doneNs),
     })),
-  watchdogTask: serveProvisioner,
+  watchdogTasks: [{ run: serveProvisioner }, { run: recoverIntents }],
 }

@@ -1,67 +1,43 @@
 // Operator errors that replication copies to every region. Healing runs a point-in-time restore next to the live database.
-// The damaging transaction records the recovery target time in the table's comment.
+// The damaging transaction records the recovery target, an LSN, in the table's comment.
 import { z } from 'zod'
 import type { FaultKind } from '#protocol/faults.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { hasEndedBy } from '#protocol/reference/backups.ts'
-import { waitUntil } from '#runtime/wait.ts'
-import { restoreRows, insertMissingRowsSql, listBackups, primaryOf, runSql } from '../control/backups.ts'
+import { lsn } from '#protocol/reference/epoch.ts'
+import { primaryOf, runSql } from '../control/backups.ts'
+import { readRecoveryWindows } from '../control/recovery-windows.ts'
+import { restoreRows } from '../control/restore.ts'
 import { timeOnWanClock, readLedger } from '#world/wan-calls.ts'
 import { FaultUnproven, NothingToBreak, type FaultHandler } from '#chaos/fault.ts'
 import { needsBackups } from './backup-faults.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 
 const comment = z.union([
-  z.object({ fault: z.string(), rows: z.number(), beforeMs: z.number() }),
-  z.object({ fault: z.string(), rows: z.number(), back: z.number(), found: z.number(), label: z.string() }),
+  z.object({ fault: z.string(), rows: z.number(), lsn }),
+  z.object({ fault: z.string(), rows: z.number(), outcome: z.string() }),
 ])
+
+async function runOnPrimary(world: ReferenceWorld, sql: string): Promise<string> {
+  return runSql(ordersView(world), await primaryOf(ordersView(world)), sql)
+}
 
 /** Reads this fault's record from the table comment. Returns null if the fault has not changed the table. */
 async function commentOf(world: ReferenceWorld, id: string): Promise<z.infer<typeof comment> | null> {
-  const text = await runSql(
-    ordersView(world),
-    await primaryOf(ordersView(world)),
-    `SELECT obj_description('orders'::regclass)`,
-  )
+  const text = await runOnPrimary(world, `SELECT obj_description('orders'::regclass)`)
   const record = text === '' ? null : comment.parse(JSON.parse(text))
   return record?.fault === id ? record : null
 }
 
-const backupWithinMs = 30_000
-
-async function lacksBackup(world: ReferenceWorld): Promise<readonly string[]> {
-  // Healing that fault will restore the backups.
-  if ((await readLedger(world)).some(({ kind }) => kind === 'backups-deleted')) return []
-  const primary = await primaryOf(ordersView(world))
-  const now = 'SELECT max(epoch), floor(extract(epoch FROM now()) * 1000) FROM firedrill.epoch'
-  const [epoch, nowMs = 0] = (await runSql(ordersView(world), primary, now)).split('|').map(Number)
-  const { backups } = await listBackups(ordersView(world), primary)
-  return backups.some((each) => each.epoch === epoch && hasEndedBy(each, nowMs))
-    ? []
-    : [`no backup exists for epoch ${epoch}`]
-}
-
 const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`
 
-/**
- * Builds SQL that runs the PL/pgSQL statements, which must set `touched`, and records the result in the table comment.
- * @param values additional fields of the record, as arguments to json_build_object
- */
-function commented(id: string, statements: string, values: string): string {
-  const text = `json_build_object('fault', ${literal(id)}, ${values})::text`
-  return `DO $do$ DECLARE touched bigint; BEGIN ${statements}; EXECUTE format('COMMENT ON TABLE orders IS %L', ${text}); END $do$`
-}
-
 interface OperatorError {
-  /** PL/pgSQL; each sets `touched` to the number of orders that it has changed. */
+  /** PL/pgSQL that sets `touched` to the number of orders that it has changed. */
   readonly damage: string
-  readonly repair: string
-  /** Messages that describe the damage and the repair. */
-  readonly lost: (rows: number) => string
-  readonly back: (rows: number) => string
+  /** Completes the sentence "N orders ...". */
+  readonly effect: string
 }
 
-function handlerFor({ damage, repair, lost, back }: OperatorError) {
+function handlerFor({ damage, effect }: OperatorError) {
   return {
     ...needsBackups,
     touches: () => ['table orders'],
@@ -69,63 +45,66 @@ function handlerFor({ damage, repair, lost, back }: OperatorError) {
     claims: () => ['broken:table orders'],
     detail: () => ({}),
 
-    // A new epoch has no backup at first, so the damage would be unrecoverable.
     async survey(world) {
-      const missing = await waitUntil(() => lacksBackup(world), backupWithinMs, new AbortController().signal)
-      if (missing.length > 0) throw new NothingToBreak(`the damage would be unrecoverable: ${missing.join()}`)
-      return {}
+      const hasBackup = (await readRecoveryWindows(ordersView(world))).some(({ ranges }) => ranges.length > 0)
+      // Healing `backups-deleted` brings the backups back.
+      if (hasBackup || (await readLedger(world)).some(({ kind }) => kind === 'backups-deleted')) return {}
+      throw new NothingToBreak('the damage would be unrecoverable, because no store has a usable backup')
     },
 
     async inject(world, { id }) {
       const primary = await primaryOf(ordersView(world))
-      // Sleep so that the timestamp, truncated to milliseconds, is later than every commit visible to this transaction.
-      const now = `'beforeMs', floor(extract(epoch FROM clock_timestamp()) * 1000)`
-      const sql = commented(id, `${damage}; PERFORM pg_sleep(0.002)`, `'rows', touched, ${now}`)
-      const effect = await timeOnWanClock(world, () => runSql(ordersView(world), primary, sql))
-      // Archive this WAL segment now, because recovery needs it even if the primary fails next.
-      await runSql(ordersView(world), primary, 'SELECT pg_switch_wal()')
-      return effect
+      // This LSN is after the commit of every damaged row, and not after this transaction's commit.
+      const record = `json_build_object('fault', ${literal(id)}, 'rows', touched, 'lsn', pg_current_wal_insert_lsn())`
+      const block = `DECLARE touched bigint; BEGIN ${damage}; EXECUTE format('COMMENT ON TABLE orders IS %L', ${record}); END`
+      return timeOnWanClock(world, () => runSql(ordersView(world), primary, `DO ${literal(block)}`))
     },
 
     async prove(world, { id }) {
       const record = await commentOf(world, id)
-      if (record === null || !('beforeMs' in record))
+      if (record === null || !('lsn' in record))
         throw new FaultUnproven('the damaging transaction is not visible on the primary')
-      return `${lost(record.rows)} at ${new Date(record.beforeMs).toISOString()}, in a commit that replication copies`
+      return `${record.rows} orders ${effect} at LSN ${record.lsn}, in a commit that replication copies`
     },
 
     async probeEnded(world, { id }) {
       const record = await commentOf(world, id)
-      return record !== null && 'beforeMs' in record ? null : 'the data on the primary is not damaged'
+      return record !== null && 'lsn' in record ? null : 'the data on the primary is not damaged'
     },
 
     async heal(world, { id }) {
       const record = await commentOf(world, id)
-      if (record === null || !('beforeMs' in record)) return
-      const values = (label: string): string =>
-        `'rows', ${record.rows}, 'back', touched, 'found', (SELECT count(*) FROM earlier), 'label', ${literal(label)}`
-      await restoreRows(ordersView(world), record.beforeMs, (label) => commented(id, repair, values(label)))
+      if (record === null || !('lsn' in record)) return
+      const target = { kind: 'lsn', lsn: record.lsn } as const
+      const { tables, columns, errors, label } = await restoreRows(ordersView(world), {
+        target,
+        tables: ['orders'],
+        droppedColumns: true,
+      })
+      const { restored = 0, present = 0, moved = 0, conflicting = 0 } = tables[0] ?? {}
+      const lost = record.rows - restored - present - moved - conflicting
+      const outcome = [
+        `${columns.length === 0 ? `${restored} were restored` : `${present} were repaired`}, from backup ${label} and the WAL after it`,
+        ...(conflicting > 0 ? [`${conflicting} conflict with newer rows and were NOT restored`] : []),
+        ...(lost > 0 ? [`${lost} were not in the restore, and are LOST`] : []),
+        ...errors,
+      ].join('; ')
+      const healed = JSON.stringify({ fault: id, rows: record.rows, outcome })
+      await runOnPrimary(world, `COMMENT ON TABLE orders IS ${literal(healed)}`)
     },
 
     async isHealed(world, { id }) {
       const record = await commentOf(world, id)
       if (record === null) return 'the data on the primary is not damaged'
-      if (!('back' in record)) return null
-      const gone =
-        record.found < record.rows ? `; ${record.rows - record.found} were not in the restore, and are LOST` : ''
-      return `${lost(record.rows)}; ${back(record.back)}, from backup ${record.label} and the WAL after it${gone}`
+      return 'outcome' in record ? `${record.rows} orders ${effect}; ${record.outcome}` : null
     },
   } satisfies Partial<FaultHandler<FaultKind, ReferenceTopology>>
 }
 
-const counted = 'GET DIAGNOSTICS touched = ROW_COUNT'
-
 export const badDelete: FaultHandler<'bad-delete', ReferenceTopology> = {
   ...handlerFor({
-    damage: `DELETE FROM orders; ${counted}`,
-    repair: `${insertMissingRowsSql}; ${counted}`,
-    lost: (rows) => `${rows} orders were deleted`,
-    back: (rows) => `${rows} were restored`,
+    damage: 'DELETE FROM orders; GET DIAGNOSTICS touched = ROW_COUNT',
+    effect: 'were deleted',
   }),
   summary: 'delete every order; healing recovers them with a point-in-time restore',
   expected: () => 'reads of earlier orders fail in every region while writes continue; a failover does not help',
@@ -134,11 +113,7 @@ export const badDelete: FaultHandler<'bad-delete', ReferenceTopology> = {
 export const badDeploy: FaultHandler<'bad-deploy', ReferenceTopology> = {
   ...handlerFor({
     damage: 'ALTER TABLE orders DROP COLUMN item; touched := count(*) FROM orders',
-    repair: `ALTER TABLE orders ADD COLUMN item text; GRANT INSERT (item) ON orders TO app;
-      UPDATE orders SET item = "order"->>'item' FROM earlier WHERE id = ("order"->>'id')::uuid; ${counted};
-      ALTER TABLE orders ALTER COLUMN item SET NOT NULL`,
-    lost: (rows) => `${rows} orders lost their column item`,
-    back: (rows) => `${rows} were repaired`,
+    effect: 'lost their column item',
   }),
   summary: 'drop a column that the app needs; healing recovers it with a point-in-time restore',
   expected: () => 'writes and reads fail in every region; a failover does not help',

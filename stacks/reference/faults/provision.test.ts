@@ -88,3 +88,14 @@ void test('only the write path starts at normal priority', async () => {
   await executeProvisionRequest({ ...world, start }, { region: b, size: 'full' }, wanted)
   assert.deepEqual(started, ['normal gate.b,app.b', 'spare redis.b,kafka.b,bridge.b'])
 })
+
+void test('a scale-down that any frozen container interrupts stays unfinished, and can be repeated', async () => {
+  for (const frozen of dormant) {
+    const world = createFakeWorld(referenceTopology.parse({ pattern: 'pilot-light' }))
+    const scaleDown = () => executeProvisionRequest(world, { region: b, size: 'standby' }, wanted)
+    const { entry } = await injectFault(world, 'drill', fault('container-pause', frozen))
+    assert.equal(await scaleDown(), false)
+    await healFault(world, entry)
+    assert.deepEqual([await scaleDown(), await stopped(world)], [true, dormant])
+  }
+})

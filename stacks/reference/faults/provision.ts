@@ -21,10 +21,10 @@ async function isFree(world: ReferenceWorld, target: Target, ...verbs: readonly 
 }
 
 /**
- * Scales a region to the requested size. Idempotent. Containers that a fault claims are left to that fault's heal.
+ * Scales a region to the requested size. Idempotent. Limits and starts that a fault prevents are left to its heal.
  * Containers are stopped one at a time, because Docker 20.10 can deadlock when several on one network exit at once.
  * @param isWanted polled before each stop and while a gate drains, so that a failover can cancel a scale-down
- * @returns false if the request was cancelled
+ * @returns false if the request was cancelled, or must be repeated because a container cannot be stopped yet
  * @throws Error if Docker or the WAN does not respond
  */
 export async function executeProvisionRequest(
@@ -45,11 +45,14 @@ export async function executeProvisionRequest(
   }
   const isLater = ({ service }: Target): number => Number(service !== 'gate')
   for (const target of dormant.toSorted((left, right) => isLater(left) - isLater(right))) {
-    if (!(await inspectContainers(world, [target])).some(({ state }) => state === 'running')) continue
+    const [{ state } = {}] = await inspectContainers(world, [target])
+    if (state === 'paused') return false
+    if (state !== 'running') continue
     const waitsMs = target.service === 'gate' ? drainMs : 0
     if (waitsMs > 0) await drainGate(world, target, waitsMs + timeoutMs)
     if ((await pollFor(async () => !(await isWanted()), waitsMs)) !== null) return false
-    if (await isFree(world, target, 'dead', 'paused')) await makeDormant(world, target)
+    if (!(await isFree(world, target, 'dead', 'paused'))) return false
+    await makeDormant(world, target)
   }
   return true
 }
@@ -86,15 +89,21 @@ async function drainGate({ gateway }: ReferenceWorld, gate: Target, forMs: numbe
 export async function serveProvisioner(world: ReferenceWorld, log: (line: string) => void): Promise<void> {
   if (!hasStandbySize(world.topology)) return
   const { gateway } = world
-  const next = async (): Promise<ProvisionJob | null> =>
-    (await gateway.wan({ method: 'GET', path: '/provisioner/next', reply: nextJobReply, timeoutMs })).order
+  // Unfinished jobs are retried after the others, so that a frozen container delays only its own region.
+  let deferredIds: readonly number[] = []
+  const next = async (): Promise<ProvisionJob | null> => {
+    const path = `/provisioner/next?skip=${deferredIds.join()}`
+    return (await gateway.wan({ method: 'GET', path, reply: nextJobReply, timeoutMs })).order
+  }
   for (;;) {
     const request = await next()
     if (
       request === null ||
       !(await executeProvisionRequest(world, request, async () => (await next())?.id === request.id))
-    )
+    ) {
+      deferredIds = request === null ? [] : [...deferredIds, request.id]
       continue
+    }
     await gateway.wan({ method: 'POST', path: `/provisioner/done/${request.id}`, reply: z.unknown(), timeoutMs })
     log(`scaled region ${request.region} to ${request.size} size, as requested in epoch ${request.epoch}`)
   }

@@ -1,17 +1,19 @@
 // Random faults for the reference stack: those that force its control plane to make a decision.
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import { freeze, type GeneratedFault, linkDegrade, pickRegion, powerLoss } from '#harness/lab/fuzz/faults.ts'
-import type { FuzzProfile } from '#harness/lab/stack-lab.ts'
-import { isRemoteArea, majorityOf } from '#protocol/layout.ts'
-import { hostsOf } from '#protocol/reference/hosts.ts'
-import { defaultPattern } from '#protocol/reference/patterns/patterns.ts'
+import type { FaultGenerator, FuzzProfile } from '#harness/lab/stack-lab.ts'
+import { isRemoteArea, majorityOf, otherRegions } from '#protocol/layout.ts'
+import { dataSetsOf } from '#protocol/reference/data-set.ts'
+import { hasObjectStores, hostsOf } from '#protocol/reference/hosts.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import { type LinkClass, linkClasses, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
 import { steeringContainers } from '#world/steering/modes.ts'
-import { hasStandbySize } from '../control/sizes.ts'
+import { dormantTargets, hasStandbySize } from '../control/sizes.ts'
+import { standbyConflict } from '../faults/standby-claims.ts'
+import { referenceScenarios } from './fuzz-scenarios.ts'
+import { recoveryInvariants } from './recovery-invariants.ts'
 
 /** Killing only these services must cause neither a failover nor an outage. */
 const harmlessServices = ['kafka', 'redis', 'bridge', 'dns'] as const
@@ -21,12 +23,13 @@ function servicesIn(topology: Topology, region: Region): readonly string[] {
   return [...Object.keys(hostsOf(topology, region)), ...steering.map(({ service }) => service)]
 }
 
+const senderOf = (linkClass: LinkClass): string => (linkClass === 'replication' ? 'postgres' : linkClass)
+
 /** Traffic classes that every region sends. A cut of any other class might drop no packets and could not be verified. */
 function classesOf(topology: Topology): readonly LinkClass[] {
   return linkClasses.filter(
     (each) =>
-      each === 'control' ||
-      topology.regions.every((site) => servicesIn(topology, site).includes(each === 'replication' ? 'postgres' : each)),
+      each === 'control' || topology.regions.every((site) => servicesIn(topology, site).includes(senderOf(each))),
   )
 }
 
@@ -41,8 +44,8 @@ function partition(random: SeededRandom, topology: Topology): GeneratedFault {
       // There is little app traffic between regions, so cut the clients too. Otherwise the cut could not be verified.
       clients: linkClass === 'app' ? 'cut' : clients,
       ...(linkClass === null ? {} : { class: linkClass }),
-      // Cutting only Kafka traffic must not cause a failover.
-      ...(linkClass === 'kafka' ? { background: true } : {}),
+      // Cutting only Kafka or object store traffic must not cause a failover.
+      ...(linkClass === 'kafka' || linkClass === 'objects' ? { background: true } : {}),
     },
     lastsMs: random.between(1000, 8000, 500),
   }
@@ -87,6 +90,8 @@ function containerKill(random: SeededRandom, topology: Topology): GeneratedFault
 function affectedRegions(topology: Topology, spec: GeneratedFault['spec']): readonly Region[] | null {
   if (spec.background === true) return []
   if (spec.kind === 'link-degrade') return null
+  // Attachments need the primary's object store, which controllers do not monitor.
+  if (spec.target.includes('objects.')) return null
   // Controllers do not monitor client connectivity, so cutting only app or DNS traffic causes no failover.
   if (spec.kind === 'partition' && (spec.class === 'app' || spec.class === 'dns')) return null
   if (spec.kind !== 'container-kill') return [regionOf(topology, spec.target)]
@@ -102,21 +107,41 @@ export function isSurvivable(topology: Topology, faults: readonly GeneratedFault
   return new Set(hit.flatMap((each) => each ?? [])).size <= topology.regions.length - majorityOf(topology)
 }
 
+/** Whether a fault needs containers, or traffic of containers, that are stopped at standby size. */
+function needsDormant(topology: ReferenceTopology, spec: GeneratedFault['spec']): boolean {
+  const standbys = otherRegions(topology, topology.home)
+  const dormant = dormantTargets(topology, standbys).map(({ service }) => service)
+  if (spec.kind === 'postgres-crash') return dormant.includes('postgres') && spec.target !== `region ${topology.home}`
+  if ('class' in spec && spec.class !== undefined) return dormant.includes(senderOf(spec.class))
+  return standbyConflict(topology, standbys, spec) !== null
+}
+
+function avoidingDormant(topology: ReferenceTopology, generator: FaultGenerator): FaultGenerator {
+  const generate: FaultGenerator['generate'] = (...args) => {
+    const fault = generator.generate(...args)
+    return needsDormant(topology, fault.spec) ? generate(...args) : fault
+  }
+  return { kind: generator.kind, generate }
+}
+
 export function referenceFuzzProfile(topology: ReferenceTopology): FuzzProfile {
   const { pattern, steering, commit, home } = topology
-  if (hasStandbySize(topology))
-    throw new EnvironmentError(
-      `a soak or fuzz test cannot use ${pattern}, because its faults need running standbys and a failover would leave them scaled up. Use a pattern with full-size regions, such as ${defaultPattern}`,
-    )
+  const isScaled = hasStandbySize(topology)
+  const isLarge = hasObjectStores(topology) || dataSetsOf(topology).length > 1
+  const generators: readonly FaultGenerator[] = [
+    { kind: 'power-loss', generate: powerLoss },
+    { kind: 'partition', generate: partition },
+    { kind: 'region-freeze', generate: freeze },
+    { kind: 'postgres-crash', generate: postgresCrash },
+    { kind: 'link-degrade', generate: (random) => linkDegrade(random, topology, classesOf(topology)) },
+    { kind: 'container-kill', generate: containerKill },
+  ]
   return {
-    generators: [
-      { kind: 'power-loss', generate: powerLoss },
-      { kind: 'partition', generate: partition },
-      { kind: 'region-freeze', generate: freeze },
-      { kind: 'postgres-crash', generate: postgresCrash },
-      { kind: 'link-degrade', generate: (random) => linkDegrade(random, topology, classesOf(topology)) },
-      { kind: 'container-kill', generate: containerKill },
-    ],
+    generators: generators.map((each) => avoidingDormant(topology, each)),
+    scenarios: referenceScenarios(topology),
+    // A planned move would wait for a faulty region to scale up, and then stop the targets of later faults.
+    commands: isScaled ? ['failover'] : ['switchover', 'switchover', 'failback', 'failover'],
+    ...(topology.backups && { invariants: recoveryInvariants() }),
     usesRoles: false,
     timeScale: 1,
     settings: {
@@ -125,8 +150,8 @@ export function referenceFuzzProfile(topology: ReferenceTopology): FuzzProfile {
       'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },
     },
     // Generous, because machines vary and fuzzing does not test recovery time.
-    within: { steady: 40_000, resynced: 60_000 },
-    maxRunMs: 60_000,
+    within: isScaled ? { steady: 90_000, resynced: 120_000 } : { steady: 40_000, resynced: 60_000 },
+    maxRunMs: isScaled ? 240_000 : isLarge ? 150_000 : 60_000,
     mustSurvive: (faults) => commit === 'quorum' && isSurvivable(topology, faults),
   }
 }

@@ -40,7 +40,7 @@ function leaderStatus(busy: string | null): ControllerStatus {
     etcd: { reachable: true, leader: a },
     suspects: [],
     agents: [],
-    busy,
+    move: busy === null ? null : { kind: busy, from: null, to: null, phase: 'fencing', ageMs: 0 },
   }
 }
 

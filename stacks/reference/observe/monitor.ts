@@ -6,8 +6,10 @@ import { modeOf } from '#protocol/steering/settings.ts'
 import { mapSites, valueForSite } from '#protocol/layout.ts'
 import { dataSetsOf } from '#protocol/reference/data-set.ts'
 import { describeRecoveryLevel } from '#protocol/reference/patterns/patterns.ts'
+import type { RecoveryPoint, RecoveryWindow } from '#protocol/reference/recovery.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import type { Region } from '#protocol/sites.ts'
+import { isOpenGap } from '../control/recovery-windows.ts'
 import { headlineOf } from './headline.ts'
 import { dataSetShownFor, emptyResults, probesFor } from './probes.ts'
 import { type RegionStatus, worldStatus, type WorldStatus } from './status.ts'
@@ -107,6 +109,17 @@ function isCold({ containers }: RegionStatus): boolean {
   return containers.some(({ service, state }) => service === 'postgres' && state === 'dormant')
 }
 
+function windowFacts(window: RecoveryWindow | null): readonly Fact[] {
+  if (window === null) return [['restorable', 'unknown', true]]
+  const time = ({ commitMs, lsn }: RecoveryPoint): string =>
+    commitMs === null ? lsn : `${new Date(commitMs).toISOString().slice(11, 19)}Z`
+  const ranges = window.ranges.map(({ from, to }) => `${time(from)} to ${time(to)}`)
+  return [
+    ['restorable', ranges.join(', ') || 'nothing', ranges.length === 0],
+    ['archive gaps', String(window.gaps.length), window.gaps.some((gap) => isOpenGap(window, gap))],
+  ]
+}
+
 function factsOf(each: RegionStatus): readonly Fact[] {
   const { controller, postgres, app, objectsBehindMs } = each
   const stopped = each.containers.filter((container) => container.state !== 'running')
@@ -139,6 +152,7 @@ function factsOf(each: RegionStatus): readonly Fact[] {
     ['permit', app.permit, app.permit === 'none'],
     lagFact('events behind', each.relayBehindMs),
     ...(objectsBehindMs === undefined ? [] : [lagFact('objects behind', objectsBehindMs)]),
+    ...(each.window === undefined ? [] : windowFacts(each.window)),
     [
       'containers',
       stopped.length === 0

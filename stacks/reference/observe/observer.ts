@@ -2,6 +2,7 @@
 import type { StackObserver } from '#harness/observe/stack-observer.ts'
 import { portsOf } from '#protocol/reference/data-set.ts'
 import { serviceInstances } from '#protocol/reference/hosts.ts'
+import { ports } from '#protocol/sites.ts'
 import { asReference, dataSetViews } from '../control/data-set-view.ts'
 import { failoverSpans } from './failover-spans.ts'
 import { referenceMonitor } from './monitor.ts'
@@ -11,10 +12,11 @@ export const referenceObserver: StackObserver = {
   faultTargets: ['fence device', 'provisioner', 'table orders'],
   metricSources: (world) =>
     dataSetViews(asReference(world)).flatMap(({ topology, dataSet }) =>
-      serviceInstances(topology, ['controller', 'postgres', 'gate']).map((target) => ({
+      serviceInstances(topology, ['controller', 'postgres', 'gate', 'objects']).map((target) => ({
         ...target,
         dataSet: dataSet.name,
         port: portsOf(dataSet)[target.service === 'gate' ? 'app' : 'control'],
+        ...(target.service === 'objects' && { port: ports.control, path: `/metrics?dataSet=${dataSet.name}` }),
       })),
     ),
   failoverSpans,

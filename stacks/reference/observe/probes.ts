@@ -23,6 +23,7 @@ import {
 } from '../control/data-set-view.ts'
 import { objectReplicationLagMs } from '../control/object-stores.ts'
 import { queryAgent, queryController } from '../control/query-status.ts'
+import { readRecoveryWindows, type StoreWindow } from '../control/recovery-windows.ts'
 
 interface AppObservation {
   readonly reads: { readonly status: number; readonly reason: string }
@@ -38,12 +39,13 @@ export interface ProbeResults {
   readonly apps: Record<Region, AppObservation | null>
   /** Attachment replication lag in ms. */
   readonly objects: Record<Region, number | null>
+  windows: readonly StoreWindow[]
   dataSets: Readonly<Record<string, DataSetState>>
   fence: FenceState | null
 }
 
 export function emptyResults(): ProbeResults {
-  return { controllers: {}, agents: {}, apps: {}, objects: {}, dataSets: {}, fence: null }
+  return { controllers: {}, agents: {}, apps: {}, objects: {}, windows: [], dataSets: {}, fence: null }
 }
 
 /** Load and steering of an area are shown for the first data set that it uses. */
@@ -69,6 +71,10 @@ export function probesFor(layout: Layout, results: ProbeResults): StackMonitor['
   return [
     [pollMs, async (world) => (results.dataSets = await probeDataSets(asReference(world)))],
     [pollMs, async (world) => (results.fence = await world.gateway.wan(readFence))],
+    [
+      pollMs,
+      async (world) => (results.windows = await readRecoveryWindows(ordersView(asReference(world)), probeTimeoutMs)),
+    ],
     ...probeEach(electorateOf(layout), results.controllers, (view, site) =>
       queryController(view, site, probeTimeoutMs),
     ),

@@ -4,6 +4,7 @@ import { stackContainersIn, type WorldObservations } from '#harness/observe/dash
 import { mapSites, siteKeys } from '#protocol/layout.ts'
 import type { AgentStatus } from '#protocol/reference/agent.ts'
 import { lsnToBigInt } from '#protocol/reference/epoch.ts'
+import type { RecoveryWindow } from '#protocol/reference/recovery.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import type { Region } from '#protocol/sites.ts'
 import { currentEpoch } from '../control/conditions.ts'
@@ -42,6 +43,8 @@ export interface RegionStatus {
   readonly relayBehindMs: number | null
   /** Age of this region's oldest unreplicated attachment. Null if unknown; absent in a world without attachments. */
   readonly objectsBehindMs?: number | null
+  /** Null if the store does not respond; absent in a world without backups. */
+  readonly window?: RecoveryWindow | null
   readonly fenced: boolean
 }
 
@@ -108,6 +111,7 @@ function regionOf(
     },
     relayBehindMs: app?.relayBehindMs ?? null,
     ...(observed.topology.attachments ? { objectsBehindMs: observed.objects[region] ?? null } : {}),
+    ...(observed.topology.backups ? { window: observed.windows.find((each) => each.region === region) ?? null } : {}),
     fenced: observed.links?.fenced.includes(region) ?? false,
   }
 }
@@ -129,7 +133,7 @@ function controllerOf(observed: Observations, region: Region): RegionStatus['con
   return {
     answers: status !== null,
     holdsEpoch: status?.holdsEpoch ?? false,
-    busy: status?.busy ?? null,
+    busy: status?.move?.kind ?? null,
     etcd,
     suspects: status?.suspects.map((each) => `${each.region}: ${each.why}`) ?? [],
   }

@@ -17,6 +17,8 @@ const keyEvents = [
   'steered',
   'refused',
   'switchover',
+  'switchover-refused',
+  'switchover-aborted',
   'drained',
   'attempt-ended',
   'agent-exported',

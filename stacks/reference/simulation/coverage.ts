@@ -11,6 +11,8 @@ const exhaustiveKeys = <Name extends string>(names: Readonly<Record<Name, true>>
   Object.keys(names) as Name[]
 
 const effects = exhaustiveKeys<Effect['kind']>({
+  check: true,
+  abandon: true,
   claim: true,
   'read-record': true,
   prepare: true,
@@ -42,11 +44,15 @@ const moves = exhaustiveKeys<Move['phase']>({
   claiming: true,
   preparing: true,
   draining: true,
+  aborting: true,
   fencing: true,
   promoting: true,
 })
 const goals = ['first-start', 'failover', 'switchover'] as const
-const unreachable = ['preparing (first-start)', 'preparing (failover)', 'draining (first-start)', 'draining (failover)']
+const unreachable = ['preparing', 'draining', 'aborting'].flatMap((each) => [
+  `${each} (first-start)`,
+  `${each} (failover)`,
+])
 const rules = exhaustiveKeys<Suspicion['rule']>({
   'region-silent': true,
   'postgres-down': true,
@@ -104,6 +110,7 @@ export const coveragePoints: Readonly<Record<string, readonly string[]>> = {
   ],
   door: ['open', 'hold', 'forward', 'elsewhere'],
   drain: ['accepted', 'refused'],
+  'planned move': ['completed', 'refused', 'aborted'],
   bridge: ['copy', 'foreign', 'refused'],
   'data sets': ['one', 'several', 'in some regions only'],
   pattern: patternNames,

@@ -15,6 +15,7 @@ import { archiveFaultKinds, type Fault, sizeFaultKinds } from './faults/kinds.ts
 const patternStream = 7
 const policyStream = 8
 const faultStream = 9
+const disasterStream = 20
 
 /** The pattern's requirement that the options violate, such as "one data set"; null if they are compatible. */
 export function unmetPatternRequirement(
@@ -61,6 +62,13 @@ export function generatePolicy(
   return random.pick<Schedule['failoverRegion']>(['most-wal', 'most-wal', 'nearest', 'capacity', listed])
 }
 
+/** Like the policy, it is generated only if the region count is random or a pattern is requested. */
+export function generateDisaster(seed: number, requested: ScheduleOptions): Schedule['disaster'] {
+  if (requested.regionCount !== null && requested.pattern === undefined) return undefined
+  const random = new SeededRandom(seed, disasterStream)
+  return random.withProbability(0.1) ? random.pick(['lost-disks', 'dead-apps'] as const) : undefined
+}
+
 export function generatePatternFaults(
   seed: number,
   pattern: PatternName,
@@ -74,5 +82,9 @@ export function generatePatternFaults(
   if (!isCold(pattern) || random.withProbability(0.5)) return faults
   // A restore only happens if the primary stays down or returns without its data.
   const loss = generateFault(random, ['power-loss', 'disk-loss postgres'], regionCount, chaosMs)
-  return [...faults, { ...loss, aim: 'primary', variant: true }]
+  faults.push({ ...loss, aim: 'primary', variant: true })
+  if (random.withProbability(0.7)) return faults
+  // A stalled archive makes the restore lose more than max-loss.
+  const begin = { atMs: Math.max(0, loss.begin.atMs - 8000), phase: null, delayMs: 0 }
+  return [...faults, { ...loss, kind: 'container-pause objects', aim: 'primary', begin, forMs: 9000 }]
 }

@@ -44,7 +44,8 @@ export class InvariantChecker {
   readonly #firstAckMs = new Map<number, number>()
   readonly #owners = new Map<number, string>()
   readonly #epochs = new Map<number, StartedEpoch>()
-  readonly #promised = new Map<Region, number>()
+  readonly #promised = new Map<Region, readonly number[]>()
+  readonly #abandoned = new Set<number>()
   readonly #streamEpochs = new Map<string, number>()
   /** For each epoch in which an operator accepted disk loss, the keys on the surviving disks. */
   readonly #accepted = new Map<number, ReadonlySet<string>>()
@@ -69,7 +70,11 @@ export class InvariantChecker {
   recordChanged(before: EpochRecord | null, record: EpochRecord): void {
     const isSame = before !== null && before.epoch === record.epoch && before.incarnation === record.incarnation
     if (isSame && (record.state === 'active' || record.alone !== before.alone)) return
-    if (before !== null && record.epoch <= before.epoch)
+    if (before?.state === 'claimed' && record.abandoned === before.epoch) {
+      if (this.#epochs.has(before.epoch))
+        this.#violated('one-primary', `epoch ${before.epoch} was abandoned after it began`)
+      this.#abandoned.add(before.epoch)
+    } else if (before !== null && record.epoch <= (before.abandoned ?? before.epoch))
       this.#violated(
         'epochs-grow',
         `epoch ${record.epoch} of ${record.owner} follows epoch ${before.epoch} of ${before.owner}`,
@@ -109,7 +114,14 @@ export class InvariantChecker {
   // ---- nodes
 
   promised(region: Region, epoch: number): void {
-    this.#promised.set(region, Math.max(epoch, this.#promised.get(region) ?? 0))
+    this.#promised.set(
+      region,
+      [...new Set(this.#promised.get(region)).add(epoch)].toSorted((x, y) => y - x),
+    )
+  }
+
+  #bindingPromise(region: Region): number {
+    return this.#promised.get(region)?.find((each) => !this.#abandoned.has(each)) ?? 0
   }
 
   /** Call when `region` receives WAL. The stream name ends with the epoch. */
@@ -119,7 +131,7 @@ export class InvariantChecker {
       epoch = Number(streamName.slice(streamName.lastIndexOf('-') + 1))
       this.#streamEpochs.set(streamName, epoch)
     }
-    const promised = this.#promised.get(region) ?? 0
+    const promised = this.#bindingPromise(region)
     if (epoch < promised)
       this.#violated(
         'below-promise',
@@ -128,7 +140,8 @@ export class InvariantChecker {
   }
 
   begun(region: Region, epoch: number): void {
-    const promised = this.#promised.get(region) ?? 0
+    if (this.#abandoned.has(epoch)) this.#violated('one-primary', `${region} began the abandoned epoch ${epoch}`)
+    const promised = this.#bindingPromise(region)
     if (epoch < promised)
       this.#violated(
         'below-promise',

@@ -1,4 +1,5 @@
 // One data set of a simulated world: the production cores, the models around them, its clients and its invariant checker.
+import type { MoveReply } from '#protocol/reference/controller.ts'
 import { dataSetSettings } from '#orchestrator/controller/core/settings.ts'
 import type { AgentStatus } from '#protocol/reference/agent.ts'
 import type { DataSet } from '#protocol/reference/data-set.ts'
@@ -58,7 +59,7 @@ export class Lane {
   readonly replicas: readonly Region[]
   readonly isPair: boolean
   readonly checker: InvariantChecker
-  /** Null unless the pattern is cold standby. */
+  /** Null if the world has no backups. */
   readonly archive: Archive | null
   readonly controllers: readonly Controller[]
   /** Agents, gates, relays and bridges each have one entry per replica, in the order of `replicas`. */
@@ -67,7 +68,7 @@ export class Lane {
   readonly relays: readonly Relay[]
   readonly bridges: readonly Bridge[]
   readonly areas: readonly Area[]
-  readonly answers: { readonly request: string; readonly done: boolean; readonly reason: string }[] = []
+  readonly answers: MoveReply[] = []
   #waiting: { readonly phase: WorldPhase; readonly run: () => void }[] = []
   readonly #infrastructure: SharedInfrastructure
   readonly #keys: DataSetKeys
@@ -107,7 +108,7 @@ export class Lane {
       gates: () => this.gates,
       bridges: () => this.bridges,
     }
-    this.archive = isCold(pattern) ? new Archive(shared) : null
+    this.archive = isCold(pattern) || schedule.disaster === 'lost-disks' ? new Archive(shared) : null
     const each = <Value>(make: (site: number, region: Region) => Value): readonly Value[] =>
       replicas.map((region) => make(regions.indexOf(region), region))
     this.bridges = each((site, region) => new Bridge({ ...shared, site, region }))
@@ -167,7 +168,7 @@ export class Lane {
           provisioner,
           colocatedGates: (gate) => this.#colocatedGates(gate),
           phaseChanged: () => this.#phaseChanged(),
-          answered: (request, done, reason) => this.answers.push({ request, done, reason }),
+          answered: (reply) => this.answers.push(reply),
         }),
     )
     this.areas = areasUsing(
@@ -236,7 +237,7 @@ export class Lane {
 
   phase(): WorldPhase {
     const moving = this.controllers.map((each) => (each.process.isUp ? each.state.move?.phase : undefined))
-    for (const phase of ['claiming', 'preparing', 'draining', 'fencing', 'promoting'] as const)
+    for (const phase of ['claiming', 'preparing', 'draining', 'aborting', 'fencing', 'promoting'] as const)
       if (moving.includes(phase)) return phase
     const live = this.controllers.filter((each) => each.process.isUp)
     if (live.some((each) => each.phase === 'holding')) return 'holding'

@@ -5,6 +5,7 @@ export const phases = [
   'claiming',
   'preparing',
   'draining',
+  'aborting',
   'fencing',
   'promoting',
   'holding',

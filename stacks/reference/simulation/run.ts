@@ -2,6 +2,8 @@
 import { writeQuorumSize } from '#protocol/reference/topology.ts'
 import { majorityOf } from '#orchestrator/controller/core/settings.ts'
 import { Coverage, type CoverageCounts } from './coverage.ts'
+import { isCold } from '#protocol/reference/patterns/patterns.ts'
+import { breakApps, loseDisks } from './disasters.ts'
 import type { Schedule } from './schedule.ts'
 import { retargetFault } from './faults/target.ts'
 import { cutLinks, inject, loseRegion, sendOperatorCommand, type Heal } from './faults/inject.ts'
@@ -11,6 +13,7 @@ import type { Lane } from './lane.ts'
 import type { Agent } from './models/agent.ts'
 import { containAllEvents } from './models/kafka.ts'
 import { scaleDown, scaleUp } from './operator.ts'
+import { obstacles, runPlannedMove } from './planned-move.ts'
 import { type Invariant, Violation } from './violation.ts'
 import { World } from './world.ts'
 
@@ -94,8 +97,10 @@ class Run {
     this.#isChaos = false
     this.#healAll()
     this.#loseMinority()
+    this.#runDisaster()
     for (const lane of world.lanes) this.#failBack(lane)
     this.#resize('full')
+    this.#movePlanned()
     if (world.now < minRunMs) world.timeline.run(minRunMs)
     this.#finish()
   }
@@ -212,6 +217,15 @@ class Run {
     for (const heal of heals) heal()
   }
 
+  #runDisaster(): void {
+    const { disaster } = this.#schedule
+    if (disaster === undefined) return
+    this.#awaitHealthy()
+    this.#world.trace(-1, `DISASTER ${disaster}`)
+    const run = disaster === 'lost-disks' ? loseDisks : breakApps
+    run(this.#world, (...wait) => this.#until('comes-back', ...wait))
+  }
+
   /** Crashes the primary's Postgres once enough nodes are consistent. It keeps its data, so a majority remains. */
   #crashPrimary(): void {
     const { lane, timeline } = this.#world
@@ -220,7 +234,7 @@ class Run {
       agents.filter(
         (each) => each.process.isRunning && each.isConsistent && (each.isStreaming || each.status().epochCommitted),
       )
-    const needed = lane.isPair || lane.archive !== null ? 1 : majorityOf(agents.length)
+    const needed = lane.isPair || isCold(this.#schedule.pattern) ? 1 : majorityOf(agents.length)
     const isSurvivable = (): boolean => able().length >= needed && able().some((each) => each.isPrimary)
     timeline.run(this.#world.now + crashAfterMs)
     timeline.run(this.#world.now + livenessBounds.comesBack, isSurvivable)
@@ -299,6 +313,17 @@ class Run {
     }
   }
 
+  /** Runs in a third of the schedules, because it lengthens them. */
+  #movePlanned(): void {
+    const { lane, lanes, random } = this.#world
+    // Stopping the gate or app of another data set's primary would be a fault in itself.
+    const targets = lane.agents.filter(({ region }) => lanes.every(({ record }) => record?.primary !== region))
+    if (targets.length === 0 || !random.withProbability(1 / 3)) return
+    const { site } = random.pick(targets).process
+    runPlannedMove(this.#world, site, random.pick([null, ...obstacles]), random.withProbability(0.5))
+    this.#failBack(lane)
+  }
+
   /** Stops the clients and checks that all regions converge. */
   #finish(): void {
     const { lanes } = this.#world
@@ -307,6 +332,13 @@ class Run {
       this.#isSettled(lane),
     )
     const survivingOrders = new Map(lanes.map((lane) => [lane, this.#survivingOrders(lane)]))
+    const ends = new Map(lanes.map((lane) => [lane, lane.agents[0]?.postgres.flushedLsn ?? 0]))
+    this.#until(
+      'window',
+      livenessBounds.settle,
+      'every store to reach the last write',
+      (lane) => lane.archive?.reaches(ends.get(lane) ?? 0) ?? true,
+    )
     this.#until('events', livenessBounds.settle, 'every event in every Kafka', (lane) =>
       containAllEvents(
         lane.bridges.map(({ kafka }) => kafka),

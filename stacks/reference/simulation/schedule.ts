@@ -3,7 +3,8 @@
 import { type PatternName, patterns } from '#protocol/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
-import { generatePatternFaults, generatePolicy, withPattern } from './generate-pattern.ts'
+import type { Disaster } from './disasters.ts'
+import { generateDisaster, generatePatternFaults, generatePolicy, withPattern } from './generate-pattern.ts'
 import { generateFault } from './faults/generate-fault.ts'
 import { type Fault, type FaultKind, faultKinds } from './faults/kinds.ts'
 import { generateCorrelatedFaults } from './faults/correlated.ts'
@@ -39,6 +40,8 @@ export interface Schedule {
   readonly rest: readonly number[]
   /** Whether the primary's Postgres also crashes once the `rest` regions are down. */
   readonly restCrash: boolean
+  /** Follows all other faults. A world with `lost-disks` has backups. */
+  readonly disaster?: Disaster | undefined
   /** Number of WAL records that Postgres retains. Null retains all. */
   readonly walKept: number | null
   /** Initial reading of each region's monotonic clock. */
@@ -109,6 +112,7 @@ export function generateSchedule(seed: number, requested: ScheduleOptions): Sche
     ),
     rest,
     restCrash: random.withProbability(0.3),
+    disaster: generateDisaster(seed, requested),
     walKept: random.withProbability(0.3) ? random.between(50, 400) : null,
     clockOriginMs: Array.from({ length: regionCount }, () => random.pick([0, random.between(0, maxUptimeMs)])),
   }

@@ -137,8 +137,8 @@ suite('control plane scenarios', () => {
     story.until('the failback done', () => story.answers.length > 0)
     story.run(3000)
     assert.deepEqual(
-      story.answers.map((each) => each.done),
-      [true],
+      story.answers.map((each) => each.outcome),
+      ['completed'],
     )
     assert.ok(story.isPrimary(a))
     assert.equal(story.record?.epoch, 3)
@@ -179,8 +179,8 @@ suite('control plane scenarios', () => {
     story.until('b primary', () => story.isPrimary(b), 3000)
     story.run(4000)
     assert.deepEqual(
-      story.answers.map((each) => each.done),
-      [true],
+      story.answers.map((each) => each.outcome),
+      ['completed'],
     )
     // Undraining before the old primary's gate knows of the new epoch would let it accept writes again.
     assert.ok(!story.effects.some(({ effect }) => effect.kind === 'undrain'))
@@ -320,10 +320,10 @@ suite('control plane scenarios', () => {
     story.sendCommand(a, { kind: 'failover', to: null, acceptDataLoss: false })
     story.run(100)
     assert.deepEqual(
-      story.answers.map(({ done, reason }) => ({ done, reason })),
+      story.answers.map(({ outcome, reason }) => ({ outcome, reason })),
       [
         {
-          done: false,
+          outcome: 'refused',
           reason:
             'a majority of the 3 nodes must be consistent and reachable (available: a) (the disk of b is lost); keeping the current epoch',
         },
@@ -336,7 +336,7 @@ suite('control plane scenarios', () => {
     assert.ok(story.world.lane.checker.acks.some((each) => each.ackedMs > startMs && each.epoch === 1))
     story.sendCommand(b, { kind: 'failover', to: null, acceptDataLoss: false })
     story.until('the failover done', () => story.answers.length > 1)
-    assert.deepEqual(story.answers.at(-1)?.done, true)
+    assert.deepEqual(story.answers.at(-1)?.outcome, 'completed')
   })
 
   test('commit: async: a lagging candidate is refused until the operator accepts the loss', () => {
@@ -381,9 +381,9 @@ suite('control plane scenarios', () => {
     assert.ok(!story.effects.some(({ effect }) => effect.kind === 'promote' && effect.fence.claim.epoch === 2))
   })
 
-  test('commit: async: losing the primary disk just before the drain turns a switchover into a failover', () => {
+  test('commit: async: losing the primary disk just before the drain turns a forced switchover into a failover', () => {
     const story = StoryWorld.steady({ commit: 'async' })
-    story.sendCommand(b, { kind: 'switchover', to: site(b) })
+    story.sendCommand(b, { kind: 'switchover', to: site(b), force: true })
     // Freezing the third node delays the drain, so that a can restart on its new disk first.
     story.before('prepare', () => {
       story.node(c).process.freeze()

@@ -1,7 +1,7 @@
 // Rejects steps that the reference stack cannot complete while certain faults are active.
 import { handlerOf } from '#chaos/library.ts'
 import { isCut, isStopped } from '#harness/runbook/fault-times.ts'
-import { allLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { allLeaves, type LeafStep, mustSucceed } from '#harness/runbook/method.ts'
 import type { Problem } from '#harness/runbook/problems.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { electorateOf, majorityOf } from '#protocol/layout.ts'
@@ -65,8 +65,8 @@ export function blockedStepProblems(
   const by = lasting.map(({ id }) => id).join(', ')
   const wanted = action?.kind === 'failback' ? home : undefined
   const to = action?.kind === 'switchover' ? action.to : action?.to === undefined ? wanted : undefined
-  // With `wait: false`, a drill may deliberately test a command that is rejected.
-  if (to !== undefined && action?.wait === true && unfit.some((region) => region === to))
+  // With `wait: false` or `outcomes`, a drill may deliberately test a command that is rejected.
+  if (to !== undefined && mustSucceed(action) && unfit.some((region) => region === to))
     return [
       {
         path: [...path, 'action'],
@@ -78,7 +78,7 @@ export function blockedStepProblems(
     : []
   const members = majority === 1 ? 'its member of etcd' : `${spellNumber(majority)} members of etcd`
   const requirement = isEtcdLost ? { needed: members, missing: silent } : { needed: 'a controller', missing: mute }
-  if (action?.wait === true && requirement.missing.length > 0)
+  if (mustSucceed(action) && requirement.missing.length > 0)
     return [
       {
         path: [...path, 'action'],

@@ -29,6 +29,8 @@ function stepProblems(
     const message = `${JSON.stringify(fault.target)} cannot be targeted: ${conflict}. Choose a target at full size, or use pattern: ${defaultPattern}.`
     return [{ path: [...path, 'fault', 'target'], message }]
   }
+  if (action?.kind === 'failover' && action.force === true)
+    return [{ path: [...path, 'action', 'force'], message: 'a failover is always forced. Remove "force".' }]
   if (action?.['accept-data-loss'] !== true) return []
   if (action.kind === 'failover' && (topology.commit === 'async' || lostPostgresDisks(runbook).size > 0)) return []
   const message = `this ${action.kind} with commit: ${topology.commit} cannot lose data. Use accept-data-loss only on a failover with commit: async or after the loss of a Postgres disk.`

@@ -6,7 +6,9 @@ import type { FastifyInstance, InjectOptions, LightMyRequestResponse } from 'fas
 import { misdirectedStatus } from '#protocol/reference/order.ts'
 import { openPools } from '#services/shop/pools.ts'
 import { createShop, warmUpSql } from '#services/shop/shop.ts'
-import { type HomeSession, moveUser, orderIdsIn } from '#stacks/reference/control/move-user.ts'
+import { type IntentStore, readIntents, settleIntent } from '#stacks/reference/control/intents.ts'
+import { type HomeSession, moveUser, orderIdsIn, recoverUserMove } from '#stacks/reference/control/move-user.ts'
+import { createIntentStore } from '#test/fixtures/intent-store.ts'
 import { PostgresContainer } from '#test/rigs/bus-rig.ts'
 import { eventually } from '#test/rigs/rig.ts'
 
@@ -56,6 +58,25 @@ async function assertOnlyIn(home: Place, customer: string, ids: readonly string[
   assert.deepEqual([await sortedIn(home, customer), await sortedIn(other, customer)], [ids.toSorted(), []])
 }
 
+/** Each call has its own intents, so that only the fencing token separates competing moves. */
+async function move(homes: readonly HomeSession[], user: string, to: string): ReturnType<typeof moveUser> {
+  using store = createIntentStore()
+  return await moveUser(store, homes, user, to)
+}
+
+/** Makes one of the watchdog's attempts. */
+async function recover(store: IntentStore, homes: readonly HomeSession[] = [east, west]): Promise<string> {
+  const [intent] = await readIntents(store)
+  if (intent?.operation.kind !== 'move-user') return 'not begun'
+  const connected = homes.map(async (home) => home)
+  return settleIntent(store, intent.id, recoverUserMove(connected, intent.operation, intent.isCommitted))
+}
+
+const failingAt = (statement: number): readonly HomeSession[] => {
+  let count = 0
+  return watched(async () => assert.ok((count += 1) < statement, 'stopped'))
+}
+
 /** Wraps both data sets so that the statements of a move run sequentially, each preceded by the hook. */
 function watched(beforeEach: (text: string, values: readonly unknown[]) => Promise<unknown>): readonly HomeSession[] {
   let last: Promise<unknown> = Promise.resolve()
@@ -77,7 +98,7 @@ void test('the new home has the orders, idempotency keys and events, and the old
   const stays = await placed(east, 'Bob')
   const { body } = await east.shop.inject(`/orders/${id}`)
 
-  assert.equal((await moveUser([east, west], user, 'west')).orders, 1)
+  assert.equal((await move([east, west], user, 'west')).orders, 1)
   await assertOnlyIn(west, user, [id])
   assert.equal((await west.shop.inject(`/orders/${id}`)).body, body)
   assert.equal(await placed(west, user, key), id)
@@ -87,7 +108,7 @@ void test('the new home has the orders, idempotency keys and events, and the old
   }
   assert.equal(idOf(await east.shop.inject(`/orders/${stays}`)), stays)
 
-  await moveUser([east, west], user, 'east')
+  await move([east, west], user, 'east')
   await assertOnlyIn(east, user, [id])
   const [westRows, here] = await Promise.all(
     [west, east].map(({ postgres }) => postgres.sql(`SELECT payload FROM outbox WHERE order_id = '${id}'`)),
@@ -107,7 +128,7 @@ void test('a move waits for an in-flight write and includes it', async () => {
     INSERT INTO orders (idempotency_key, customer, item, quantity) VALUES ('${user}', 'nobody', 'lamp', 1)`)
   const writing = placed(east, user, user)
   await waiting('transactionid')
-  const moving = moveUser([east, west], user, 'west')
+  const moving = move([east, west], user, 'west')
   await Promise.race([moving, waiting('advisory')])
   await blocker.query('ROLLBACK')
   await moving
@@ -127,7 +148,7 @@ void test('a client that is sent to the new home finds all its orders there, at 
     redirects += 1
     assert.equal((await west.shop.inject(`/customers/${user}/total`)).json<{ total: number }>().total, acked.length)
   })
-  await moveUser(homes, user, 'west')
+  await move(homes, user, 'west')
   await assertOnlyIn(west, user, acked)
   assert.ok(redirects > 0)
 })
@@ -136,12 +157,12 @@ void test('a stalled move blocks only its own user and can be reverted', async (
   const user = randomUUID()
   const id = await placed(east, user)
   const stopping = watched(async (_text, values) => assert.ok(!values.includes('here'), 'stopped'))
-  await assert.rejects(moveUser(stopping, user, 'west'), /stopped/)
+  await assert.rejects(move(stopping, user, 'west'), /stopped/)
   await east.postgres.sql(`UPDATE firedrill.homes SET marked_at = '2001-01-01' WHERE customer = '${user}'`)
   assert.equal((await east.shop.inject(order(user))).statusCode, 423)
   assert.equal(idOf(await east.shop.inject(`/orders/${id}`)), id)
   for (const { shop } of [east, west]) assert.equal((await shop.inject(`/orders/${randomUUID()}`)).statusCode, 404)
-  await moveUser([east, west], user, 'east')
+  await move([east, west], user, 'east')
   await assertOnlyIn(east, user, [id, await placed(east, user)])
 })
 
@@ -157,10 +178,10 @@ for (const to of ['west', 'east'])
         count += 1
         if (count !== stop) return
         isReached = true
-        await moveUser([east, west], user, to)
+        await move([east, west], user, to)
         acked.push(await placed(home, user))
       })
-      await moveUser(homes, user, 'west').catch((error: unknown) => assert.match(String(error), /another move/))
+      await move(homes, user, 'west').catch((error: unknown) => assert.match(String(error), /another move/))
       // One of them has won, and all orders are at its home.
       const isInWest = (await west.shop.inject(`/customers/${user}/total`)).statusCode !== misdirectedStatus
       await assertOnlyIn(isInWest ? west : east, user, acked)
@@ -171,7 +192,7 @@ void test('a move is refused if an idempotency key of the user is taken in the n
   const [user, key] = [randomUUID(), randomUUID()]
   const id = await placed(east, user, key)
   await placed(west, 'Eve', key)
-  await assert.rejects(moveUser([east, west], user, 'west'), /another order already uses the idempotency key/)
+  await assert.rejects(move([east, west], user, 'west'), /another order already uses the idempotency key/)
   assert.equal(await placed(east, user, key), id)
 })
 
@@ -187,6 +208,69 @@ void test('nothing is deleted after a commit that no other region has confirmed'
       }),
     },
   }
-  await assert.rejects(moveUser([east, unconfirmed], user, 'west'), /west: no other region has confirmed/)
+  await assert.rejects(move([east, unconfirmed], user, 'west'), /west: no other region has confirmed/)
   assert.deepEqual(await sortedIn(east, user), [id])
+})
+
+for (const hasMovedBefore of [false, true])
+  void test(`a ${hasMovedBefore ? 'second' : 'first'} move that stops at any statement is completed or rolled back`, async () => {
+    const outcomes = new Set<string>()
+    for (let stop = 1; ; stop += 1) {
+      using store = createIntentStore()
+      const user = randomUUID()
+      const id = await placed(east, user)
+      if (hasMovedBefore) await move([east, west], user, 'east')
+      if (await moveUser(store, failingAt(stop), user, 'west').catch(() => null)) break
+      // The recovery is interrupted at each of its statements too.
+      let outcome = ''
+      for (let again = 1; outcome === ''; again += 1)
+        outcome = await recover(store, failingAt(again)).catch((error: unknown) => {
+          assert.match(String(error), /stopped/)
+          return ''
+        })
+      outcomes.add(outcome)
+      const [home, other] = outcome === 'completed' ? [west, east] : [east, west]
+      const acked = [id, await placed(home, user)]
+      await assertOnlyIn(home, user, acked)
+      const { statusCode } = await other.shop.inject(`/customers/${user}/total`)
+      assert.equal(statusCode, hasMovedBefore || home === west ? misdirectedStatus : 200)
+      await moveUser(store, [east, west], user, 'west')
+      await assertOnlyIn(west, user, acked)
+      assert.equal((await west.postgres.sql(`SELECT FROM outbox WHERE order_id = '${id}'`)).length, 1)
+    }
+    assert.deepEqual([...outcomes], ['not begun', 'rolled back', 'completed'])
+  })
+
+void test('a suspended command that resumes at any statement cannot undo the recovery', async () => {
+  for (let stop = 3; ; stop += 1) {
+    using store = createIntentStore()
+    const user = randomUUID()
+    const id = await placed(east, user)
+    let [count, outcome] = [0, '']
+    const homes = watched(async () => {
+      if ((count += 1) === stop) outcome = await recover(store)
+    })
+    await moveUser(store, homes, user, 'west').catch((error: unknown) =>
+      assert.match(String(error), /another move|taken over/),
+    )
+    if (outcome === '') break
+    const home = outcome === 'completed' ? west : east
+    await assertOnlyIn(home, user, [id, await placed(home, user)])
+  }
+})
+
+void test('a move that cannot succeed releases the user, even while the destination is down', async () => {
+  using store = createIntentStore()
+  const [user, key] = [randomUUID(), randomUUID()]
+  const acked = [await placed(east, user)]
+  await placed(west, 'Eve', key)
+  const homes = watched(
+    async (_text, values) => values.includes('leaving') && acked.push(await placed(east, user, key)),
+  )
+  await assert.rejects(moveUser(store, homes, user, 'west'), /idempotency key/)
+  const down = { name: 'west', session: { query: () => Promise.reject(new Error('down')) } }
+  await assert.rejects(recover(store, [down, east]), /down/)
+  acked.push(await placed(east, user))
+  assert.equal(await recover(store), 'rolled back')
+  await assertOnlyIn(east, user, acked)
 })

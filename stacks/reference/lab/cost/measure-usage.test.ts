@@ -33,6 +33,7 @@ async function worldOf(pattern: ComparedName, usedMs = 100) {
             behindMs: {},
             caughtUpWith: [],
             isFull: false,
+            gatewayMs: 0,
           })
         if (method === 'POST') assert.ok(loadPlan.parse(body).durationMs < 120_000, 'the load must stop automatically')
         loads.push(`${method} ${host}:${port ?? ''}`)

@@ -3,6 +3,8 @@ import { majorityOf } from '#orchestrator/controller/core/settings.ts'
 import type { Lane } from '../lane.ts'
 import type { LinkClass } from '../network.ts'
 import type { Agent } from '../models/agent.ts'
+import { Transaction } from '../models/transaction.ts'
+import type { ObjectStore } from '../models/object-store.ts'
 import { scaleDown, scaleUp } from '../operator.ts'
 import { findBySite, type Process } from '../process.ts'
 import type { Container, World } from '../world.ts'
@@ -36,16 +38,37 @@ const pausing =
     freeze(world.processesIn(container, site))
 
 const storeFault =
-  (state: 'stalled' | 'damaged'): Injection =>
+  (set: (store: ObjectStore, isActive: boolean) => void): Injection =>
   ({ lane }, { site }) => {
-    lane.archive?.[state].add(site)
-    return () => lane.archive?.[state].delete(site)
+    const store = lane.archive?.stores.get(site)
+    if (store === undefined) return nothing
+    set(store, true)
+    return () => set(store, false)
+  }
+
+const archiveLoss =
+  (loss: 'loseDisk' | 'loseSegment'): Injection =>
+  ({ lane }, { site }) => {
+    lane.archive?.[loss](site)
+    return nothing
   }
 
 const injections: Readonly<Record<FaultKind, Injection>> = {
   'container-kill controller': killing('controller'),
   'container-kill postgres': killing('postgres'),
   'container-kill gate': killing('gate'),
+  'container-kill app': ({ lanes }, { site }) => {
+    const setDown = (isDown: boolean): void => {
+      for (const gate of lanes.flatMap(({ gates }) => findBySite(gates, site) ?? [])) gate.isAppDown = isDown
+    }
+    setDown(true)
+    return () => setDown(false)
+  },
+  'open-transaction': ({ lane }) => {
+    const primary = lane.agents.find(({ isPrimary, postgres }) => isPrimary && postgres.isUp)
+    const transaction = primary && new Transaction(primary.postgres)
+    return () => transaction?.end()
+  },
   'container-kill etcd': killing('etcd'),
   'container-kill bridge': killing('bridge'),
   'postgres-crash': (world, { site }) => {
@@ -125,8 +148,8 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     if (world.commit === 'quorum') world.etcd.loseDisk(site)
     return () => world.start('etcd', site)
   },
-  'order switchover': (world, { site }) => {
-    scaleUp(world, site, () => sendOperatorCommand(world, site, { kind: 'switchover', to: site }))
+  'order switchover': (world, { site, variant }) => {
+    scaleUp(world, site, () => sendOperatorCommand(world, site, { kind: 'switchover', to: site, force: variant }))
     return nothing
   },
   'order failover': (world, { site, other, variant, amountMs }) => {
@@ -151,8 +174,10 @@ const injections: Readonly<Record<FaultKind, Injection>> = {
     scaleDown(world, amountMs)
     return nothing
   },
-  'container-pause objects': storeFault('stalled'),
-  'bad-backup': storeFault('damaged'),
+  'container-pause objects': storeFault((store, isActive) => (store.isStalled = isActive)),
+  'bad-backup': storeFault((store, isActive) => store.setDamaged(isActive)),
+  'disk-loss objects': archiveLoss('loseDisk'),
+  'lost-segment': archiveLoss('loseSegment'),
 }
 
 function losesMinority({ lanes }: World, site: number): boolean {
@@ -170,7 +195,7 @@ export function sendOperatorCommand(
   world: World,
   site: number,
   command:
-    | { readonly kind: 'switchover'; readonly to: number }
+    | { readonly kind: 'switchover'; readonly to: number; readonly force?: boolean }
     | { readonly kind: 'failover'; readonly to: World['regions'][number] | null; readonly acceptDataLoss: boolean },
   lane: Lane = world.lane,
 ): void {
@@ -178,8 +203,11 @@ export function sendOperatorCommand(
   if (controller === undefined) return
   const request = `${command.kind}-${world.now}`
   controller.process.deliver(() => {
-    if (command.kind === 'failover') controller.take({ ...command, request })
-    else controller.take({ kind: 'switchover', request, to: world.regions[command.to] ?? controller.region })
+    // Like `requiredRestore` in control/disk-loss.ts.
+    const restore = lane.archive?.hasBackups === true ? ({ kind: 'latest' } as const) : undefined
+    if (command.kind === 'failover')
+      controller.take({ ...command, request, restore: command.acceptDataLoss ? restore : undefined })
+    else controller.take({ ...command, request, to: world.regions[command.to] ?? controller.region })
   })
 }
 

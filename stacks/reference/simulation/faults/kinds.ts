@@ -8,8 +8,10 @@ type AnyKind =
   | LibraryKind
   | `${LibraryKind} ${string}`
   | `order ${string}`
+  | 'open-transaction'
   | 'slow-disk'
   | 'lost-answers'
+  | 'lost-segment'
   | 'cancel-waits'
   | 'terminate-waits'
 
@@ -17,6 +19,7 @@ export const faultKinds = [
   'container-kill controller',
   'container-kill postgres',
   'container-kill gate',
+  'container-kill app',
   'container-kill etcd',
   'container-kill bridge',
   'postgres-crash',
@@ -44,6 +47,7 @@ export const faultKinds = [
   'lost-answers',
   'cancel-waits',
   'terminate-waits',
+  'open-transaction',
   'kafka-loss',
   'disk-loss postgres',
   'disk-loss etcd',
@@ -58,7 +62,12 @@ export const sizeFaultKinds = [
   'order scale-down',
 ] as const satisfies readonly AnyKind[]
 /** Only in cold standby. */
-export const archiveFaultKinds = ['container-pause objects', 'bad-backup'] as const satisfies readonly AnyKind[]
+export const archiveFaultKinds = [
+  'container-pause objects',
+  'bad-backup',
+  'disk-loss objects',
+  'lost-segment',
+] as const satisfies readonly AnyKind[]
 export const allFaultKinds = [...faultKinds, ...sizeFaultKinds, ...archiveFaultKinds] as const
 export type FaultKind = (typeof allFaultKinds)[number]
 

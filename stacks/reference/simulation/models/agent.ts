@@ -17,8 +17,7 @@ import { NodeSteps } from '#orchestrator/agent/core/node-steps.ts'
 import { chooseIntervals } from '#orchestrator/agent/core/pacing.ts'
 import { LatenessTracker } from '#orchestrator/controller/core/lateness.ts'
 import { Refused } from '#orchestrator/agent/core/refused.ts'
-import type { AgentStatus, FollowReply, PromiseReply } from '#protocol/reference/agent.ts'
-import type { RestoreRequest, RestoreReply } from '#protocol/reference/backups.ts'
+import type { AgentStatus, FollowReply, PromiseReply, RestoreRequest, RestoreReply } from '#protocol/reference/agent.ts'
 import type { History } from '#protocol/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#protocol/reference/topology.ts'
@@ -330,7 +329,7 @@ export class Agent {
 
   *#save(persisted: PersistedState): Steps<void> {
     yield this.#ports.random.between(1, 4) + this.postgres.slowDiskMs
-    if (persisted.incomplete !== null) this.#hasOwnData = this.disk.load().incomplete === null
+    if (persisted.incomplete !== null) this.#hasOwnData = this.disk.load().incomplete === null && !persisted.empty
     this.disk.save(persisted)
   }
 

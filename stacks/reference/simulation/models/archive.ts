@@ -1,40 +1,81 @@
-// Model of the object stores in cold standby. The primary archives to its local store, and the stores replicate each other.
-// A store can be partitioned with its region but never loses data.
-import type { Fork } from '#orchestrator/agent/core/decisions.ts'
-import type { History } from '#protocol/reference/epoch.ts'
+// Model of archiving. Each primary runs the production policy against its local store, and the stores copy from each other.
+import { ArchivePolicy } from '#orchestrator/agent/core/archiving.ts'
+import { comparePositions, type History } from '#protocol/reference/epoch.ts'
+import type { EpochManifest, RecoveryWindow } from '#protocol/reference/recovery.ts'
+import { historyFileName, segmentBytes, segmentName } from '#protocol/reference/wal.ts'
+import type { Region } from '#protocol/sites.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Network } from '../network.ts'
 import type { Steps, SimulatedAbort } from '../steps.ts'
 import type { Timeline } from '../timeline.ts'
+import { Violation } from '../violation.ts'
 import type { Agent } from './agent.ts'
+import { ObjectStore, type RestoredData, type StoredObject } from './object-store.ts'
 import type { Postgres } from './postgres.ts'
-import type { WalRecord } from './wal.ts'
-
-/** One epoch's backup and subsequent WAL. Replication is ordered, so each store has a prefix. */
-interface Repository {
-  readonly history: History
-  readonly forks: readonly Fork[]
-  readonly wal: readonly WalRecord[]
-}
+import { formatLsn, indexAbove, parseLsn, type WalRecord } from './wal.ts'
 
 export interface ArchivePorts {
   readonly network: Network
   readonly timeline: Timeline
   readonly random: SeededRandom
+  readonly regions: readonly Region[]
   readonly agents: () => readonly Agent[]
 }
 
-const archiveEveryMs = 2000
+/** The archiving state of an epoch's primary. */
+interface Archiver {
+  readonly policy: ArchivePolicy
+  readonly manifest: EpochManifest
+  /** The last window received from each store. */
+  readonly windows: Map<Region, RecoveryWindow & { readonly atMs: number }>
+  /** Segments that end after this position have not been archived. */
+  archivedLsn: number
+}
+
+const roundMs = 500
 const copyEveryMs = 400
+/** Far fewer than `wal_keep_size`, so that some gaps need a new backup. */
+const keptSegments = 6
+
+const segmentOf = ({ startLsn }: WalRecord): number => Math.floor(startLsn / segmentBytes)
+const timelineStarts = (wal: readonly WalRecord[]): WalRecord[] => wal.filter(({ kind }) => kind === 'recovery')
+
+/** The closed segments in a node's pg_wal. */
+function segmentsOf({ wal, flushedCount, flushedLsn }: Postgres, { manifest, archivedLsn }: Archiver): StoredObject[] {
+  const fromLsn = Math.min(archivedLsn, flushedLsn - keptSegments * segmentBytes)
+  const kept = wal.slice(indexAbove(wal, fromLsn - (fromLsn % segmentBytes)), flushedCount)
+  return [...Map.groupBy(kept, segmentOf)].flatMap(([number, records]) => {
+    const { kind, timeline, startLsn, endLsn } = records.at(-1) as WalRecord
+    const segment = { endLsn, lastRecordLsn: startLsn, transactions: [], head: null, tail: null }
+    return kind === 'switch' ? [{ epoch: manifest.epoch, name: segmentName(timeline, number), segment, records }] : []
+  })
+}
+
+/** Takes a backup instantly. Like pg_backup_stop(), it closes the segment. */
+function backUp(postgres: Postgres, epoch: number, label: string): StoredObject {
+  const last = postgres.insert('touch', [], epoch)
+  const [file, lsn] = [segmentName(last.timeline, segmentOf(last)), formatLsn(last.endLsn)]
+  const range = { walFrom: file, walTo: file, stopLsn: lsn }
+  const records = [...postgres.wal]
+  postgres.insert('switch', [], epoch)
+  const constants = { type: 'full', endedMs: 0, bytes: 0, storedBytes: 0, system: 1, error: null } as const
+  return { epoch, name: label, records, backup: { epoch, label, ...range, ...constants } }
+}
+
+/** The latest data that each store can restore, from the least to the most advanced. */
+function restoreLatest(stores: readonly ObjectStore[]): RestoredData[] {
+  return stores
+    .flatMap((store) => store.window.ranges.slice(-1).map(({ to }) => ({ store, to })))
+    .toSorted((left, right) => comparePositions(left.to, right.to))
+    .flatMap(({ store }) => store.restore({ kind: 'latest' }) ?? [])
+}
 
 export class Archive {
   readonly #ports: ArchivePorts
-  /** By site, then by epoch. */
-  readonly #stores = new Map<number, Map<number, Repository>>()
-  /** Sites whose stores accept no new data. */
-  readonly stalled = new Set<number>()
-  /** Sites whose newest backup can't be used. */
-  readonly damaged = new Set<number>()
+  /** By site. */
+  readonly stores = new Map<number, ObjectStore>()
+  /** By epoch. */
+  readonly #archivers = new Map<number, Archiver>()
 
   constructor(ports: ArchivePorts) {
     this.#ports = ports
@@ -42,10 +83,14 @@ export class Archive {
 
   boot(): void {
     for (const agent of this.#ports.agents()) {
-      const { site } = agent.process
-      this.#stores.set(site, new Map())
-      this.#every(archiveEveryMs, () => this.#archive(agent))
-      this.#every(copyEveryMs, () => this.#copyInto(site))
+      const store = new ObjectStore()
+      this.stores.set(agent.process.site, store)
+      this.#every(roundMs, () => this.#round(agent, store))
+      this.#every(copyEveryMs, () => {
+        for (const source of this.#reachableFrom(agent.process.site)) store.copyFrom(source)
+        const error = store.checkWindow()
+        if (error !== null) throw new Violation('window', this.#ports.timeline.now, `objects.${agent.region} ${error}`)
+      })
     }
   }
 
@@ -58,45 +103,108 @@ export class Archive {
     timeline.at(random.between(0, periodMs), due)
   }
 
-  isEverywhere(epoch: number): boolean {
-    return [...this.#stores.values()].every((store) => store.has(epoch))
-  }
-
-  #archive(agent: Agent): void {
-    if (!agent.process.isRunning || !agent.isPrimary || !agent.status().epochCommitted) return
-    const { history, begun } = agent.disk.load()
-    const { forks, wal, flushedCount } = agent.postgres
-    this.#put(agent.process.site, begun, { history, forks, wal: wal.slice(0, flushedCount) })
-  }
-
-  #copyInto(site: number): void {
+  #reachableFrom(site: number): ObjectStore[] {
     const { network } = this.#ports
-    for (const [from, store] of this.#stores)
-      if (network.isUp(from, site, 'kafka') && network.isUp(site, from, 'kafka'))
-        for (const [epoch, repository] of store) this.#put(site, epoch, repository)
+    const isUp = (other: number): boolean => network.isUp(other, site, 'kafka') && network.isUp(site, other, 'kafka')
+    return [...this.stores].flatMap(([other, store]) => (other === site || isUp(other) ? [store] : []))
   }
 
-  #put(site: number, epoch: number, repository: Repository): void {
-    const store = this.#stores.get(site)
-    if (!this.stalled.has(site) && repository.wal.length > (store?.get(epoch)?.wal.length ?? 0))
-      store?.set(epoch, repository)
+  /** Whether the epoch's primary reports a healthy archive. */
+  isEverywhere(epoch: number): boolean {
+    const health = this.#archivers.get(epoch)?.policy.health()
+    return health?.alarms.length === 0 && health.pending.length === 0
   }
 
-  /** Restores the newest usable backup in the local store, with its archived WAL. */
+  reaches(lsn: number): boolean {
+    return [...this.stores.values()].every(({ window }) => parseLsn(window.ranges.at(-1)?.to.lsn ?? '0/0') >= lsn)
+  }
+
+  get hasBackups(): boolean {
+    return [...this.stores.values()].some(({ window }) => window.ranges.length > 0)
+  }
+
+  /** The orders that a restore must bring back, whichever store it uses. */
+  keysInEveryStore(): readonly string[] {
+    const [shortest] = restoreLatest([...this.stores.values()])
+    return shortest?.wal.flatMap(({ kind, keys }) => (kind === 'write' ? keys : [])) ?? []
+  }
+
+  /** Spares the only store that can restore anything, because that loss is not survivable. */
+  loseDisk(site: number): void {
+    if ([...this.stores].some(([other, { window }]) => other !== site && window.ranges.length > 0))
+      this.stores.get(site)?.lose(() => true)
+  }
+
+  /** Removes one of a store's segments from all stores. Spares the segments that make backups consistent. */
+  loseSegment(site: number): void {
+    const objects = this.stores.get(site)?.objects ?? []
+    const spared = new Set(objects.map(({ backup }) => backup?.walTo))
+    const candidates = objects.filter(({ segment, name }) => segment !== undefined && !spared.has(name))
+    if (candidates.length === 0) return
+    const { name } = this.#ports.random.pick(candidates)
+    for (const store of this.stores.values()) store.lose((each) => each.name === name)
+  }
+
+  #begin({ region, postgres, disk }: Agent, store: ObjectStore): Archiver {
+    const { history, begun: epoch } = disk.load()
+    const starts = timelineStarts(postgres.wal)
+    const lines = starts.map(({ startLsn }, at) => `${starts[at - 1]?.timeline ?? 1}\t${formatLsn(startLsn)}\n`)
+    const { timeline } = postgres
+    const manifest = { dataSet: '', system: '1', epoch, history, timeline, timelineHistory: lines.join('') }
+    const policy = new ArchivePolicy({ ...manifest, region, stores: this.#ports.regions }, this.#ports.timeline.now)
+    const archiver = { policy, manifest, windows: new Map(), archivedLsn: starts.at(-1)?.startLsn ?? 0 }
+    this.#archivers.set(epoch, archiver)
+    store.put({ epoch, name: 'manifest', manifest })
+    store.put({ epoch, name: historyFileName(timeline) })
+    return archiver
+  }
+
+  /** Mirrors a round of orchestrator/agent/archive.ts. */
+  #round(agent: Agent, store: ObjectStore): void {
+    const { process, postgres } = agent
+    if (!process.isRunning || !agent.isPrimary || !agent.status().epochCommitted || store.isStalled) return
+    const { now } = this.#ports.timeline
+    const epoch = agent.disk.load().begun
+    const archiver = this.#archivers.get(epoch) ?? this.#begin(agent, store)
+    const { policy, manifest, windows } = archiver
+    const reachable = this.#reachableFrom(process.site)
+    for (const { region, process: other } of this.#ports.agents()) {
+      const peer = this.stores.get(other.site) as ObjectStore
+      if (reachable.includes(peer) && !peer.isStalled) windows.set(region, { ...peer.window, atMs: now })
+    }
+    const known = [...windows].map(([region, window]) => ({ ...window, region, ageMs: now - window.atMs }))
+    policy.observe(formatLsn(postgres.flushedLsn), known, now)
+    if (policy.isRepositorySuspect()) store.put({ epoch, name: 'manifest', manifest })
+    const histories = postgres.forks.map(({ timeline }) => ({ epoch, name: historyFileName(timeline) }))
+    const files: StoredObject[] = [...histories, ...segmentsOf(postgres, archiver)]
+    const ready = files.filter(({ segment }) => (segment?.endLsn ?? 0) > archiver.archivedLsn)
+    const repairs = policy.decideRepairs(files.filter((each) => !ready.includes(each)).map(({ name }) => name))
+    for (const file of [...files.filter(({ name }) => repairs.includes(name)), ...ready]) store.put(file)
+    archiver.archivedLsn = ready.at(-1)?.segment?.endLsn ?? archiver.archivedLsn
+    if (policy.dueBackup([]) !== null) {
+      const label = `${now.toFixed(0).padStart(9, '0')}F`
+      store.put(backUp(postgres, epoch, label))
+      policy.recordBackup(label, now)
+    } else if (policy.decideSwitch([])) postgres.insert('switch', [], epoch)
+  }
+
+  /** Restores from the reachable store whose archive reaches furthest. */
   *restore(postgres: Postgres, stop: SimulatedAbort): Steps<History> {
     const { random } = this.#ports
-    const newestFirst = [...(this.#stores.get(postgres.site) ?? [])].toSorted(([left], [right]) => right - left)
-    const [, repository] = newestFirst[this.damaged.has(postgres.site) ? 1 : 0] ?? []
+    const restored = restoreLatest(this.#reachableFrom(postgres.site)).at(-1)
     for (let leftMs = random.between(500, 4000); leftMs > 0; leftMs -= 100) {
       yield 100
       stop.throwIfAborted()
-      if (repository === undefined) break
+      if (restored === undefined) break
     }
-    if (repository === undefined) throw new Error('found no backup that can be restored')
+    if (restored === undefined) throw new Error('found no backup that can be restored')
     if (random.withProbability(0.05)) throw new Error('the object store did not respond')
     postgres.empty()
-    postgres.wal = [...repository.wal]
-    postgres.forks = [...repository.forks]
-    return repository.history
+    postgres.wal = restored.wal
+    postgres.forks = timelineStarts(restored.wal).map(({ timeline, startLsn }) => ({
+      timeline,
+      forkLsn: formatLsn(startLsn),
+    }))
+    return restored.history
   }
 }

@@ -16,8 +16,8 @@ import { callTimeouts, type Settings, swapLimitMs, timings } from '#orchestrator
 import { heartbeatOf, isPostgresHealthy } from '#orchestrator/controller/core/self-report.ts'
 import { initialState, type State } from '#orchestrator/controller/core/state.ts'
 import { step } from '#orchestrator/controller/core/step.ts'
-import type { FollowReply, PromiseReply } from '#protocol/reference/agent.ts'
-import type { RestoreReply } from '#protocol/reference/backups.ts'
+import type { FollowReply, PromiseReply, RestoreReply } from '#protocol/reference/agent.ts'
+import type { MoveReply } from '#protocol/reference/controller.ts'
 import type { History } from '#protocol/reference/epoch.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { PermitRequest } from '#protocol/reference/permit.ts'
@@ -70,7 +70,7 @@ export interface ControllerPorts {
   readonly bridges: () => readonly Bridge[]
   readonly phaseChanged: (phase: Phase, region: Region) => void
   readonly trace: (site: number, text: string) => void
-  readonly answered: (request: string, done: boolean, reason: string) => void
+  readonly answered: (reply: MoveReply) => void
 }
 
 export class Controller {
@@ -233,7 +233,8 @@ export class Controller {
 
   #probe(): void {
     const { site } = this.#ports
-    const app = findBySite(this.#ports.gates(), site)?.process.isRunning === true
+    const gate = findBySite(this.#ports.gates(), site)
+    const app = gate?.process.isRunning === true && !gate.isAppDown
     const kafka = findBySite(this.#ports.bridges(), site)?.process.isRunning === true
     const postgres = isPostgresHealthy(this.#state, this.#now())
     this.take({ kind: 'local', probes: { ...allHealthy, app, kafka, postgres } })
@@ -312,7 +313,7 @@ export class Controller {
       case 'heartbeat':
         return this.#heartbeat()
       case 'answer':
-        return this.#ports.answered(effect.request, effect.reply.done, effect.reply.reason)
+        return this.#ports.answered(effect.reply)
       case 'write-region':
         return this.#writeRegion(effect.promotion.fence.claim.epoch, effect.promotion.region)
     }
@@ -361,12 +362,11 @@ export class Controller {
           (agent, respond) => agent.confirm(command, respond),
           (outcome) => end('confirmed' in outcome),
         ),
-      reach: (end, region, lsn) => {
-        const { drainMs } = timings
+      reach: (end, region, lsn, withinMs) => {
         const serve = (respond: (reached: boolean) => void): void =>
-          this.#agent(region).reach(parseLsn(lsn), drainMs, respond)
+          this.#agent(region).reach(parseLsn(lsn), withinMs, respond)
         const to = this.#agent(region).process
-        const route = { network, from: process, to, kind: 'replication', timeoutMs: drainMs + reachGraceMs } as const
+        const route = { network, from: process, to, kind: 'replication', timeoutMs: withinMs + reachGraceMs } as const
         call<boolean>({ ...route, serve, done: (reached) => end(reached === true) })
       },
       drain: (end, region, epoch, forwardTo) => {
@@ -379,13 +379,18 @@ export class Controller {
           (outcome, reason) => end(outcome ?? { reason }),
         )
       },
-      undrain: (end, region) =>
-        this.#callGate<void>(
+      checkGate: (end, region, to) =>
+        this.#callGate<{ problem: string | null }>(
           region,
-          undrainMs,
-          (gate, respond) => respond(gate.undrain()),
-          () => end(),
+          callTimeouts.checkMs,
+          (gate, respond) => gate.check(to, respond),
+          (reply, reason) => (reply === null ? end.failed(new Error(reason)) : end(reply.problem)),
         ),
+      freeBytes: (end) => process.after(1, () => end(Infinity)),
+      undrain: (end, region, epoch) => {
+        const serve = (gate: Gate, respond: (reply: void) => void): void => respond(gate.undrain(epoch))
+        this.#callGate<void>(region, undrainMs, serve, () => end())
+      },
       requestPermit: (end, region) =>
         this.#callGate<PermitRequest>(
           region,

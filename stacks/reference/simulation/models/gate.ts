@@ -55,6 +55,7 @@ export class Gate {
   readonly #commands: SimulatedCommands<GateCommands<string>>
   #steps: GateSteps<string>
   #probe: Transaction | null = null
+  isAppDown = false
 
   constructor(ports: GateModelPorts) {
     this.#ports = ports
@@ -75,7 +76,7 @@ export class Gate {
       nowNs: () => BigInt(Math.round(this.#nowMs() * 1e6)),
       nowMs: () => this.#nowMs(),
       isStopped: () => false,
-      isServing: () => true,
+      isServing: () => !this.isAppDown,
       start: (steps) => this.#run(steps, () => {}),
       wake: () => this.#waits.wake(),
       relay: () => {},
@@ -151,8 +152,12 @@ export class Gate {
     this.#run(this.#steps.drain(request), drained, ({ message }) => answer({ reason: message }))
   }
 
-  undrain(): void {
-    this.#steps.undrain()
+  check(to: Region, answer: (reply: { problem: string | null }) => void): void {
+    this.#run(this.#steps.check(to), (problem) => answer({ problem }))
+  }
+
+  undrain(epoch: number): void {
+    this.#steps.undrain(epoch)
   }
 
   /** @param holdMs how long a forwarded write waits for this region to be ready; 0 if not forwarded */
@@ -163,7 +168,7 @@ export class Gate {
   // ---- GateCommands
 
   #simulated(): SimulatedCommands<GateCommands<string>> {
-    const { agent, regions } = this.#ports
+    const { agent, gates, network, regions } = this.#ports
     const { postgres } = agent
     return {
       pollPostgres: (end) =>
@@ -188,7 +193,25 @@ export class Gate {
         postgres.blocksWrites = false
         end()
       },
-      serve: (end, key, deadlineMs) => this.#serve(end, key, deadlineMs),
+      awaitWriters: (end, withinMs) => {
+        const open = [...postgres.transactions]
+        const isOpen = (): boolean => open.some((each) => postgres.transactions.has(each) && each.mayStillWrite)
+        this.process.after(isOpen() ? withinMs : 1, () =>
+          isOpen() ? end.failed(new Error('a transaction is open')) : end(),
+        )
+      },
+      probeApp: (end) =>
+        this.#query(end, responseTimeoutMs, (answer) =>
+          answer(this.isAppDown || !postgres.isUp ? new Error('unavailable') : undefined),
+        ),
+      probeGate: (end, region) => {
+        const to = (gates()[regions.indexOf(region)] as Gate).process
+        const route = { network, from: this.process, to, kind: 'app', timeoutMs: responseTimeoutMs } as const
+        const done = (reply: true | null, reason: string): void => (reply ? end() : end.failed(new Error(reason)))
+        call<true>({ ...route, serve: (answer) => answer(true), done })
+      },
+      serve: (end, key, deadlineMs) =>
+        this.isAppDown ? end({ kind: 'not-done', reason: 'the app is down' }) : this.#serve(end, key, deadlineMs),
       handOver: (end, to, key, holdMs, deadlineMs) => this.#handOver(end, to, key, holdMs, deadlineMs),
       until: (end, condition, withinMs) => this.#waits.until(end, condition, withinMs),
       untilNextCheck: (end) => this.process.after(checkIntervalMs, end),

@@ -1,6 +1,7 @@
 // Model of Postgres with separate write, flush and replay positions, and with streaming and synchronous replication.
 // It deliberately gives no guarantees beyond those of the real one.
 import { canonicalLsn, type Fork, type StreamRejection } from '#orchestrator/agent/core/decisions.ts'
+import { segmentBytes } from '#protocol/reference/wal.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'
@@ -249,7 +250,7 @@ export class Postgres {
     const startLsn = this.endLsn
     const record: WalRecord = {
       startLsn,
-      endLsn: startLsn + recordBytes,
+      endLsn: startLsn + (kind === 'switch' ? segmentBytes - (startLsn % segmentBytes) : recordBytes),
       epoch,
       timeline: this.timeline,
       kind,

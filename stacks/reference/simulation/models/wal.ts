@@ -9,7 +9,7 @@ export interface WalRecord {
   readonly epoch: number
   readonly timeline: number
   /** `epoch`: an epoch's first commit. `done`: events that are in every region's Kafka are deleted from the outbox. */
-  readonly kind: 'recovery' | 'epoch' | 'write' | 'touch' | 'probe' | 'done'
+  readonly kind: 'recovery' | 'epoch' | 'write' | 'touch' | 'probe' | 'done' | 'switch'
   /** Idempotency keys of the affected orders. */
   readonly keys: readonly string[]
   /** For a write, the outbox sequence number of its event. */

@@ -15,6 +15,7 @@ const parts = [
   'orchestrator',
   'services/gate/core',
   'services/bridge/core',
+  'services/objects/core',
   'stacks/reference/simulation',
 ]
 

@@ -25,6 +25,7 @@ export interface Mutation {
 
 export const quorumOfThree: ScheduleOptions = { regionCount: 3, commit: 'quorum', hasWitness: false }
 export const quorumOfTwo: ScheduleOptions = { ...quorumOfThree, hasWitness: true }
+export const cold: ScheduleOptions = { regionCount: 3, commit: 'async', hasWitness: false, pattern: 'cold-standby' }
 /** Files that several groups of mutations patch. */
 export const decisionsFile = 'orchestrator/agent/core/decisions.ts'
 export const nodeStepsFile = 'orchestrator/agent/core/node-steps.ts'

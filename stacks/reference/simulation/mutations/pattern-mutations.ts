@@ -1,8 +1,8 @@
 // Mutations of pattern-specific rules: per-region data sets and restores from backups.
 import type { ScheduleOptions } from '../schedule.ts'
-import { type Mutation, quorumOfThree } from './mutation.ts'
+import { cold, type Mutation, quorumOfThree } from './mutation.ts'
 
-const cold: ScheduleOptions = { regionCount: 3, commit: 'async', hasWitness: false, pattern: 'cold-standby' }
+const pilotLight: ScheduleOptions = { ...quorumOfThree, pattern: 'pilot-light' }
 const restoring = 'orchestrator/agent/core/restoring.ts'
 
 export const patternMutations: readonly Mutation[] = [
@@ -41,11 +41,11 @@ export const patternMutations: readonly Mutation[] = [
     patches: [
       {
         file: restoring,
-        before: 'empty: false, history, begun: 0',
-        after: "empty: false, history: [{ epoch: epoch - 1, startLsn: '0/0' }], begun: 0",
+        before: 'empty, history, begun: 0',
+        after: "empty, history: [{ epoch: epoch - 1, startLsn: '0/0' }], begun: 0",
       },
     ],
-    namedBy: ['loss-gate', 'exported', 'as-fresh'],
+    namedBy: ['loss-gate', 'exported', 'as-fresh', 'window'],
     scheduleOptions: cold,
   },
   {
@@ -55,5 +55,49 @@ export const patternMutations: readonly Mutation[] = [
     patches: [{ file: restoring, before: '!empty && incomplete === null', after: '!empty' }],
     namedBy: ['as-fresh', 'comes-back'],
     scheduleOptions: cold,
+  },
+  {
+    name: 'empty-despite-backups',
+    what: 'An accepted loss promotes an empty node without waiting for the restore.',
+    breaks: 'docs/explanation/safety.md, restoring',
+    patches: [
+      {
+        file: 'orchestrator/controller/core/accepted-loss.ts',
+        before: 'needsRestore = restoreTarget(move) !== undefined',
+        after: 'needsRestore = false',
+      },
+    ],
+    namedBy: ['restored'],
+    scheduleOptions: pilotLight,
+  },
+  {
+    name: 'restored-node-votes',
+    what: 'With commit: quorum, a node that was restored from a backup counts towards a majority.',
+    breaks: 'docs/explanation/safety.md, restoring',
+    patches: [{ file: restoring, before: 'empty = target !== undefined', after: 'empty = false' }],
+    namedBy: ['no-loss', 'no-phantom', 'comes-back', 'as-fresh'],
+    scheduleOptions: pilotLight,
+  },
+  {
+    name: 'dead-app-keeps-primary',
+    what: 'A region whose app never becomes ready remains the primary.',
+    breaks: 'docs/explanation/safety.md, handover',
+    patches: [{ file: 'orchestrator/controller/core/handover.ts', before: 'overdueMs < 0', after: 'true' }],
+    namedBy: ['comes-back'],
+    scheduleOptions: pilotLight,
+  },
+  {
+    name: 'handover-to-dead-app',
+    what: 'The primary is handed over to a region whose app is not known to work.',
+    breaks: 'docs/explanation/safety.md, handover',
+    patches: [
+      {
+        file: 'orchestrator/controller/core/handover.ts',
+        before: 'isAppStable(state.apps[region], now)',
+        after: 'true',
+      },
+    ],
+    namedBy: ['no-futile-move'],
+    scheduleOptions: pilotLight,
   },
 ]

@@ -10,7 +10,7 @@ export const promiseMutations: readonly Mutation[] = [
     breaks: 'docs/explanation/safety.md, step 4: positions are compared by epoch, then by LSN',
     patches: [
       {
-        file: history,
+        file: 'protocol/reference/epoch.ts',
         before: 'return left.epoch - right.epoch || compareLsns(left.lsn',
         after: 'return compareLsns(left.lsn',
       },
@@ -132,8 +132,14 @@ export const promiseMutations: readonly Mutation[] = [
     patches: [
       {
         file: decisionsFile,
-        before: 'if (command.epoch < persisted.promised)',
+        before: 'if ((command.abandoned ?? command.epoch) < persisted.promised)',
         after: 'if (false)',
+      },
+      {
+        file: decisionsFile,
+        before: "command.epoch !== persisted.promised) return { kind: 'adopt' }",
+        after:
+          "command.epoch !== persisted.promised && (command.abandoned ?? command.epoch) >= persisted.promised) return { kind: 'adopt' }",
       },
     ],
     namedBy: ['no-loss', 'below-promise'],
@@ -146,7 +152,7 @@ export const promiseMutations: readonly Mutation[] = [
     patches: [
       {
         file: decisionsFile,
-        before: "  if (command.epoch > persisted.promised) return { kind: 'adopt' }\n",
+        before: "  if (command.epoch !== persisted.promised) return { kind: 'adopt' }\n",
         after: '',
       },
     ],
@@ -229,9 +235,9 @@ import { beginFencing, requestPromises, `,
     patches: [
       {
         file: evidenceFile,
-        before: 'return consistent && position !== null ? { region, disk, position, history } : null',
+        before: 'return consistent && position !== null ? { region, disk, position, history, restoredIn } : null',
         after: `if (consistent && position === null) return null
-  return { region, disk, position: position ?? { epoch: 0, lsn: '0/0' }, history }`,
+  return { region, disk, position: position ?? { epoch: 0, lsn: '0/0' }, history, restoredIn }`,
       },
     ],
     namedBy: ['no-loss'],

@@ -29,12 +29,13 @@ void test('a region is restored from the last intact backup once the provisioner
   assert.deepEqual([splitBrain.count, faults.filter(({ outside }) => outside)], [0, []], drill)
   for (const name of ['the world equals a fresh one', 'stores of all regions agree'])
     assert.equal(checks.find((each) => each.name === name)?.status, 'pass', `${drill}: ${name}`)
-  assert.match(faults.find(({ id }) => id === 'rot')?.proof ?? '', /objects\.b: backup \S+I is damaged/)
+  assert.match(faults.find(({ id }) => id === 'rot')?.proof ?? '', /objects\.b: backup \S+I failed its checksum/)
   const report = await readFile(join(checkout, 'drills', drill, 'report.html'), 'utf8')
-  assert.match(
-    report,
-    /backup \S+I in objects\.[bc] can(?:'|&#39;)t be used.*backup \S+F \(\d+ MB\) and \d+ WAL segments/s,
-  )
+  // The primary may have replaced the damaged backup before the outage.
+  const [, damaged] = /(\d[\w-]+I)\/bundle\/\d+ is corrupt in objects\.b/.exec(report) ?? []
+  const [, restored] = /backup (\S+) \(\d+ MB\) and \d+ WAL/.exec(report) ?? []
+  assert.ok(damaged !== undefined && restored !== undefined, drill)
+  assert.notEqual(restored, damaged)
 })
 
 void test('heal and up do not start dormant containers', async () => {

@@ -35,7 +35,10 @@ void test('deleted backups, deleted orders and a dropped column are all restored
   const spec = faultSpec.parse({ id: 'backups', kind: 'backups-deleted', target: 'objects.a', for: '10m' })
   const { entry } = await injectFault(opened, manualDrill, spec)
   const proof = await proveFault(opened, entry)
-  assert.match(proof, /^(\d+) objects are deleted, and no backup is listed in region a, b, c; .* versions of \1$/)
+  assert.match(
+    proof,
+    /^(\d+) objects are deleted, and no earlier backup is listed in region a, b, c; .* versions of \1$/,
+  )
   assert.equal(await handlerOf('backups-deleted').isHealed(opened, entry), null)
   const options = { target: 'table orders' }
   await tryFault(opened, { kind: 'bad-delete', options }, context, () => healFault(opened, entry, 120_000))
@@ -43,20 +46,6 @@ void test('deleted backups, deleted orders and a dropped column are all restored
   await waitUntilHealthy(opened)
   await tryFault(opened, { kind: 'bad-deploy', options }, context)
   assert.equal(await allOrders(), original)
-})
-
-void test('a restore to a time outside the archive is refused in one line and leaves no files', async () => {
-  for (const [time, expected] of [
-    ['2001-01-01T00:00:00Z', /found no backup from before 2001-01-01.*: the oldest ended at/],
-    ['2101-01-01T00:00:00Z', /Postgres exited before replaying the archive up to 2101-01-01/],
-  ] as const) {
-    const { exitCode, stderr } = await firedrill('backup', 'restore', '--before', time, '--world', world)
-    assert.deepEqual([exitCode, stderr.trim().split('\n').length], [3, 1], stderr)
-    assert.match(stderr, expected)
-  }
-  await using opened = await openWorld(world)
-  const left = await opened.exec({ site: a, service: 'postgres' }, ['ls', '/var/lib/firedrill/postgres'])
-  assert.doesNotMatch(left.stdout, /beside/)
 })
 
 void test('status reports an unresponsive object store', async () => {

@@ -1,0 +1,103 @@
+// Reports what this store can restore, based on the files on its disk (docs/decisions/023).
+import { isDeepStrictEqual } from 'node:util'
+import type { FastifyInstance } from 'fastify'
+import { backupsQuery, type BackupsReply } from '#protocol/reference/backups.ts'
+import {
+  epochManifest,
+  type EpochManifest,
+  recoveryPlanRequest,
+  type RecoveryWindow,
+} from '#protocol/reference/recovery.ts'
+import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
+import { findLineages, type Repository } from './core/lineage.ts'
+import { planRecovery } from './core/plan.ts'
+import { computeWindow, describeGaps } from './core/window.ts'
+import { manifestKey, RepositoryReader } from './repository-reader.ts'
+import type { ObjectStore } from './store.ts'
+
+export type CatalogStore = Pick<ObjectStore, 'intact' | 'damaged' | 'revision' | 'check' | 'scrub' | 'write'>
+
+interface Snapshot {
+  readonly revision: number | null
+  /** By epoch. */
+  readonly readers: ReadonlyMap<number, RepositoryReader>
+  readonly repositories: readonly Repository[]
+  readonly window: RecoveryWindow
+}
+
+const emptySnapshot: Snapshot = { revision: null, readers: new Map(), repositories: [], window: computeWindow([]) }
+
+export class Catalog {
+  readonly #store: CatalogStore
+  /** By data set. */
+  readonly #snapshots: Map<string, Promise<Snapshot>>
+
+  constructor(store: CatalogStore, dataSets: readonly string[]) {
+    this.#store = store
+    this.#snapshots = new Map(dataSets.map((name) => [name, Promise.resolve(emptySnapshot)]))
+  }
+
+  /** @throws MalformedRequest if the data set does not exist */
+  async window(dataSet: string): Promise<RecoveryWindow> {
+    return (await this.#snapshot(dataSet)).window
+  }
+
+  addRoutes(server: FastifyInstance): void {
+    server.get('/window', ({ query }) => this.window(expectShape(backupsQuery, query).dataSet))
+    server.get('/backups', ({ query }) => this.#list(query, false))
+    server.post('/verify', ({ query }) => this.#list(query, true))
+    server.put('/epoch', ({ body }) => this.#putManifest(expectShape(epochManifest, body)).then(() => ({})))
+    server.post('/plan', async ({ body }, reply) => {
+      const { dataSet, target, exclude } = expectShape(recoveryPlanRequest, body)
+      // A failed restore suggests damage that file metadata does not show.
+      await (exclude.length > 0 ? this.#store.scrub(`${dataSet}/`) : this.#store.check())
+      const plan = planRecovery((await this.#snapshot(dataSet)).repositories, target, exclude)
+      return 'refusal' in plan ? reply.code(409).send({ error: 'refused', reason: plan.refusal }) : plan
+    })
+  }
+
+  async #list(query: unknown, verify: boolean): Promise<BackupsReply> {
+    const { dataSet, epoch } = expectShape(backupsQuery, query)
+    if (verify) await this.#store.scrub(`${dataSet}/`)
+    const { current, all } = findLineages((await this.#snapshot(dataSet)).repositories)
+    const backups = all.flatMap((each) => each.backups).filter((each) => each.epoch === (epoch ?? each.epoch))
+    return { backups: backups.toReversed(), errors: [...current.errors, ...(verify ? all.flatMap(describeGaps) : [])] }
+  }
+
+  async #putManifest(manifest: EpochManifest): Promise<void> {
+    const { dataSet, epoch, history } = manifest
+    if (history.at(-1)?.epoch !== epoch) throw new MalformedRequest(`field history: must end with epoch ${epoch}`)
+    const { repositories } = await this.#snapshot(dataSet)
+    if (repositories.some((each) => isDeepStrictEqual(each.manifest, manifest))) return
+    await this.#store.write(manifestKey(dataSet, epoch), Buffer.from(JSON.stringify(manifest)))
+  }
+
+  /** Includes every change that the store noticed before the call. */
+  #snapshot(dataSet: string): Promise<Snapshot> {
+    const next = this.#snapshots.get(dataSet)?.then((previous) => this.#refresh(dataSet, previous))
+    if (next === undefined) throw new MalformedRequest(`field dataSet: there is no data set named ${dataSet}`)
+    this.#snapshots.set(
+      dataSet,
+      next.catch(() => emptySnapshot),
+    )
+    return next
+  }
+
+  async #refresh(dataSet: string, previous: Snapshot): Promise<Snapshot> {
+    const { revision } = this.#store
+    if (revision === previous.revision) return previous
+    const objects = [
+      ...this.#store.intact(`${dataSet}/`),
+      ...this.#store.damaged(`${dataSet}/`).map(({ key }) => ({ key })),
+    ]
+    const readers = new Map<number, RepositoryReader>()
+    const repositories: Repository[] = []
+    for (const [epoch, ofEpoch] of Map.groupBy(objects, ({ key }) => Number(/\/epoch-(\d+)\//.exec(key)?.[1]))) {
+      if (Number.isNaN(epoch)) continue
+      const reader = previous.readers.get(epoch) ?? new RepositoryReader(dataSet, epoch)
+      readers.set(epoch, reader)
+      repositories.push(await reader.read(ofEpoch))
+    }
+    return { revision, readers, repositories, window: computeWindow(repositories) }
+  }
+}

@@ -1,0 +1,51 @@
+// The routes that report the health of a store: recovery windows, damaged objects and metrics.
+import type { FastifyInstance } from 'fastify'
+import { z } from 'zod'
+import { acknowledgeRequest } from '#protocol/reference/object-damage.ts'
+import { recoveryWindow, type RecoveryWindow, type RecoveryWindows } from '#protocol/reference/recovery.ts'
+import { ports, type Region } from '#protocol/sites.ts'
+import { monotonicMs } from '#runtime/clock.ts'
+import { call } from '#runtime/http.ts'
+import { expectShape } from '#runtime/malformed.ts'
+import type { DamageLog } from './damage-log.ts'
+import { createStoreMetrics } from './metrics.ts'
+import type { ObjectStore } from './store.ts'
+import { RemoteWindow } from './windows.ts'
+
+interface MonitoringOptions {
+  readonly region: Region
+  readonly others: readonly Region[]
+  readonly token: string
+  readonly dataSets: readonly string[]
+  readonly stores: readonly ObjectStore[]
+  readonly damageLog: DamageLog
+  readonly windowOf: (dataSet: string) => Promise<RecoveryWindow>
+}
+
+export function addMonitoringRoutes(server: FastifyInstance, options: MonitoringOptions): void {
+  const { region, others, token, dataSets, stores, damageLog, windowOf } = options
+  const dataSetQuery = z.object({ dataSet: z.enum(dataSets) })
+  const request = { method: 'GET', token, reply: recoveryWindow, timeoutMs: 3000 } as const
+  const remoteWindow = (dataSet: string, other: Region): RemoteWindow => {
+    const target = { authority: `objects.${other}:${ports.control}`, path: `/window?dataSet=${dataSet}` }
+    return new RemoteWindow(other, () => call({ ...request, ...target }), monotonicMs)
+  }
+  const remotes = new Map(dataSets.map((name) => [name, others.map((other) => remoteWindow(name, other))]))
+
+  server.get('/windows', async ({ query }): Promise<RecoveryWindows> => {
+    const { dataSet } = expectShape(dataSetQuery, query)
+    const own = { ...(await windowOf(dataSet)), region, ageMs: 0 }
+    return [own, ...(remotes.get(dataSet) ?? []).flatMap((each) => each.read())]
+  })
+  server.get('/damage', ({ query }) => damageLog.list(expectShape(dataSetQuery, query).dataSet))
+  server.post('/damage/acknowledge', ({ body }) => {
+    damageLog.acknowledge(expectShape(acknowledgeRequest, body).keys)
+    return {}
+  })
+  server.get('/metrics', async ({ query }, reply) => {
+    const { dataSet } = expectShape(dataSetQuery, query)
+    const damaged = stores.flatMap((store) => store.damaged(`${dataSet}/`))
+    const registry = createStoreMetrics(await windowOf(dataSet), damaged.length, damageLog.repairCount(dataSet))
+    return reply.type(registry.contentType).send(await registry.metrics())
+  })
+}

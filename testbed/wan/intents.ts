@@ -1,0 +1,59 @@
+// Stores intents (protocol/reference/intents.ts). Every change is persisted before it is acknowledged.
+import type { FastifyInstance } from 'fastify'
+import { z } from 'zod'
+import { abandonRequest, type Intent, intentRequest, intentsReply } from '#protocol/reference/intents.ts'
+import { ConditionVariable } from '#runtime/condition-variable.ts'
+import { expectShape } from '#runtime/malformed.ts'
+import { readJson, writeDurably } from './durable.ts'
+
+const listQuery = z.object({ waitMs: z.coerce.number().default(0) })
+type ById = { Params: { id: string } }
+
+export function addIntentRoutes(server: FastifyInstance, file: string): void {
+  let intents: readonly Intent[] = intentsReply.parse(readJson(file) ?? [])
+  const secondsSinceRenewal = new Map<string, number>()
+  const changed = new ConditionVariable()
+
+  function persist(next: readonly Intent[]): readonly Intent[] {
+    writeDurably(file, JSON.stringify(next))
+    intents = next
+    changed.wake()
+    return intents
+  }
+  const update = (id: string, change: Partial<Intent>): readonly Intent[] =>
+    persist(intents.map((each) => (each.id === id ? { ...each, ...change } : each)))
+
+  // Counting ticks instead of reading a clock keeps leases from aging while the WAN is paused or stopped.
+  setInterval(() => {
+    for (const { id, leaseS } of intents.filter(({ abandoned }) => abandoned === null)) {
+      const ageS = (secondsSinceRenewal.get(id) ?? 0) + 1
+      secondsSinceRenewal.set(id, ageS)
+      if (ageS > leaseS) update(id, { abandoned: 'its command stopped responding' })
+    }
+  }, 1000).unref()
+
+  server.get('/intents', async (request, reply) => {
+    const { waitMs } = expectShape(listQuery, request.query)
+    await changed.until(() => intents.some(({ abandoned }) => abandoned !== null), waitMs)
+    return reply.send(intents)
+  })
+  server.put<ById>('/intents/:id', ({ params: { id }, body }) =>
+    persist([...intents, { ...expectShape(intentRequest, body), id, isCommitted: false, abandoned: null }]),
+  )
+  server.post<ById>('/intents/:id/renew', ({ params: { id } }) => {
+    secondsSinceRenewal.delete(id)
+    return intents
+  })
+  server.post<ById>('/intents/:id/commit', ({ params: { id } }, reply) =>
+    intents.some((each) => each.id === id && each.abandoned === null)
+      ? update(id, { isCommitted: true })
+      : reply.code(409).send({ error: 'abandoned', reason: 'the watchdog has taken over the operation' }),
+  )
+  server.post<ById>('/intents/:id/abandon', ({ params: { id }, body }) =>
+    update(id, { abandoned: expectShape(abandonRequest, body).reason }),
+  )
+  server.delete<ById>('/intents/:id', ({ params: { id } }) => {
+    secondsSinceRenewal.delete(id)
+    return persist(intents.filter((each) => each.id !== id))
+  })
+}
