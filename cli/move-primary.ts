@@ -17,6 +17,12 @@ export interface MovePrimaryOptions {
   readonly force?: true
 }
 
+export const plannedMoveHelp = `
+The move is refused unless the target's app works, its database has caught up and no write transaction stays open.
+If writes cannot be drained, the move is aborted and the old primary resumes.
+With commit: async, --force can lose writes up to max-loss.
+Exit codes: 0 completed, 3 refused, aborted or failed.`
+
 export function forceOption(): Option {
   return new Option('--force', 'skip the checks, and continue as a failover if the drain fails; requests may fail')
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { dataSetOption } from '../data-set-option.ts'
-import { forceOption, movePrimary, type MovePrimaryOptions } from '../move-primary.ts'
+import { forceOption, plannedMoveHelp, movePrimary, type MovePrimaryOptions } from '../move-primary.ts'
 import { worldOption } from '../shared.ts'
 
 export function registerFailback(program: Command): void {
@@ -8,7 +8,7 @@ export function registerFailback(program: Command): void {
     .command('failback')
     .description('move the primary back to its home region')
     .addOption(worldOption())
-    .addHelpText('after', '\nThe home region must have caught up with the primary.')
+    .addHelpText('after', plannedMoveHelp)
     .addOption(forceOption())
     .addOption(dataSetOption())
     .action((options: MovePrimaryOptions) => movePrimary('failback', options))

@@ -76,7 +76,7 @@ async function fuzz(options: FuzzCommandOptions): Promise<void> {
     options.only === undefined ? Array.from({ length: options.runs }, (_, index) => index + 1) : [options.only]
   if (options.dryRun === true) {
     for (const run of runs)
-      print(`# run ${run} of seed ${seed}\n${generateSchedule({ ...options, seed, run, topology, stated }).text}`)
+      print(`---\n# run ${run} of seed ${seed}\n${generateSchedule({ ...options, seed, run, topology, stated }).text}`)
     return
   }
   const interrupted = createInterruptSignal('healing the injected faults')

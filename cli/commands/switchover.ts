@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { dataSetOption } from '../data-set-option.ts'
-import { forceOption, movePrimary, type MovePrimaryOptions } from '../move-primary.ts'
+import { forceOption, plannedMoveHelp, movePrimary, type MovePrimaryOptions } from '../move-primary.ts'
 import { worldOption } from '../shared.ts'
 
 export function registerSwitchover(program: Command): void {
@@ -11,5 +11,6 @@ export function registerSwitchover(program: Command): void {
     .requiredOption('--to <region>', 'region to promote; it must have caught up with the primary')
     .addOption(forceOption())
     .addOption(dataSetOption())
+    .addHelpText('after', plannedMoveHelp)
     .action((options: MovePrimaryOptions) => movePrimary('switchover', options))
 }

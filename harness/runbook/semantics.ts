@@ -241,6 +241,14 @@ function actionProblems(path: Path, action: ActionSpec, runbook: Runbook): reado
         message: `a failback always targets the home region. Remove "to: ${to}".`,
       },
     ]
+  return outcomeProblems([...path, 'outcomes'], action)
+}
+
+function outcomeProblems(path: Path, { kind, force, wait, outcomes }: ActionSpec): readonly Problem[] {
+  if (outcomes === undefined) return []
+  if (!wait) return [{ path, message: 'the outcome is not checked with "wait: false". Remove one of the two keys.' }]
+  if (outcomes.includes('aborted') && (kind === 'failover' || force === true))
+    return [{ path, message: 'a failover or forced move is never aborted. Remove "aborted".' }]
   return []
 }
 
@@ -270,6 +278,7 @@ function noOpActionProblems(path: Path, action: ActionSpec, runbook: Runbook, st
   const { kind, to, 'data-set': named } = action
   const { primary } = state
   const { objectives, topology } = runbook
+  if (action.outcomes?.includes('completed') === false) return []
   // Only the primary of the first data set is tracked.
   if (named !== undefined && named !== dataSetsOf(topology)[0]?.name) {
     state.primary = null

@@ -228,6 +228,13 @@ const subtle: readonly (readonly [string, string, string, RegExp])[] = [
     'action: { kind: failback, to: b }',
     /8:35: method\[2\]\.action\.to: a failback always targets the home region\. Remove "to: b"/,
   ],
+  ['an aborted failover', 'heal: outage', 'action: { kind: failover, outcomes: [aborted] }', /is never aborted/],
+  [
+    'outcomes of a command that is not awaited',
+    'heal: outage',
+    'action: { kind: failover, wait: false, outcomes: [refused] }',
+    /outcomes: .*wait: false/,
+  ],
   [
     'accept-data-loss with quorum commit',
     'heal: outage',

@@ -82,3 +82,17 @@ void test('a region stays fenced until the last permit of the old epoch has expi
   )
   assert.ok(atMs < lastPermitEndsMs + 1000)
 })
+
+void test('a cold standby receives no writes until its epoch is recorded as active', () => {
+  const state = confirmed(1000)
+  const cold: State = {
+    ...state,
+    settings: { ...settings, pattern: 'cold-standby' },
+    leadership: { ...state.leadership!, active: false, activating: true, steered: false },
+  }
+  const steering = ({ effects }: ReturnType<typeof step>): readonly string[] =>
+    effects.map(({ kind }) => kind).filter((kind) => ['ask-for-request', 'permit', 'write-region'].includes(kind))
+  assert.deepEqual(steering(step(cold, { kind: 'tick', lateMs: 0 }, 1000)), [])
+  const activated = step(cold, { kind: 'activate-reply', epoch: 2, outcome: { result: 'won', revision: '8' } }, 1000)
+  assert.deepEqual(steering(activated), ['ask-for-request', 'write-region'])
+})

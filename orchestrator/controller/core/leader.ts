@@ -1,4 +1,5 @@
 // Tasks of an epoch's leader: issue permits, publish the write region, attach late followers and maintain the record.
+import { isCold } from '#protocol/reference/patterns/patterns.ts'
 import type { FollowReply } from '#protocol/reference/agent.ts'
 import type { EpochRecord } from '#protocol/reference/epoch.ts'
 import { mapSites, valueForSite } from '#protocol/layout.ts'
@@ -19,7 +20,8 @@ import { announce, type Leadership, type Move, type State, type Transition } fro
 const never = Number.NEGATIVE_INFINITY
 
 /**
- * Call after the first commit. Issues the permit and publishes the write region without waiting for the record update.
+ * Call after the first commit. Issues the permit and publishes the write region without waiting for the record update,
+ * except in cold standby.
  */
 export function beginLeadership(
   transition: Transition,
@@ -125,6 +127,7 @@ export function onActivateReply(transition: Transition, epoch: number, outcome: 
       leadership: { ...leadership, active: true, activating: false, revision: outcome.revision },
     }
     announce(transition, 'active', `${leadership.promotion.region} is recorded as the primary of epoch ${epoch}`, epoch)
+    if (isCold(transition.state.settings.pattern)) renew(transition)
   } else {
     // Lost or unknown. The next read shows the result, because only this controller writes this epoch's record.
     transition.state = { ...transition.state, leadership: { ...leadership, activating: false } }
@@ -210,6 +213,8 @@ function release(transition: Transition): void {
 function renew(transition: Transition): void {
   const { leadership } = transition.state
   if (leadership === null) return
+  // Dormant nodes cannot show that an unrecorded epoch has no writes, so the data-loss check relies on this wait.
+  if (isCold(transition.state.settings.pattern) && !leadership.active) return
   renewPermit(transition, leadership)
   const repeatMs = leadership.steered ? timings.writeRegionRepeatMs : timings.permitRenewMs
   if (transition.now - leadership.writeRegionMs < repeatMs) return

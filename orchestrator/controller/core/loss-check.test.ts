@@ -186,3 +186,9 @@ void test('the loss window includes positions relayed by another controller', ()
   // A relayed position is not relayed again.
   assert.equal(heartbeatOf(after, 61_200).lastPrimary?.lsn, '0/2000')
 })
+
+void test('a cold standby repeats an interrupted failover without promises from its dormant nodes', () => {
+  const primaryWal = [{ region: a, receivedMs: 1000, earliestMs: 1000, epoch: 3, lsn: '0/2000' }] as const
+  const cold = state({ primaryWal, settings: settingsOf({ region: b, commit: 'async', pattern: 'cold-standby' }) })
+  assert.equal(checkDataLoss(cold, over('claimed', chosen), chosen, 1100, false).open, true)
+})

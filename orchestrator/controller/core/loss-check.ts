@@ -41,6 +41,7 @@ function hasOwnWal({ settings, move, record }: State, old: Region): boolean {
 /**
  * Decides whether the data loss from promoting `chosen` is acceptable. Nothing is lost if the old primary has promised
  * with intact data. If the previous epoch never became active, the loss is unknown until all other nodes have promised.
+ * A cold standby acknowledges no write in such an epoch (leader.ts).
  */
 export function checkDataLoss(
   state: State,
@@ -55,8 +56,8 @@ export function checkDataLoss(
     return { open: true, reason: 'the nodes that promised have every acked write' }
   const old = lastPrimary(state.record?.record ?? null)
   const isMissing = (region: Region): boolean => !promises.some((each) => each.region === region)
-  const isUnknown =
-    claim.replaced === 'claimed' && state.settings.regions.some((each) => each !== old && isMissing(each))
+  const mayHaveUnrecordedWrites = claim.replaced === 'claimed' && !isCold(state.settings.pattern)
+  const isUnknown = mayHaveUnrecordedWrites && state.settings.regions.some((each) => each !== old && isMissing(each))
   const own = promises.find((each) => each.region === old && hasOwnWal(state, old))
   if (!isUnknown && own !== undefined && comparePositions(own.position, chosen.position) <= 0)
     return { open: true, reason: `no write from ${old} is missing` }
