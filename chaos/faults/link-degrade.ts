@@ -4,7 +4,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { parseFaultTarget } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { baseDelayMs } from '#protocol/layout.ts'
-import { linkClasses } from '#protocol/sites.ts'
+import { type LinkClass, linkClasses } from '#protocol/sites.ts'
 import { linkSetting, type LedgerEntry, type LinkChange, type LinkSetting } from '#protocol/wan.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -111,7 +111,17 @@ function validate(
     })
   if (linksOf(topology, target).every(({ from, to }) => new Set([...from, ...to]).size === 1))
     flaws.push({ key: 'target', expected: 'expected a link between two sites', found: JSON.stringify(target) })
+  else if (fault.class !== undefined && !carriesClass(topology, target, fault.class))
+    flaws.push({ key: 'class', expected: 'expected a traffic class that crosses these links', found: fault.class })
   return flaws
+}
+
+/** Whether any of the target's links connects containers whose traffic has this class. */
+export function carriesClass(topology: Topology, target: string, linkClass: LinkClass): boolean {
+  const anyContainer = { source: () => true, host: () => true }
+  return expandLinks(linksOf(topology, target)).some(
+    (link) => findEndpoints(topology, link, linkClass, anyContainer) !== null,
+  )
 }
 
 /** Whether every target link already has this one-way delay. */

@@ -2,6 +2,7 @@
 import type { z } from 'zod'
 import { claimsOf, parseClaim } from '#chaos/conflicts.ts'
 import { isMomentary } from '#chaos/fault.ts'
+import { carriesClass } from '#chaos/faults/link-degrade.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { containersOf, targetableServices } from '#chaos/proof/targets.ts'
 import { targetName } from '#world/running-world.ts'
@@ -65,8 +66,9 @@ export function linkDegrade(
     { reorder: random.pick([0.05, 0.3]) },
     { bandwidth: random.pick(['64kbit', '500kbit', '2Mbit']) },
   ])
+  const hasClass = linkClass !== null && carriesClass(topology, target, linkClass)
   return {
-    spec: { kind: 'link-degrade', target, ...degradation, ...(linkClass === null ? {} : { class: linkClass }) },
+    spec: { kind: 'link-degrade', target, ...degradation, ...(hasClass && { class: linkClass }) },
     lastsMs,
   }
 }

@@ -35,7 +35,9 @@ export function checkPlannedMoves(
     const isDuring = (ns: string | null): boolean => ns !== null && BigInt(ns) >= fromNs && BigInt(ns) < toNs
     const failed = failures.filter(({ doneNs }) => isDuring(doneNs))
     const [error] = dataSets.flatMap(({ journal }) => journal.steps.find((step) => step.at === at)?.failed ?? [])
-    const hasMoved = dataSets.some(({ journal }) => journal.epochs.some(({ region, atNs }) => region !== null && isDuring(atNs)))
+    const hasMoved = dataSets.some(({ journal }) =>
+      journal.epochs.some(({ region, atNs }) => region !== null && isDuring(atNs)),
+    )
     const outcome = hasMoved ? 'completed' : 'refused'
     const result = (status: InvariantCheck['status'], reason: string): InvariantCheck => {
       return { invariant: moveInvariant, variant: `${variant}, ${outcome}`, status, reason: `${at}: ${reason}` }

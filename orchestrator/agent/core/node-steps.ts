@@ -160,7 +160,8 @@ export class NodeSteps<Signal extends StopSignal> {
     const { position, consistent } = state
     const reason = `promised not to accept WAL or act as primary below epoch ${epoch}`
     // Controllers poll a node that is starting or has lost its disk. Do not log every repeat.
-    if (isNew || (position !== null && !state.empty)) this.#ports.note('agent-promised', epoch, reason, { position, consistent })
+    if (isNew || (position !== null && !state.empty))
+      this.#ports.note('agent-promised', epoch, reason, { position, consistent })
     return state
   }
 

@@ -6,6 +6,15 @@ import { generateSchedule } from '#harness/lab/fuzz/schedule.ts'
 import { checkTopology } from '#harness/runbook/topology-file.ts'
 import { patternNames } from '#protocol/reference/patterns/patterns.ts'
 
+void test('a link between client areas is not degraded for a class that only regions send', () => {
+  const stated = { pattern: 'pilot-light', backups: true }
+  const { topology } = checkTopology(stated)
+  assert.ok(topology)
+  const { faults } = generateSchedule({ seed: 3, run: 5, topology, stated, rate: 15 })
+  const degraded = faults.find(({ spec }) => spec.target === 'na -> ap')
+  assert.ok(degraded && !('class' in degraded.spec))
+})
+
 for (const [index, pattern] of patternNames.entries())
   void test(`eight runs of ${pattern} are valid and cover all kinds`, () => {
     for (let seed = 100 * index; seed < 100 * index + 12; seed += 1) {
