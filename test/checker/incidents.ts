@@ -80,7 +80,9 @@ function newEpochs(drill: Drill, t0: number): (epoch: number) => boolean {
   const asBefore = drill.counted.filter((op) => isAck(op) && op.sent > t0 && (op.epoch ?? 0) <= epoch)
   const ends = drill.causes.map((cause) => cause.t0).filter((at) => at > t0 && asBefore.some(({ done }) => done < at))
   const last = ends.length === 0 ? Infinity : epochAt(drill, Math.min(...ends))
-  return (each) => each > epoch && each <= last
+  const isOwn = (each: number): boolean => each > epoch && each <= last
+  if (last === epoch || drill.acks.some((op) => isOwn(op.epoch ?? 0))) return isOwn
+  return (each) => each > epoch
 }
 
 interface Change {

@@ -52,7 +52,10 @@ function scopeByEpoch(context: MeasurementContext, { t0Ms, lastMs }: Cause): Inc
   const epochAt = (atMs: number): number => epochs[firstAfter(epochs, atMs, ({ fromMs }) => fromMs) - 1]?.epoch ?? 0
   const current = epochAt(t0Ms)
   const asBefore = firstWrite(writes(), { t0Ms, isNew: ({ epoch }) => (epoch ?? 0) <= current })
-  const newest = epochAt(nextCauseMs(context, asBefore))
+  const own = epochAt(nextCauseMs(context, asBefore))
+  const isInterrupted =
+    own > current && !context.acks.some(({ epoch }) => (epoch ?? 0) > current && (epoch ?? 0) <= own)
+  const newest = isInterrupted ? Number.POSITIVE_INFINITY : own
   const isNew = ({ epoch }: Pick<AckedWrite, 'epoch'>): boolean => epoch !== null && epoch > current && epoch <= newest
   return { t0Ms, lastMs, isNew, changedMs: epochs.find(isNew)?.fromMs ?? Number.POSITIVE_INFINITY }
 }

@@ -43,6 +43,21 @@ void test('the epoch of a later failback does not extend an outage that had alre
   assert.ok((only?.restoredMs ?? 0) >= 2950, `${only?.restoredMs}`)
 })
 
+void test('a failover that a later fault interrupts ends with the first ack of the next epoch', () => {
+  const base = recordOf(
+    [
+      [0, { hold: '8s' }],
+      [8000, { action: 'failover' }],
+      [9000, cut],
+      [10_000, { hold: '20s' }],
+    ],
+    regularOperations({ everyMs: 100, endMs: 30_000, out: [[8400, 15_000]], epochs: [14_000, 15_000] }),
+  )
+  const claim = { atNs: ns(8400), source: 'controller' as const, site: 'b', kind: 'epoch-taken', epoch: 2, reason: '' }
+  const [failover] = measure({ ...base, events: [claim] }).incidents
+  assert.ok(Math.abs((failover?.firstWriteMs ?? 0) - 7000) < 300, `${failover?.firstWriteMs}`)
+})
+
 void test('a power loss explains an epoch taken shortly after the controller restarts', () => {
   const base = recordOf([[0, { hold: '40s' }]], regularOperations({ everyMs: 100, endMs: 40_000, out: [], epochs: [] }))
   const [template] = goodRecord().faults

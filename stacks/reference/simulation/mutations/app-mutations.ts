@@ -50,7 +50,8 @@ ${beforeCommit}`,
     what: 'A commit whose wait for the standbys was cancelled is acknowledged.',
     breaks: 'docs/explanation/safety.md, step 8: only a commit with its quorum is acked',
     patches: [{ file: shop, before: "end === 'confirmed'", after: "end !== 'broken'" }],
-    namedBy: ['no-loss'],
+    // A deposed primary has no quorum, so without this rule it also acknowledges writes in its old epoch.
+    namedBy: ['no-loss', 'epoch-order'],
     scheduleOptions: quorumOfThree,
   },
   {
