@@ -157,3 +157,16 @@ suite('suspicion', () => {
     assert.equal(requestedGoal?.kind === 'failover' ? requestedGoal.suspectedMs : null, 5000)
   })
 })
+
+void test("a witness suspects the primary's app only while another region's app is alive", () => {
+  const base = reportedAt(10_000)
+  const app = (isAlive: boolean) => ({ isAlive, startedMs: 0, failedMs: 0, isCrashLooping: false })
+  const witness = (isOtherAlive: boolean): State => ({
+    ...base,
+    settings: { ...settings, regions: [a, c] },
+    controllers: { ...base.controllers, [a]: { ...base.controllers[a]!, appDownSinceMs: 0 } },
+    apps: { [a]: app(false), [c]: app(isOtherAlive) },
+  })
+  assert.equal(suspect(witness(true), 10_000)?.rule, 'unwell')
+  assert.equal(suspect(witness(false), 10_000), null)
+})

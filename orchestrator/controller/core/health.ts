@@ -166,9 +166,10 @@ function suspectUnhealthy(state: State, primary: Region, now: number): Suspicion
 }
 
 /** Whether the app's outage is specific to its region, so that a failover could help. */
-function isAppFailureRegional({ settings, local, activeSinceMs }: State, downSinceMs: number): boolean {
+function isAppFailureRegional({ settings, local, apps, activeSinceMs }: State, downSinceMs: number): boolean {
   // Standbys run no app to compare with. An app that was down before the takeover is still waiting to be provisioned.
   if (!standbysRunApp(settings)) return activeSinceMs !== null && downSinceMs > activeSinceMs
-  // If the local app is down too, the cause is not regional. A witness has no app to compare with.
-  return local.app || !settings.regions.includes(settings.region)
+  // If the local app is down too, the cause is not regional. A witness has no app, so it compares with the others.
+  if (settings.regions.includes(settings.region)) return local.app
+  return settings.regions.some((region) => apps[region]?.isAlive === true)
 }
