@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { EpochRecord } from '#protocol/reference/epoch.ts'
 import { beginAttempt, endAttempt } from './attempt.ts'
+import { onClaimReply } from './claiming.ts'
 import { claimFromSwap, type ReplacedRecordState } from './evidence.ts'
 import { failoverFrom, fenceAroundA, fencingMove, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
@@ -72,4 +73,25 @@ void test('an epoch is not skipped after a promote command, or if another attemp
   assert.equal(replaces({ ...claimed, epoch: 5 }, fencing), 'claimed')
   assert.equal(replaces({ ...claimed, incarnation: 'b0' }, fencing), 'claimed')
   assert.equal(replaces({ ...claimed, owner: c, incarnation: 'c1' }, fencing), 'claimed')
+})
+
+void test('a switchover sends an unanswered claim once more, unchanged', () => {
+  const record = { record: active, revision: '7', askedMs: 0, holders: [] }
+  const state: State = { ...initialState(settingsOf({ region: b }), 0), record }
+  const transition: Transition = { state, effects: [], now: 0 }
+  beginAttempt(transition, {
+    kind: 'switchover',
+    from: a,
+    to: b,
+    why: '',
+    request: 'r',
+    standbys: [b],
+    rollback: active,
+  })
+  const [first] = transition.effects
+  transition.state = { ...transition.state, record: { ...record, revision: '8' } }
+  onClaimReply(transition, 4, { result: 'unknown', reason: 'timeout' })
+  assert.deepEqual(transition.effects, [first, first])
+  onClaimReply(transition, 4, { result: 'unknown', reason: 'timeout' })
+  assert.equal(transition.state.move, null)
 })

@@ -27,11 +27,13 @@ export function beginAttempt(transition: Transition, goal: MoveGoal): void {
     history: current?.history ?? [],
     alone: current?.alone ?? null,
   }
+  const expectRevision = state.record?.revision ?? '0'
+  const resendRevision = goal.kind === 'switchover' ? expectRevision : undefined
   transition.state = {
     ...state,
-    move: { phase: 'claiming', goal, epoch, sinceMs: now, record, replaced: replaced(state) },
+    move: { phase: 'claiming', goal, epoch, sinceMs: now, record, replaced: replaced(state), resendRevision },
   }
-  transition.effects.push({ kind: 'claim', record, expectRevision: state.record?.revision ?? '0' })
+  transition.effects.push({ kind: 'claim', record, expectRevision })
 }
 
 /** The state of the record being replaced. Skips an epoch that this process claimed but never used for a promotion. */

@@ -25,10 +25,16 @@ export function onClaimReply(transition: Transition, epoch: number, outcome: Swa
     else beginFencing(transition, { goal: move.goal, claim, attached: [], promises: [], floor: null })
     return
   }
+  if (outcome.result === 'unknown' && move.resendRevision !== undefined) {
+    // etcd drops proposals while it transfers its leadership. At most one of two identical swaps can succeed.
+    transition.state = { ...transition.state, move: { ...move, resendRevision: undefined } }
+    transition.effects.push({ kind: 'claim', record: move.record, expectRevision: move.resendRevision })
+    return
+  }
   const why =
     outcome.result === 'lost'
-      ? `the compare-and-swap for epoch ${epoch} was lost: another controller was first`
-      : `the outcome of the compare-and-swap for epoch ${epoch} is unknown (${outcome.reason}), so it counts as not ours`
+      ? `the compare-and-swap for epoch ${epoch} was lost: the record had already changed`
+      : `the outcome of the compare-and-swap for epoch ${epoch} is unknown (${outcome.reason}), so this controller will not use that epoch`
   transition.state = {
     ...transition.state,
     maxObservedEpoch: Math.max(transition.state.maxObservedEpoch, epoch),

@@ -93,6 +93,10 @@ void test('a cold standby receives no writes until its epoch is recorded as acti
   const steering = ({ effects }: ReturnType<typeof step>): readonly string[] =>
     effects.map(({ kind }) => kind).filter((kind) => ['ask-for-request', 'permit', 'write-region'].includes(kind))
   assert.deepEqual(steering(step(cold, { kind: 'tick', lateMs: 0 }, 1000)), [])
-  const activated = step(cold, { kind: 'activate-reply', epoch: 2, outcome: { result: 'won', revision: '8', leaseId: 'lease' } }, 1000)
+  const activated = step(
+    cold,
+    { kind: 'activate-reply', epoch: 2, outcome: { result: 'won', revision: '8', leaseId: 'lease' } },
+    1000,
+  )
   assert.deepEqual(steering(activated), ['ask-for-request', 'write-region'])
 })

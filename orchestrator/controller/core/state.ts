@@ -116,6 +116,8 @@ export type RequestSchedule = Readonly<Record<Region, number | null>>
 export type Move =
   | {
       readonly phase: 'claiming'
+      /** The swap's expected revision, as long as the swap may be sent once more. */
+      readonly resendRevision?: string | undefined
       readonly goal: MoveGoal
       readonly epoch: number
       readonly sinceMs: number
