@@ -80,7 +80,7 @@ export class Gate implements PublicHandlers, ControlHandlers {
   readonly #relay: Relay
   readonly #projection: Projection | null = null
   readonly #redis: readonly RedisPort[] = []
-  /** Null until the first check. Requests are then passed to the app, but controllers are not told that it has started. */
+  /** Null before the first check: the gate forwards requests to the app, but does not yet report it as alive. */
   #isServing: boolean | null = null
   #pendingAppCheck: Promise<boolean> | null = null
   #leavingUntilMs = 0

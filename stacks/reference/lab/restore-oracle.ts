@@ -33,7 +33,7 @@ export interface RestorePoint extends Bracket {
 
 /** Each Postgres process notices a clock step up to a second late, so their clocks disagree for a while. */
 const stepMarginNs = 2_000_000_000n
-/** Above the usual sampling error, and below any injected step. */
+/** Threshold for detecting a clock step: greater than typical sampling error, and less than any injected step. */
 const minStepUs = 1_000_000
 
 /** Keeps, in time order, the samples that precede a surviving write of their epoch. The others may be of abandoned WAL. */
