@@ -9,7 +9,7 @@ import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { a, b, c, smallLayout, topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type DataSetView, dataSetViews, ordersView } from './data-set-view.ts'
-import { selectDataSetsToMove, failover } from './moves.ts'
+import { selectDataSetsToMove, failover, switchover } from './moves.ts'
 
 /** Returns the controllers that a failover tries, in order, when none responds. */
 async function controllersTried(layout: Layout): Promise<string> {
@@ -74,4 +74,24 @@ void test('skips a data set without a replica at the destination, and fails if i
     selectDataSetsToMove(views.slice(1), move),
     /region c has no replica of stock \(a, b\); choose a region that has one$/,
   )
+})
+
+void test('a switchover is requested up to three times if it is refused, and once if it is aborted', async () => {
+  const run = async (...outcomes: string[]): Promise<string> => {
+    const fake = createFakeWorld()
+    const control: RunningWorld['gateway']['control'] = async (_host, { path, reply }) =>
+      reply.parse(
+        path === '/switchover'
+          ? { outcome: outcomes.shift(), epoch: 2, primary: b, reason: 'a slow transaction' }
+          : fakeControllerStatus(b, 1),
+      )
+    let notices = 0
+    const view = ordersView({ ...fake, gateway: { ...fake.gateway, control } })
+    const { outcome } = await switchover(view, b, async () => void (notices += 1))
+    assert.equal(notices, 1)
+    return outcome
+  }
+  assert.equal(await run('refused', 'refused', 'completed'), 'completed')
+  await assert.rejects(run('refused', 'refused', 'refused', 'completed'), /was refused: .*a slow transaction/)
+  await assert.rejects(run('aborted', 'completed'), /was aborted/)
 })

@@ -17,6 +17,8 @@ import { stoppedServiceProblem, targetProblem } from './target-checks.ts'
 import { readWorldView } from './view-world.ts'
 
 const moveTimeoutMs = 60_000
+/** One slow transaction or disk write can fail the checks of a healthy system, and a refusal changes nothing. */
+const maxSwitchoverRequests = 3
 
 /** Called once a responsive controller is found, just before the command is sent. */
 type OnSend = () => Promise<void>
@@ -53,7 +55,16 @@ export async function switchover(
   })
   if (!force) refuseIf(await targetProblem(view, to, signal))
   const candidates = [to, ...otherElectors(view.topology, to)]
-  return sendCommand(view, '/switchover', { dataSet: view.dataSet.name, to, force }, candidates, onSend)
+  const body = { dataSet: view.dataSet.name, to, force }
+  let notified: Promise<void> | undefined
+  for (let requests = 1; ; requests += 1) {
+    try {
+      return await sendCommand(view, '/switchover', body, candidates, async () => (notified ??= onSend?.()))
+    } catch (error) {
+      const isRefused = error instanceof MoveFailed && error.outcome === 'refused'
+      if (!isRefused || requests === maxSwitchoverRequests || signal?.aborted === true) throw error
+    }
+  }
 }
 
 /** @throws EnvironmentError if the command is rejected, no controller responds, or the outcome is unknown */
