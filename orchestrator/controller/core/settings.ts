@@ -61,7 +61,8 @@ export const timings = Object.freeze({
   positionMs: 2000,
   /** Time for in-flight writes to complete before the old primary is stopped. */
   settleMs: 150,
-  prepareMs: 2000,
+  /** By commit mode. The claim ends the renewal of permits, and an abort must come before the last one expires. */
+  prepareMs: { quorum: 2000, async: 500 },
   drainMs: 2000,
   /** A switchover is aborted if the drain and the catch-up take longer. Gates delay a write for at most 2 s. */
   abortAfterMs: 1200,

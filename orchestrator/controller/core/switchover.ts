@@ -99,7 +99,7 @@ export function superviseSwitchover(transition: Transition): void {
     const { goal, claim } = move
     if (isAttached(transition.state, move))
       drain(transition, { goal, claim, attached: [{ region: move.third, to: goal.to }], promises: [] })
-    else if (transition.now - move.sinceMs > timings.prepareMs)
+    else if (transition.now - move.sinceMs > timings.prepareMs[state.settings.commit])
       drain(transition, { goal, claim, attached: [], promises: [] })
   }
   const limitMs = isForced ? 2 * timings.drainMs : timings.abortAfterMs

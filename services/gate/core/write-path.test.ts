@@ -122,3 +122,18 @@ test('a former primary forwards writes for as long as clients may cache its addr
   world.skippedMs = 304_000
   assert.equal(path.route().kind, 'elsewhere')
 })
+
+test('after an abort, a forwarded write is retried locally until the write lock is released', async () => {
+  for (const [refusals, expected] of [
+    [2, 201],
+    [100, 504],
+  ] as const) {
+    const { pass, path, wake } = setUp(Array.from({ length: refusals }, () => untouched))
+    path.beginDrain({ dataSet: 'orders', epoch: 2, forwardTo: b, holdMs: 60_000 })
+    const status = pass()
+    await new Promise(setImmediate)
+    path.endDrain()
+    wake()
+    assert.equal(await status, expected)
+  }
+})

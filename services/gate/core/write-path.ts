@@ -153,13 +153,15 @@ export class WritePath<Write> {
       if (handed.kind === 'lost') maybeDone = true
       yield* this.#io('pause', pauseMs)
     }
-    if (maybeDone && this.route().kind === 'open') {
-      const { answer } = yield* this.#facts.writeHere(write, deadlineMs)
+    if (!maybeDone) return isStillTo() ? refuse(`region ${to} did not become the write region in time`) : null
+    for (let tries = 1; tries <= maxAttempts && this.route().kind === 'open'; tries += 1) {
+      const { answer, isUntouched } = yield* this.#facts.writeHere(write, deadlineMs)
       // A local failure says nothing about the forwarded copy.
       if (answer.status < 500) return answer
+      // Postgres may not have released the drain's lock yet.
+      if (!isUntouched || !(yield* this.#mayTryAgain(untilMs))) break
     }
-    if (maybeDone) return unknown(`the write was forwarded to region ${to}, but the response was lost`)
-    return isStillTo() ? refuse(`region ${to} did not become the write region in time`) : null
+    return unknown(`the write was forwarded to region ${to}, but the response was lost`)
   }
 
   /** Stops waiting when a switchover is aborted, because its target may never respond. */

@@ -70,3 +70,9 @@ for (const effect of ['check', 'claim', 'prepare', 'drain', 'abandon'] as const)
     for (const each of [a, b, c]) assert.equal(story.node(each).status().promised, story.record.epoch)
     assert.ok(world.lane.checker.acks.some(({ sentMs }) => sentMs > story.now - 1000))
   })
+
+test('async: an abort after a slow preparation comes before the permit of the old primary expires', () => {
+  const story = StoryWorld.steady({ commit: 'async' })
+  story.before('prepare', () => void Object.defineProperty(story.node(c), 'isStreaming', { value: false }))
+  assert.equal(runPlannedMove(story.world, site(b), 'replication-lag', true), 'aborted')
+})
