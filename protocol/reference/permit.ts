@@ -61,7 +61,7 @@ export const checkReply = z.object({ problem: z.string().nullable() })
  * POST /leave: makes a gate that is about to stop report not ready for `forMs`, while it continues to serve reads.
  * The gate of the write region stays ready.
  */
-export const leaveRequest = z.strictObject({ forMs: z.number().positive() })
+export const leaveRequest = z.strictObject({ forMs: z.number().nonnegative() })
 
 export const permitRenewMs = 500
 /** Longer than an etcd leader election (see services/etcd), which would otherwise interrupt writes in async mode. */

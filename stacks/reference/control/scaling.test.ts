@@ -37,3 +37,12 @@ void test('nothing is scaled down while a region or its data may still be needed
   ] as const)
     assert.throws(() => planScalingRecovery({ ...moved, ...change }, toB, true), reason)
 })
+
+void test('a destination that was primary until a failover keeps its disks until it has rejoined', () => {
+  const view = viewOf(a, [a, b])
+  const status = fakeControllerStatus(a, 4, a)
+  const failedOver = { ...view, controllers: { [a]: { ...status, epoch: { ...status.epoch!, previous: b } } } }
+  assert.deepEqual(planScalingRecovery(failedOver, toB, true).regions, [b])
+  const frozen = { ...failedOver, agents: { ...view.agents, [b]: null } }
+  assert.throws(() => planScalingRecovery(frozen, toB, true), /region b does not follow/)
+})

@@ -138,7 +138,8 @@ export function planScalingRecovery(
   if (erasesDisks && regions.length > 0) {
     if (unarchived.length > 0) throw new Error(unarchived.join('; '))
     // A failover may have moved the primary. The old one exports its lost writes when it rejoins.
-    const absent = hasMoved ? regions.filter((region) => valueForSite(agents, region)?.following !== to) : []
+    const formerPrimaries = hasMoved || record.previous === to ? regions : []
+    const absent = formerPrimaries.filter((region) => valueForSite(agents, region)?.following !== record.primary)
     if (absent.length > 0) throw new Error(`region ${absent.join(', ')} does not follow the new primary yet`)
   }
   return { hasMoved, regions, epoch: record.epoch }

@@ -70,7 +70,10 @@ void test('a fault on a resource that the provisioner claims is refused without 
 })
 
 void test('nothing stops while the gate drains, or after the scale-down is cancelled', async () => {
-  const world = { ...createFakeWorld(), topology: referenceTopology.parse({ pattern: 'pilot-light' }) }
+  const fake = createFakeWorld(referenceTopology.parse({ pattern: 'pilot-light' }))
+  const drains: unknown[] = []
+  const control: FakeWorld['gateway']['control'] = async (_host, { body, reply }) => reply.parse(drains.push(body))
+  const world = { ...fake, gateway: { ...fake.gateway, control } }
   let polls = 0
   const isWanted = async (): Promise<boolean> => (polls += 1) < 3
   assert.equal(
@@ -78,6 +81,7 @@ void test('nothing stops while the gate drains, or after the scale-down is cance
     false,
   )
   assert.deepEqual(await stopped(world), [])
+  assert.deepEqual(drains.at(-1), { forMs: 0 }, 'the gate must report ready again')
 })
 
 void test('only the write path starts at normal priority', async () => {

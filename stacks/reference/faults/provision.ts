@@ -50,7 +50,10 @@ export async function executeProvisionRequest(
     if (state !== 'running') continue
     const waitsMs = target.service === 'gate' ? drainMs : 0
     if (waitsMs > 0) await drainGate(world, target, waitsMs + timeoutMs)
-    if ((await pollFor(async () => !(await isWanted()), waitsMs)) !== null) return false
+    if ((await pollFor(async () => !(await isWanted()), waitsMs)) !== null) {
+      if (waitsMs > 0) await drainGate(world, target, 0)
+      return false
+    }
     if (!(await isFree(world, target, 'dead', 'paused'))) return false
     await makeDormant(world, target)
   }
