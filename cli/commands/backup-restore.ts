@@ -22,6 +22,8 @@ interface Options {
   readonly json?: true
 }
 
+const namesOf = (views: readonly DataSetView[]): string => views.map(({ dataSet }) => dataSet.name).join(', ')
+
 /** @param inLockedWorld runs `work` on the selected data set */
 export function defineRestore(
   command: Command,
@@ -42,6 +44,10 @@ export function defineRestore(
         const views = command.getOptionValueSource('dataSet') === 'default' ? dataSetViews(view.world) : [view]
         const isLost = await Promise.all(views.map((each) => needsFullRestore(each)))
         const lost = views.filter((_, index) => isLost[index])
+        if (lost.length > 0 && lost.length < views.length && (options.before?.kind ?? 'latest') !== 'latest')
+          throw new EnvironmentError(
+            `only the disks of ${namesOf(lost)} are lost, so --before could rewind the wrong data set; add --data-set with one of ${namesOf(views)}`,
+          )
         await (lost.length > 0 ? restoreDatabases(lost, options) : restoreLostRows(view, options))
       }),
     )
@@ -49,7 +55,7 @@ export function defineRestore(
 
 async function restoreDatabases(views: readonly DataSetView[], options: Options): Promise<void> {
   const { before = { kind: 'latest' }, table, droppedColumns, json } = options
-  const names = views.map(({ dataSet }) => dataSet.name).join(', ')
+  const names = namesOf(views)
   if (table !== undefined || droppedColumns === true)
     throw new EnvironmentError(`all data of ${names} must be restored; omit --table and --dropped-columns`)
   if (views.length > 1 && (before.kind === 'lsn' || before.kind === 'xid'))
