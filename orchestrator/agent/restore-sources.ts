@@ -22,6 +22,7 @@ const compareReach = (left: PlannedRestore, right: PlannedRestore): number =>
 /**
  * Starts with the preferred store, so that an unreachable region delays no failover, and starts again if another store
  * has meanwhile offered a later point. No fallback ends earlier than the first attempt would have.
+ * A time target first waits for every store to respond or time out.
  * @throws Error with the reason of each store; the reason of `signal`
  */
 export async function restoreFromBestSource(sources: RestoreSources): Promise<PlannedRestore> {
@@ -46,8 +47,8 @@ export async function restoreFromBestSource(sources: RestoreSources): Promise<Pl
   const requests = stores.map((store) => requestPlan(store, []))
   await requests[0]
   let first = ranked().find(({ store }) => store === stores[0])
-  if (first === undefined) await Promise.all(requests)
   // A store that lags may lack the commits that make a time ambiguous.
+  if (first === undefined || target.kind === 'time') await Promise.all(requests)
   if (failures.values().some((reason) => reason.includes(ambiguousTime))) offers.clear()
   for (let attempt = ranked()[0]; attempt !== undefined; attempt = ranked()[0]) {
     const { store, plan, exclude } = attempt

@@ -90,3 +90,19 @@ void test('a missing or corrupt WAL file never shortens the restore', async () =
 void test('no store resolves a time that another one finds ambiguous', async () => {
   await assert.rejects(restore({ ...local, plan: () => Promise.reject(new Error(ambiguousTime)) }, remote), /ambiguous/)
 })
+
+void test('a time target waits for the refusal of a slower store', async () => {
+  const plan = async (): Promise<never> => {
+    await setImmediate()
+    throw new Error(ambiguousTime)
+  }
+  const restoring = restoreFromBestSource({
+    stores: [local, { ...remote, plan }],
+    target: { kind: 'time', us: 0 },
+    validate: () => null,
+    execute: () => Promise.resolve(),
+    onFailure: () => {},
+    signal: new AbortController().signal,
+  })
+  await assert.rejects(restoring, /ambiguous/)
+})
