@@ -31,8 +31,10 @@ async function readSegmentFile(
   return hash('sha1', content) === sha1 ? { ...readSegment(content, segmentNumber(name)), sha1 } : null
 }
 
-/** Streams the file, which can be as large as a table. */
-async function matchesChecksums(path: string, checksums: readonly Checksum[]): Promise<boolean> {
+const rangeKey = ({ start, end }: Checksum): string => `${start}-${end}`
+
+/** Streams the file, which can be as large as a table. @returns the SHA-1 for each `rangeKey` */
+async function hashRanges(path: string, checksums: readonly Checksum[]): Promise<[string, string][]> {
   const ranges = checksums.map((each) => ({ ...each, actual: createHash('sha1') }))
   let at = 0
   for await (const chunk of createReadStream(path) as AsyncIterable<Buffer>) {
@@ -40,14 +42,14 @@ async function matchesChecksums(path: string, checksums: readonly Checksum[]): P
       if (end > at && start < at + chunk.length) actual.update(chunk.subarray(Math.max(0, start - at), end - at))
     at += chunk.length
   }
-  return ranges.every(({ actual, sha1 }) => actual.digest('hex') === sha1)
+  return ranges.map((each) => [rangeKey(each), each.actual.digest('hex')])
 }
 
 export class RepositoryReader {
   readonly #dataSet: string
   readonly #epoch: number
   #objects = new Map<string, RepositoryObject>()
-  /** Parsed contents by key. Failures are not cached, because a read can race with a write or a repair. */
+  /** Parsed contents and hashes by key. Errors are not cached, but mismatches are: a repair creates a new version. */
   readonly #cache = new Map<string, { readonly versionId: string | undefined; readonly values: Map<string, unknown> }>()
 
   constructor(dataSet: string, epoch: number) {
@@ -108,13 +110,20 @@ export class RepositoryReader {
       parseBackupManifest(text, label),
     )
     if (files === null) return `${label}/backup.manifest is missing or corrupt`
-    for (const [name, checksums] of files) {
-      const verify = async (path: string): Promise<true | null> =>
-        (await matchesChecksums(path, checksums)) ? true : null
-      if ((await this.#load(this.#key('backup', name), verify, label)) === null)
+    for (const [name, checksums] of files)
+      if (!(await this.#matchesChecksums(this.#key('backup', name), checksums)))
         return `${name} is missing or fails its checksum`
-    }
     return null
+  }
+
+  async #matchesChecksums(key: string, checksums: readonly Checksum[]): Promise<boolean> {
+    const path = this.#objects.get(key)?.path
+    if (path === undefined) return false
+    const hashes = this.#cached(key)
+    const unread = checksums.filter((each) => !hashes.has(rangeKey(each)))
+    if (unread.length > 0)
+      for (const [range, sha1] of await hashRanges(path, unread).catch(() => [])) hashes.set(range, sha1)
+    return checksums.every((each) => hashes.get(rangeKey(each)) === each.sha1)
   }
 
   #key(area: 'archive' | 'backup', name: string): string {
@@ -127,13 +136,22 @@ export class RepositoryReader {
     return (await this.#load(key, read)) ?? this.#load(`${key}.copy`, read)
   }
 
-  /** Returns null if the object is absent or `read` fails. @param variant distinguishes several reads of one object */
-  async #load<T>(key: string, read: (path: string) => Promise<T | null>, variant = ''): Promise<T | null> {
-    const { path, versionId } = this.#objects.get(key) ?? {}
+  /** Returns null if the object is absent or `read` fails. */
+  async #load<T>(key: string, read: (path: string) => Promise<T | null>): Promise<T | null> {
+    const path = this.#objects.get(key)?.path
     if (path === undefined) return null
+    const values = this.#cached(key)
+    try {
+      if (!values.has('content')) values.set('content', await read(path))
+      return values.get('content') as T | null
+    } catch {
+      return null
+    }
+  }
+
+  #cached(key: string): Map<string, unknown> {
     const values = this.#cache.get(key)?.values ?? new Map<string, unknown>()
-    const value = (values.get(variant) as T | null | undefined) ?? (await read(path).catch(() => null))
-    this.#cache.set(key, { versionId, values: values.set(variant, value) })
-    return value
+    this.#cache.set(key, { versionId: this.#objects.get(key)?.versionId, values })
+    return values
   }
 }
