@@ -60,8 +60,10 @@ async function copyTables(
     if (match === null) continue
     await primary.query(copySql(match, conninfo))
     for (const column of match.dropped) {
-      await primary.query(restoreColumnSql(match, column))
-      result.columns.push(`${table.name}.${column.name}`)
+      const name = `${table.name}.${column.name}`
+      const differing = await primary.query(restoreColumnSql(match, column))
+      if (differing.rows.length === 0) result.columns.push(name)
+      else result.errors.push(`column ${name} was added again and has other values; rename it and repeat the restore`)
     }
     const isOutbox = table.name === 'outbox'
     const [row] = (await primary.query(isOutbox ? requeueEventsSql : insertMissingSql(match))).rows

@@ -32,10 +32,12 @@ type Column = z.infer<typeof column>
 export const tableDefinition = z.object({ oid: z.number(), name: z.string(), columns: z.array(column) })
 export type TableDefinition = z.infer<typeof tableDefinition>
 
+/** A column of the primary. `source` is its definition in the restored instance. */
+type MatchedColumn = Column & { readonly source: Column }
+
 export interface TableMatch {
   readonly table: string
-  /** Columns of the primary, each with its name in the restored instance. */
-  readonly columns: readonly (Column & { readonly source: string })[]
+  readonly columns: readonly MatchedColumn[]
   /** The dropped columns that are to be restored. They are in `columns` too. */
   readonly dropped: readonly Column[]
 }
@@ -53,20 +55,32 @@ export function matchTable(
   const identity = earlier.oid === current.oid ? 'number' : 'name'
   const find = (wanted: Column, by: 'number' | 'name'): Column | undefined =>
     current.columns.find((each) => each[by] === wanted[by])
-  const dropped = earlier.columns.filter((each) => find(each, identity) === undefined)
-  const columns = earlier.columns.flatMap((each) => {
+  const keptNames = new Set(earlier.columns.map((each) => find(each, identity)?.name))
+  const replaced = earlier.columns.filter((each) => find(each, identity) === undefined && keptNames.has(each.name))
+  const restorable = earlier.columns.filter((each) => !replaced.includes(each))
+  const dropped = restorable.filter((each) => find(each, identity) === undefined)
+  const columns = restorable.flatMap((each) => {
     const added = restoresDropped ? { ...each, isKey: false, sequence: null } : undefined
     const found = find(each, identity) ?? find(each, 'name') ?? added
-    return found === undefined ? [] : [{ ...found, source: each.name }]
+    return found === undefined ? [] : [{ ...found, source: each }]
   })
   const keys = columns.filter(({ isKey }) => isKey).length
   if (keys === 0 || keys < current.columns.filter(({ isKey }) => isKey).length)
     return { match: null, errors: [`table ${table} has no primary key that identifies the earlier rows; add one`] }
-  if (restoresDropped) return { match: { table, columns, dropped }, errors: [] }
-  const errors = dropped
-    .filter((each) => find(each, 'name') === undefined)
-    .map(({ name }) => `column ${table}.${name} was dropped; to restore it, add --dropped-columns`)
-  return { match: { table, columns, dropped: [] }, errors }
+  const errors = replaced.map(
+    ({ name }) =>
+      `column ${table}.${name} was dropped and another column has its name; rename that column and repeat the restore with --dropped-columns`,
+  )
+  for (const each of dropped) {
+    const added = find(each, 'name')
+    if (!restoresDropped && added === undefined)
+      errors.push(`column ${table}.${each.name} was dropped; to restore it, add --dropped-columns`)
+    if (restoresDropped && each.sequence !== null && (added?.sequence ?? null) === null)
+      errors.push(
+        `the sequence of column ${table}.${each.name} was dropped; recreate it, then set the column's default and NOT NULL`,
+      )
+  }
+  return { match: { table, columns, dropped: restoresDropped ? dropped : [] }, errors }
 }
 
 const names = (columns: readonly Column[], prefix = ''): string => columns.map(({ name }) => prefix + name).join(', ')
@@ -78,25 +92,61 @@ function sameKey({ columns }: TableMatch, alias: string): string {
   return `(${names(key, `${alias}.`)}) = (${names(key, 'e.')})`
 }
 
-/** Fills the temporary table `earlier`. Values are converted to the current types. @param source a libpq conninfo */
+/** Types that print equal values differently, by the type in which they are compared. Others are compared as text. */
+const typeFamilies = {
+  numeric: /^(smallint|integer|bigint|real|double precision|numeric(\(.*\))?)$/,
+  timestamptz: /^(date|timestamp.* time zone)$/,
+  jsonb: /^jsonb?$/,
+}
+
+/** Describes the value in `original`, a text column, if the current type cannot hold it. Yields NULL otherwise. */
+function lostValueSql({ name, type, source }: MatchedColumn, original: string): string {
+  const [common = 'text'] =
+    Object.entries(typeFamilies).find(([, family]) => family.test(type) && family.test(source.type)) ?? []
+  return `CASE WHEN ${name}::text::${common} <> ${original}::${common} THEN ${literal(`${name} was `)} || ${original} END`
+}
+
+/**
+ * Fills the temporary table `earlier`. Values are converted to the current types, and the column `restore_loss` lists
+ * those that the conversion changed.
+ * @param source a libpq conninfo
+ */
 export function copySql({ table, columns }: TableMatch, source: string): string {
-  const select = `SELECT ${columns.map((each) => each.source).join(', ')} FROM ONLY ${table}`
+  const selected = columns.map((each) => each.source.name)
+  const definitions = columns.map(({ name, type }) => `${name} ${type}`)
+  const losses = ['NULL']
+  for (const each of columns) {
+    if (each.type === each.source.type) continue
+    const original = `restore_original_${each.source.number}`
+    selected.push(`${each.source.name}::text`)
+    definitions.push(`${original} text`)
+    losses.push(lostValueSql(each, original))
+  }
+  const select = `SELECT ${selected.join(', ')} FROM ONLY ${table}`
   return `DROP TABLE IF EXISTS pg_temp.earlier;
-    CREATE TEMPORARY TABLE earlier ON COMMIT DROP AS SELECT * FROM dblink(${literal(source)}, ${literal(select)})
-      AS copied (${columns.map(({ name, type }) => `${name} ${type}`).join(', ')});
+    CREATE TEMPORARY TABLE earlier ON COMMIT DROP AS
+      SELECT ${names(columns)}, nullif(concat_ws(', ', ${losses.join(', ')}), '') AS restore_loss
+      FROM dblink(${literal(source)}, ${literal(select)}) AS copied (${definitions.join(', ')});
     ANALYZE earlier`
 }
 
-/** Adds a dropped column and fills it. It stays nullable if rows were written without it. */
+/**
+ * Adds a dropped column and fills its nulls. It stays nullable if rows were written without it. The last statement
+ * returns a row if the column already had other values.
+ */
 export function restoreColumnSql(match: TableMatch, { name, type, grants, ...definition }: Column): string {
   const alter = `ALTER TABLE ${match.table} ALTER COLUMN ${name}`
   const setNotNull = `BEGIN ${alter} SET NOT NULL; EXCEPTION WHEN not_null_violation THEN NULL; END`
+  // A sequence is dropped with its column, and without it NOT NULL would reject every insert.
+  const hadSequence = definition.sequence !== null
   return [
     `ALTER TABLE ${match.table} ADD COLUMN IF NOT EXISTS ${name} ${type}`,
     `UPDATE ${match.table} t SET ${name} = e.${name} FROM earlier e WHERE ${sameKey(match, 't')} AND t.${name} IS NULL`,
-    ...(definition.default === null ? [] : [`${alter} SET DEFAULT ${definition.default}`]),
-    ...(definition.isRequired ? [`DO ${literal(setNotNull)}`] : []),
+    ...(definition.default === null || hadSequence ? [] : [`${alter} SET DEFAULT ${definition.default}`]),
+    ...(definition.isRequired && !hadSequence ? [`DO ${literal(setNotNull)}`] : []),
     ...grants,
+    `SELECT 1 FROM ${match.table} t JOIN earlier e ON ${sameKey(match, 't')}
+      WHERE t.${name}::text IS DISTINCT FROM e.${name}::text LIMIT 1`,
   ].join(';\n')
 }
 
@@ -122,10 +172,11 @@ export function insertMissingSql(match: TableMatch): string {
       ({ name, sequence }) => `SELECT setval(${sequence}, max(${name})) FROM earlier
         HAVING max(${name}) > coalesce(pg_sequence_last_value(${sequence}), 0);`,
     )
+  const loss = `'the current column type cannot hold the earlier value: ' || e.restore_loss`
   return `${advanceSequences.join('')}
   WITH compared AS MATERIALIZED (
     SELECT e.*, CASE WHEN ${sameKey(match, 't')}
-      THEN coalesce('the current row differs in ' || nullif(array_to_string(ARRAY[${differences.join(', ')}], ', '), ''), 'present')
+      THEN coalesce('the current row differs in ' || nullif(array_to_string(ARRAY[${differences.join(', ')}], ', '), ''), ${loss}, 'present')
       ${table === 'orders' ? movedOrdersSql : ''} END AS restore_outcome
     FROM earlier e LEFT JOIN ${table} t ON ${sameKey(match, 't')}
   ), inserted AS (
@@ -133,10 +184,10 @@ export function insertMissingSql(match: TableMatch): string {
     SELECT ${names(columns)} FROM compared WHERE restore_outcome IS NULL ON CONFLICT DO NOTHING RETURNING *
   ), outcomes AS (
     SELECT e AS earlier_row, coalesce(restore_outcome,
-      CASE WHEN ${sameKey(match, 'i')} THEN 'restored' ELSE 'another row has the same unique key' END) AS outcome
+      CASE WHEN ${sameKey(match, 'i')} THEN coalesce(${loss}, 'restored') ELSE 'another row has the same unique key' END) AS outcome
     FROM compared e LEFT JOIN inserted i ON ${sameKey(match, 'i')}
   ), conflicts AS (
-    SELECT outcome AS reason, (to_jsonb(earlier_row) - 'restore_outcome')::text AS row
+    SELECT outcome AS reason, (to_jsonb(earlier_row) - 'restore_outcome' - 'restore_loss')::text AS row
     FROM outcomes WHERE outcome NOT IN ('restored', 'present', 'moved')
   )
   SELECT count(*) FILTER (WHERE outcome = 'restored')::float AS restored,

@@ -1,6 +1,6 @@
 // Copies lost rows between two real databases. A copy of the database stands in for the restored instance.
 import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
+import { after, test, type TestContext } from 'node:test'
 import { copyLostRows } from '#orchestrator/agent/row-restore.ts'
 import { PostgresContainer } from '#test/rigs/bus-rig.ts'
 
@@ -90,4 +90,63 @@ void test('a failure in one table rolls back all tables', async () => {
   await damage('TRUNCATE orders, items; ALTER TABLE items ADD owner text NOT NULL')
   await assert.rejects(restore(), /rolled back: null value in column "owner"/)
   assert.equal(await query('damaged', 'SELECT count(*) FROM orders'), '0')
+})
+
+/** Creates the table `sales` with one row, and drops it after the test. */
+async function createSales(context: TestContext, columns: string): Promise<void> {
+  await query(
+    'firedrill',
+    `SELECT firedrill.begin_write(); CREATE TABLE sales (id int PRIMARY KEY, ${columns}); INSERT INTO sales VALUES (1)`,
+  )
+  context.after(() => query('firedrill', 'SELECT firedrill.begin_write(); DROP TABLE sales'))
+}
+
+void test('values that a type change destroyed are listed, whether their row is present or missing', async (context) => {
+  await createSales(context, `at timestamptz DEFAULT '2026-01-02 03:04Z', price numeric DEFAULT 1.25`)
+  for (const deletion of ['', 'DELETE FROM sales']) {
+    await damage(`ALTER TABLE sales ALTER at TYPE date, ALTER price TYPE numeric(5, 1); ${deletion}`)
+    const { conflicts, present, conflicting } = (await restore(['sales'])).tables[0] ?? assert.fail()
+    assert.deepEqual([present, conflicting], [0, 1])
+    assert.match(conflicts[0]?.reason ?? '', /at was 2026-01-02 03:04:00\+00, price was 1.25$/)
+    assert.equal(await query('damaged', 'SELECT price FROM sales'), '1.3')
+  }
+})
+
+void test('a type change that keeps the values is no conflict', async (context) => {
+  await createSales(
+    context,
+    `at date DEFAULT '2026-01-02', body json DEFAULT '{"x":1}', code int DEFAULT 7, unset numeric`,
+  )
+  await damage(
+    'ALTER TABLE sales ALTER at TYPE timestamptz, ALTER body TYPE jsonb, ALTER code TYPE text, ALTER unset TYPE int',
+  )
+  assert.equal((await restore(['sales'])).tables[0]?.present, 1)
+})
+
+void test('a dropped column whose name another column has taken is reported', async (context) => {
+  await createSales(context, `item text DEFAULT 'old', item_new text DEFAULT 'new'`)
+  for (const droppedColumns of [false, true]) {
+    await damage('DELETE FROM sales; ALTER TABLE sales DROP item; ALTER TABLE sales RENAME item_new TO item')
+    const { columns, errors } = await restore(['sales'], droppedColumns)
+    assert.deepEqual([columns, await query('damaged', 'SELECT item FROM sales')], [[], 'new'])
+    assert.match(errors.join(), /sales.item was dropped and another column has its name/)
+  }
+})
+
+void test('a column that was dropped with its sequence gets its values back and blocks no insert', async (context) => {
+  await createSales(context, 'receipt serial, ticket int GENERATED ALWAYS AS IDENTITY')
+  await damage('ALTER TABLE sales DROP receipt, DROP ticket')
+  assert.match((await restore(['sales'], true)).errors.join(), /sequence of column sales.receipt.*sales.ticket/)
+  await assertRestored('sales')
+  await query('damaged', 'SELECT firedrill.begin_write(); INSERT INTO sales VALUES (2)')
+})
+
+void test('a column that was added again with other values is not reported as restored', async () => {
+  await damage(`ALTER TABLE orders DROP item, ADD item text NOT NULL DEFAULT ''`)
+  const { columns, errors } = await restore(['orders'], true)
+  assert.deepEqual(columns, [])
+  assert.match(errors.join(), /orders.item was added again.*rename it/)
+  await query('damaged', 'SELECT firedrill.begin_write(); ALTER TABLE orders RENAME item TO newer')
+  assert.deepEqual((await restore(['orders'], true)).columns, ['orders.item'])
+  await assertRestored('(SELECT id, item FROM orders)')
 })
