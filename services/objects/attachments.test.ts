@@ -1,9 +1,9 @@
 // Storing and reading attachments, with the real store and change log on an in-memory S3.
 import assert from 'node:assert/strict'
 import { hash, randomUUID } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, test } from 'node:test'
 import { type GetObjectCommand, NoSuchKey, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3'
@@ -22,11 +22,12 @@ after(() => rmSync(folder, { recursive: true }))
 const under = (epoch: number): Attachment => ({ epoch, orderId: randomUUID(), sha256: hash('sha256', content) })
 const newDisk = () => ({ log: join(folder, randomUUID()), objects: new Map<string, Buffer>() })
 
-function started({ log, objects } = newDisk(), dataSet = 'orders') {
+function started({ log, objects } = newDisk(), dataSet = 'orders', stalled: Promise<void> | null = null) {
   const send = async (command: GetObjectCommand | PutObjectCommand): Promise<object> => {
     const { Key = '' } = command.input
     if (command instanceof PutObjectCommand) {
       objects.set(Key, command.input.Body as Buffer)
+      await stalled
       return { VersionId: randomUUID() }
     }
     if (!objects.has(Key)) throw new NoSuchKey({ message: Key, $metadata: {} })
@@ -123,4 +124,29 @@ void test('an epoch far ahead does not block the current one, but still fences i
   for (const epoch of [Number.MAX_SAFE_INTEGER, 50_000, 49_999, 2, 1])
     statuses.push(await started(disk).put(under(epoch)))
   assert.deepEqual(statuses, [400, 200, 409, 200, 409])
+})
+
+void test('a retry stores no second version unless the first is damaged', async () => {
+  const { put, store } = started()
+  const upload = under(1)
+  await put(upload)
+  const { key, path } = store.intact('')[0]!
+  mkdirSync(dirname(path), { recursive: true })
+  for (const [onDisk, versions] of [
+    [content, 1],
+    ['damaged', 2],
+  ] as const) {
+    writeFileSync(path, onDisk)
+    assert.deepEqual([await put(upload), store.changes.versionsOf(key).length], [200, versions])
+  }
+})
+
+void test('a stalled store refuses waiting uploads instead of building a backlog', { timeout: 60_000 }, async () => {
+  const [disk, stall] = [newDisk(), Promise.withResolvers<void>()]
+  const { put } = started(disk, 'orders', stall.promise)
+  const uploads = Array.from({ length: 40 }, () => put(under(1)))
+  assert.deepEqual(new Set(await Promise.all(uploads.slice(4))), new Set([503]))
+  stall.resolve()
+  await Promise.all(uploads)
+  assert.deepEqual([disk.objects.size, await put(under(1))], [4, 200])
 })

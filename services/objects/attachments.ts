@@ -7,16 +7,24 @@ import {
   type FindAttachmentsReply,
   maxRequestBodyBytes,
 } from '#protocol/reference/attachments.ts'
+import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { supersedingEpoch } from '#protocol/epoch-limits.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import type { ObjectStore } from './store.ts'
 
 const readConcurrency = 8
+/**
+ * The app waits 1 s for an upload, and the gate retries it. Without admission control, one burst makes every upload
+ * too slow, and the retries then sustain the overload.
+ */
+const admission = { concurrency: 4, waitMs: 700 }
 
 export class Attachments {
   readonly #store: ObjectStore
   readonly #prefix: string
   readonly #epochs = new Set<number>()
+  readonly #uploadEnded = new ConditionVariable()
+  #uploads = 0
   #changesRead = 0
 
   constructor(store: ObjectStore, dataSet: string) {
@@ -37,7 +45,7 @@ export class Attachments {
     return [...this.#epochs]
   }
 
-  /** @throws Error with status 400 for a wrong checksum or 409 for a stale epoch, or a plain Error if S3 fails */
+  /** @throws Error with status 400 (wrong checksum), 409 (stale epoch) or 503 (overload), or a plain Error if S3 fails */
   async put(upload: Attachment, content: Buffer): Promise<void> {
     const sha256 = hash('sha256', content)
     if (sha256 !== upload.sha256)
@@ -45,12 +53,24 @@ export class Attachments {
         new Error(`checksum mismatch: the content has SHA-256 ${sha256}, but the request specifies ${upload.sha256}`),
         { statusCode: 400 },
       )
+    const deadlineMs = performance.now() + admission.waitMs
+    const hasRoom = (): boolean => this.#uploads < admission.concurrency
+    while (!hasRoom()) {
+      if (performance.now() >= deadlineMs) throw Object.assign(new Error('too many uploads'), { statusCode: 503 })
+      await this.#uploadEnded.until(hasRoom, deadlineMs - performance.now())
+    }
     const known = supersedingEpoch(this.#knownEpochs(), upload.epoch)
     if (known !== undefined)
       throw Object.assign(new Error(`epoch ${upload.epoch} is stale; the current epoch is ${known}`), {
         statusCode: 409,
       })
-    await this.#store.write(this.#keyOf(upload), content)
+    this.#uploads += 1
+    try {
+      await this.#store.write(this.#keyOf(upload), content)
+    } finally {
+      this.#uploads -= 1
+      this.#uploadEnded.wake()
+    }
   }
 
   /** Returns null if the object is missing or corrupt, and schedules its repair. */

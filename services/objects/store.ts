@@ -224,13 +224,15 @@ export class ObjectStore {
     }
   }
 
-  /** Stores and logs a new version. @throws Error if S3 rejects it */
+  /** Stores and logs a new version, unless the current one is intact and has this content. @throws Error if S3 rejects it */
   async write(Key: string, Body: Buffer): Promise<void> {
     await this.#inTurn(Key, async () => {
+      const md5 = hash('md5', Body)
+      if (this.changes.live(Key)?.md5 === md5 && !this.#damaged.has(Key) && (await this.#files.md5(Key)) === md5) return
       const { VersionId: versionId = '' } = await this.#put({ Bucket: this.#bucket, Key, Body })
       this.#written.set(versionId, Body)
       if (this.#written.size > maxCachedWrites) this.#written.delete(this.#written.keys().next().value ?? '')
-      const version = { key: Key, versionId, md5: hash('md5', Body), bytes: Body.length }
+      const version = { key: Key, versionId, md5, bytes: Body.length }
       this.#add({ ...version, stamp: this.changes.nextStamp(versionId), fingerprint: this.#files.fingerprint(Key) })
     })
   }
