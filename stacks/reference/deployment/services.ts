@@ -49,7 +49,9 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
       if (hostNumber === undefined) return []
       const kind = service === 'client' ? 'client' : 'stack'
       const linkClass = hostClass(topology, site, hostNumber)
-      return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...hosts[service] }]
+      // With attachments, every write waits for the object store.
+      const own = { ...hosts[service], ...(service === 'objects' && topology.attachments && { cpuShares: serving }) }
+      return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...own }]
     })
   })
 }
