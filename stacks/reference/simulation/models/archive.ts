@@ -106,7 +106,7 @@ export class Archive {
   #reachableFrom(site: number): ObjectStore[] {
     const { network } = this.#ports
     const isUp = (other: number): boolean => network.isUp(other, site, 'kafka') && network.isUp(site, other, 'kafka')
-    return [...this.stores].flatMap(([other, store]) => (other === site || isUp(other) ? [store] : []))
+    return [...this.stores].filter(([other]) => other === site || isUp(other)).map(([, store]) => store)
   }
 
   /** Whether the epoch's primary reports a healthy archive. */

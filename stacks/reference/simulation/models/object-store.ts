@@ -77,8 +77,8 @@ export class ObjectStore {
   }
 
   /** Executes the catalog's plan. Like Postgres, it stops at missing WAL. Null if the target is refused. */
-  restore(target: RecoveryTarget): RestoredData | null {
-    const plan = planRecovery(this.#repositories(), target)
+  restore(target: RecoveryTarget, repositories = this.#repositories()): RestoredData | null {
+    const plan = planRecovery(repositories, target)
     if ('refusal' in plan) return null
     const stopLsn = plan.stopLsn === null ? Number.POSITIVE_INFINITY : parseLsn(plan.stopLsn)
     const wal: WalRecord[] = []
@@ -92,8 +92,9 @@ export class ObjectStore {
   checkWindow(): string | null {
     if (this.window === this.#checked) return null
     this.#checked = this.window
+    const repositories = this.#repositories()
     for (const { lsn } of this.window.ranges.flatMap(({ from, to }) => [from, to])) {
-      const { history = [], wal = [] } = this.restore({ kind: 'lsn', lsn }) ?? {}
+      const { history = [], wal = [] } = this.restore({ kind: 'lsn', lsn }, repositories) ?? {}
       const reached = formatLsn(endLsnOf(wal, wal.length))
       if (reached !== lsn) return `advertises ${lsn}, but a restore reaches ${reached}`
       const starts = history.map(({ epoch, startLsn }) => ({ epoch, lsn: parseLsn(startLsn) }))
