@@ -7,6 +7,7 @@ import { defaultTopology } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
+import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { listServices } from '#world/deployment.ts'
 import type { Gateway } from '#world/running-world.ts'
 import { isolatedAreas } from './affected-regions.ts'
@@ -84,7 +85,8 @@ void test('a pod without routes fails every heal', async () => {
   await assert.rejects(healFault(world, entry, 0), problem)
 })
 
-void test('probes that the WAN does not count fail the verification', async () => {
+void test('probes that the WAN does not count fail the verification', async (context) => {
+  skipPauses(context)
   const world = plainWorld()
   const wan: Gateway['wan'] = async (call) =>
     call.path === '/counters' ? call.reply.parse({ atNs: '1', links: [] }) : world.gateway.wan(call)

@@ -6,6 +6,7 @@ import { referenceTopology } from '#protocol/reference/topology.ts'
 import { defaultTopology } from '#protocol/runbook.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
+import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { FaultImpossible } from './fault.ts'
 import { allFaultExamples } from '#protocol/fault-examples.ts'
 import { healAll } from './heal.ts'
@@ -126,7 +127,8 @@ void describe('conflicting faults', () => {
     assert.equal(world.ledger.length, 1)
   })
 
-  void test('a fault is refused while its target is being healed', async () => {
+  void test('a fault is refused while its target is being healed', async (context) => {
+    skipPauses(context)
     const world = createFakeWorld()
     const [entry] = await both(world, small)
     await world.gateway.wan({ method: 'POST', path: `/ledger/${entry?.id}/healing`, reply: anyReply, timeoutMs: 1 })

@@ -5,6 +5,7 @@ import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import { referenceTopology } from '#protocol/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { ap } from '#test/fixtures/layouts.ts'
+import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { FaultImpossible, FaultUnproven, NothingToBreak } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
 import { handlerOf } from '../library.ts'
@@ -205,7 +206,8 @@ void describe('a crash of one process', () => {
     assert.match(await healFault(world, entry), /haproxy has restarted/)
   })
 
-  void test('is not proven while it still runs', async () => {
+  void test('is not proven while it still runs', async (context) => {
+    skipPauses(context)
     const world = worldWithBalancer()
     world.onExec = () => listing(40)
     const { entry } = await injectFault(world, 'drill', crash)

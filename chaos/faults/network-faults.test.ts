@@ -7,6 +7,7 @@ import type { Region } from '#protocol/sites.ts'
 import type { LinkChange } from '#protocol/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
+import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { FaultImpossible, FaultUnproven, type FaultHandler } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
 import { handlerOf } from '../library.ts'
@@ -46,7 +47,8 @@ async function injectAndLose(
   return entry
 }
 
-void test('a two-way cut fails verification if one direction still delivers', async () => {
+void test('a two-way cut fails verification if one direction still delivers', async (context) => {
+  skipPauses(context)
   const world = createFakeWorld()
   const entry = await injectAndLose(world, { kind: 'partition', target: 'a|b' }, ({ from }) => from[0] === a)
   await assert.rejects(proveFault(world, entry), unproven(/Not observed within 5 s: b -> a drop$/))
@@ -65,7 +67,8 @@ void test('healing a cut reports the links that another fault still cuts', async
   assert.match(await healFault(world, entry), /1 links are still cut by other changes/)
 })
 
-void test('a power loss fails verification if links still deliver', async () => {
+void test('a power loss fails verification if links still deliver', async (context) => {
+  skipPauses(context)
   const world = createFakeWorld()
   const entry = await injectAndLose(world, { kind: 'power-loss', target: 'region a' }, ({ from }) => from[0] === a)
   await assert.rejects(proveFault(world, entry), unproven(/Not observed within 5 s: b -> a drop, c -> a drop$/))
@@ -142,7 +145,8 @@ const status = (region: Region, state: AgentStatus['state'], lsn: string): Agent
   systemIdentifier: '1',
 })
 
-void test('only a standby can lag, and only while it streams', async () => {
+void test('only a standby can lag, and only while it streams', async (context) => {
+  skipPauses(context)
   const world = createFakeWorld()
   world.responses.set('postgres.a', [status(a, 'primary', '0/200')])
   const ofPrimary = specOf({ kind: 'replication-lag', target: 'region a' })

@@ -5,6 +5,7 @@ import { standardLayout } from '#protocol/layout.ts'
 import { FakeClient, fakePlan } from '#test/fixtures/fake-client.ts'
 import type { AreaLoad } from '#harness/measure/record/record.ts'
 import { na } from '#test/fixtures/layouts.ts'
+import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { OperationReader } from './operation-reader.ts'
 
 interface Rig {
@@ -182,7 +183,8 @@ void test('endedSince returns exactly the operations completed since the given t
     )
 })
 
-void test('under random failures and concurrent reads, each operation is collected once or reported missing', async () => {
+void test('under random failures and concurrent reads, each operation is collected once or reported missing', async (context) => {
+  skipPauses(context)
   const events = fc.array(fc.constantFrom('end', 'read', 'cut', 'lose', 'drop'), { maxLength: 40 })
   await fc.assert(
     fc.asyncProperty(events, fc.integer({ min: 1, max: 4 }), async (actions, pageSize) => {
