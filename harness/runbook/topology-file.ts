@@ -61,9 +61,11 @@ export function configurableStacks(): ReadonlyMap<string, TopologyRules> {
   )
 }
 
+const stackSetting = z.object({ stack: z.string() })
+
 /** The name of the stack that settings select, whether or not it exists. */
 export function selectedStack(stated: unknown): string {
-  return z.object({ stack: z.string() }).safeParse(stated).data?.stack ?? defaultTopology.stack
+  return stackSetting.safeParse(stated).data?.stack ?? defaultTopology.stack
 }
 
 /** Assumes that `wrongStackProblems` found nothing. */

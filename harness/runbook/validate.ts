@@ -10,6 +10,8 @@ import { toPrintable } from '#protocol/names.ts'
 import { runbookDefaultsShape, runbookFile, type Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
+import { memoize } from '#runtime/memoize.ts'
+import type { TopologyRules } from './rules.ts'
 import { semanticProblems } from './semantics.ts'
 import { allLeaves, formatPath, type Path } from './method.ts'
 import {
@@ -232,6 +234,8 @@ interface CheckedRunbook {
   readonly pathInFile?: (path: Path) => Path
 }
 
+const runbookSchemaFor = memoize((rules: TopologyRules) => runbookFile.extend({ topology: rules.schema }))
+
 /** Stops at the first stage that finds a problem. @param whole null if the runbook's `topology` block applies */
 function checkRunbook(
   plain: unknown,
@@ -259,7 +263,7 @@ function checkRunbook(
     const timeout = `${stated.timeout ?? describeStack(draft.topology).defaults.timeout}ms`
     if (isMapping(blocks['load'])) blocks['load'] = { from: areasOf(draft.topology), timeout, ...blocks['load'] }
   }
-  const shape = runbookFile.extend({ topology: rules.schema })
+  const shape = runbookSchemaFor(rules)
   const parsed = shape.safeParse(plain)
   const malformed = withSiteProblems(draft, plain, parsed.success ? [] : problemsOf(shape, plain, parsed.error))
   if (!parsed.success || malformed.length > 0) return { runbook: null, problems: malformed }

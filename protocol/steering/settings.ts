@@ -123,11 +123,15 @@ export function modeOf(steering: StatedSteering): SteeringMode {
   return typeof steering === 'string' ? steering : steering.mode
 }
 
+/** Cached, because validating one runbook reads the settings dozens of times. */
+const defaultsByMode: Partial<Record<SteeringMode, SteeringSettings>> = {}
+
 /** Applies the defaults. Returns null for a compose stack without steering. */
 export function steeringOf(topology: { readonly steering: StatedSteering }): SteeringSettings
 export function steeringOf(topology: { readonly steering?: StatedSteering | undefined }): SteeringSettings | null
 export function steeringOf({ steering }: { readonly steering?: StatedSteering | undefined }): SteeringSettings | null {
-  return steering ? steeringSettings.parse(typeof steering === 'string' ? { mode: steering } : steering) : null
+  if (typeof steering === 'string') return (defaultsByMode[steering] ??= steeringSettings.parse({ mode: steering }))
+  return steering ? steeringSettings.parse(steering) : null
 }
 
 /** How long a client that obeys the TTL may keep using a region's address, in ms; 0 without DNS steering. */

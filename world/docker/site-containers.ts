@@ -74,11 +74,11 @@ function hostNames(plan: AddressPlan, services: readonly SiteService[], viewpoin
   return [...names, `wan:${addressOf(plan, viewpoint, viewpoint, siteHosts.wan)}`]
 }
 
-function networkSettings(plan: AddressPlan, services: readonly SiteService[], own: SiteService): ComposeEntry {
+function networkSettings(plan: AddressPlan, hosts: readonly string[] | undefined, own: SiteService): ComposeEntry {
   const { site, hostNumber, sharesNetworkWith: service } = own
   if (service !== undefined) return { network_mode: `service:${testbed.composeKey({ site, service })}` }
   return {
-    extra_hosts: hostNames(plan, services, site),
+    extra_hosts: hosts,
     // Keeps queries for other names inside the world (testbed/wan/dns-sink.ts).
     dns: [addressOf(plan, site, site, siteHosts.wan)],
     // Docker 28 would generate a new address at every start, and stale ARP entries must not add to an RTO.
@@ -104,6 +104,7 @@ export function siteComposeFile(
   const origins = originsVariable(stack.origins)
   const bySite = <Value>(prefix: string, valueOf: (site: Site, index: number) => Value): Record<string, Value> =>
     Object.fromEntries(sitesOf(plan).map((site, index) => [`${prefix}-${site}`, valueOf(site, index)]))
+  const hosts = bySite('hosts', (site) => hostNames(plan, containers, site))
   const entryOf = (each: SiteContainer): ComposeEntry => {
     const { service, site, settings } = each
     const image = `firedrill-${each.image}:${allocation.tag}`
@@ -125,7 +126,7 @@ export function siteComposeFile(
       },
       labels: testbed.serviceLabels(each),
       cpu_shares: each.cpuShares,
-      ...networkSettings(plan, containers, each),
+      ...networkSettings(plan, hosts[`hosts-${site}`], each),
       ...(volumes.length > 0 && { volumes }),
     }
   }
@@ -139,7 +140,7 @@ export function siteComposeFile(
       origins,
       clock,
       'wal-sysctls': walSysctls,
-      ...bySite('hosts', (site) => hostNames(plan, containers, site)),
+      ...hosts,
     },
     services: {
       ...Object.fromEntries(containers.map((each) => [testbed.composeKey(each), entryOf(each)])),

@@ -2,6 +2,7 @@
 import type Dockerode from 'dockerode'
 import { sitesOf } from '#protocol/layout.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { memoize } from '#runtime/memoize.ts'
 import type { Deployment, PreparedStack } from '#world/deployment.ts'
 import { findImageLabelProblem } from '#world/docker/reserved-labels.ts'
 import { withSteering } from '#world/docker/site-containers.ts'
@@ -35,7 +36,7 @@ export function preparedReference(topology: ReferenceTopology, fingerprint = '')
   }
 }
 
-const services = (topology: ReferenceTopology) => withSteering(topology, referenceServices(topology))
+const services = memoize((topology: ReferenceTopology) => withSteering(topology, referenceServices(topology)))
 
 export const referenceDeployment: Deployment<ReferenceTopology> = {
   name: 'reference',
