@@ -34,7 +34,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   simulate: ['simulate --schedules 10000', 'simulate --seed 42 --shrink'],
   fuzz: [
     'fuzz --runs 5 --seed 42',
-    'fuzz --pattern pilot-light --set backups=true --set attachments=true --runs 8 --rate 15',
+    'fuzz --pattern pilot-light --set backups=true --runs 8 --rate 15',
   ],
   test: ['test unit'],
 }

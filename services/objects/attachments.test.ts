@@ -145,7 +145,7 @@ void test('a stalled store refuses waiting uploads instead of building a backlog
   const [disk, stall] = [newDisk(), Promise.withResolvers<void>()]
   const { put } = started(disk, 'orders', stall.promise)
   const uploads = Array.from({ length: 40 }, () => put(under(1)))
-  assert.deepEqual(new Set(await Promise.all(uploads.slice(4))), new Set([503]))
+  assert.deepEqual(new Set(await Promise.all(uploads.slice(4))), new Set([429]))
   stall.resolve()
   await Promise.all(uploads)
   assert.deepEqual([disk.objects.size, await put(under(1))], [4, 200])

@@ -17,7 +17,7 @@ const readConcurrency = 8
  * The app waits 1 s for an upload, and the gate retries it. Without admission control, one burst makes every upload
  * too slow, and the retries then sustain the overload.
  */
-const admission = { concurrency: 4, waitMs: 700 }
+const admission = { concurrency: 4, waitMs: 500 }
 
 export class Attachments {
   readonly #store: ObjectStore
@@ -45,7 +45,7 @@ export class Attachments {
     return [...this.#epochs]
   }
 
-  /** @throws Error with status 400 (wrong checksum), 409 (stale epoch) or 503 (overload), or a plain Error if S3 fails */
+  /** @throws Error with status 400 (wrong checksum), 409 (stale epoch) or 429 (overload), or a plain Error if S3 fails */
   async put(upload: Attachment, content: Buffer): Promise<void> {
     const sha256 = hash('sha256', content)
     if (sha256 !== upload.sha256)
@@ -56,7 +56,7 @@ export class Attachments {
     const deadlineMs = performance.now() + admission.waitMs
     const hasRoom = (): boolean => this.#uploads < admission.concurrency
     while (!hasRoom()) {
-      if (performance.now() >= deadlineMs) throw Object.assign(new Error('too many uploads'), { statusCode: 503 })
+      if (performance.now() >= deadlineMs) throw Object.assign(new Error('too many uploads'), { statusCode: 429 })
       await this.#uploadEnded.until(hasRoom, deadlineMs - performance.now())
     }
     const known = supersedingEpoch(this.#knownEpochs(), upload.epoch)

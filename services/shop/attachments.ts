@@ -39,16 +39,18 @@ const refusal = (statusCode: number, message: string): Error => Object.assign(ne
 
 /** @param store `http://objects.a:8080` */
 export function addAttachments(shop: FastifyInstance, { reads, writes }: Pools, store: string): void {
-  /** @throws with status 503 */
+  /** @throws with status 429 if the store is overloaded, which the gate does not retry, and otherwise with 503 */
   const callStore = async (method: 'GET' | 'PUT', which: Attachment, body: Buffer | null): Promise<Buffer> => {
+    let status = 503
     try {
       const headers = body === null ? {} : { 'content-type': 'application/octet-stream' }
       const signal = AbortSignal.timeout(storeWithinMs)
       const answer = await request(`${store}${objectPath(which)}`, { method, headers, body, signal })
       if (answer.statusCode === 200) return Buffer.from(await answer.body.bytes())
+      if (answer.statusCode === 429) status = 429
       throw new Error(((await answer.body.json()) as Error).message)
     } catch (error) {
-      throw refusal(503, `the object store request failed: ${(error as Error).message}`)
+      throw refusal(status, `the object store request failed: ${(error as Error).message}`)
     }
   }
 
