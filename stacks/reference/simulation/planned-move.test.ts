@@ -76,3 +76,9 @@ test('async: an abort after a slow preparation comes before the permit of the ol
   story.before('prepare', () => void Object.defineProperty(story.node(c), 'isStreaming', { value: false }))
   assert.equal(runPlannedMove(story.world, site(b), 'replication-lag', true), 'aborted')
 })
+
+test('no obstacle is injected into a target that has become the primary', () => {
+  const story = StoryWorld.steady({ seed: 2 })
+  story.sendCommand(b, switchover)
+  assert.equal(runPlannedMove(story.world, site(b), 'container-pause gate', false), undefined)
+})

@@ -32,6 +32,8 @@ export function runPlannedMove(
   const { lane, random, regions, timeline } = world
   const failures = (): number => lane.areas.reduce((sum, { failed, unknown }) => sum + failed + unknown, 0)
   timeline.run(world.now + observeMs)
+  // A late failover can follow the last fault. An obstacle in a primary's region would be an outage in itself.
+  if (world.lanes.some(({ record }) => record?.primary === regions[to])) return undefined
   const [failedBefore, { record }] = [failures(), lane]
   let heal: Heal | undefined
   let isOver = false
