@@ -22,19 +22,22 @@ export function runTests(names: readonly string[]): Promise<boolean> {
   return needsDocker ? withImages(unit, plan) : runTestGroups([unit], checkout)
 }
 
-/** Builds images while the tests that do not need them run. */
+/** Sets up Docker and builds images while the tests that do not need them run. */
 async function withImages(unit: TestGroup, { integration, worlds, final }: TestPlan): Promise<boolean> {
   const config = hostConfig()
-  const engine = await connectEngine(config, printNotice)
+  const connecting = connectEngine(config, printNotice)
   const run = randomBytes(2).toString('hex')
   const interrupted = createInterruptSignal('stopping the tests and removing their worlds')
   const unbuilt = new AbortController()
   const signal = AbortSignal.any([interrupted, unbuilt.signal])
   const build = (backups: boolean): Promise<unknown> =>
-    buildImages(engine, config, [...shippedImages(backups), 'porcupine'], signal).catch((error: unknown) =>
-      unbuilt.abort(error),
-    )
+    connecting
+      .then((engine) => buildImages(engine, config, [...shippedImages(backups), 'porcupine'], signal))
+      .catch((error: unknown) => unbuilt.abort(error))
   const removeWorlds = async (): Promise<void> => {
+    // A failure to connect is reported through `unbuilt`.
+    const engine = await connecting.catch(() => null)
+    if (engine === null) return
     for (const world of await listWorlds(engine.docker))
       if (new RegExp(`^test-.*-${run}[0-9a-z]{3}(-|$)`).test(world)) await removeWorld(engine.docker, world)
   }
