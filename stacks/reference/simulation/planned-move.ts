@@ -35,6 +35,8 @@ export function runPlannedMove(
   // A late failover can follow the last fault. An obstacle in a primary's region would be an outage in itself.
   if (world.lanes.some(({ record }) => record?.primary === regions[to])) return undefined
   const [failedBefore, { record }] = [failures(), lane]
+  const target = lane.agents.find(({ region }) => region === regions[to])
+  const hangsBefore = target?.hungReceivers
   let heal: Heal | undefined
   let isOver = false
   const obstruct = (): void => {
@@ -52,6 +54,8 @@ export function runPlannedMove(
   world.coverage.count('planned move', String(outcome))
   const failed = failures() - failedBefore
   const mayMove = outcome === 'completed' && obstacle !== 'open-transaction'
+  // A hung walreceiver is another fault, and the target meets it only when the move can no longer be aborted.
+  if (mayMove && target?.hungReceivers !== hangsBefore) return outcome
   if (failed === 0 && (mayMove || lane.record?.epoch === record?.epoch)) return outcome
   const result = `${outcome}, ${failed} failed requests, epoch ${record?.epoch} to ${lane.record?.epoch}`
   throw new Violation('planned-move', world.now, `switchover with ${obstacle ?? 'no obstacle'}: ${result}`)

@@ -73,6 +73,8 @@ export class Agent {
   #settings: Settings
   /** Identifies the startup in progress; null once Postgres is up or has been stopped. */
   #starting: object | null = null
+  /** How often the walreceiver has failed to exit in time. */
+  hungReceivers = 0
   #hasReceiver = false
   /** False after an interrupted rebuild. The leftover data came from the source, so it does not need exporting. */
   #hasOwnData = true
@@ -385,7 +387,10 @@ export class Agent {
     const { random } = this.#ports
     yield random.between(3, 40)
     const outlives = random.withProbability(0.01)
-    if (outlives) yield withinMs
+    if (outlives) {
+      this.hungReceivers += 1
+      yield withinMs
+    }
     this.#hasReceiver = false
     if (outlives) throw new Error('the walreceiver is still running')
   }
