@@ -42,7 +42,8 @@ export function planTests(selectors: readonly string[], files: readonly string[]
   // A file selected by its path may run no drill, and the check fails without one.
   const runsDrills = selectors.some((selector) => e2e.some((file) => suites.get(selector)?.(file) === true))
   return {
-    unit,
+    // The batch of test/ takes longest, and would otherwise finish alone.
+    unit: unit.toSorted((left, right) => Number(right.startsWith('test/')) - Number(left.startsWith('test/'))),
     integration: integration.toSorted((left, right) => Number(slowest.test(right)) - Number(slowest.test(left))),
     worlds: [...worlds.values()].map((world) =>
       world.toSorted((left, right) => (basename(left) < basename(right) ? -1 : 1)),
