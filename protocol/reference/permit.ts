@@ -59,7 +59,7 @@ export const checkReply = z.object({ problem: z.string().nullable() })
 
 /**
  * POST /leave: makes a gate that is about to stop report not ready for `forMs`, while it continues to serve reads.
- * The gate of the write region stays ready.
+ * The gate of the write region stays ready. A `forMs` of 0 cancels an earlier request.
  */
 export const leaveRequest = z.strictObject({ forMs: z.number().nonnegative() })
 
