@@ -1,11 +1,13 @@
 // The part of a topology that every stack has. A stack extends it with its own settings.
 import { z } from 'zod'
+import { type hostSettings, type SwarmPlacement, swarmPlacement } from './hosts.ts'
 import { type Layout, layoutSchema } from './layout.ts'
 import { type Region, regionName } from './sites.ts'
 import type { StatedSteering } from './steering/settings.ts'
 
 /** Plain JSON without secrets, because it is stored in journals and in the environment of containers. */
 export type Topology = Layout &
+  Readonly<z.infer<typeof hostSettings>> &
   Readonly<{
     /** The name of the system under test, such as `reference` or `compose`. */
     stack: string
@@ -13,7 +15,14 @@ export type Topology = Layout &
     home: Region
     /** How remote client areas find a region; see `steeringOf`. */
     steering?: StatedSteering | undefined
+    /** Only in the topology of an existing world that has remote hosts. It is not a setting. */
+    swarm?: SwarmPlacement | undefined
   }>
 
 /** A topology that was validated earlier and then serialized. The stack's own settings pass through unchanged. */
-export const storedTopology = z.looseObject({ ...layoutSchema.shape, stack: z.string(), home: regionName })
+export const storedTopology = z.looseObject({
+  ...layoutSchema.shape,
+  stack: z.string(),
+  home: regionName,
+  swarm: swarmPlacement.optional(),
+})

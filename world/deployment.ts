@@ -1,4 +1,5 @@
 // The part of a stack that `world/` needs in order to create, inspect and repair its containers.
+import { hostOfSite, remoteHostsOf } from '#protocol/hosts.ts'
 import type { LinkClass } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
@@ -11,7 +12,7 @@ import type { DesignedRole, Resource } from './failover-roles.ts'
 export interface Service extends Target {
   /**
    * `stack`: part of the system under test, and a possible fault target. `client`: generates load. `pod`: owns the
-   * network namespace of other containers. `job`: runs once at creation and is never restarted. `wan`: the WAN.
+   * network namespace of other containers. `job`: runs once at creation and is never restarted. `wan`: an uplink.
    */
   readonly kind: 'stack' | 'client' | 'pod' | 'job' | 'wan'
   readonly linkClass: LinkClass
@@ -146,7 +147,22 @@ export function deploymentOf({ stack }: Pick<Topology, 'stack'>): Deployment {
 
 /** Every container of a world except the WAN. */
 export function listServices(topology: Topology): readonly Service[] {
-  return deploymentOf(topology).services(topology)
+  const own = deploymentOf(topology).services(topology)
+  return topology.swarm === undefined ? own : [...topology.swarm.hosts.map(({ name }) => uplinkOf(name)), ...own]
+}
+
+/** The container that connects a remote host to the WAN (testbed/wan/uplink.ts). */
+export function uplinkOf(host: string): Service {
+  const service = `uplink-${host.replaceAll(/[.+]/g, '_')}`
+  return { site: null, service, kind: 'wan', linkClass: 'app', role: 'wan', port: null, hostname: service }
+}
+
+/** The remote host of a container, or undefined for the hub, which runs all load clients and containers without a site. */
+export function hostOfTarget(topology: Topology, target: Target): string | undefined {
+  if (target.site === null)
+    return remoteHostsOf(topology).find(({ name }) => uplinkOf(name).service === target.service)?.name
+  const host = hostOfSite(topology, target.site)
+  return host === undefined || findService(topology, target)?.role === 'client' ? undefined : host
 }
 
 export function findService(topology: Topology, { site, service }: Target): Service | undefined {

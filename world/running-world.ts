@@ -25,7 +25,10 @@ export interface ContainerFacts extends Target {
   readonly id: string
   readonly name: string
   readonly image: string
-  readonly state: 'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead'
+  /** Its remote host; absent on the hub. */
+  readonly host?: string
+  /** `unreachable`: Docker on its host does not respond, so `id`, `name`, `image` and `networks` are empty. */
+  readonly state: 'unreachable' | 'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead'
   /** Present if it is running and has a health check. */
   readonly health?: 'starting' | 'healthy' | 'unhealthy'
   /** Present if it has exited or is restarting. */

@@ -29,11 +29,11 @@ export interface TopologyDifference {
   readonly actual: string
 }
 
-/** Ignores `defaults`, which affects only runbooks. */
+/** Ignores `defaults`, which affects only runbooks, and `swarm`, which follows from `hosts`. */
 export function topologyDifferences(wanted: Topology, actual: Topology): readonly TopologyDifference[] {
   return (wanted.stack === actual.stack ? Object.keys({ ...wanted, ...actual }) : ['stack'])
     .map((name) => ({ name, wanted: formatSetting(wanted, name), actual: formatSetting(actual, name) }))
-    .filter((each) => each.name !== 'defaults' && each.wanted !== each.actual)
+    .filter((each) => !['defaults', 'swarm'].includes(each.name) && each.wanted !== each.actual)
 }
 
 export function hasSameSites(left: Topology, right: Topology): boolean {

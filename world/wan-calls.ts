@@ -1,4 +1,6 @@
 // Client for the WAN's API: clock, links, ledger and fence device.
+import type { z } from 'zod'
+import { hostsReply } from '#protocol/hosts.ts'
 import { z } from 'zod'
 import {
   clockReply,
@@ -116,4 +118,8 @@ export async function repairFenceDevice(world: RunningWorld): Promise<boolean> {
   if ((await readFence(world)).broken === null) return false
   await world.gateway.wan({ method: 'POST', path: '/fence/repair', reply: fenceState, timeoutMs })
   return true
+}
+
+export function readHostEstimates({ gateway }: Pick<RunningWorld, 'gateway'>): Promise<z.infer<typeof hostsReply>> {
+  return gateway.wan({ method: 'GET', path: '/hosts', reply: hostsReply, timeoutMs })
 }
