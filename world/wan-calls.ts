@@ -1,5 +1,4 @@
 // Client for the WAN's API: clock, links, ledger and fence device.
-import type { z } from 'zod'
 import { hostsReply } from '#protocol/hosts.ts'
 import { z } from 'zod'
 import {
