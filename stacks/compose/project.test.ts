@@ -20,7 +20,7 @@ async function resolveWith(context: TestContext, script: string) {
   const host = {
     compose: { command: [process.execPath, 'compose.js'] },
     config: { environment: { PWD: '/elsewhere' } },
-    engine: { endpoint: { certificates: null }, docker: { getImage } },
+    engine: { endpoint: { certificates: null, options: {} }, docker: { getImage } },
     signal: context.signal,
   } as unknown as PrepareContext
   return { folder, definition, host, project: await resolveProject(definition, host) }

@@ -44,7 +44,7 @@ async function runCompose(
   const { COMPOSE_PROFILES, COMPOSE_PROJECT_NAME } = config.environment
   const cwd = dirname(settings.compose[0] ?? '')
   const environment = {
-    ...composeEnvironment(config.environment, engine.endpoint),
+    ...(await composeEnvironment(config.environment, engine.endpoint)),
     COMPOSE_PROFILES,
     COMPOSE_PROJECT_NAME,
     PWD: cwd,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { composeEnvironment } from './compose.ts'
 
-const here = { host: 'unix:///var/run/docker.sock', certificates: null }
+const here = { host: 'unix:///var/run/docker.sock', certificates: null, options: {} }
 const inherited = { PATH: '/bin', HOME: '/home/me', HTTPS_PROXY: 'http://proxy:1', COMPOSE_HTTP_TIMEOUT: '300' }
 const own = { DOCKER_HOST: here.host, COMPOSE_PARALLEL_LIMIT: '64', PYTHONWARNINGS: 'ignore' }
 
@@ -21,13 +21,13 @@ for (const name of [
   'DOCKER_CERT_PATH',
   'DOCKER_TLS_VERIFY',
 ])
-  void test(`does not pass the caller's ${name} to compose`, () => {
-    assert.deepEqual(composeEnvironment({ ...inherited, [name]: 'theirs' }, here), { ...inherited, ...own })
+  void test(`does not pass the caller's ${name} to compose`, async () => {
+    assert.deepEqual(await composeEnvironment({ ...inherited, [name]: 'theirs' }, here), { ...inherited, ...own })
   })
 
-void test("passes firedrill's own TLS certificates to compose", () => {
-  const remote = { host: 'tcp://docker:2376', certificates: '/certificates' }
-  assert.deepEqual(composeEnvironment({ DOCKER_CERT_PATH: '/theirs' }, remote), {
+void test("passes firedrill's own TLS certificates to compose", async () => {
+  const remote = { host: 'tcp://docker:2376', certificates: '/certificates', options: {} }
+  assert.deepEqual(await composeEnvironment({ DOCKER_CERT_PATH: '/theirs' }, remote), {
     ...own,
     DOCKER_HOST: remote.host,
     DOCKER_CERT_PATH: '/certificates',

@@ -12,6 +12,7 @@ import type { Engine } from './docker-engine.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import type { ComposeFile } from '../deployment.ts'
 import { composeYaml } from './compose-yaml.ts'
+import { forwardOverSsh } from './ssh-forward.ts'
 
 export interface Compose {
   readonly command: readonly [string, ...string[]]
@@ -60,13 +61,13 @@ const conflictingVariables =
 const longestSilenceMs = 300_000
 
 /** Builds compose's environment: selects firedrill's Docker endpoint and removes conflicting variables. */
-export function composeEnvironment(
+export async function composeEnvironment(
   callers: Readonly<Record<string, string | undefined>>,
-  { host, certificates }: Pick<Endpoint, 'host' | 'certificates'>,
-): Readonly<Record<string, string | undefined>> {
+  { host, certificates, options }: Pick<Endpoint, 'host' | 'certificates' | 'options'>,
+): Promise<Readonly<Record<string, string | undefined>>> {
   return {
     ...Object.fromEntries(Object.entries(callers).filter(([name]) => !conflictingVariables.test(name))),
-    DOCKER_HOST: host,
+    DOCKER_HOST: options.ssh ? `unix://${await forwardOverSsh(options.ssh)}` : host,
     ...(certificates === null ? {} : { DOCKER_CERT_PATH: certificates, DOCKER_TLS_VERIFY: '1' }),
     COMPOSE_PARALLEL_LIMIT: '64',
     PYTHONWARNINGS: 'ignore',
@@ -107,7 +108,7 @@ export async function composeUp(options: {
 }): Promise<void> {
   const { compose, engine, config, world, services = [], isRepair = false, onLine, signal } = options
   const environment = {
-    ...composeEnvironment(config.environment, engine.endpoint),
+    ...(await composeEnvironment(config.environment, engine.endpoint)),
     FIREDRILL_CGROUP_PARENT: cgroupParentFor(engine.cgroupDriver),
     FIREDRILL_PUBLISH: publishAddress(engine.endpoint),
     FIREDRILL_PORT: String(config.port ?? ''),

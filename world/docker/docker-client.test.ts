@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { after, before, describe, test } from 'node:test'
 import type Dockerode from 'dockerode'
-import { createDocker, DockerTimeoutError, followProgress, setStreamTimeout } from './docker-client.ts'
+import { abortRequests, createDocker, DockerTimeoutError, followProgress, setStreamTimeout } from './docker-client.ts'
 
 /** Handlers by path. Other requests get no response. */
 const answers: Readonly<Record<string, (response: http.ServerResponse) => void>> = {
@@ -65,6 +65,24 @@ describe('an unresponsive Docker daemon', () => {
     await new Promise((resolve) => setTimeout(resolve, 1.2 * limitMs))
     assert.equal(events.destroyed, false)
     events.destroy()
+  })
+
+  test('abortRequests fails requests, image transfers and streams, but not later requests', async () => {
+    const client = createDocker({ host: '127.0.0.1', port: (server.address() as AddressInfo).port })
+    const events = await client.getEvents()
+    await client.getEvents()
+    const pending = [once(events, 'end'), client.listNetworks(), client.loadImage(new PassThrough())]
+    const error = new Error('host lab-2 is unreachable')
+    abortRequests(client, error)
+    await Promise.all(pending.map((each) => assert.rejects(each, error)))
+    assert.equal((await client.getContainer('well').inspect()).Id, 'well')
+  })
+
+  test('DOCKER_HOST and DOCKER_TLS_VERIFY do not affect a client for another engine', async (context) => {
+    context.mock.property(process, 'env', { DOCKER_HOST: 'tcp://127.0.0.1:1', DOCKER_TLS_VERIFY: '1' })
+    const client = createDocker({ host: '127.0.0.1', port: (server.address() as AddressInfo).port })
+    assert.equal((await client.getContainer('well').inspect()).Id, 'well')
+    await assert.rejects(createDocker({ socketPath: '/nonexistent' }).ping(), { code: 'ENOENT' })
   })
 
   test('a caller’s own signal still ends a call', async () => {

@@ -1,9 +1,10 @@
 // Wraps the Docker client with a timeout on every request, so that a hung daemon causes an error.
 import { createRequire } from 'node:module'
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import type Dockerode from 'dockerode'
 import type { DockerOptions } from 'dockerode'
 import { UserError } from '#runtime/user-error.ts'
+import { explainSshError, httpAgentOverSsh, type SshTarget } from './ssh-forward.ts'
 
 /** Dockerode is loaded lazily. It accounts for half of the startup time, and many commands do not need it. */
 const require = createRequire(import.meta.url)
@@ -40,32 +41,53 @@ interface Transport {
 /** These requests have no fixed timeout. `followProgress` monitors them. */
 const imagePaths = /^\/(build|images\/(create|load))\b/
 
+export type ClientOptions = DockerOptions & { readonly ssh?: SshTarget }
+
+const openRequests = new WeakMap<Dockerode, Set<(error: Error) => void>>()
+
+/** Fails the client's pending requests and open streams. Later requests are not affected. */
+export function abortRequests(docker: Dockerode, error: Error): void {
+  for (const abort of openRequests.get(docker) ?? []) abort(error)
+}
+
 /**
  * Creates a client whose calls reject with DockerTimeoutError on timeout. For a streaming response, the timeout covers
  * only the start of the stream; see `setStreamTimeout`.
  */
-export function createDocker(options: DockerOptions, limits = dockerTimeouts): Dockerode {
+export function createDocker({ ssh, ...options }: ClientOptions, limits = dockerTimeouts): Dockerode {
   const Docker = require('dockerode') as typeof Dockerode
-  // Otherwise the client would read DOCKER_CLIENT_TIMEOUT and misinterpret its seconds as milliseconds.
-  const docker = new Docker({ ...options, timeout: 0 })
+  // The client fills absent options from DOCKER_* variables, which may describe another engine.
+  const unset: object = { host: null, port: null, protocol: 'http', ca: null, cert: null, key: null, timeout: 0 }
+  const docker = new Docker({ ...unset, ...options, ...(ssh && { agent: httpAgentOverSsh(ssh) }) })
+  const open = new Set<(error: Error) => void>()
+  openRequests.set(docker, open)
   const transport = docker.modem as Transport
   const dial = transport.dial.bind(transport)
   transport.dial = (request, callback) => {
-    if (imagePaths.test(request.path)) return dial(request, callback)
     const limitMs = request.method === 'GET' || request.method === 'HEAD' ? limits.readMs : limits.changeMs
     const call = new AbortController()
     let isOver = false
+    let stream: Readable | undefined
+    const abort = (error: Error): void => {
+      // The listener prevents a crash if the stream has no reader yet.
+      stream?.on('error', () => {}).destroy(error)
+      settle(error, null)
+      if (stream === undefined) call.abort()
+    }
+    open.add(abort)
     const settle: ModemCallback = (error, response) => {
       if (isOver) return
       isOver = true
       clearTimeout(timer)
-      callback(error, response)
+      if (response instanceof Readable) stream = response.once('close', () => open.delete(abort))
+      else open.delete(abort)
+      callback(ssh && error ? explainSshError(ssh, error) : error, response)
     }
     const timer = setTimeout(() => {
       const [path = ''] = request.path.split('?')
-      settle(new DockerTimeoutError(`Docker did not respond to ${request.method ?? 'GET'} ${path}`, limitMs), null)
-      call.abort()
+      abort(new DockerTimeoutError(`Docker did not respond to ${request.method ?? 'GET'} ${path}`, limitMs))
     }, limitMs)
+    if (imagePaths.test(request.path)) clearTimeout(timer)
     request.abortSignal =
       request.abortSignal === undefined ? call.signal : AbortSignal.any([request.abortSignal, call.signal])
     dial(request, settle)

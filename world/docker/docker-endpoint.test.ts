@@ -45,7 +45,7 @@ test('uses the default socket without a configuration', () => {
 })
 
 test('rejects a missing context or an unsupported address with a one-line error', (context) => {
-  const folder = dockerFolder(context, 'gone', { far: 'ssh://user@192.0.2.1' })
+  const folder = dockerFolder(context, 'gone', { far: 'ftp://192.0.2.1' })
   for (const name of ['gone', 'far'])
     assert.throws(
       () => findEndpoint(loadHostConfig({ DOCKER_CONFIG: folder, DOCKER_CONTEXT: name })),
@@ -108,6 +108,7 @@ for (const [environment, publishedAt, on] of [
   [{ DOCKER_HOST: 'tcp://[::1]:2375' }, '127.0.0.1', '127.0.0.1'],
   [{ DOCKER_HOST: 'tcp://docker:2375' }, 'docker', '0.0.0.0'],
   [{ DOCKER_HOST: 'tcp://[2001:db8::7]:2375' }, '2001:db8::7', '0.0.0.0'],
+  [{ DOCKER_HOST: 'ssh://me@far' }, '127.0.0.1', '127.0.0.1'],
   [{ FIREDRILL_HOST: '172.17.0.1' }, '172.17.0.1', '0.0.0.0'],
   [{ DOCKER_HOST: 'tcp://docker:2375', FIREDRILL_HOST: '127.0.0.1' }, '127.0.0.1', '127.0.0.1'],
 ] as const)
@@ -116,13 +117,21 @@ for (const [environment, publishedAt, on] of [
     assert.deepEqual([endpoint.publishedAt, publishAddress(endpoint)], [publishedAt, on])
   })
 
-for (const host of ['docker', 'tcp://', 'tcp//x', 'ssh://me@far', 'http://[', 'fd://'])
+for (const host of [
+  'docker',
+  'tcp://',
+  'tcp//x',
+  'ssh://-oProxyCommand=x',
+  'ssh://`x`@far',
+  'ssh://me:secret@far',
+  'ssh://far/a:1',
+  'http://[',
+  'fd://',
+])
   test(`DOCKER_HOST=${JSON.stringify(host)} is refused in one line`, () => {
     assert.throws(
       () => findEndpoint(loadHostConfig({ DOCKER_HOST: host })),
-      (error) =>
-        error instanceof EnvironmentError &&
-        /^(unsupported Docker address|cannot use Docker at) .* unix:\/\//.test(error.message),
+      (error) => error instanceof EnvironmentError && /^unsupported Docker address .* unix:\/\//.test(error.message),
     )
   })
 

@@ -3,19 +3,19 @@ import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import type { DockerOptions } from 'dockerode'
 import { z } from 'zod'
 import type { HostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
+import type { ClientOptions } from './docker-client.ts'
 
 export interface Endpoint {
   /** In DOCKER_HOST format, e.g. `unix:///var/run/docker.sock`. */
   readonly host: string
   readonly context: string
-  readonly options: DockerOptions
+  readonly options: ClientOptions
   /** Folder of the TLS certificates, as in DOCKER_CERT_PATH. Null without TLS. */
   readonly certificates: string | null
-  /** Host at which this process reaches published ports. */
+  /** Host at which this process reaches published ports. With ssh, the Docker host's own loopback address. */
   readonly publishedAt: string
   /** True if FIREDRILL_HOST sets `publishedAt`. */
   readonly isHostExplicit: boolean
@@ -23,7 +23,10 @@ export interface Endpoint {
 
 const defaultHost = 'unix:///var/run/docker.sock'
 const loopback = '127.0.0.1'
-const contextMeta = z.object({ Endpoints: z.object({ docker: z.object({ Host: z.string() }) }) })
+const contextEndpoint = z.object({ Host: z.string(), SkipTLSVerify: z.boolean().default(false) })
+const contextMeta = z.object({ Endpoints: z.object({ docker: contextEndpoint }) })
+/** Excludes options and shell syntax, because ssh may substitute the user and the host into a ProxyCommand. */
+const sshAddress = /^(ssh:\/\/(?:\w[\w.-]*@)?(?:\w[\w.-]*|\[[\da-f:]+\])(?::\d+)?)(?:\/|(\/[\w./@+-]+))?$/i
 
 /** @throws EnvironmentError for a context that does not exist or an address of an unknown kind */
 export function findEndpoint(config: HostConfig): Endpoint {
@@ -38,16 +41,16 @@ export function findEndpoint(config: HostConfig): Endpoint {
   const metaFile = join(folder, 'contexts', 'meta', id, 'meta.json')
   if (!existsSync(metaFile))
     throw new EnvironmentError(
-      `Docker context ${context} does not exist (expected ${metaFile}); ${config.dockerContext === null ? 'choose another with: docker context use default' : 'set DOCKER_CONTEXT to another, or unset it'}`,
+      `Docker context ${context} does not exist (expected ${metaFile}); ${config.dockerContext === null ? 'choose another with: docker context use default' : 'create it with docker context create, or choose one from: docker context ls'}`,
     )
   const meta = contextMeta.safeParse(readJson(metaFile))
   if (!meta.success)
     throw new EnvironmentError(
       `${metaFile} is not a valid Docker context file; recreate context ${context}, or choose another with: docker context use default`,
     )
-  const host = meta.data.Endpoints.docker.Host
+  const { Host: host, SkipTLSVerify: impliesTls } = meta.data.Endpoints.docker
   const tls = join(folder, 'contexts', 'tls', id, 'docker')
-  return endpointOf(config, host, context, existsSync(tls) ? tls : null)
+  return endpointOf(config, host, context, existsSync(tls) || (impliesTls && host.startsWith('tcp:')) ? tls : null)
 }
 
 function endpointOf(config: HostConfig, host: string, context: string, certificates: string | null): Endpoint {
@@ -58,7 +61,7 @@ function endpointOf(config: HostConfig, host: string, context: string, certifica
     context,
     options,
     certificates,
-    publishedAt: config.host ?? (isLoopback(machine) ? loopback : machine),
+    publishedAt: (options.ssh ? null : config.host) ?? (isLoopback(machine) ? loopback : machine),
     isHostExplicit: config.host !== null,
   }
 }
@@ -105,25 +108,23 @@ export function readJson(file: string): unknown {
   }
 }
 
-function optionsOf(host: string, tlsFolder: string | null): DockerOptions {
+function optionsOf(host: string, tlsFolder: string | null): ClientOptions {
   // Not parsed as a URL, which would percent-encode spaces in the path.
   if (host.startsWith('unix://')) return { socketPath: host.slice('unix://'.length) }
   const url = URL.parse(host.replace(/^npipe:\/*/, 'npipe:///'))
   if (url?.protocol === 'npipe:') return { socketPath: `//${url.pathname.replace(/^\/*/, '')}` }
-  if (url?.protocol === 'ssh:')
-    throw new EnvironmentError(
-      `cannot use Docker at ${host}: a world's port is not reachable over ssh. Run firedrill on that machine, or use unix://, npipe:// or tcp://`,
-    )
+  const [, login, remote = '/var/run/docker.sock'] = sshAddress.exec(host) ?? []
+  if (login !== undefined) return { host: loopback, ssh: { login, remote } }
   if (url === null || !['tcp:', 'http:', 'https:'].includes(url.protocol) || url.hostname === '')
     throw new EnvironmentError(
-      `unsupported Docker address ${host}; set DOCKER_HOST to a unix://, npipe:// or tcp:// address`,
+      `unsupported Docker address ${host}; use unix://, npipe://, tcp:// or ssh://[user@]host[:port][/socket]`,
     )
   const read = (name: string): string => {
     try {
       return readFileSync(join(tlsFolder ?? '', name), 'utf8')
     } catch (error) {
       throw new EnvironmentError(
-        `cannot read the certificates (ca.pem, cert.pem, key.pem) for Docker at ${host} from ${tlsFolder}: ${(error as Error).message}`,
+        `cannot read the certificates (ca.pem, cert.pem, key.pem) for Docker at ${host} from ${tlsFolder}: ${(error as Error).message}; firedrill requires mutual TLS, so provide all three or use ssh://`,
         { cause: error },
       )
     }

@@ -140,6 +140,8 @@ export function diagnoseConnectionError(
   isInstalled = isDockerInstalled(),
 ): EngineState {
   const where = `Docker at ${endpoint.host}`
+  const [, reason, fix] = (error instanceof EnvironmentError && /^(.*); (.*)$/.exec(error.message)) || []
+  if (reason && fix) return { state: 'unusable', reason, fix }
   if (error.code === 'EACCES' || error.code === 'EPERM')
     return {
       state: 'denied',
@@ -159,9 +161,12 @@ export function diagnoseConnectionError(
     return {
       state: local ? 'stopped' : 'unusable',
       reason: `${where} (context ${endpoint.context}) is not responding`,
-      fix: local ? startHint() : 'start it, or choose another with: docker context use default',
+      fix: local ? startHint() : 'start it, or choose another context from: docker context ls',
     }
-  return { state: 'unusable', reason: `${where} failed: ${error.message}`, fix: 'see: docker info' }
+  const flag = ['default', 'DOCKER_HOST'].includes(endpoint.context) ? '' : ` --context ${endpoint.context}`
+  const isUnverified = /CERT|SIGNATURE/.test(error.code ?? '')
+  const hint = isUnverified ? 'fix the certificates, which firedrill always verifies' : `see: docker${flag} info`
+  return { state: 'unusable', reason: `${where} failed: ${error.message.trim()}`, fix: hint }
 }
 
 function installHint(): string {

@@ -7,6 +7,7 @@ import { CallRefused } from '#runtime/call-refused.ts'
 import { createPoolWithConnector, createKeepAlivePool, parseReply } from '#runtime/http.ts'
 import type { Gateway, GatewayCall } from '../running-world.ts'
 import { toGatewayError, GatewayFailed, sendViaGateway } from '../site-http.ts'
+import { connectOverSsh, httpAgentOverSsh } from './ssh-forward.ts'
 
 /** An ES import would evaluate the lazy `WebSocket` export and load Node's bundled undici in every command. */
 const http = process.getBuiltinModule('node:http')
@@ -17,6 +18,8 @@ const findAgainEveryMs = 1000
 export interface GatewayAddress {
   readonly host: string
   readonly port: number
+  /** If set, `host` and `port` are reached from this `ssh://` host. */
+  readonly login?: string | undefined
   /** The bearer token of the gateway. */
   readonly token: string
   /** The bearer token of the sites' control listeners. */
@@ -30,7 +33,7 @@ export class DockerGateway implements Gateway {
   /** Null while no port is published, so that the token is not sent to another process that took the old port. */
   private port: number | null
   private refreshedAtMs = Number.NEGATIVE_INFINITY
-  private readonly direct = createKeepAlivePool(8)
+  private readonly direct: Dispatcher
   /** Pooled, because opening a tunnel costs a round trip. */
   readonly tunnels = createPoolWithConnector((host, port) => this.connect(host, port), 16)
   private readonly forwards = new Set<net.Server>()
@@ -38,6 +41,10 @@ export class DockerGateway implements Gateway {
   constructor(address: GatewayAddress) {
     this.address = address
     this.port = address.port
+    const { login } = address
+    this.direct = login
+      ? createPoolWithConnector((host, port) => connectOverSsh({ login, remote: `${host}:${port}` }), 8)
+      : createKeepAlivePool(8)
   }
 
   async wan<Shape extends z.ZodType>(call: GatewayCall<Shape>): Promise<z.infer<Shape>> {
@@ -81,6 +88,7 @@ export class DockerGateway implements Gateway {
 
   private async tunnel(host: string, port: number, timeoutMs: number): Promise<net.Socket> {
     const target = `${host}:${port}`
+    const { login } = this.address
     const knownPort = this.knownPort()
     return new Promise((resolve, reject) => {
       const request = http.request({
@@ -89,7 +97,7 @@ export class DockerGateway implements Gateway {
         method: 'CONNECT',
         path: target,
         headers: { 'proxy-authorization': `Bearer ${this.address.token}`, host: target },
-        agent: false,
+        agent: login ? httpAgentOverSsh({ login, remote: `${this.address.host}:${knownPort}` }) : false,
       })
       const timer = setTimeout(
         () => request.destroy(new GatewayFailed(`the gateway did not reach ${target} within ${timeoutMs} ms`)),

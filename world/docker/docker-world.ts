@@ -14,6 +14,7 @@ import { readContainerFile, writeContainerFile } from './docker-files.ts'
 import { limitContainer, readContainerLimits, readContainerStatistics } from './docker-limits.ts'
 import { readContainerOutput, runInContainer } from './docker-output.ts'
 import { DockerGateway } from './docker-gateway.ts'
+import { forwardOverSsh } from './ssh-forward.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { freeze, thaw } from './freeze.ts'
 import {
@@ -351,8 +352,13 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
   if (port === null)
     throw new EnvironmentError(`the WAN of world ${name} has no published port ${ports.gateway}; recreate the world`)
   const { secrets, gatewayToken } = await readSecrets(container)
+  const { publishedAt, options } = findEndpoint(loadHostConfig())
+  const login = options.ssh?.login
+  // Log in now, because gateway calls have short timeouts.
+  if (login) await forwardOverSsh({ login, remote: `${publishedAt}:${port}` })
   const address = {
-    host: findEndpoint(loadHostConfig()).publishedAt,
+    host: publishedAt,
+    login,
     port,
     token: gatewayToken,
     controlToken: secrets.control,
