@@ -22,13 +22,15 @@ export interface Finding {
   readonly fix: string | null
 }
 
-function finding(verdict: Finding['verdict'], description: string, fix: string | null = null): Finding {
+export function finding(verdict: Finding['verdict'], description: string, fix: string | null = null): Finding {
   return { verdict, what: description, fix }
 }
 
 const gibibyte = 2 ** 30
 /** For the WAN and the load clients, if the stack has no estimate of its own. */
 const testbedMemoryGiB = 1
+/** For a remote host's uplink and a witness. */
+const remoteMemoryGiB = 0.5
 /** `building` applies if the images still have to be built. */
 const neededDiskBytes = { building: 5 * gibibyte, running: 1.5 * gibibyte }
 
@@ -91,7 +93,8 @@ export function checkHostResources(
       `${engine.cpus} CPUs for containers`,
       engine.cpus >= 2 ? null : 'give Docker at least 2 CPUs, or CPU contention will distort the results',
     ),
-    checkMemory(memory, topology),
+    // With `hosts`, swarm/assign-hosts.ts checks each host's memory.
+    ...(topology.hosts === undefined ? [checkMemory(memory, topology)] : []),
     ...(disk === null ? [] : [checkCapacity('disk', disk, neededDisk, 'docker system df; docker image prune')]),
     ...(host.lacksTun
       ? [finding('problem', '/dev/net/tun is missing, and the WAN requires it', 'sudo modprobe tun')]
@@ -118,8 +121,15 @@ function engineFindings({ product, version, endpoint }: Engine): readonly Findin
   return product.caveat === null ? [found] : [found, finding('warning', `${product.name}: ${product.caveat}`)]
 }
 
-export function checkMemory(memoryBytes: number, topology: Topology): Finding {
-  const processBytes = (deploymentOf(topology).memoryGiB?.(topology) ?? testbedMemoryGiB) * gibibyte
+export function checkMemory(
+  memoryBytes: number,
+  whole: Topology,
+  host = { sites: whole.regions, isHub: true },
+): Finding {
+  const topology = { ...whole, regions: whole.regions.filter((each) => host.sites.includes(each)) }
+  const gibOf = (part: Topology): number => deploymentOf(part).memoryGiB?.(part) ?? testbedMemoryGiB
+  const hubOnlyGiB = host.isHub ? 0 : gibOf({ ...whole, regions: [] }) - remoteMemoryGiB
+  const processBytes = (gibOf(topology) - hubOnlyGiB) * gibibyte
   const tmpfsBytes = deploymentOf(topology).tmpfsBytes?.(topology) ?? 0
   // An untrusted runbook can size and fill these disks, so they get at most half of the memory.
   const neededMemory = Math.max(processBytes + tmpfsBytes, 2 * tmpfsBytes)
@@ -137,7 +147,7 @@ function checkCapacity(resource: string, availableBytes: number, neededBytes: nu
   )
 }
 
-function faultFindings({ unsupportedFaults }: Engine): readonly Finding[] {
+export function faultFindings({ unsupportedFaults }: Engine): readonly Finding[] {
   if (unsupportedFaults.length === 0) return [finding('ok', `all ${faultKinds.length} fault kinds are supported`)]
   const fix = 'enable cgroup support in Docker (see docs.docker.com/engine/security/rootless), or avoid these faults'
   return unsupportedFaults.map(({ kind, reason }) =>

@@ -1,15 +1,19 @@
 import type { Command } from 'commander'
 import { environmentExitCode } from '#world/host/environment-error.ts'
 import { checkPrerequisites } from '#world/prerequisites.ts'
-import { hostConfig, print } from '../shared.ts'
-import { addTopologyFile, topologyFromOptions } from '../topology-options.ts'
+import { checkHosts } from '#world/swarm/placement.ts'
+import { createInterruptSignal, hostConfig, print } from '../shared.ts'
+import { addTopologyOptions, type TopologyOptions, topologyFromOptions } from '../topology-options.ts'
 
 export function registerDoctor(program: Command): void {
-  addTopologyFile(program.command('doctor'))
+  addTopologyOptions(program.command('doctor'))
     .description("check this machine's prerequisites and suggest fixes")
     .option('--json', 'print the result as JSON')
-    .action(async (options: { readonly json?: true; readonly topology?: string }) => {
-      const findings = await checkPrerequisites(hostConfig(), await topologyFromOptions({ ...options, set: [] }))
+    .action(async (options: TopologyOptions & { readonly json?: true }) => {
+      const topology = await topologyFromOptions(options)
+      const findings = [...(await checkPrerequisites(hostConfig(), topology))]
+      if (topology.hosts !== undefined)
+        findings.push(...(await checkHosts(hostConfig(), topology, createInterruptSignal('removing the probe'))))
       if (options.json === true) print(JSON.stringify(findings, null, 2))
       else
         for (const { verdict, what, fix } of findings)

@@ -39,7 +39,7 @@ interface Transport {
 }
 
 /** These requests have no fixed timeout. `followProgress` monitors them. */
-const imagePaths = /^\/(build|images\/(create|load))\b/
+const imagePaths = /^\/(build|images\/(create|get|load))\b/
 
 export type ClientOptions = DockerOptions & { readonly ssh?: SshTarget }
 

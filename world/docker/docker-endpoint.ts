@@ -1,6 +1,6 @@
 // Resolves the Docker endpoint as the docker CLI does: DOCKER_HOST first, then the current `docker context`.
 import { createHash } from 'node:crypto'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { z } from 'zod'
@@ -51,6 +51,12 @@ export function findEndpoint(config: HostConfig): Endpoint {
   const { Host: host, SkipTLSVerify: impliesTls } = meta.data.Endpoints.docker
   const tls = join(folder, 'contexts', 'tls', id, 'docker')
   return endpointOf(config, host, context, existsSync(tls) || (impliesTls && host.startsWith('tcp:')) ? tls : null)
+}
+
+export function listContexts(config: HostConfig): readonly string[] {
+  const cwd = join(dockerFolder(config), 'contexts', 'meta')
+  const files = globSync('*/meta.json', { cwd }).map((file) => readJson(join(cwd, file)))
+  return ['default', ...files.flatMap((meta) => z.object({ Name: z.string() }).safeParse(meta).data?.Name ?? [])]
 }
 
 function endpointOf(config: HostConfig, host: string, context: string, certificates: string | null): Endpoint {

@@ -7,6 +7,9 @@ import { machineFolder, worldsFolder } from '../host/checkout.ts'
 import { waitForLock } from '../host/process-lock.ts'
 import { imageNames } from './build-images.ts'
 
+/** On a remote host, a stack's own images are versions of `firedrill-sent`. */
+export const sentImageName = 'sent'
+const managedNames = [...imageNames, sentImageName]
 const retainedVersions = 3
 /** Tags that `build` creates. An image with any other tag was tagged by the user and is kept. */
 const ownTag = /:(latest|content-[\da-f]+|[\da-f]{12})$/
@@ -32,7 +35,7 @@ export function selectExpiredImages(
   present: ReadonlySet<string>,
   nowMs: number,
 ): readonly FiredrillImage[] {
-  return imageNames.flatMap((name) =>
+  return managedNames.flatMap((name) =>
     images
       .filter((each) => each.name === name)
       .toSorted((left, right) => right.lastUsedMs - left.lastUsedMs)
@@ -79,7 +82,7 @@ async function ownImages(docker: Dockerode, states: ReadonlySet<string>): Promis
   const inContainers = new Set(containers.map((each) => each.ImageID))
   const own = images.flatMap(({ Id: id, RepoTags }) => {
     const tags = RepoTags ?? []
-    const name = imageNames.find((each) => tags.some((tag) => tag.startsWith(`firedrill-${each}:content-`)))
+    const name = managedNames.find((each) => tags.some((tag) => tag.startsWith(`firedrill-${each}:content-`)))
     const isOurs = name !== undefined && tags.every((tag) => tag.startsWith(`firedrill-${name}:`) && ownTag.test(tag))
     const isOfWorld = tags.some((tag) => states.has(tag.slice(tag.indexOf(':') + 1)))
     return isOurs ? [{ name, id, tags, isInUse: inContainers.has(id) || isOfWorld }] : []

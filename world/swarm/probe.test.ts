@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { isEncrypted, parsePath } from './probe.ts'
+
+test('the MTU of a path is the largest packet that passed', () => {
+  assert.deepEqual(parsePath('1450 0.2\n1340\n1350\n1000'), { roundTripMs: 0.2, mtu: 1350, excessBytes: 100 })
+  assert.equal(parsePath('1450 0.2'), null)
+  assert.equal(parsePath(''), null)
+})
+
+test('encryption requires IPsec traffic in both directions', () => {
+  const used = 'src 192.0.2.1 dst 192.0.2.3\nsrc 192.0.2.20 dst 192.0.2.1\nsrc 192.0.2.1 dst 192.0.2.20'
+  assert.deepEqual(
+    ['20', '2', '3'].map((last) => isEncrypted(used, `192.0.2.${last}`)),
+    [true, false, false],
+  )
+})

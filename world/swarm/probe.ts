@@ -1,0 +1,107 @@
+// Measures the paths between the hub and the remote hosts, with temporary containers and overlay networks.
+import { randomUUID } from 'node:crypto'
+import { addAbortListener } from 'node:events'
+import type Dockerode from 'dockerode'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { pollFor, throwIfInterrupted } from '#runtime/wait.ts'
+import { runInContainer } from '../docker/docker-output.ts'
+import type { Host } from './assign-hosts.ts'
+import { createOverlay, type Overlay } from './overlay.ts'
+import { probeImage } from './send-images.ts'
+
+const labels = { 'firedrill.probe': '' }
+/** If this process is killed, the containers remove themselves after this time, and a later probe removes the rest. */
+const lifetimeS = 90
+export const toolsImage = 'firedrill-pod:latest'
+
+const routeMtus = `for to; do cat /sys/class/net/$(ip route get $to | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p')/mtu; done`
+/** Waits $2 seconds for $1. Prints the MTU, the shortest round trip, and the packet sizes that pass. */
+const measurePath = `to=$1; mtu=$(cat /sys/class/net/eth0/mtu)
+passes() { ping -c 3 -i 0.02 -W 1 -s $(($1 - 28)) $to >/dev/null && echo $1; }
+for _ in $(seq $2); do passes 100 && break; done | grep -q . || exit
+echo $mtu $(ping -q -c 10 -i 0.02 -W 1 $to | sed -n 's|.* = \\([0-9.]*\\)/.*|\\1|p')
+passes $mtu || { for size in $(seq $mtu -10 1000); do passes $size & done; wait; }`
+/** Prints `src A dst B` for each IPsec association that has carried packets, and none of its keys. */
+const usedAssociations = `ip -s -o xfrm state | grep -E 'bytes., [1-9][0-9]*.packets' | grep -oE '^src [^ ]+ dst [0-9a-f.:]+'`
+
+/** `mtu` is the largest packet that passed, which is `excessBytes` less than the overlay's MTU. */
+export type Path = Readonly<{ roundTripMs: number; mtu: number; excessBytes: number }>
+
+async function startShell(
+  cleanup: AsyncDisposableStack,
+  host: Host,
+  network: string,
+  signal: AbortSignal,
+  image = probeImage,
+) {
+  const fail = (cause: unknown): never => {
+    throw new Error(`the network probe failed on host ${host.name}: ${messageOf(cause)}`, { cause })
+  }
+  throwIfInterrupted(signal)
+  const CapAdd = [image === toolsImage ? 'NET_ADMIN' : 'NET_RAW']
+  const HostConfig = { NetworkMode: network, AutoRemove: true, CapDrop: ['ALL'], CapAdd }
+  const options = { Image: image, Cmd: ['sleep', String(lifetimeS)], Labels: labels, HostConfig }
+  const container = await host.engine.docker.createContainer(options).catch(fail)
+  cleanup.defer(() => remove(container))
+  await container.start().catch(fail)
+  cleanup.use(addAbortListener(signal, () => void container.kill().catch(() => {})))
+  const limits = { what: 'it did not finish', limitMs: lifetimeS * 1000, variables: [], maxBytes: undefined }
+  return {
+    address: (await container.inspect().catch(fail)).NetworkSettings.Networks[network]?.IPAddress ?? '',
+    run: async (script: string, ...args: string[]) =>
+      (await runInContainer(container, ['sh', '-c', script, 'sh', ...args], limits).catch(fail)).stdout.trim(),
+  }
+}
+
+/** Swarm considers a network in use for a moment after its last container is gone. */
+async function remove(resource: Dockerode.Container | Dockerode.Network): Promise<void> {
+  const isFinal = ({ statusCode = 404 }): boolean => statusCode === 404
+  await pollFor(() => resource.remove({ force: true }).then(() => true, isFinal), 10_000)
+}
+
+/** Returns the smallest MTU of the interfaces between the hub and the remote hosts, at most 1500. */
+export async function readUnderlayMtu(hub: Host, remotes: readonly Host[], signal: AbortSignal): Promise<number> {
+  const mtus = [hub, ...remotes].map(async (host) => {
+    await using cleanup = new AsyncDisposableStack()
+    const peers = (host === hub ? remotes : [hub]).map(({ swarm }) => swarm.NodeAddr)
+    return (await (await startShell(cleanup, host, 'host', signal)).run(routeMtus, ...peers)).split('\n')
+  })
+  await settleAllOrThrow(mtus)
+  return Math.min(1500, ...(await Promise.all(mtus)).flat().filter(Boolean).map(Number))
+}
+
+/** Returns the path to each remote host; null if packets do not arrive within `waitS`, or are not encrypted as required. */
+export async function probeOverlay(
+  hub: Host,
+  remotes: readonly Host[],
+  options: Pick<Overlay, 'encrypted' | 'underlayMtu'> & { waitS: number },
+  signal: AbortSignal,
+): Promise<readonly (Path | null)[]> {
+  const stale = { filters: { label: Object.keys(labels), until: [`${lifetimeS}s`] } }
+  // Docker refuses to prune while another client does.
+  await Promise.allSettled([hub, ...remotes].map(({ engine }) => engine.docker.pruneContainers(stale)))
+  await hub.engine.docker.pruneNetworks(stale).catch(() => {})
+  await using cleanup = new AsyncDisposableStack()
+  const name = `firedrill-probe-${randomUUID().slice(0, 8)}`
+  cleanup.adopt(await createOverlay(hub.engine.docker, { ...options, name, labels, internal: true }), remove)
+  const starting = [hub, ...remotes].map((host) => startShell(cleanup, host, name, signal))
+  await settleAllOrThrow(starting)
+  const [source, ...targets] = await Promise.all(starting)
+  const outputs = await Promise.all(targets.map(({ address }) => source!.run(measurePath, address, `${options.waitS}`)))
+  const paths = outputs.map(parsePath)
+  if (!options.encrypted || !paths.some(Boolean)) return paths
+  // Docker only logs a failure to set up IPsec, and may then send clear text.
+  const used = await (await startShell(cleanup, hub, 'host', signal, toolsImage)).run(usedAssociations)
+  return remotes.map(({ swarm }, index) => (isEncrypted(used, swarm.NodeAddr) ? paths[index]! : null))
+}
+
+export function parsePath(output: string): Path | null {
+  const [overlayMtu = 0, roundTripMs = 0, ...sizes] = output.split(/\s+/).map(Number)
+  const mtu = Math.max(...sizes)
+  return sizes.length === 0 ? null : { roundTripMs, mtu, excessBytes: overlayMtu - mtu }
+}
+
+export function isEncrypted(associations: string, address: string): boolean {
+  return associations.includes(`src ${address} `) && `${associations}\n`.includes(`dst ${address}\n`)
+}
