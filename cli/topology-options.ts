@@ -11,9 +11,9 @@ import {
   fixedTopologyMessage,
   isWholeTopology,
   loadTopology,
-  steeringOption,
+  commonOption,
   type TopologySettings,
-  withSteeringOptions,
+  withCommonOptions,
 } from '#harness/runbook/topology-file.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 
@@ -62,7 +62,7 @@ export async function mergeTopologyOptions(options: TopologyOptions): Promise<To
   const file = options.topology === undefined ? {} : await loadTopology(options.topology)
   const values: Record<string, unknown> = {}
   const prefixed = (each: string): string => (each.startsWith('topology.') ? each : `topology.${each}`)
-  for (const each of options.set.filter((one) => !steeringOption.test(prefixed(one)))) {
+  for (const each of options.set.filter((one) => !commonOption.test(prefixed(one)))) {
     const match = topologySetting.exec(each)
     if (match?.[1] === undefined)
       throw new EnvironmentError(
@@ -78,7 +78,7 @@ export async function mergeTopologyOptions(options: TopologyOptions): Promise<To
   const changed = Object.keys(changes).join(', ')
   if (changed !== '' && isWholeTopology(file)) throw new EnvironmentError(fixedTopologyMessage(file, changed))
   const mode = expandShorthandOptions({ steering }, options.set).map((pair) => pair.join('='))
-  return withSteeringOptions({ ...file, ...changes }, [...mode, ...options.set].map(prefixed))
+  return withCommonOptions({ ...file, ...changes }, [...mode, ...options.set].map(prefixed))
 }
 
 /**

@@ -7,10 +7,15 @@ import { cpuTimes } from './wan.ts'
 
 const contextName = z.string().regex(/^[a-zA-Z0-9][\w.+-]*$/, 'expected the name of a Docker context')
 
+/** Sorted, so that equal placements have equal text. */
+const contextsByRegion = z
+  .record(regionName, contextName)
+  .overwrite((hosts) => Object.fromEntries(Object.entries(hosts).toSorted(([a], [b]) => (a < b ? -1 : 1))))
+
 /** The topology settings that every stack accepts. */
 export const hostSettings = z.object({
   hosts: z
-    .union([z.literal('auto'), z.record(regionName, contextName)], {
+    .union([z.literal('auto'), contextsByRegion], {
       error: 'expected auto, or regions mapped to Docker contexts, such as { b: lab-2 }',
     })
     .optional()

@@ -26,3 +26,6 @@ export const storedTopology = z.looseObject({
   home: regionName,
   swarm: swarmPlacement.optional(),
 })
+
+/** Reduces the topology of a running world to its settings. */
+export const withoutSwarm = ({ swarm: _resolved, ...settings }: Topology): Topology => settings

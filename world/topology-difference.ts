@@ -16,6 +16,7 @@ export function formatSettingValue(value: unknown): string {
 /** The form in which settings are compared. Order is ignored in links and in placements (lists of regions by name). */
 function formatSetting(topology: Topology, name: string): string {
   if (name === 'links') return encodeLinks(topology.links) || 'default'
+  if (name === 'encrypted') return String(topology.encrypted === true)
   const { [name]: value = {} }: Readonly<Record<string, unknown>> = topology
   const placement = z.record(z.string(), z.array(z.enum(topology.regions))).safeParse(value).data
   if (placement === undefined) return formatSettingValue(value)

@@ -5,7 +5,16 @@ import { targetName } from '#world/running-world.ts'
 import { stackOf } from '#harness/stack.ts'
 import { linkEndpointsOf, parseFaultTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import { faultKinds } from '#protocol/faults.ts'
-import { areasOf, isRegion, isSite, type Layout, siteEntries, sitesOf } from '#protocol/layout.ts'
+import {
+  areasOf,
+  electorateOf,
+  isRegion,
+  isRemoteArea,
+  isSite,
+  type Layout,
+  siteEntries,
+  sitesOf,
+} from '#protocol/layout.ts'
 import { areaNameRule, regionNameRule } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
@@ -47,6 +56,17 @@ export function areaProblems(topology: Layout, hasExplicitAreas: boolean): reado
   if (hasExplicitAreas || problems.length === 0) return problems
   const message = `the default client areas (${areas.map((pair) => pair.join(': ')).join(', ')}) refer to a region that is not in this list. Set topology.areas, for example to { na: ${topology.regions[0]} }.`
   return [{ path: ['regions'], message }]
+}
+
+/** Checks the `hosts` and `encrypted` settings. Paths are relative to the topology. */
+export function hostProblems({ hosts, encrypted, ...layout }: Topology): readonly Problem[] {
+  if (encrypted === true && hosts === undefined)
+    return [{ path: ['encrypted'], message: 'only traffic between hosts is encrypted. Set "hosts", or remove this.' }]
+  return Object.keys(typeof hosts === 'object' ? hosts : {}).flatMap((site) => {
+    const message = `${site} is a client area, and all clients run on the current Docker context. Remove it.`
+    const problem = isRemoteArea(layout, site) ? { message } : unknownAmong(electorateOf(layout), site)
+    return problem === null ? [] : [{ path: ['hosts', site], atKey: true, ...problem }]
+  })
 }
 
 type NameProblem = Mismatch | { readonly message: string }
@@ -147,7 +167,8 @@ export function withSiteProblems(
   found: readonly SchemaProblem[],
 ): readonly Problem[] {
   if (draft === null) return found
-  const { topology, problems } = draft
+  const { topology } = draft
+  const problems = [...draft.problems, ...hostProblems(topology)]
   if (problems.length > 0) return [...found, ...problems.map((each) => ({ ...each, path: ['topology', ...each.path] }))]
   // A misspelled key may be the one that defines the sites, so errors about unknown sites would be misleading.
   const isMisspelt = ({ atKey, path }: Problem): boolean =>

@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { LineCounter } from 'yaml'
 import { z } from 'zod'
 import { registeredStacks, stackOf } from '#harness/stack.ts'
+import { hostSettings } from '#protocol/hosts.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { defaultTopology, runbookDefaultsShape } from '#protocol/runbook.ts'
 import { statedSteering } from '#protocol/steering/settings.ts'
@@ -11,7 +12,7 @@ import { type OptionFile, parseAndValidate, readOptionFile, shippedNames } from 
 import { formatProblem, type Problem, problemsOf, RunbookInvalid } from './problems.ts'
 import { parseValueOrText, readYaml } from './read-yaml.ts'
 import type { TopologyDraft, TopologyRules, TopologySettings } from './rules.ts'
-import { withSiteProblems } from './site-names.ts'
+import { hostProblems, withSiteProblems } from './site-names.ts'
 import { overrideSteering, steeringSettingProblems } from './steering-setting.ts'
 
 const kind: OptionFile = {
@@ -35,20 +36,24 @@ export function fixedTopologyMessage({ stack }: Topology, setting: string): stri
   return `cannot set ${setting}, because a ${stack} topology is defined by its file alone. Edit that file, or select the ${defaultTopology.stack} stack with --topology standard.`
 }
 
-/** Matches a `--set` for the steering, which is the one setting that can be changed in every stack. */
-export const steeringOption = /^topology\.steering((?:\.[\w-]+)*)=(.*)$/s
+/** Matches a `--set` for one of the settings that can be changed in every stack. */
+export const commonOption = /^topology\.(steering|hosts|encrypted)(?:\.([\w.-]+))?=(.*)$/s
 
-/** Applies those `--set` options that match `steeringOption`. @throws RunbookInvalid if a whole topology becomes invalid */
-export function withSteeringOptions<T extends TopologySettings>(settings: T, options: readonly string[]): T {
-  let steering: unknown = settings['steering']
-  for (const [, path, text = ''] of options.map((each) => steeringOption.exec(each) ?? []))
-    if (path !== undefined) steering = overrideSteering(steering, path.split('.').slice(1), parseValueOrText(text))
-  if (steering === settings['steering']) return settings
-  if (!isWholeTopology(settings)) return { ...settings, steering }
-  const shape = z.object({ steering: statedSteering })
-  const { data, error } = shape.safeParse({ steering })
+/** Applies those `--set` options that match `commonOption`. @throws RunbookInvalid if a whole topology becomes invalid */
+export function withCommonOptions<T extends TopologySettings>(settings: T, options: readonly string[]): T {
+  const changes: Record<string, unknown> = {}
+  for (const [, key, path, text = ''] of options.map((each) => commonOption.exec(each) ?? [])) {
+    if (key === undefined) continue
+    const [current, value] = [changes[key] ?? settings[key], parseValueOrText(text)]
+    if (key === 'steering') changes[key] = overrideSteering(current, path?.split('.') ?? [], value)
+    else changes[key] = path === undefined ? value : { ...(typeof current === 'object' && current), [path]: value }
+  }
+  if (Object.keys(changes).length === 0 || !isWholeTopology(settings)) return { ...settings, ...changes }
+  const shape = hostSettings.extend({ steering: statedSteering.optional() })
+  const { data, error } = shape.safeParse(changes)
+  if (error) throw new RunbookInvalid(problemsOf(shape, changes, error).map(formatProblem))
   const topology = { ...settings, ...data }
-  const wrong = error ? problemsOf(shape, { steering }, error) : steeringSettingProblems(topology, steering)
+  const wrong = [...steeringSettingProblems(topology, changes['steering']), ...hostProblems(topology)]
   const problems = wrong.length > 0 ? wrong : (stackOf(topology).topologyFile?.steeringProblems?.(topology) ?? [])
   if (problems.length > 0) throw new RunbookInvalid(problems.map(formatProblem))
   return topology

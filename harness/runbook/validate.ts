@@ -8,7 +8,7 @@ import { describeStack, stackOf } from '#harness/stack.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { toPrintable } from '#protocol/names.ts'
 import { runbookDefaultsShape, runbookFile, type Runbook } from '#protocol/runbook.ts'
-import type { Topology } from '#protocol/topology.ts'
+import { type Topology, withoutSwarm } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { memoize } from '#runtime/memoize.ts'
 import type { TopologyRules } from './rules.ts'
@@ -35,11 +35,11 @@ import {
   isWholeTopology,
   rulesFor,
   selectedStack,
-  steeringOption,
+  commonOption,
   type TopologySettings,
   withoutRunbookDefaults,
   withResolvedLinks,
-  withSteeringOptions,
+  withCommonOptions,
   wrongStackProblems,
 } from './topology-file.ts'
 
@@ -130,8 +130,14 @@ export async function inheritedTopology(nameOrPath: string, world: Topology): Pr
   const document = await readDocument(nameOrPath)
   if ((document.getIn(['topology', 'stack']) ?? world.stack) !== world.stack) return {}
   selectStack(document, world.stack)
-  const own = document.get('topology', true)
-  return stackOf(world).settings?.inherit(isMap(own) ? own.toJS(document) : {}, world) ?? world
+  const block = document.get('topology', true)
+  const own: TopologySettings = isMap(block) ? block.toJS(document) : {}
+  const settings = stackOf(world).settings?.inherit(own, world)
+  if (settings === undefined) return world
+  const { regions = world.regions, witness = null } = { ...settings, ...own }
+  const hasOtherSites = JSON.stringify([regions, witness]) !== JSON.stringify([world.regions, world.witness])
+  if (world.hosts === undefined || 'hosts' in own || hasOtherSites) return settings
+  return { ...settings, hosts: world.hosts, ...(world.encrypted && !('encrypted' in own) && { encrypted: true }) }
 }
 
 /**
@@ -177,8 +183,8 @@ function parseWithLocations(
   const document = readYaml(file, text, lineCounter)
   const used = referencedParameters(document)
   const { topology = {} } = options
-  const whole = isWholeTopology(topology) ? withSteeringOptions(topology, options.set) : null
-  const set = options.set.filter((each) => whole === null || !steeringOption.test(each))
+  const whole = isWholeTopology(topology) ? withCommonOptions(withoutSwarm(topology), options.set) : null
+  const set = options.set.filter((each) => whole === null || !commonOption.test(each))
   const overridden = options.set.findLast((each) => each.startsWith('topology.stack='))?.split('=')[1]
   const stack = overridden ?? topology['stack'] ?? document.getIn(['topology', 'stack'])
   const stackProblems = selectStack(document, selectedStack({ stack }))

@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { type DataSet, dataSetName, maxAdditionalDataSets } from './data-set.ts'
 import { failoverPolicy } from './failover-policy.ts'
+import { hostSettings } from '../hosts.ts'
 import { layoutSchema, majorityOf, regionAt, standardLayout } from '../layout.ts'
 import { regionsWith, storesIn } from './hosts.ts'
 import { linksInText } from '../links.ts'
@@ -112,6 +113,7 @@ export const referenceTopology = z.strictObject({
     description:
       'Give each Postgres an in-memory disk of this size, such as `256MiB`. Required by the `disk-full` fault. By default Postgres uses the host disk without a limit.',
   }),
+  ...hostSettings.shape,
 })
 export type ReferenceTopology = z.infer<typeof referenceTopology>
 

@@ -3,8 +3,10 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, parse, resolve } from 'node:path'
 import { resolveLinks } from '#harness/runbook/link-problems.ts'
 import { type Problem, problemsOf, RunbookInvalid } from '#harness/runbook/problems.ts'
+import { hostProblems } from '#harness/runbook/site-names.ts'
 import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
 import type { ClientSettings } from '#protocol/driver.ts'
+import { hostSettings } from '#protocol/hosts.ts'
 import { type Layout, regionAt, siteEntries, siteKeys } from '#protocol/layout.ts'
 import { mergeRunbookDefaults, type RunbookDefaults } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
@@ -88,8 +90,10 @@ export async function loadDefinition(
     ...resolved,
     defaults: mergeRunbookDefaults(defaults, settings),
     ...(settings.steering && { steering: settings.steering }),
+    ...hostSettings.parse(settings),
   }
   const problems = [...steeringSettingProblems(layout, settings.steering), ...steeringObstacles(topology)]
+  problems.push(...hostProblems(topology))
   if (problems.length > 0) throw new RunbookInvalid(problems.map((each) => file.describe(each)))
   const secrets = findSecrets([settings, used, Object.fromEntries(outline.services)])
   return { topology, file, settings, outline, clients, secrets }

@@ -4,7 +4,7 @@ import { ports } from '#protocol/sites.ts'
 import { modeOf } from '#protocol/steering/settings.ts'
 import { steeringProblems } from '#world/steering/agents.ts'
 import { steeringContainers } from '#world/steering/modes.ts'
-import { topologyDifferences } from '#world/topology-difference.ts'
+import { formatSettingValue, topologyDifferences } from '#world/topology-difference.ts'
 import { loadDefinition } from './definition.ts'
 import { readFinalKeys } from '#harness/drill/final-keys.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
@@ -38,7 +38,9 @@ function summarize(topology: ComposeTopology): string {
   const outside = topology.instances.flatMap(({ site, role, service }) => (site || role === 'job' ? [] : service))
   const caveat = outside.length === 0 ? '' : `; traffic through ${outside.join(', ')} bypasses the WAN`
   const steering = topology.steering ? `; steering ${modeOf(topology.steering)}` : ''
-  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${caveat}`
+  const hosts = formatSettingValue(topology.hosts ?? {})
+  const placement = hosts && `; hosts ${hosts}${topology.encrypted ? '; encrypted' : ''}`
+  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}${caveat}`
 }
 
 export const composeStack: Stack<ComposeTopology> = {
@@ -53,8 +55,9 @@ export const composeStack: Stack<ComposeTopology> = {
     images: (topology) => [...new Set(['node', 'pod', ...steeringContainers(topology).map(({ image }) => image)])],
     async prepare(topology, context) {
       const definition = await loadDefinition(topology.file)
-      // The topology may have been inherited from a running world, and its steering may come from the command line.
-      if (topologyDifferences({ ...definition.topology, steering: topology.steering }, topology).length > 0)
+      // The topology may have been inherited from a running world, and these settings may come from --set.
+      const { steering, hosts, encrypted } = topology
+      if (topologyDifferences({ ...definition.topology, steering, hosts, encrypted }, topology).length > 0)
         reject(
           definition.file,
           [],
@@ -65,10 +68,12 @@ export const composeStack: Stack<ComposeTopology> = {
       return prepareStack({ ...definition, topology }, context)
     },
     waitUntilReady: async (world, options) => waitUntilReady(world, await loadDefinition(world.topology.file), options),
-    commandOptions: ({ file, steering }) => [
+    commandOptions: ({ file, steering, hosts, encrypted }) => [
       '--topology',
       displayPath(file),
-      ...(steering ? ['--set', `topology.steering=${JSON.stringify(steering)}`] : []),
+      ...Object.entries({ steering, hosts, encrypted }).flatMap(([key, value]) =>
+        value === undefined ? [] : ['--set', `topology.${key}=${JSON.stringify(value)}`],
+      ),
     ],
   },
   describe: (topology) => ({

@@ -1,5 +1,6 @@
 // The schema of a compose stack's topology file. docs/reference/compose-stacks.md describes each key.
 import { z } from 'zod'
+import { hostSettings } from '#protocol/hosts.ts'
 import { lineOfText } from '#protocol/names.ts'
 import { runbookDefaultsShape } from '#protocol/runbook.ts'
 import { areaName, regionName } from '#protocol/sites.ts'
@@ -68,6 +69,7 @@ export function topologySchema(workload: unknown) {
       .default({}),
     links: z.unknown().optional(),
     steering: statedSteering.optional(),
+    ...hostSettings.shape,
     workload: isMapping
       ? 'command' in workload
         ? commandWorkload

@@ -8,6 +8,7 @@ import type { Problem } from '#harness/runbook/problems.ts'
 import type { TopologyDraft, TopologyRules, TopologySettings } from '#harness/runbook/rules.ts'
 import { areaProblems } from '#harness/runbook/site-names.ts'
 import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
+import { hostSettings } from '#protocol/hosts.ts'
 import { layoutSchema, regionAt, standardLayout } from '#protocol/layout.ts'
 import { linksInText, linksText } from '#protocol/links.ts'
 import * as names from '#protocol/multi-writer/topology.ts'
@@ -62,6 +63,7 @@ const schema = z.strictObject({
   'load-shedding': z.boolean().default(false).describe('With `capacity`, reject excess requests early.'),
   bridge: z.enum(names.bridgeNames).default('built-in').describe('The program that copies changes between regions.'),
   consumers: z.boolean().default(false).describe('Run three consumer groups with different delivery guarantees.'),
+  ...hostSettings.shape,
 })
 const defaults = schema.parse({ stack: 'multi-writer' })
 /** The settings that determine which containers exist. */
@@ -120,7 +122,8 @@ export function changedSettings(topology: Topology): readonly (readonly [string,
 /** A runbook that names this stack relies on the default settings, so it inherits only the sites. */
 function inherit(own: TopologySettings, world: Topology): TopologySettings {
   const isInherited = (key: string): boolean =>
-    !(key in own) && !((['regions', 'areas', 'links', 'home'].includes(key) ? 'regions' : 'stack') in own)
+    !(key in own || key in hostSettings.shape) &&
+    !((['regions', 'areas', 'links', 'home'].includes(key) ? 'regions' : 'stack') in own)
   return { stack: world.stack, ...Object.fromEntries(changedSettings(world).filter(([key]) => isInherited(key))) }
 }
 

@@ -16,6 +16,8 @@ export const layoutSettings = [
   'backups',
   'attachments',
   'steering',
+  'hosts',
+  'encrypted',
 ]
 
 /** Returns the `links` setting in topology syntax, or `{}` if all links have their defaults. */
@@ -50,7 +52,7 @@ export function settingsOf(topology: ReferenceTopology): readonly string[] {
       return `{ ${Object.entries(name === 'links' ? linksText(topology.links) : topology[name])
         .map((pair) => pair.map(inYaml).join(': '))
         .join(', ')} }`
-    if (name === 'replicas' || name === 'stores' || name === 'steering')
+    if (name === 'replicas' || name === 'stores' || name === 'steering' || name === 'hosts')
       return stringify(topology[name], { collectionStyle: 'flow', lineWidth: 0 }).trimEnd()
     if (name === 'disk') return `${Number(topology.disk) / 1024}KiB`
     if (typeof topology[name] === 'string') return inYaml(word)

@@ -63,6 +63,8 @@ const checkedKeys = {
   'more-data-sets': true,
   replicas: true,
   stores: true,
+  hosts: true,
+  encrypted: true,
 } as const
 
 /** Checks a topology's settings against each other. Problem paths are relative to the topology. */
