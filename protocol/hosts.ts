@@ -80,5 +80,13 @@ export const hostEstimate = z.object({
 })
 export type HostEstimate = z.infer<typeof hostEstimate>
 
+/** A remote host in a drill: the last estimates and the worst error bound. Null if it never answered the WAN. */
+export const hostClock = remoteHost.pick({ name: true, sites: true }).extend({
+  roundTripMs: z.number().nullable(),
+  offsetNs: z.string().nullable(),
+  errorMs: z.number().nullable(),
+})
+export type HostClock = z.infer<typeof hostClock>
+
 /** GET /hosts at the gateway, by host name. A host is absent until its first reply. */
 export const hostsReply = z.object({ atNs: z.string(), hosts: z.record(z.string(), hostEstimate) })

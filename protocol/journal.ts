@@ -8,6 +8,7 @@ import { storeNames } from './reference/stores.ts'
 import { trafficKinds } from './steering/commands.ts'
 import { steeringResults } from './steering/results.ts'
 import { storedTopology, type Topology } from './topology.ts'
+import { hostClock } from './hosts.ts'
 
 export const verdicts = ['pass', 'fail', 'unknown'] as const
 export type Verdict = (typeof verdicts)[number]
@@ -161,6 +162,7 @@ export const environment = z.object({
     .nullable(),
   /** Image of each container, by its name: `postgres.a`. */
   images: z.record(z.string(), z.string()),
+  hosts: z.array(hostClock).optional(),
 })
 export type Environment = z.infer<typeof environment>
 
@@ -401,6 +403,8 @@ export const journal = z.object({
   startedAt: z.string(),
   /** The world's monotonic clock at `startedAt`, for converting timestamps to wall-clock time. */
   originNs: z.string().optional(),
+  /** The error bound (±) of each boundary between phases. Absent unless a controller ran on a remote host. */
+  phaseErrorMs: z.number().optional(),
   durationMs: z.number(),
   /** Durations in ms. */
   topology: anyTopology,

@@ -21,8 +21,10 @@ import { signedNanoseconds } from './nanoseconds.ts'
  * `traffic-changed`: a steering agent accepted new overrides (detail.shifts, detail.drained).
  */
 export const timelineEvent = z.object({
-  /** Monotonic nanoseconds of the machine that it happened on. */
+  /** Monotonic nanoseconds of the machine that it happened on. The harness converts them to the hub's clock. */
   atNs: signedNanoseconds,
+  /** The error bound (±) of that conversion; absent for an event on the hub. */
+  clockErrorMs: z.number().optional(),
   /** Hybrid logical timestamp, which orders causally related events across machines. Absent in harness events. */
   hybrid: hybridStamp.optional(),
   source: z.enum(['controller', 'agent', 'gate', 'app', 'bridge', 'objects', 'wan', 'client', 'steering', 'harness']),

@@ -67,14 +67,8 @@ export const linksReply = z.object({
 })
 export type LinksReply = z.infer<typeof linksReply>
 
-/**
- * GET /clock: the kernel's monotonic and wall clocks. `kernel` identifies the kernel and its boot; null if unavailable.
- */
-export const clockReply = z.object({
-  monotonicNs: z.string(),
-  wallMs: z.number(),
-  kernel: z.string().nullable().default(null),
-})
+/** GET /clock: the monotonic and wall clocks of the process. */
+export const clockReply = z.object({ monotonicNs: z.string(), wallMs: z.number() })
 
 /** GET /cpu-times: cumulative time of all CPUs of the Docker host since boot, in kernel ticks. */
 export const cpuTimes = z.object({ all: z.number(), idle: z.number() })

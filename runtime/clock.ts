@@ -1,5 +1,4 @@
-// All measurements use the kernel's monotonic clock, which the containers of a world share.
-import { readFileSync } from 'node:fs'
+// All measurements use the kernel's monotonic clock, which the containers of one host share.
 
 /** CLOCK_MONOTONIC in nanoseconds. */
 export function monotonicNs(): bigint {
@@ -9,13 +8,4 @@ export function monotonicNs(): bigint {
 /** CLOCK_MONOTONIC in milliseconds, fractions kept. */
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint()) / 1e6
-}
-
-/** The kernel's boot ID (random(4)). Processes with the same ID share a monotonic clock. Null if unavailable (macOS). */
-export function kernelId(): string | null {
-  try {
-    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
-  } catch {
-    return null
-  }
 }

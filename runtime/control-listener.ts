@@ -4,7 +4,7 @@ import fastify, { type FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { signedNanoseconds } from '#protocol/nanoseconds.ts'
 import { hybridHeader } from '#protocol/hybrid-stamp.ts'
-import { kernelId, monotonicNs } from './clock.ts'
+import { monotonicNs } from './clock.ts'
 import { CpuWaitRecorder } from './cpu-wait.ts'
 import { hybridClock } from './hybrid-clock.ts'
 import { expectShape, MalformedRequest } from './malformed.ts'
@@ -29,7 +29,6 @@ export function createControlListener(token: string, options: ControlListenerOpt
   const { tokenDescription: whichToken = 'the bearer token of this world', onError: failed } = options
   const server = fastify({ logger: false, forceCloseConnections: true })
   const expected = Buffer.from(`Bearer ${token}`)
-  const kernel = kernelId()
   server.addHook('onRequest', async (incoming, reply) => {
     const provided = Buffer.from(incoming.headers.authorization ?? '')
     if (provided.length !== expected.length || !timingSafeEqual(provided, expected)) {
@@ -51,7 +50,7 @@ export function createControlListener(token: string, options: ControlListenerOpt
     const reason = `no such route: ${request.method} ${request.url}`
     await reply.code(404).send({ error: 'not-found', reason })
   })
-  server.get('/clock', () => ({ monotonicNs: monotonicNs().toString(), wallMs: Date.now(), kernel }))
+  server.get('/clock', () => ({ monotonicNs: monotonicNs().toString(), wallMs: Date.now() }))
   server.get('/cpu-wait', (request) => cpuWait.since(BigInt(expectShape(cpuWaitQuery, request.query).afterNs)))
   return server
 }

@@ -23,8 +23,8 @@ import type { RunningWorld } from './running-world.ts'
 const timeoutMs = 3000
 const anything = z.unknown()
 
-/** Monotonic ns of the kernel that all containers share. */
-export async function clockNs(world: RunningWorld): Promise<bigint> {
+/** Monotonic ns of the hub, which the WAN and the load clients share. */
+export async function clockNs(world: Pick<RunningWorld, 'gateway'>): Promise<bigint> {
   const reply = await world.gateway.wan({ method: 'GET', path: '/clock', reply: clockReply, timeoutMs })
   return BigInt(reply.monotonicNs)
 }

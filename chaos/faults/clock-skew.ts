@@ -12,6 +12,7 @@ import { claimOn } from '../claims.ts'
 import { servicesOf } from '../proof/targets.ts'
 import { sendViaGateway } from '#world/site-http.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
 
 const skewFile = '/var/lib/firedrill-clock'
 const skewDetail = z.object({ target: z.string(), byMs: z.number() })
@@ -48,14 +49,15 @@ function clockOf(world: RunningWorld): Promise<z.output<typeof clockReply>> {
 
 /**
  * Returns the offset of a process's wall clock from the WAN's, in ms. Request latency does not affect the result, because
- * both readings include the kernel's monotonic clock. Throws if the two do not share that clock.
+ * both readings include the kernel's monotonic clock. Throws if the two disagree about that clock.
  */
 async function skewOf(world: RunningWorld, target: Target): Promise<number> {
+  const { offsetNs, errorNs } = await readClockOffset(world, targetName(target))
   const before = await clockOf(world)
   const observed = await world.gateway.control(targetName(target), clockCall)
   const after = await clockOf(world)
-  const monotonicNs = BigInt(observed.monotonicNs)
-  if (monotonicNs < BigInt(before.monotonicNs) || monotonicNs > BigInt(after.monotonicNs))
+  const monotonicNs = BigInt(observed.monotonicNs) - offsetNs
+  if (monotonicNs + errorNs < BigInt(before.monotonicNs) || monotonicNs - errorNs > BigInt(after.monotonicNs))
     throw new FaultUnproven(`the monotonic clock of ${targetName(target)} differs from the kernel's`)
   const passedMs = Number(monotonicNs - BigInt(before.monotonicNs)) / 1e6
   return observed.wallMs - (before.wallMs + passedMs)
@@ -98,7 +100,13 @@ function isNear(observedMs: number, wantedMs: number, byMs: number): boolean {
   return Math.abs(observedMs - wantedMs) < Math.min(2000, Math.abs(byMs) / 2)
 }
 
+/** Relative to the wall clock of the target's host, which libfaketime shifts. */
 async function skewsOf(world: RunningWorld, target: Target): Promise<readonly number[]> {
+  const { wallOffsetMs } = await readClockOffset(world, targetName(target))
+  return (await skewsFromWan(world, target)).map((ms) => ms - wallOffsetMs)
+}
+
+async function skewsFromWan(world: RunningWorld, target: Target): Promise<readonly number[]> {
   if (target.service === 'etcd') return [await skewOfEtcd(world, target)]
   // Postgres and its agent are separate processes, so both clocks are read.
   const own = hasControlApi(world.topology, target) ? [await skewOf(world, target)] : []

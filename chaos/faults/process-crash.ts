@@ -18,6 +18,7 @@ import {
 } from '../proof/processes.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
 import { clockNs, readSnapshot } from '#world/wan-calls.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
 
 const diesWithinMs = 3000
 /** Time for a supervisor in the container to replace the process, before a heal restarts the container. */
@@ -85,7 +86,8 @@ export const processCrash: FaultHandler<'process-crash'> = {
       servicesOf(world.topology, target).map(async (each) => {
         const victim = victims[targetName(each)]
         if (victim !== undefined && victim.pid !== 1) {
-          const atMs = await signalProcess(world, each, victim, 'KILL')
+          const { wallOffsetMs, errorNs } = await readClockOffset(world, targetName(each))
+          const atMs = (await signalProcess(world, each, victim, 'KILL')) - wallOffsetMs - Number(errorNs) / 1e6
           // The other containers can have a skewed clock.
           return each.pod !== undefined || each.role === 'steering' ? atMs : wallMs
         }

@@ -4,9 +4,10 @@ import type { DataSetAdapter } from '#harness/stack.ts'
 import type { LoadPlan, Operation } from '#protocol/operation.ts'
 import type { Sample } from '#protocol/sample.ts'
 import type { Area } from '#protocol/sites.ts'
-import { eventsReply, type TimelineEvent } from '#protocol/timeline.ts'
+import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { steeringEventSources } from '#world/steering/agents.ts'
+import { HostClocks } from '#world/host-clocks.ts'
 import { clockNs } from '#world/wan-calls.ts'
 import { countArrivalsBefore } from '#runtime/arrivals.ts'
 import { CpuWaitReader } from './cpu-wait-reader.ts'
@@ -37,6 +38,7 @@ export type AreaLoads = Readonly<Record<Area, AreaLoad>>
 
 export class Collector {
   readonly clock: WorldClock
+  readonly hostClocks = new HostClocks()
   loadBeganNs = 0n
   readonly #world: RunningWorld
   readonly #dataSet: DataSetAdapter
@@ -65,7 +67,7 @@ export class Collector {
   ) {
     this.#world = world
     this.#dataSet = dataSet
-    this.#cpuWait = new CpuWaitReader(world, dataSet)
+    this.#cpuWait = new CpuWaitReader(world, dataSet, this.hostClocks)
     this.#files = files
     this.#patienceMs = patience
     this.clock = new WorldClock(() => clockNs(world))
@@ -88,6 +90,7 @@ export class Collector {
       ...[...this.#readers.values()].map(({ read }) => pollEvery(hasAbortConditions ? pollMs : recordMs, read, signal)),
       pollEvery(clockMs, () => this.clock.query(), signal),
       pollEvery(sampleMs, () => this.#sample(), signal),
+      this.#world.topology.swarm && pollEvery(sampleMs, () => this.hostClocks.update(this.#world), signal),
       pollEvery(cpuWaitMs, () => this.#cpuWait.fetch(sinceNs), signal),
     ])
   }
@@ -236,11 +239,9 @@ export class Collector {
     return new EventReader({
       host,
       fetch: (from, waitMs) =>
-        this.#world.gateway.control(host, {
-          method: 'GET',
+        this.hostClocks.readEvents(this.#world, host, {
           port,
           path: `/events?from=${from}&waitMs=${waitMs}`,
-          reply: eventsReply,
           timeoutMs: waitMs + 2000,
         }),
       keep: (event) => this.#keep(event),

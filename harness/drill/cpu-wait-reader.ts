@@ -2,6 +2,7 @@
 import type { DataSetAdapter } from '#harness/stack.ts'
 import { cpuWaitIntervals, type CpuWaitInterval } from '#protocol/cpu-wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { type HostClocks, remoteHostOf } from '#world/host-clocks.ts'
 import { timedHosts } from './one-clock.ts'
 
 const timeoutMs = 900
@@ -9,11 +10,13 @@ const timeoutMs = 900
 export class CpuWaitReader {
   readonly #world: RunningWorld
   readonly #dataSet: DataSetAdapter
+  readonly #clocks: HostClocks
   /** The cursor is a time rather than an index, so it stays valid when a process restarts. */
   readonly #cursors = new Map<string, string>()
   #fetched: Record<string, CpuWaitInterval[]> = {}
 
-  constructor(world: RunningWorld, dataSet: DataSetAdapter) {
+  constructor(world: RunningWorld, dataSet: DataSetAdapter, clocks: HostClocks) {
+    this.#clocks = clocks
     this.#dataSet = dataSet
     this.#world = world
   }
@@ -24,8 +27,16 @@ export class CpuWaitReader {
     const { topology, clientPort: port } = this.#dataSet
     await Promise.allSettled(
       timedHosts(topology).map(async (host) => {
-        const path = `/cpu-wait?afterNs=${this.#cursors.get(host) ?? sinceNs}`
-        const intervals = await gateway.control(host, { method: 'GET', port, path, reply: cpuWaitIntervals, timeoutMs })
+        const [afterNs, remote] = [BigInt(this.#cursors.get(host) ?? sinceNs), remoteHostOf(this.#world, host)]
+        // The cursor is on the hub's clock, so a remote process cannot apply it.
+        const path = `/cpu-wait?afterNs=${remote === undefined ? afterNs : 0}`
+        let intervals = await gateway.control(host, { method: 'GET', port, path, reply: cpuWaitIntervals, timeoutMs })
+        if (remote !== undefined) {
+          const toHub = await this.#clocks.converter(this.#world, remote, `${host} cpu-wait`)
+          intervals = intervals
+            .map((each) => ({ ...each, fromNs: toHub(each.fromNs), toNs: toHub(each.toNs) }))
+            .filter(({ fromNs }) => BigInt(fromNs) >= afterNs)
+        }
         const last = intervals.at(-1)
         if (last === undefined) return
         this.#cursors.set(host, last.toNs)

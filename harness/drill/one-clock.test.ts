@@ -1,33 +1,26 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import '#cli/stacks.ts'
-import { standardLayout } from '#protocol/layout.ts'
-import { topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { worldWithRemoteClock } from '#test/fixtures/remote-clock.ts'
 import { checkSharedClock } from './one-clock.ts'
 
-/** @param kernels per-host overrides of the kernel ID; null makes the host unresponsive */
-function worldOf(
-  kernels: Readonly<Record<string, string | null>>,
-  layout = standardLayout,
-): Pick<RunningWorld, 'gateway' | 'topology'> {
-  const answer = async (host: string): Promise<unknown> => {
-    const kernel = host in kernels ? kernels[host] : 'one'
-    if (kernel === null) throw new Error(`${host} does not answer`)
-    return { monotonicNs: '1', wallMs: 1, kernel }
-  }
-  const gateway = { wan: () => answer('wan'), control: (host: string) => answer(host) }
-  return { gateway: gateway as unknown as RunningWorld['gateway'], topology: topologyWith(layout) }
+/** @param errorsNs each process's deviation from its host's clock; null makes it unresponsive */
+function check(errorsNs: Readonly<Record<string, number | null>>) {
+  const { world, state } = worldWithRemoteClock((container) => {
+    if (errorsNs[container] === null) throw new Error('no answer')
+    return { monotonicNs: `${1000 + (container.endsWith('.b') ? 1e12 : 0) + (errorsNs[container] ?? 0)}`, wallMs: 0 }
+  })
+  state.offsetNs = 1e12
+  return checkSharedClock(world)
 }
 
-void test('passes if all processes run on the same kernel', async () => {
-  assert.match((await checkSharedClock(worldOf({}))).reason, /^13 processes read/)
-  assert.match((await checkSharedClock(worldOf({}, wideLayout))).reason, /^20 processes read/)
+void test('passes if remote processes are within the error bound of their offset', async () => {
+  const { status, reason } = await check({ 'gate.b': 300_000, 'postgres.b': -300_000 })
+  assert.equal(status, 'pass')
+  assert.match(reason, /^13 processes read/)
 })
 
-void test('is unknown, and names the processes, if any is on another kernel or unreachable', async () => {
-  const { status, reason } = await checkSharedClock(worldOf({ 'gate.b': 'two', 'client.na': null }))
+void test('is unknown, and names the processes, if any has another clock or is unreachable', async () => {
+  const { status, reason } = await check({ 'gate.b': 300_001, 'client.na': null, 'client.eu': -1 })
   assert.equal(status, 'unknown')
-  assert.match(reason, / of gate\.b, client\.na is unknown$/)
-  assert.match((await checkSharedClock(worldOf({ wan: null }))).reason, / of wan is unknown$/)
+  assert.match(reason, / of gate\.b, client\.na, client\.eu is unknown$/)
 })

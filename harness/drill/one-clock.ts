@@ -1,10 +1,12 @@
-// Metrics compare timestamps from many processes. This is valid only if all of them read the same kernel's clock.
+// Metrics compare timestamps from many processes. This is valid only if all of them read the WAN's clock, or
+// one with a known offset. Boot IDs cannot show that, because time namespaces share them.
 import { stackOf } from '#harness/stack.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import type { Check } from '#protocol/journal.ts'
 import { clockReply } from '#protocol/wan.ts'
 import { targetName, type RunningWorld, type Target } from '#world/running-world.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
 
 /** Allows for a busy machine. */
 const timeoutMs = 5000
@@ -18,31 +20,30 @@ export function timedHosts(topology: Topology): readonly string[] {
 const call = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs } as const
 
 /**
- * Returns `unknown` unless all processes confirm the same kernel, because the measurement error is then unbounded.
+ * Returns `unknown` unless the clock of each process, less its host's offset, lies between two readings of the WAN's.
  * @param dormant stopped containers to skip. They start on the same Docker host as the rest of their region.
  */
 export async function checkSharedClock(
-  { gateway, topology }: Pick<RunningWorld, 'gateway' | 'topology'>,
+  world: Pick<RunningWorld, 'gateway' | 'topology'>,
   dormant: readonly Target[] = [],
 ): Promise<Check> {
   const name = 'times of one clock'
-  const hosts = timedHosts(topology).filter((host) => !dormant.some((each) => targetName(each) === host))
-  const queried = ['wan', ...hosts]
-  const responses = await Promise.allSettled([gateway.wan(call), ...hosts.map((host) => gateway.control(host, call))])
-  const kernels = responses.map((each) => (each.status === 'fulfilled' ? each.value.kernel : null))
-  const one = kernels.find((each) => each !== null)
-  const others = queried.filter((_, index) => kernels[index] !== one)
-  if (others.length === 0)
-    return {
-      name,
-      kind: 'validity',
-      status: 'pass',
-      reason: `${queried.length} processes read the monotonic clock of the same kernel, so there is no clock skew`,
-    }
-  return {
-    name,
-    kind: 'validity',
-    status: 'unknown',
-    reason: `could not confirm that all processes read the same kernel's clock: the clock skew of ${others.join(', ')} is unknown`,
+  const hosts = timedHosts(world.topology).filter((host) => !dormant.some((each) => targetName(each) === host))
+  const agrees = async (host: string): Promise<boolean> => {
+    const { offsetNs, errorNs } = await readClockOffset(world, host)
+    const before = await world.gateway.wan(call)
+    const atNs = BigInt((await world.gateway.control(host, call)).monotonicNs) - offsetNs
+    const after = await world.gateway.wan(call)
+    return atNs + errorNs >= BigInt(before.monotonicNs) && atNs - errorNs <= BigInt(after.monotonicNs)
   }
+  const agreed = await Promise.all(hosts.map((host) => agrees(host).catch(() => false)))
+  const others = hosts.filter((_, index) => !agreed[index])
+  const clock = world.topology.swarm
+    ? 'the hub, or one with a known offset'
+    : 'the same kernel, so there is no clock skew'
+  const reason =
+    others.length === 0
+      ? `${hosts.length + 1} processes read the monotonic clock of ${clock}`
+      : `could not confirm that all processes agree with the WAN's clock: the clock skew of ${others.join(', ')} is unknown`
+  return { name, kind: 'validity', status: others.length === 0 ? 'pass' : 'unknown', reason }
 }

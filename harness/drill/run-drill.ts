@@ -301,8 +301,10 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
   return Promise.all(
     lanes.map(async ({ dataSet, runbook, collector, epoch, readExports }, place) => {
       const finalState = outcome.finalStates[place] ?? unread
+      const hosts = collector.hostClocks.summarize(options.world)
       return {
         ...common,
+        environment: common.environment && { ...common.environment, ...(hosts && { hosts }) },
         runbook: { ...runbook, topology: finalState.topology ?? runbook.topology },
         seed: dataSetSeed(options.seed, place),
         load: outcome.loads[place] ?? null,

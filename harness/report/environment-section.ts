@@ -1,9 +1,10 @@
 // Report sections on a drill's environment, the machine load, and how to reproduce the drill.
 import type { Journal } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
+import type { HostClock } from '#protocol/hosts.ts'
 import { escapeMarkup } from './escape.ts'
 import { definitionList } from './markup.ts'
-import { formatBytes, formatPercent } from './format.ts'
+import { formatBytes, formatErrorBound, formatPercent } from './format.ts'
 
 function lateText(ms: number | null): string {
   return ms === null ? 'unknown' : formatMs(ms)
@@ -20,6 +21,13 @@ function loadText({ machineLoad }: Journal): string {
 function imagesText(images: Readonly<Record<string, string>>): string {
   const short = Object.values(images).map((each) => each.replace(/^(sha256:[0-9a-f]{12}).*/, '$1'))
   return [...new Set(short)].toSorted().join(', ')
+}
+
+function hostText({ sites, roundTripMs, offsetNs, errorMs }: HostClock, { collection }: Journal): string {
+  if (roundTripMs === null || errorMs === null) return `runs ${sites.join(', ')}; it did not answer the WAN`
+  const clients = sites.filter((site) => site in collection).join(', ')
+  const incurred = clients && `, which the in-region clients of ${clients} also incur`
+  return `runs ${sites.join(', ')}; round trip to the hub ${roundTripMs.toFixed(1)} ms${incurred}; monotonic clock offset ${(Number(offsetNs) / 1e9).toFixed(4)} s ${formatErrorBound(errorMs)}`
 }
 
 export function renderEnvironment(journal: Journal): string {
@@ -42,6 +50,7 @@ export function renderEnvironment(journal: Journal): string {
         : `Docker ${docker.version}, ${docker.compose === null ? 'compose unknown' : `compose ${docker.compose}`}; ${docker.processors} CPUs, ${formatBytes(docker.memoryBytes)}, kernel ${docker.kernel}, ${docker.system}`,
     ],
     ['Machine load', loadText(journal)],
+    ...(environment.hosts ?? []).map((each) => [`Host ${each.name}`, hostText(each, journal)] as const),
     ['Images', imagesText(images)],
   ])
 }

@@ -4,6 +4,13 @@ import { reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
 
 export const phaseNames = ['detect', 'decide', 'fence', 'promote', 'elect', 'steer', 'recover'] as const
 
+/** Rounds up, so that the result is still a bound. */
+export const formatErrorBound = (ms: number): string => `± ${(Math.ceil(ms * 10) / 10).toFixed(1)} ms`
+
+export function phaseErrorSuffix({ phaseErrorMs }: Pick<Journal, 'phaseErrorMs'>): string {
+  return phaseErrorMs === undefined ? '' : ` (boundaries ${formatErrorBound(phaseErrorMs)})`
+}
+
 /** Returns the measured phases, in ms from t0. */
 export function phaseSpans(phases: Phases): readonly { name: string; fromMs: number; toMs: number }[] {
   let toMs = 0

@@ -4,7 +4,7 @@ import type { Incident, Journal, Phases } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { ticksRow, xOf, type Axis } from './chart.ts'
 import { escapeMarkup } from './escape.ts'
-import { phaseNames, phaseSpans } from './format.ts'
+import { phaseErrorSuffix, phaseNames, phaseSpans } from './format.ts'
 
 const meanings: Readonly<Record<(typeof phaseNames)[number], string>> = {
   detect: 'until the winner of the election first suspected the primary',
@@ -59,11 +59,11 @@ function describeT0(t0: Journal['t0']): string {
   return t0 === null || t0.widthMs === 0 ? 't0' : `t0; injecting it took ${formatMs(t0.widthMs)}`
 }
 
-function moveOf({ id, cause, t0, phases, firstWriteMs, restoredMs, longestGapMs }: Incident): Move {
+function moveOf({ id, cause, t0, phases, firstWriteMs, restoredMs, longestGapMs }: Incident, bound: string): Move {
   const begins = commandCauses.has(cause) ? 'the command' : 'the first effect of the fault'
   return {
     title: `${cause === 'fault' ? 'The failover' : `The ${cause}${cause === 'exec' || cause === 'http' ? ' step' : ''}`}: ${id}`,
-    caption: `From ${begins} (${describeT0(t0)}); phases are contiguous, and add up to ${restoredMs === null ? 'the first ack' : 'restored'}.`,
+    caption: `From ${begins} (${describeT0(t0)}); phases are contiguous${bound}, and add up to ${restoredMs === null ? 'the first ack' : 'restored'}.`,
     phases,
     sums: [...sum('first write', firstWriteMs), ...sum('restored', restoredMs), ...sum('longest gap', longestGapMs)],
   }
@@ -74,7 +74,9 @@ const maxCharts = 12
 
 /** Empty if the primary did not change. */
 export function renderPhases(journal: Journal): string {
-  const moves = journal.incidents.map(moveOf).filter(({ phases }) => phaseSpans(phases).length > 0)
+  const moves = journal.incidents
+    .map((each) => moveOf(each, phaseErrorSuffix(journal)))
+    .filter(({ phases }) => phaseSpans(phases).length > 0)
   if (moves.length === 0) return ''
   const shown = phaseNames.filter((name) => moves.some(({ phases }) => phases[`${name}Ms`] !== null))
   const list = shown.map((name) => `<dt>${name}</dt><dd>${meanings[name]}</dd>`)

@@ -26,7 +26,7 @@ import {
   customStepRows,
 } from './measurement-warnings.ts'
 import { listedIncidents, recoveryScopeSuffix } from './incident-rows.ts'
-import { busyMachineWarning, describeOwnership, faultLabel, phaseNames } from './format.ts'
+import { busyMachineWarning, describeOwnership, faultLabel, phaseErrorSuffix, phaseNames } from './format.ts'
 
 const maxIncidents = 50
 const maxLostWrites = 10
@@ -135,8 +135,12 @@ function metricLines(journal: Journal): readonly string[] {
   const gap = formatFailbackGap(journal)
   return [
     `**RTO:** first write ${escapeMarkdown(first.text)}, restored ${escapeMarkdown(formatRestored(journal, 'rto', rto).text)}${escapeMarkdown(recoveryScopeSuffix(journal))}`,
-    ...(phases === '' ? [] : [`**Phases:** ${phases}${escapeMarkdown(firstWriteIncidentSuffix(journal))}`]),
-    ...(failbackPhases === '' ? [] : [`**Failback:** ${failbackPhases}; gap ${escapeMarkdown(gap.text)}`]),
+    ...(phases === ''
+      ? []
+      : [`**Phases:** ${phases}${phaseErrorSuffix(journal)}${escapeMarkdown(firstWriteIncidentSuffix(journal))}`]),
+    ...(failbackPhases === ''
+      ? []
+      : [`**Failback:** ${failbackPhases}${phaseErrorSuffix(journal)}; gap ${escapeMarkdown(gap.text)}`]),
     `**RPO (acked writes lost):** ${escapeMarkdown(formatLostWrites(journal, 'rpo', journal.rpo).text)}${escapeMarkdown(conflictCaveat(journal))}; split brain ${escapeMarkdown(split.text)}`,
     ...(lost === '' ? [] : [`**First lost writes:** ${lost} (details in report.html)`]),
     `**Requests:** ${escapeMarkdown(formatRequestCounts(journal).text)}`,

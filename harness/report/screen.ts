@@ -34,7 +34,15 @@ import {
   customStepRows,
 } from './measurement-warnings.ts'
 import { listedIncidents, recoveryScopeSuffix } from './incident-rows.ts'
-import { busyMachineWarning, describeOwnership, faultLabel, formatCount, phaseNames, truncate } from './format.ts'
+import {
+  busyMachineWarning,
+  describeOwnership,
+  faultLabel,
+  formatCount,
+  phaseErrorSuffix,
+  phaseNames,
+  truncate,
+} from './format.ts'
 
 const maxIncidents = 20
 const maxReasons = 8
@@ -70,7 +78,8 @@ function areaRows(journal: Journal): readonly string[] {
 function phasesText(journal: Journal): string {
   const { rto } = journal
   const known = phaseNames.filter((name) => rto.phases[`${name}Ms`] !== null)
-  if (known.length > 0) return known.map((name) => `${name} ${formatMs(rto.phases[`${name}Ms`])}`).join('  ')
+  if (known.length > 0)
+    return known.map((name) => `${name} ${formatMs(rto.phases[`${name}Ms`])}`).join('  ') + phaseErrorSuffix(journal)
   return formatMetric(journal, 'rto.phases', null).text
 }
 

@@ -48,7 +48,7 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
   const { topology, region } = options
   // oxlint-disable-next-line no-restricted-properties -- clock-skew must affect the order of writes
   const [ruleOf, clock] = [await loadRules(topology), createClock(topology, Date.now)]
-  const store = new Store(options.postgres, { region, ruleOf, clock })
+  const store = new Store(options.postgres, { region, ruleOf, clock, spansHosts: topology.swarm !== undefined })
   const readLocal: Reader = async (key, type) => {
     const entry = new Map((await store.load([key])).entries).get(key)
     return { node: region, value: applyRead(readEntry(ruleOf(key), entry), type) }

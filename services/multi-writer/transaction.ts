@@ -17,7 +17,8 @@ const lateAfterMs = 1000
 /** A change carries the whole entry, and must fit into a Kafka batch. */
 const maxEntryKiB = 64
 
-export type Replica = Readonly<{ region: string; ruleOf: RuleLookup; clock: Clock }>
+/** With `spansHosts`, the regions share no monotonic clock, so the delay of a change is unknown. */
+export type Replica = Readonly<{ region: string; ruleOf: RuleLookup; clock: Clock; spansHosts?: boolean }>
 
 /** The latest own change, the highest stamp, the latest change from each origin and the position in the change log. */
 export type Cursor = { seq: number; stamp: string; applied: Record<string, number>; position: string | null }
@@ -91,7 +92,7 @@ export class Transaction {
       this.#logConflict(key, remote, merged)
     this.#save(key, merged, stamp)
     const delayMs = monotonicMs() - atMs
-    if (delayMs > lateAfterMs) this.mergeLog.push({ key, delayMs })
+    if (delayMs > lateAfterMs && !this.#replica.spansHosts) this.mergeLog.push({ key, delayMs })
   }
 
   #logConflict(key: string, remote: Entry, winner: Entry): void {

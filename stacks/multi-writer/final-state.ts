@@ -34,7 +34,7 @@ export function checkMerged(results: readonly RegionResult[], errors: readonly s
   return { ...check, status: 'pass', reason: 'no region set a change aside' }
 }
 
-function tablesOf(results: readonly RegionResult[], hasCache: boolean): readonly ResultTable[] {
+function tablesOf(results: readonly RegionResult[], topology: World['topology']): readonly ResultTable[] {
   const conflicts = {
     title: 'Conflicts',
     note: `Up to ${examplesPerRegion} examples from each region's conflict log.`,
@@ -47,13 +47,12 @@ function tablesOf(results: readonly RegionResult[], hasCache: boolean): readonly
   }
   const replication = {
     title: 'Replication',
-    note: 'Several regions may log the same conflict. Late changes were delayed, not lost.',
+    note: `Several regions may log the same conflict. Late changes ${topology.swarm ? 'are unknown, because regions on different hosts share no clock' : 'were delayed, not lost'}.`,
     columns: ['region', 'conflicts', 'late changes', 'longest delay, ms'],
     rows: results.map(({ after, conflicts, late }) => [
       after.region,
       conflicts.count,
-      late.count,
-      Math.round(late.maxDelayMs),
+      ...(topology.swarm ? ['unknown', 'unknown'] : [late.count, Math.round(late.maxDelayMs)]),
     ]),
   }
   const cache = {
@@ -65,7 +64,7 @@ function tablesOf(results: readonly RegionResult[], hasCache: boolean): readonly
       return [region, cache.hits - earlier.hits, cache.misses - earlier.misses]
     }),
   }
-  return [conflicts, replication, ...(hasCache ? [cache] : [])].filter(({ rows }) => rows.length > 0)
+  return [conflicts, replication, ...(topology.cache !== 'none' ? [cache] : [])].filter(({ rows }) => rows.length > 0)
 }
 
 /** @throws if a region or the consumer groups are not ready */
@@ -80,7 +79,7 @@ export async function beginDrill(world: World, { load }: Runbook): ReturnType<Da
     return {
       finalReads: keys?.finalReads ?? { primary: null, derived: {} },
       checks: [...(keys?.checks ?? []), checkMerged(results, errors), ...delivery.checks],
-      tables: [...tablesOf(results, world.topology.cache !== 'none'), ...delivery.tables],
+      tables: [...tablesOf(results, world.topology), ...delivery.tables],
     }
   }
 }

@@ -8,6 +8,11 @@ export function toDrillFiles(record: DrillRecord): DrillFiles {
     record: JSON.parse(recordText(record)) as RecordFile,
     finalReads: JSON.parse(finalReadsText(record.finalReads)) as FinalReadsFile,
     operations: record.operations,
-    timeline: record.events.map(({ atNs, kind, epoch }) => ({ atNs, kind, ...(epoch === undefined ? {} : { epoch }) })),
+    timeline: record.events.map(({ atNs, kind, epoch, clockErrorMs }) => ({
+      atNs,
+      kind,
+      ...(clockErrorMs === undefined ? {} : { clockErrorMs }),
+      ...(epoch === undefined ? {} : { epoch }),
+    })),
   }
 }

@@ -112,7 +112,12 @@ const finalReadsFile = z.object({
 export type FinalReadsFile = z.infer<typeof finalReadsFile>
 
 /** A line of timeline.ndjson. */
-const eventLine = z.object({ atNs: monotonic, kind: text, epoch: z.number().optional() })
+const eventLine = z.object({
+  atNs: monotonic,
+  kind: text,
+  epoch: z.number().optional(),
+  clockErrorMs: z.number().optional(),
+})
 export type EventLine = z.infer<typeof eventLine>
 
 const sharedJournal = z.object({

@@ -62,7 +62,12 @@ export interface IncidentMetrics {
 function claimsOf({ timeline }: Drill['files']): Drill['files']['timeline'] {
   const isAborted = (epoch?: number): boolean =>
     timeline.some((each) => each.kind === 'switchover-aborted' && each.epoch === epoch)
-  return timeline.filter(({ kind, epoch }) => kind === 'epoch-taken' && !isAborted(epoch))
+  return timeline
+    .filter(({ kind, epoch }) => kind === 'epoch-taken' && !isAborted(epoch))
+    .map((claim) => ({
+      ...claim,
+      atNs: String(BigInt(claim.atNs) + BigInt(Math.round((claim.clockErrorMs ?? 0) * 1e6))),
+    }))
 }
 
 function epochAt({ acks, files }: Drill, t0: number): number {

@@ -58,7 +58,11 @@ function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
   const observed = [
     { epoch: record.epochBefore?.epoch ?? 0, fromMs: Number.NEGATIVE_INFINITY },
     ...acks.map(({ epoch, doneMs }) => ({ epoch: epoch ?? 0, fromMs: doneMs })),
-    ...taken.map(({ epoch = 0, atNs }) => ({ epoch, fromMs: sinceMs(record.originNs, atNs) })),
+    // The latest possible time, so that a remote clock cannot move a claim before its cause.
+    ...taken.map(({ epoch = 0, atNs, clockErrorMs: ms = 0 }) => ({
+      epoch,
+      fromMs: sinceMs(record.originNs, atNs) + ms,
+    })),
   ].toSorted((left, right) => left.fromMs - right.fromMs)
   return increasing(observed, ({ epoch }) => epoch)
 }

@@ -62,7 +62,8 @@ function agentReactions(context: Context, observation: Observation, isFault: boo
   const { fromMs, toMs, failing, isInside } = observation
   const events = record.events
     .map((each) => ({ ...each, ms: sinceMs(record.originNs, each.atNs) - fromMs }))
-    .filter(({ source, ms }) => source === 'steering' && ms >= 0 && ms < toMs - fromMs)
+    .filter(({ source, ms, clockErrorMs = 0 }) => source === 'steering' && ms >= -clockErrorMs && ms < toMs - fromMs)
+    .map((each) => ({ ...each, ms: Math.max(0, each.ms) }))
   // An agent in a region that is cut off considers all other regions down, but no client reaches it.
   const ofKind = (wanted: string): readonly AgentEvent[] =>
     events.filter(

@@ -239,8 +239,10 @@ function containerExitsOf({ record }: History): Pick<Journal, 'containerExits'> 
 export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
   const { context, incidents, gap, gapSpan, stores, split } = metrics
   const { record, account } = context
+  const errorsMs = record.events.flatMap((each) => (each.source === 'controller' ? (each.clockErrorMs ?? []) : []))
   return {
     rto: rtoOf(metrics, reasons),
+    ...(errorsMs.length > 0 && { phaseErrorMs: Math.max(...new Set(errorsMs)) }),
     outage: {
       longestMs: reasons.timing('outage.longestMs', gap),
       resolutionMs: resolutionOf(gap),

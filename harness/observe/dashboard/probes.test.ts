@@ -9,7 +9,7 @@ function worldWith(reasons: readonly string[] | null): RunningWorld {
     if (reasons === null) throw new Error('no answer')
     return { next: reasons.length, events: reasons.slice(Number(path.split('=')[1])).map((reason) => ({ reason })) }
   }
-  return { gateway: { control } } as unknown as RunningWorld
+  return { gateway: { control }, topology: {} } as unknown as RunningWorld
 }
 
 void test('each event is fetched once per data set, even after a timeout or a restart', async () => {

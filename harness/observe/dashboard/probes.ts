@@ -1,11 +1,12 @@
 // The probes that the dashboard repeats. Each has its own timeout, so an unresponsive component does not delay the others.
 import { loadStatus, type LoadStatus, type Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
-import { eventsReply, type TimelineEvent } from '#protocol/timeline.ts'
+import type { TimelineEvent } from '#protocol/timeline.ts'
 import { clockReply, counters, ledgerReply, linksReply, type LedgerEntry, type LinksReply } from '#protocol/wan.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import { fetchOperations } from '#harness/drill/load.ts'
 import { dormantTargets } from '#world/deployment.ts'
+import { HostClocks } from '#world/host-clocks.ts'
 
 export const probeTimeoutMs = 1500
 
@@ -61,16 +62,17 @@ export function probeLoad(world: RunningWorld, area: Area, port: number): Promis
 /** Polls event sources. Each numbers its own events, and starts again at 0 when its process restarts. */
 export class EventFollower {
   readonly #next = new Map<string, number>()
+  readonly #clocks = new HostClocks()
   readonly #pending = new Set<string>()
 
   /** Returns the new events; none if the source fails or has not yet answered the previous request. */
-  async fetch({ gateway }: RunningWorld, host: string, port: number): Promise<readonly TimelineEvent[]> {
+  async fetch(world: RunningWorld, host: string, port: number): Promise<readonly TimelineEvent[]> {
     const source = `${host}:${port}`
     if (this.#pending.has(source)) return []
     this.#pending.add(source)
     const from = this.#next.get(source) ?? 0
-    const call = { method: 'GET', path: `/events?from=${from}`, reply: eventsReply, timeoutMs: probeTimeoutMs } as const
-    const { next, events } = await gateway.control(host, { ...call, port }).catch(() => ({ next: from, events: [] }))
+    const call = { port, path: `/events?from=${from}`, timeoutMs: probeTimeoutMs }
+    const { next, events } = await this.#clocks.readEvents(world, host, call).catch(() => ({ next: from, events: [] }))
     this.#pending.delete(source)
     this.#next.set(source, next < from ? 0 : next)
     return events

@@ -11,6 +11,7 @@ import { pause } from '#runtime/wait.ts'
 import { lastLines } from '#world/host/child-process.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
 import { countDelivery } from './delivery.ts'
 
 /** Not measured: both runtimes are still compiling code. */
@@ -28,6 +29,8 @@ export async function measureBridge(world: RunningWorld, rate: number, signal: A
   const { regions } = world.topology
   // The extra seconds keep the load running while Docker takes the second reading.
   const count = Math.ceil(rate * (warmUpS + measuredS + 4))
+  const offsetsMs = new Map<string, number>()
+  for (const site of regions) offsetsMs.set(site, Number((await readClockOffset(world, `app.${site}`)).offsetNs) / 1e6)
   const probe = async (site: Region) => {
     const command = ['node', 'services/multi-writer/bus/lag-probe.ts', `${rate}`, `${count}`]
     // The probe prints every arrival, which exceeds the default output limit at high rates.
@@ -35,6 +38,7 @@ export async function measureBridge(world: RunningWorld, rate: number, signal: A
     if (exitCode !== 0)
       throw new EnvironmentError(`the lag probe in region ${site} failed; try a lower --rate: ${lastLines(stderr, 8)}`)
     const arrivals = probeOutput.parse(JSON.parse(stdout.slice(stdout.lastIndexOf('\n'))))
+    for (const each of arrivals) each.lagMs += offsetsMs.get(each.origin)! - offsetsMs.get(site)!
     const to = mapSites(otherRegions({ regions }, site), () => count)
     return { arrivals, ...countDelivery({ from: {}, to }, arrivals) }
   }

@@ -31,11 +31,11 @@ export function epochsOf(topology: ReferenceTopology, record: DrillRecord): read
   const { epochBefore: before, events, originNs, steps } = record
   const ordered = steps.filter(({ action }) => action !== null).map((step) => spanSince(originNs, step))
   const faults = explainingFaults(record)
-  const within = (spans: readonly Span[], event: TimelineEvent | null): boolean => {
-    if (event === null) return false
-    const atMs = sinceMs(originNs, event.atNs)
-    return spans.some((span) => atMs >= span.fromMs && atMs <= span.toMs)
-  }
+  /** The earliest, estimated and latest time of an event. */
+  const timesOf = ({ atNs, clockErrorMs = 0 }: TimelineEvent): readonly number[] =>
+    [-clockErrorMs, 0, clockErrorMs].map((ms) => sinceMs(originNs, atNs) + ms)
+  const within = (spans: readonly Span[], event: TimelineEvent | null): boolean =>
+    event !== null && timesOf(event).some((atMs) => spans.some((span) => atMs >= span.fromMs && atMs <= span.toMs))
   /** Returns the primary region of the last epoch taken before `atNs`. */
   const primaryBefore = (atNs: string): string | null => {
     const taken = events.findLast(
@@ -53,7 +53,7 @@ export function epochsOf(topology: ReferenceTopology, record: DrillRecord): read
     return typeof region === 'string' ? region : (event?.site ?? null)
   }
   const isMoved = (event: TimelineEvent | null): boolean =>
-    event !== null && canCauseFailover(topology, faults, sinceMs(originNs, event.atNs), primaryBefore(event.atNs))
+    event !== null && timesOf(event).some((atMs) => canCauseFailover(topology, faults, atMs, primaryBefore(event.atNs)))
   const byEpoch = new Map<number, ObservedEpoch>()
   if (before !== null) byEpoch.set(before.epoch, { ...before, atNs: null, cause: 'before' })
   for (const event of events) {

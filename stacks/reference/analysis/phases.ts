@@ -15,7 +15,8 @@ export function controllerPhaseEnds(
   const ofEpoch = (kind: string) => ofControllers.find((event) => event.kind === kind && event.epoch === epoch)
   const taken = ofEpoch('epoch-taken')
   const suspect = ofControllers.find(
-    ({ kind, site, atMs }) => kind === 'suspect' && site === taken?.site && atMs >= t0Ms && atMs <= taken.atMs,
+    ({ kind, site, atMs, clockErrorMs = 0 }) =>
+      kind === 'suspect' && site === taken?.site && atMs + clockErrorMs >= t0Ms && atMs <= taken.atMs,
   )
   const isOrdered = ['switchover', 'failover', 'failback'].includes(cause)
   const marks = [

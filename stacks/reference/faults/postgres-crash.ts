@@ -9,6 +9,7 @@ import { regionOf } from '#chaos/proof/targets.ts'
 import { queryAgent } from '../control/query-status.ts'
 import { dataSetViewsAt } from '../control/data-set-view.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
 
 /** How long to wait for a postmaster. None runs during a rewind or base backup, or while an incomplete node has no primary. */
 const postmasterWithinMs = { required: 15_000, optional: 3000 }
@@ -62,6 +63,7 @@ export const postgresCrash: FaultHandler<'postgres-crash', ReferenceTopology> = 
 
   async inject(world, entry) {
     const { region, waitMs } = crashDetail.parse(entry.detail)
+    const { offsetNs, errorNs } = await readClockOffset(world, `postgres.${region}`)
     let output = ''
     const outer = await timeOnWanClock(world, async () => {
       const argv = ['node', '-e', killPostmaster(waitMs)]
@@ -72,9 +74,9 @@ export const postgresCrash: FaultHandler<'postgres-crash', ReferenceTopology> = 
       output = stdout
     })
     const inner = killed.parse(JSON.parse(output))
-    const firstNs = BigInt(inner.firstNs)
-    const lastNs = BigInt(inner.lastNs)
-    // Distrust times outside the outer interval: they come from a different kernel's clock and would corrupt all metrics.
+    const firstNs = BigInt(inner.firstNs) - offsetNs - errorNs
+    const lastNs = BigInt(inner.lastNs) - offsetNs + errorNs
+    // Distrust times outside the outer interval: a wrong clock offset would corrupt all metrics.
     return firstNs >= outer.firstNs && lastNs <= outer.lastNs ? { firstNs, lastNs } : outer
   },
 

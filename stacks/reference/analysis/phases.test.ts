@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import '#cli/stacks.ts'
+import { measure } from '#harness/measure/measure.ts'
+import { renderEnvironment } from '#harness/report/environment-section.ts'
+import { phaseErrorSuffix } from '#harness/report/format.ts'
+import { regionName } from '#protocol/sites.ts'
+import { computeCheckerMetrics } from '#test/checker/metrics.ts'
+import { toDrillFiles } from '#test/checker/as-files.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
+
+void test('events that precede their cause within the clock error change only the lengths of phases', () => {
+  const record = goodRecord()
+  const exact = measure(record)
+  const early = { atNs: `${BigInt(exact.t0!.ns) - 200_000n}`, clockErrorMs: 0.21 }
+  const events = record.events.map((each) =>
+    ['suspect', 'epoch-taken'].includes(each.kind) && (each.epoch ?? 0) <= 2 ? { ...each, ...early } : each,
+  )
+  const hosts = [
+    { name: 'lab', sites: [regionName.parse('b')], roundTripMs: 0.4, offsetNs: '-2000000000', errorMs: 0.21 },
+  ]
+  const remote = { ...record, events, environment: { ...record.environment!, hosts } }
+  const journal = measure(remote)
+  assert.deepEqual([journal.rto.phases.detectMs, journal.rto.phases.decideMs], [0, 0])
+  assert.deepEqual({ ...journal.rto, phases: null }, { ...exact.rto, phases: null })
+  assert.deepEqual([journal.rpo, journal.falseFailovers], [exact.rpo, 0])
+  assert.deepEqual(computeCheckerMetrics(toDrillFiles(remote)), computeCheckerMetrics(toDrillFiles(record)))
+  assert.deepEqual([journal, exact].map(phaseErrorSuffix), [' (boundaries ± 0.3 ms)', ''])
+  assert.match(renderEnvironment(journal), /Host lab.*runs b; round trip to the hub 0\.4 ms; .* -2\.0000 s ± 0\.3 ms/s)
+})
