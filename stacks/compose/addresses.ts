@@ -10,7 +10,11 @@ export interface Network {
   readonly wan: string
   /** Returns an unused address. @throws EnvironmentError if there is none */
   allocate(): string
+  /** Returns an unused /28, from which Swarm takes one address per host. Call it after the last `allocate`. */
+  readonly freeRange: () => string
 }
+
+const formatAddress = (value: number): string => [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join('.')
 
 /** The networks that a service is attached to. */
 export function attachmentsOf({ networks, network_mode: mode = 'bridge' }: ComposeService): ComposeService['networks'] {
@@ -36,17 +40,21 @@ export function planNetworks(project: ComposeProject, prefixes: readonly string[
     const stated = project.networks[name]?.ipam.config.find((each) => each.subnet?.includes('.'))?.subnet
     const subnet = stated ?? subnetAround(taken) ?? `${prefixes[index]}.0/24`
     const { first, end } = parseNetwork(subnet)
+    const refuse = (what: string): never => {
+      throw new EnvironmentError(`the subnet ${subnet} of network ${name} has no room for ${what}. Use a larger one.`)
+    }
     // Allocate downwards from the broadcast address, because static addresses are usually low.
     let last = end - 1
     const allocate = (): string => {
       last -= 1
-      if (last <= first)
-        throw new EnvironmentError(
-          `the subnet ${subnet} of network ${name} has no room for the WAN and the load clients. Use a larger one.`,
-        )
-      const address = [24, 16, 8, 0].map((shift) => (last >>> shift) & 255).join('.')
-      return taken.includes(address) ? allocate() : address
+      if (last <= first) refuse('the WAN and the load clients')
+      return taken.includes(formatAddress(last)) ? allocate() : formatAddress(last)
     }
-    return { name, subnet, gateway: allocate(), wan: allocate(), allocate }
+    const freeRange = (): string => {
+      const used = taken.map((address) => parseNetwork(`${address}/28`).first)
+      for (let at = first; at + 16 <= last; at += 16) if (!used.includes(at)) return `${formatAddress(at)}/28`
+      return refuse('the /28 without static addresses that Swarm needs')
+    }
+    return { name, subnet, gateway: allocate(), wan: allocate(), allocate, freeRange }
   })
 }

@@ -5,16 +5,19 @@ import { basename, dirname, join, resolve as resolvePath } from 'node:path'
 import type Dockerode from 'dockerode'
 import { type Headers, pack } from 'tar-fs'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { hostOfSite } from '#protocol/hosts.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { type ComposeProject, isDockerSocket } from './compose-model.ts'
-import type { Outline } from './outline.ts'
+import type { Definition } from './definition.ts'
 
-/** The volume's mount point in the WAN container, through which it is filled. */
+/** The volume's mount point in the WAN container and in each uplink, through which it is filled. */
 export const copiesFolder = '/var/lib/firedrill/copies'
+/** The key of the driver's /workload folder in `Copies.paths`. */
+export const driverFiles = 'workload'
 
-const systemPath = /^\/((proc|sys|dev|run|var\/run|var\/lib\/docker)(\/.*)?|usr|var|etc|home|tmp)?$/
-const isWithin = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`)
+export const systemPath = /^\/((proc|sys|dev|run|var\/run|var\/lib\/docker)(\/.*)?|usr|var|etc|home|tmp)?$/
+export const isWithin = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`)
 
 /** Also resolves the links in a path that does not exist, because Docker would follow their copies out of the volume. */
 function realPath(path: string): string {
@@ -32,15 +35,32 @@ function bindMountsOf({ services }: ComposeProject) {
   )
 }
 
+/** Replaces file-based secrets and configs with the bind mounts that Compose would create, so that they are copied. */
+export function bindGrantedFiles(project: ComposeProject): void {
+  for (const service of Object.values(project.services))
+    for (const key of ['secrets', 'configs'] as const)
+      service[key] &&= service[key].filter(({ source: name, target: path = name }) => {
+        const [source = '', folder] = [project[key][name]?.file, key === 'secrets' ? '/run/secrets' : '/']
+        if (!existsSync(source)) return true
+        service.volumes.push({ type: 'bind', source, target: resolvePath(folder, path), read_only: true })
+        return false
+      })
+}
+
+/** One host's copies. `host` is undefined for the hub, `root` is Docker's data folder, and `paths` is from `planCopies`. */
+export type Copies = Readonly<{ host?: string | undefined; root: string; paths: ReadonlyMap<string, string> }>
+
 /**
- * Maps each bind source that is mounted from the volume to its path there. That includes a source that does not exist,
- * which Docker would otherwise create.
+ * Maps each bind source that is mounted from a host's volume to its path there. That includes a source that does not
+ * exist, which Docker would otherwise create, and on another machine every source except system paths.
  * @throws RunbookInvalid if a system folder is mounted for writing
  */
-export function planCopies(project: ComposeProject, outline: Outline): ReadonlyMap<string, string> {
-  const mounts = bindMountsOf(project)
+export function planCopies(project: ComposeProject, definition: Definition, isRemote: boolean, host?: string) {
+  const { topology, outline } = definition
+  const local = topology.instances.filter(({ site }) => hostOfSite(topology, site) === host)
+  const mounts = bindMountsOf(project).filter(({ service }) => local.some(({ source }) => source === service))
   const changed = mounts.filter(
-    ({ source, isWritable }) => isWritable || (!existsSync(source) && !systemPath.test(source)),
+    ({ source, isWritable }) => isWritable || ((isRemote || !existsSync(source)) && !systemPath.test(source)),
   )
   for (const { service, source } of changed)
     if (systemPath.test(source))
@@ -52,12 +72,18 @@ export function planCopies(project: ComposeProject, outline: Outline): ReadonlyM
         ),
       ])
   const paths = mounts.map(({ source }) => [source, realPath(source)] as const)
-  return new Map(paths.filter(([, path]) => changed.some(({ source }) => isWithin(realPath(source), path))))
+  const copies = new Map(paths.filter(([, path]) => changed.some(({ source }) => isWithin(realPath(source), path))))
+  if (isRemote && !host && topology.driver === 'command') copies.set(driverFiles, realPath(dirname(topology.file)))
+  return copies
 }
 
 /** The size and modification time of every mounted file, so that an edited configuration makes a world out of date. */
-export function mountedFileVersions(project: ComposeProject): readonly string[] {
-  const sources = new Set(bindMountsOf(project).map(({ source }) => realPath(source)))
+export function mountedFileVersions(project: ComposeProject, driverFolder?: string): readonly string[] {
+  const sources = new Set(
+    bindMountsOf(project)
+      .map(({ source }) => realPath(source))
+      .concat(driverFolder ?? []),
+  )
   const exclude = ['**/drills', '**/node_modules']
   return [...sources]
     .filter((source) => !systemPath.test(source))

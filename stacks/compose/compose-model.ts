@@ -32,6 +32,8 @@ const mount = z.preprocess(
 )
 export type Mount = z.infer<typeof mount>
 
+const grant = z.looseObject({ source: z.string(), target: optionalText })
+const grants = z.array(z.preprocess((each) => (typeof each === 'string' ? { source: each } : each), grant)).optional()
 const build = settings({ tags: z.array(z.string()).optional() })
 
 export const composeService = settings({
@@ -45,6 +47,8 @@ export const composeService = settings({
   depends_on: mapping(settings({ condition: z.string().default('service_started') })),
   volumes: z.array(mount).default([]),
   volumes_from: names,
+  secrets: grants,
+  configs: grants,
   environment: texts,
   labels: texts,
   sysctls: texts,
@@ -58,8 +62,8 @@ export const composeProject = z.object({
   services: z.record(z.string(), composeService),
   networks: mapping(settings({ ipam: settings({ config: z.array(settings({ subnet: optionalText })).default([]) }) })),
   volumes: mapping(settings({ driver_opts: texts })),
-  secrets: mapping(settings({})),
-  configs: mapping(settings({})),
+  secrets: mapping(settings({ file: optionalText })),
+  configs: mapping(settings({ file: optionalText })),
 })
 export type ComposeProject = z.infer<typeof composeProject>
 

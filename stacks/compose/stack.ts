@@ -5,9 +5,10 @@ import { modeOf } from '#protocol/steering/settings.ts'
 import { steeringProblems } from '#world/steering/agents.ts'
 import { steeringContainers } from '#world/steering/modes.ts'
 import { formatSettingValue, topologyDifferences } from '#world/topology-difference.ts'
-import { loadDefinition } from './definition.ts'
+import { type Definition, loadDefinition } from './definition.ts'
 import { readFinalKeys } from '#harness/drill/final-keys.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
+import { checkHosts } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './startup.ts'
 import { dataSetName, servingRegions, steeringObstacles } from './steering.ts'
@@ -43,6 +44,15 @@ function summarize(topology: ComposeTopology): string {
   return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}${caveat}`
 }
 
+async function definitionOf(topology: ComposeTopology): Promise<Definition> {
+  const definition = await loadDefinition(topology.file)
+  // The topology may have been inherited from a running world, and these settings may come from --set.
+  const { steering, hosts, encrypted } = topology
+  const changed = topologyDifferences({ ...definition.topology, steering, hosts, encrypted }, topology)
+  const message = `the file has changed since the world was created. Add --topology ${displayPath(topology.file)} --recreate.`
+  return changed.length > 0 ? reject(definition.file, [], message) : { ...definition, topology }
+}
+
 export const composeStack: Stack<ComposeTopology> = {
   topologyFile: {
     key: 'compose',
@@ -54,19 +64,11 @@ export const composeStack: Stack<ComposeTopology> = {
     services: composeServices,
     images: (topology) => [...new Set(['node', 'pod', ...steeringContainers(topology).map(({ image }) => image)])],
     async prepare(topology, context) {
-      const definition = await loadDefinition(topology.file)
-      // The topology may have been inherited from a running world, and these settings may come from --set.
-      const { steering, hosts, encrypted } = topology
-      if (topologyDifferences({ ...definition.topology, steering, hosts, encrypted }, topology).length > 0)
-        reject(
-          definition.file,
-          [],
-          `the file has changed since the world was created. Add --topology ${displayPath(topology.file)} --recreate.`,
-        )
       // The watchdog and most commands do not need the build tools.
       const { prepareStack } = await import('./prepare.ts')
-      return prepareStack({ ...definition, topology }, context)
+      return prepareStack(await definitionOf(topology), context)
     },
+    precheck: async (topology, docker) => topology.swarm && checkHosts(await definitionOf(topology), docker),
     waitUntilReady: async (world, options) => waitUntilReady(world, await loadDefinition(world.topology.file), options),
     commandOptions: ({ file, steering, hosts, encrypted }) => [
       '--topology',

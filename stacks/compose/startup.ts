@@ -5,14 +5,15 @@ import { verifyReply, type VerifyRequest } from '#protocol/driver.ts'
 import { areasOf, sitesOf } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import type { ReadyOptions, StartContext } from '#world/deployment.ts'
+import { type ReadyOptions, type StartContext, uplinkOf } from '#world/deployment.ts'
 import { composeKey } from '#world/docker/testbed.ts'
 import { targetName, type Target } from '#world/running-world.ts'
 import { lastLines } from '#world/host/child-process.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { waitForSteering } from '#world/steering/agents.ts'
+import { dockerAt } from '#world/swarm/host-client.ts'
 import { changeLinks, removeLinkChange } from '#world/wan-calls.ts'
-import { copyBindSources } from './bind-mounts.ts'
+import { type Copies, copyBindSources } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'
 import {
   type ComposeWorld,
@@ -36,14 +37,19 @@ const pollIntervalMs = 1000
 export async function startStack(
   context: StartContext<ComposeTopology>,
   definition: Definition,
-  copies: ReadonlyMap<string, string>,
+  copies: readonly Copies[],
   docker: Dockerode,
 ): Promise<void> {
   const { world, signal } = context
   const { primary, 'ready-within': withinMs } = definition.settings
   const sites = [...sitesOf(world.topology)]
   await changeLinks(world, [{ id: startupChange, from: sites, to: sites, set: { delayMs: 0 } }])
-  await copyBindSources(docker.getContainer(findContainer(await world.containers(), wan)?.id ?? ''), copies)
+  for (const { host, paths } of copies.filter((each) => each.paths.size > 0)) {
+    context.note(`copying mounted files${host === undefined ? '' : ` to ${host}`}`)
+    const receiver = findContainer(await world.containers(), host === undefined ? wan : uplinkOf(host))
+    await copyBindSources(dockerAt(docker, host).getContainer(receiver?.id ?? ''), paths)
+    context.note('')
+  }
   if (typeof primary === 'object' && 'exec' in primary)
     await world.writeFile(wan, roleCommandFile, JSON.stringify(primary.exec))
   await context.up({
@@ -62,7 +68,7 @@ export async function startStack(
     )
     let message = timeout.aborted ? `the stack did not start within ${withinMs / 1000} s` : messageOf(error)
     if (waiting !== undefined) {
-      const check = (await docker.getContainer(waiting.id).inspect()).State.Health?.Log?.at(-1)
+      const check = (await dockerAt(docker, waiting.host).getContainer(waiting.id).inspect()).State.Health?.Log?.at(-1)
       message = `${targetName(waiting)} has not passed its health check (${world.redact(lastLines(check?.Output ?? '', 3)) || 'no output'})`
     }
     throw await explain(world, definition, { target: waiting, message })

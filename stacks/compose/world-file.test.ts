@@ -18,9 +18,8 @@ async function derive(context: TestContext, more: string, topology = threeRegion
     definition,
     project,
     images: { services: { db1: image, db2: image, db3: image, names: image }, driver: image },
-    copies: planCopies(project, definition.outline),
+    copies: [{ root: '/docker', paths: planCopies(project, definition, false) }],
     secrets: [],
-    dockerRoot: '/docker',
   }
   return {
     project,

@@ -5,12 +5,18 @@ import { driverCommandPort } from '#protocol/driver.ts'
 import { areasOf, isRemoteArea, nearestRegion, valueForSite } from '#protocol/layout.ts'
 import type { SharedNetwork } from '#protocol/shared-network.ts'
 import type { Area } from '#protocol/sites.ts'
-import type { ComposeEntry, ComposeFile, Service, WorldAllocation } from '#world/deployment.ts'
+import {
+  type ComposeEntry,
+  type ComposeFile,
+  hostOfTarget,
+  type Service,
+  type WorldAllocation,
+} from '#world/deployment.ts'
 import { clientContainer, composeKey, containerDefaults, serviceLabels, escapeDollars } from '#world/docker/testbed.ts'
 import { targetName } from '#world/running-world.ts'
 import { lowPorts, originsVariable, type SteeringContainer, steeringContainers } from '#world/steering/modes.ts'
 import { attachmentsOf, type Network, planNetworks } from './addresses.ts'
-import { copiesFolder } from './bind-mounts.ts'
+import { type Copies, copiesFolder, driverFiles } from './bind-mounts.ts'
 import { type ComposeProject, type ComposeService, composeService } from './compose-model.ts'
 import type { Definition } from './definition.ts'
 import { type Image, type Images } from './project.ts'
@@ -22,11 +28,8 @@ export interface WorldFileInput {
   readonly definition: Definition
   readonly project: ComposeProject
   readonly images: Images
-  /** See `planCopies`. */
-  readonly copies: ReadonlyMap<string, string>
+  readonly copies: readonly Copies[]
   readonly secrets: readonly string[]
-  /** Docker's data folder on its host, usually /var/lib/docker. */
-  readonly dockerRoot: string
 }
 
 /** Docker accepts these only on the container that owns the network namespace. */
@@ -117,13 +120,10 @@ class WorldFile {
     const isolation = settings.allow.includes('internet')
       ? {}
       : { internal: true, driver_opts: { 'com.docker.network.bridge.inhibit_ipv4': 'true' } }
-    const networks = this.#networks.map(
-      ({ name, subnet, gateway }) =>
-        [
-          stackKey(name),
-          { ...isolation, labels: { failover_role: 'service' }, ipam: { config: [{ subnet, gateway }] } },
-        ] as const,
-    )
+    const networks = this.#networks.map(({ name, subnet, gateway, freeRange }) => {
+      const config = { subnet, gateway, ...(topology.swarm && { ip_range: freeRange() }) }
+      return [stackKey(name), { ...isolation, labels: { failover_role: 'service' }, ipam: { config: [config] } }]
+    })
     return {
       services,
       networks: Object.fromEntries(networks),
@@ -246,13 +246,19 @@ class WorldFile {
     return key
   }
 
+  #copyOf(service: Service, source = ''): string | undefined {
+    const { copies, definition } = this.#input
+    const { root, paths } = copies.find(({ host }) => host === hostOfTarget(definition.topology, service))!
+    return paths.has(source) ? `${root}/volumes/${this.#copiesVolume}/_data${paths.get(source)}` : undefined
+  }
+
   /** Every volume, whether named, external or anonymous, becomes a new, labeled volume of the world. */
   #mounts(
     service: Service,
     { volumes, volumes_from: inherited, tmpfs }: ComposeService,
     image: Image,
   ): readonly unknown[] {
-    const { copies, dockerRoot, project } = this.#input
+    const { project } = this.#input
     const normalize = (path: unknown): string => String(path).replace(/\/?(:.*)?$/, '')
     const covered = new Set([...volumes.map(({ target }) => target), ...[tmpfs].flat()].map(normalize))
     const declared = inherited.length > 0 ? [] : image.volumes.filter((path) => !covered.has(normalize(path)))
@@ -267,10 +273,10 @@ class WorldFile {
           source: this.#volume(key, service, options?.['type'] === 'tmpfs' ? { driver_opts: options } : {}),
         }
       }
-      const copy = type === 'bind' ? copies.get(source ?? '') : undefined
+      const copy = type === 'bind' ? this.#copyOf(service, source) : undefined
       if (copy === undefined) return mount
       // Only the short syntax creates a missing folder with both versions of Compose.
-      return `${dockerRoot}/volumes/${this.#copiesVolume}/_data${copy}:${target}:${mount.read_only === true ? 'ro' : 'rw'}`
+      return `${copy}:${target}:${mount.read_only === true ? 'ro' : 'rw'}`
     })
   }
 
@@ -375,7 +381,7 @@ class WorldFile {
       environment: { NO_PROXY: '*', no_proxy: '*', FIREDRILL_REGION: region, ...workload.environment },
       volumes: [
         `tools-${area}:${toolsFolder}:ro`,
-        `${dirname(topology.file)}:/workload:ro`,
+        `${this.#copyOf(service, driverFiles) ?? dirname(topology.file)}:/workload:ro`,
         ...this.#mounts(service, composeService.parse({}), image),
       ],
     })

@@ -1,0 +1,56 @@
+// Refuses compose settings that cannot work when a stack's regions are on different Docker hosts.
+import { dirname, resolve } from 'node:path'
+import type Dockerode from 'dockerode'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { hostOfSite } from '#protocol/hosts.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { dockerAt } from '#world/swarm/host-client.ts'
+import { isWithin, systemPath } from './bind-mounts.ts'
+import { isDockerSocket, type Mount } from './compose-model.ts'
+import type { Definition } from './definition.ts'
+
+/** @throws RunbookInvalid if containers on different hosts share writable files or a namespace */
+export function refuseSharing({ topology, outline, settings }: Definition, services = outline.services): void {
+  const placed = topology.instances.map((each) => ({ ...each, host: hostOfSite(topology, each.site) ?? 'the hub' }))
+  const pathOf = ({ type, source = '' }: Mount): string =>
+    type === 'bind' ? resolve(dirname(settings.compose[0]!), source) : source
+  const overlap = (a: Mount, b: Mount): boolean => isWithin(pathOf(a), pathOf(b)) || isWithin(pathOf(b), pathOf(a))
+  const mountsOf = (name: string): readonly Mount[] =>
+    services.get(name)!.volumes.filter((each) => each.source && !systemPath.test(each.source) && !isDockerSocket(each))
+  for (const { service, source, host } of placed)
+    for (const other of placed.filter((each) => each.host !== host)) {
+      const refuse = (key: string, what: string, fix = 'Remove this setting'): never => {
+        const message = `${service} on ${host} cannot share ${what} with ${other.service} on ${other.host}. ${fix}, or place both on one host. Jobs and "outside" services run on the hub (the current Docker context).`
+        throw new RunbookInvalid([outline.describe(source, [key], message)])
+      }
+      for (const mount of mountsOf(source))
+        if (mount.read_only !== true && mountsOf(other.source).some((each) => overlap(mount, each)))
+          refuse('volumes', mount.source!, 'Mount it read-only (:ro), give each service its own')
+      const own = services.get(source)!
+      // A reference to a service means its first replica.
+      if (other.replica > 1) continue
+      for (const key of ['pid', 'ipc', 'network_mode'])
+        if (own[key] === `service:${other.source}`) refuse(key, 'a namespace')
+      if (own.volumes_from.some((each) => each.replace(/^service:/, '').split(':')[0] === other.source))
+        refuse('volumes_from', 'volumes')
+    }
+}
+
+/** @throws RunbookInvalid also if a mounted system path, which is never copied, is missing on a remote host */
+export async function checkHosts(definition: Definition, hub: Dockerode, connect = dockerAt): Promise<void> {
+  const { topology, outline } = definition
+  // Only Compose resolves relative paths from several folders, so `prepareStack` repeats this check.
+  if (new Set(outline.files.map(({ path }) => dirname(path))).size === 1) refuseSharing(definition)
+  for (const { source: service, site } of topology.instances)
+    for (const mount of outline.services.get(service)!.volumes) {
+      const [host, Source = ''] = [hostOfSite(topology, site), mount.source]
+      if (host === undefined || !(systemPath.test(Source) || isDockerSocket(mount))) continue
+      const HostConfig = { Mounts: [{ Type: 'bind' as const, Source, Target: '/mnt', ReadOnly: true }] }
+      const created = connect(hub, host).createContainer({ Image: 'firedrill-probe', Cmd: ['true'], HostConfig })
+      const container = await created.catch((error: unknown) => {
+        const message = `cannot mount ${Source} on host ${host} (${messageOf(error).trim()}). Create it there, or remove the mount.`
+        throw new RunbookInvalid([outline.describe(service, ['volumes'], message)])
+      })
+      await container.remove()
+    }
+}
