@@ -30,6 +30,15 @@ test('the status of any stack shows roles and problems, and only pods that are d
   assert.match(text, /containers +pod-db2 \(EXITED\) db2 \(EXITED\) client\n/)
 })
 
+test('the status names an unreachable host first', () => {
+  const rest = { containers: [], dataSets: [], steering: [], faults: [], nowNs: '0', wanReason: null }
+  const hosts = [{ name: 'lab', nodeId: 'n', sites: [a, b], estimate: null, problem: 'no reply' }]
+  assert.equal(
+    formatStatus({ ...rest, world: 'w', topology, hosts }).split('\n')[1],
+    'host lab (a, b): UNREACHABLE: no reply',
+  )
+})
+
 test('the status shows routes, overrides and agents that lack them', async () => {
   const world = createFakeWorld()
   Object.assign(world.agents.of('glb.na'), {

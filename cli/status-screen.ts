@@ -11,6 +11,7 @@ import type { Region, Site } from '#protocol/sites.ts'
 import { faultRow, textColumns } from './fault-screen.ts'
 import { formatWorldFlag } from './shared.ts'
 import type { WorldStatus } from '#world/status.ts'
+import { describeHost } from '#world/swarm/host-status.ts'
 import { missingContainers, targetsOf } from '#world/docker/world-containers.ts'
 import { describeStack } from '#harness/stack.ts'
 import { describeWindow } from '#stacks/reference/control/recovery-windows.ts'
@@ -62,6 +63,7 @@ function stackLines(status: WorldStatus & StackDetails): string[] {
       .join(', ')
   return [
     headline(status, describeStack(topology).summary),
+    ...hostLines(status),
     ...missingLines(status),
     ...dataSets.flatMap(({ problems }) => problems.map((each) => `PROBLEM: ${each}`)),
     '',
@@ -85,6 +87,7 @@ function referenceLines(status: ReferenceStatus): string[] {
     ),
     describeRecoveryLevel(topology),
     ...(status.pending ?? []).map((each) => `PENDING: ${formatPendingOperation(each)}`),
+    ...hostLines(status),
     ...missingLines(status),
     ...status.diskLoss,
     ...status.unarchived.map((each) => `AT RISK: ${each}`),
@@ -98,6 +101,10 @@ function referenceLines(status: ReferenceStatus): string[] {
     ...remoteAreasOf(topology).map((area) => `area ${area}     ${containersLine(status, area)}`),
     `WAN         ${containersLine(status, null)}`,
   ]
+}
+
+function hostLines({ hosts = [] }: WorldStatus): string[] {
+  return hosts.map((host) => `host ${host.name} (${host.sites.join(', ')}): ${describeHost(host)}`)
 }
 
 function missingLines({ world, topology, containers }: WorldStatus): string[] {

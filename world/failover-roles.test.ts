@@ -149,3 +149,15 @@ test('in another stack, a container and its pod must have the role of their serv
   }
   assert.equal(checkRoleLabel(part('data', null, { kind: 'volume' }), plainTopology)?.verdict, 'missing')
 })
+
+test('the resources that connect hosts have role wan', () => {
+  const swarm = { hosts: [{ name: 'b', nodeId: 'n', sites: [b] }], underlayMtu: 1500, mtu: 1450 }
+  for (const resource of [
+    part('uplink-b', 'wan', { service: 'uplink-b' }),
+    part('transit', 'wan', { kind: 'network' }),
+    part('hosts', 'wan', { kind: 'volume' }),
+  ]) {
+    assert.equal(checkRoleLabel(resource, { ...design, swarm }), null)
+    assert.equal(checkRoleLabel({ ...resource, role: 'standby' }, { ...design, swarm })?.verdict, 'contradicting')
+  }
+})

@@ -52,6 +52,7 @@ export interface DesignedRole {
 function expectedRole(resource: Resource, topology: Topology): DesignedRole | null {
   const { kind, name, service, site } = resource
   const ofWan = { service: ['wan'], network: ['oob'], volume: ['wan', 'secrets'] }[kind]
+  if (topology.swarm && kind !== 'service') ofWan.push(kind === 'network' ? 'transit' : 'hosts')
   if (ofWan.includes(service ?? name)) return { role: 'wan', why: 'part of wan' }
   const listed = listServices(topology).find((each) =>
     service === null ? `${each.service}-${each.site}` === name : each.service === service && each.site === site,

@@ -2,12 +2,15 @@
 import type Dockerode from 'dockerode'
 import { serviceLabel, siteLabel, worldLabel } from './docker/world-containers.ts'
 import { type LocatedResource, type Resource, roleLabel } from './failover-roles.ts'
+import { dockerAt } from './swarm/host-client.ts'
 
-export async function liveResources(docker: Dockerode, world: string): Promise<readonly LocatedResource[]> {
+/** @param host a remote host, whose list omits the overlay networks because the hub has them all */
+export async function liveResources(hub: Dockerode, world: string, host?: string): Promise<readonly LocatedResource[]> {
+  const docker = dockerAt(hub, host)
   const label = [`${worldLabel}=${world}`]
   const [containers, networks, volumes] = await Promise.all([
     docker.listContainers({ all: true, filters: { label } }),
-    docker.listNetworks({ filters: { label } }),
+    docker.listNetworks({ filters: { label, ...(host && { scope: ['local'] }) } }),
     docker.listVolumes({ filters: { label } }),
   ])
   const nameOf = (names: readonly string[], id: string): string => (names[0] ?? id).replace(/^\//, '')
@@ -15,7 +18,9 @@ export async function liveResources(docker: Dockerode, world: string): Promise<r
     ...containers.map((each) => toResource('service', nameOf(each.Names, each.Id), each.Labels)),
     ...networks.map((each) => toResource('network', each.Name, each.Labels)),
     ...(volumes.Volumes ?? []).map((each) => toResource('volume', each.Name, each.Labels)),
-  ].toSorted((left, right) => left.where.localeCompare(right.where))
+  ]
+    .map((each) => (host ? { ...each, where: `${each.where} on ${host}` } : each))
+    .toSorted((left, right) => left.where.localeCompare(right.where))
 }
 
 /** Compose labels each resource with its name in the compose file. */

@@ -7,6 +7,8 @@ import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import type { ContainerFacts, RunningWorld } from './running-world.ts'
 import { requireInventory } from './docker/world-containers.ts'
 import { type AgentReading, readAgents } from './steering/traffic.ts'
+import { type HostStatus, hostStatuses } from './swarm/host-status.ts'
+import { readHostEstimates } from './wan-calls.ts'
 
 const timeoutMs = 2500
 
@@ -14,6 +16,8 @@ export interface WorldStatus {
   readonly world: string
   readonly topology: Topology
   readonly containers: readonly ContainerFacts[]
+  /** Absent without remote hosts. */
+  readonly hosts?: readonly HostStatus[]
   /** Empty if the WAN is not running. */
   readonly steering: readonly AgentReading[]
   /** Null if the WAN, which keeps the ledger, is unreachable. */
@@ -38,12 +42,14 @@ export async function readWorldStatus<Details>(
   const wanState = wan === undefined ? 'the WAN container is missing' : `the WAN is ${wan.state}`
   const wanReason = `${wanState}; start it: ./firedrill heal --world ${name}`
   await using world = wan?.state === 'running' ? await openWorldOn(docker, name) : null
-  const [details, ledger, steering] = await Promise.all([
+  const [details, ledger, steering, estimates] = await Promise.all([
     readDetails(topology, world, wanState),
     world === null ? { faults: null, nowNs: null, wanReason } : queryLedger(world),
     world === null ? [] : readAgents(world),
+    world && topology.swarm && readHostEstimates(world).catch(() => null),
   ])
-  return { world: name, topology, containers, steering, ...ledger, ...details }
+  const status = { world: name, topology, containers, steering, ...ledger, ...details }
+  return topology.swarm ? { ...status, hosts: hostStatuses(status, estimates?.hosts) } : status
 }
 
 async function queryLedger(world: DockerWorld): Promise<Pick<WorldStatus, 'faults' | 'nowNs' | 'wanReason'>> {

@@ -88,7 +88,10 @@ async function lintWorld(world: string, isExplicit: boolean): Promise<Report> {
   const docker = await runningWorld(world, isExplicit)
   if (docker === null) return { findings: [], clean: null }
   const status = await readStatus(docker, world)
-  const resources = await liveResources(docker, world)
+  const resources = [...(await liveResources(docker, world))]
+  for (const { name, problem } of status.hosts ?? [])
+    if (problem === null) resources.push(...(await liveResources(docker, world, name)))
+    else printNotice(`host ${name} was not checked: ${problem}`)
   const findings = check(resources, (each) => checkRoleLabel(each, status.topology))
   if ('controllers' in status) {
     const observed = observedRoles(world, status)

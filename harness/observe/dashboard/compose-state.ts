@@ -4,6 +4,7 @@ import type { LinksReply } from '#protocol/wan.ts'
 import type { Area } from '#protocol/sites.ts'
 import { describeOverrides } from '#protocol/steering/commands.ts'
 import { describeRoute } from '#world/steering/traffic.ts'
+import { describeHost, hostStatuses } from '#world/swarm/host-status.ts'
 import { describeStack } from '#harness/stack.ts'
 import { linkKey, type AreaState, type DashboardState, type LinkState, type TimelineEntry } from './model/state.ts'
 import type { StackMonitor, WorldObservations } from './observed.ts'
@@ -14,9 +15,14 @@ const shownEvents = 150
 
 export function composeState(observed: WorldObservations, monitor: StackMonitor, nowMs: number): DashboardState {
   const stack = monitor.state()
+  const hosts = hostStatuses(observed, observed.unreachable === null ? observed.hostEstimates : undefined)
+  const [lost] = hosts.flatMap(({ name, problem }): Headline[] =>
+    problem === null ? [] : [{ tone: 'trouble', text: `Host ${name} is unreachable`, detail: problem }],
+  )
   return {
     ...stack,
-    headline: headlineOf(observed, stack.headline),
+    headline: headlineOf(observed, lost ?? stack.headline),
+    hosts: hosts.map((host) => `Host ${host.name} (${host.sites.join(', ')}): ${describeHost(host)}`),
     world: observed.world,
     home: observed.topology.home,
     commands: describeStack(observed.topology).commands,

@@ -1,4 +1,5 @@
 // The latest raw results of the dashboard's probes.
+import type { HostEstimate } from '#protocol/hosts.ts'
 import { areasOf, mapSites } from '#protocol/layout.ts'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import type { Area, Site } from '#protocol/sites.ts'
@@ -38,6 +39,7 @@ export interface WorldObservations {
   /** The status of each area's steering agent; null if it did not respond. */
   readonly steering: Record<Area, AgentStatus | null>
   links: LinksReply | null
+  hostEstimates?: Readonly<Record<string, HostEstimate>> | undefined
   /** Containers that are stopped on purpose. */
   dormant: readonly Target[]
   /** Bits per second by directed link; empty before the second poll. */

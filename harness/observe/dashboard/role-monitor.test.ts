@@ -70,3 +70,11 @@ void test("a steered area shows its agent's route and overrides, or that they ar
   })
   assert.equal(areas[eu]?.steering?.summary, 'route unknown')
 })
+
+test('an unreachable host replaces the headline', () => {
+  const swarm = { hosts: [{ name: 'lab', nodeId: 'n', sites: [plainTopology.home] }], underlayMtu: 1500, mtu: 1450 }
+  const observed = { ...emptyObservations('w', { ...plainTopology, swarm }), hostEstimates: {} }
+  const { headline, hosts } = composeState(observed, roleMonitor(observed), 0)
+  assert.equal(headline.text, 'Host lab is unreachable')
+  assert.match(hosts.join(), /^Host lab \(us-east-1\): UNREACHABLE/)
+})

@@ -16,6 +16,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { dataSetsIn } from '#harness/stack.ts'
 import { readAgent, steeringAgents } from '#world/steering/agents.ts'
 import { hasSameSites } from '#world/topology-difference.ts'
+import { readHostEstimates } from '#world/wan-calls.ts'
 import { DrillFiles } from './drill-files.ts'
 import { pollMs, slowPollMs, type StackMonitor, type WorldObservations } from './observed.ts'
 import { EventFollower, OperationFollower, probeLoad, probeWan, type WanObservation } from './probes.ts'
@@ -243,6 +244,7 @@ export class WorldWatcher {
       this.#lastBytes = { bytes, nowNs }
       observed.unreachable = null
       trackFaults(observed, ledger, Date.now())
+      if (world.topology.swarm) observed.hostEstimates = (await readHostEstimates(world)).hosts
     } catch (error) {
       this.#mustReopen = true
       this.#unreachable(error)

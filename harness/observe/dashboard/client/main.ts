@@ -52,7 +52,7 @@ function refresh(): void {
   )
   renderSection('data-sets', [now.dataSets], () => dataSetsView(now))
   renderSection('load', [now.areas, now.faults], () => loadView(now))
-  renderSection('regions', [now.regions, now.summary, now.home], () => regionsView(now))
+  renderSection('regions', [now.regions, now.summary, now.home, now.hosts], () => regionsView(now))
   renderSection('drill', [now.drill, now.launch, now.busyWith, answering, second], () =>
     drillView(now, nowMs, {
       answering,

@@ -323,7 +323,7 @@ export function regionsView(state: DashboardState): readonly ComponentChild[] {
       { class: 'regions' },
       ...Object.entries(state.regions).map(([region, each]) => regionDetail(state, region, each)),
     ),
-    h('p', { class: 'soft' }, state.summary),
+    ...[...state.hosts, state.summary].map((line) => h('p', { class: 'soft' }, line)),
   ]
 }
 

@@ -127,6 +127,8 @@ export interface StackState {
 export interface DashboardState extends StackState {
   readonly world: string
   readonly home: Region
+  /** One line for each remote host. */
+  readonly hosts: readonly string[]
   /** The operator commands that the stack supports. */
   readonly commands: readonly string[]
   /** An area that has the name of a region is inside that region. */
