@@ -32,5 +32,6 @@ void test("passes firedrill's own TLS certificates to compose", async () => {
     DOCKER_HOST: remote.host,
     DOCKER_CERT_PATH: '/certificates',
     DOCKER_TLS_VERIFY: '1',
+    REQUESTS_CA_BUNDLE: '/certificates/ca.pem',
   })
 })

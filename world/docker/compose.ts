@@ -69,6 +69,8 @@ export async function composeEnvironment(
     ...Object.fromEntries(Object.entries(callers).filter(([name]) => !conflictingVariables.test(name))),
     DOCKER_HOST: options.ssh ? `unix://${await forwardOverSsh(options.ssh)}` : host,
     ...(certificates === null ? {} : { DOCKER_CERT_PATH: certificates, DOCKER_TLS_VERIFY: '1' }),
+    // Compose 1.29 prefers this variable, or else CURL_CA_BUNDLE, to Docker's CA.
+    ...(certificates === null ? {} : { REQUESTS_CA_BUNDLE: join(certificates, 'ca.pem') }),
     COMPOSE_PARALLEL_LIMIT: '64',
     PYTHONWARNINGS: 'ignore',
   }
