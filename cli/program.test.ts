@@ -49,6 +49,8 @@ for (const [line, expected] of [
   ['history --out /no/such/folder', /\/no\/such\/folder/],
   ['compare stacks standard standard', /at least two topologies, each once/],
   ['compare stacks no-one.yaml standard no-two.yaml', /no-one\.yaml[^]*no-two\.yaml/],
+  ['bench scale --regions 1,8', /--regions must be an integer from 1 to 7/],
+  ['bench steady --set commit=async', /--set applies only to scale/],
   ['history --out=', /Specify a folder/],
   ...[
     'run region-loss',

@@ -12,43 +12,15 @@ import { percentile } from '#harness/measure/incidents/service.ts'
 import { pause } from '#runtime/wait.ts'
 import { distribution } from '#harness/report/distribution.ts'
 import type { BenchResult } from '#harness/lab/bench/bench.ts'
+import { probeLink } from '#harness/lab/bench/wan-capacity.ts'
 import { runScript } from './run-script.ts'
 
 const pings = 500
-/** Maximum number of open connections. */
-const pingBatch = 100
-/** A shorter interval would add noticeable load at both ends. */
-const pingEveryMs = 100
 const throughputPort = 9100
 const throughputMs = 5000
 /** A single stream is limited by its send window: the default 4 MiB allows about 200 Mbit/s at 80 ms. */
 const streams = 4
 
-// A TCP handshake takes one round trip. Reading its duration from the kernel (tcp_info) excludes process scheduling delays.
-const pingScript = `
-const net = require('node:net')
-const { execFileSync } = require('node:child_process')
-const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
-const connect = () => new Promise((resolve, reject) => {
-  const socket = net.connect(9000, process.argv[1], () => resolve(socket))
-  socket.on('error', reject)
-})
-const rtts = []
-while (rtts.length < ${pings}) {
-  const opening = []
-  for (let index = 0; index < ${pingBatch}; index += 1) {
-    opening.push(connect())
-    await pause(${pingEveryMs})
-  }
-  const sockets = await Promise.all(opening)
-  const ports = new Set(sockets.map((socket) => String(socket.localPort)))
-  const lines = execFileSync('ss', ['-tinHO', 'dport', '=', ':9000'], { encoding: 'utf8' }).split('\\n')
-  const mine = lines.filter((line) => ports.has(/:(\\d+)\\s/.exec(line)?.[1]))
-  for (const socket of sockets) socket.destroy()
-  rtts.push(...mine.map((line) => Number(/ rtt:([\\d.]+)/.exec(line)[1])))
-}
-console.log(JSON.stringify(rtts))
-`
 const sinkScript = `
 const net = require('node:net')
 let bytes = 0
@@ -89,8 +61,10 @@ function endsOf({ topology }: ReferenceWorld): readonly [Region, Region] {
 
 async function measureRtts(world: ReferenceWorld): Promise<readonly number[]> {
   const [from, to] = endsOf(world)
-  const output = await runScript(world, { site: from, service: 'postgres' }, pingScript, `postgres.${to}`)
-  return z.array(z.number()).parse(JSON.parse(output))
+  const rtts: number[] = []
+  while (rtts.length < pings)
+    rtts.push(...(await probeLink(world, { site: from, service: 'postgres' }, `postgres.${to}`)).rtts)
+  return rtts
 }
 
 async function measureThroughput(world: ReferenceWorld, signal: AbortSignal): Promise<number> {

@@ -6,7 +6,7 @@ import { listServices } from '#world/deployment.ts'
 import type { Progress } from '#harness/drill/progress.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
 import type { Verdict } from '#protocol/journal.ts'
-import { runbook } from '#protocol/runbook.ts'
+import { runbook, type Runbook } from '#protocol/runbook.ts'
 import { renderTable, sum } from '#harness/report/distribution.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import { areasOf } from '#protocol/layout.ts'
@@ -74,7 +74,7 @@ function totalOf(parts: Footprints): Footprint {
 }
 
 /** The host is read inside the container readings, so that their cost is not charged to dockerd or the harness. */
-async function footprintDuring<Result>(
+export async function footprintDuring<Result>(
   world: RunningWorld,
   work: () => Promise<Result>,
 ): Promise<{ readonly footprints: WorldFootprint; readonly result: Result }> {
@@ -85,11 +85,7 @@ async function footprintDuring<Result>(
   return { footprints: splitFootprint(world.topology, containersBefore, await containerUsage(world), host), result }
 }
 
-/** Runs a real drill, so that the harness does its normal work. The footprints are null if the drill ends early. */
-async function underLoad(
-  options: FootprintOptions,
-): Promise<{ loaded: WorldFootprint | null; verdict: Verdict; folder: string }> {
-  const { world, rate } = options
+export function steadyRunbook(world: RunningWorld, rate: number): Runbook {
   const parsed = runbook.parse({
     title: `Steady load of ${rate} operations/s`,
     load: {
@@ -101,6 +97,14 @@ async function underLoad(
     'steady-state-hypothesis': longRunHypothesis(world.topology),
     method: [{ hold: `${warmUpMs}ms` }, { hold: `${measuredMs}ms` }],
   })
+  return { ...parsed, topology: world.topology }
+}
+
+/** Runs a real drill, so that the harness does its normal work. The footprints are null if the drill ends early. */
+async function underLoad(
+  options: FootprintOptions,
+): Promise<{ loaded: WorldFootprint | null; verdict: Verdict; folder: string }> {
+  const { world, rate } = options
   let loaded: WorldFootprint | null = null
   const progress: Progress = {
     step: (title, work) =>
@@ -114,7 +118,7 @@ async function underLoad(
   const { journal, folder } = await runDrill({
     ...options,
     progress,
-    loaded: { name: 'bench-footprint', file: 'bench-footprint', runbook: { ...parsed, topology: world.topology } },
+    loaded: { name: 'bench-footprint', file: 'bench-footprint', runbook: steadyRunbook(world, rate) },
     seed: 1,
     approve: () => Promise.resolve(false),
   })
