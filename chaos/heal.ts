@@ -1,8 +1,9 @@
 // Heals a world using only its ledger, links and containers, so any process can do it. Idempotent and safe to run concurrently.
-import { pause, retryUntilSuccess } from '#runtime/wait.ts'
+import { pause } from '#runtime/wait.ts'
 import { dormantTargets, includesTarget } from '#world/deployment.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { type ContainerFacts, type RunningWorld, targetName } from '#world/running-world.ts'
+import { HostUnreachable, requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { undoFault, type HealedFault } from './inject.ts'
 import { handlerOf } from './library.ts'
@@ -42,6 +43,7 @@ export async function healAll(world: RunningWorld): Promise<HealReport> {
   const report = new Report()
   // Start the WAN first, because it stores the ledger and controls the links.
   await report.attempt(() => wake(world, (each) => each.service === 'wan'))
+  if (world.topology.swarm) await report.attempt(() => wake(world, (each) => each.failoverRole === 'wan'))
   const entries = await readLedger(world).catch((error: unknown) => {
     report.left.push(`the ledger could not be read: ${messageOf(error)}`)
     return []
@@ -57,6 +59,7 @@ export async function healAll(world: RunningWorld): Promise<HealReport> {
   // Check again, because the heals may have changed container states after the first pass.
   if (entries.length > 0) await report.attempt(() => wakeAll(world))
   await report.attempt(() => proveWanPath(world).then(() => null))
+  if (world.topology.swarm) await report.attempt(async () => (requireReachable(await world.containers()), null))
   return { healed: report.healed, left: report.left }
 }
 
@@ -86,8 +89,15 @@ export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry
   // Fail immediately on an unknown fault kind, since retrying cannot help.
   handlerOf(entry.kind)
   const deadline = performance.now() + healWithinMs
-  const attempt = (): Promise<HealedFault> => undoFault(world, entry, Math.max(0, deadline - performance.now()))
-  return retryUntilSuccess(attempt, healWithinMs, new AbortController().signal)
+  for (;;) {
+    try {
+      return await undoFault(world, entry, Math.max(0, deadline - performance.now()))
+    } catch (error) {
+      // The entry stays in the ledger, so the watchdog heals it when the host returns.
+      if (performance.now() > deadline || (error as Error).cause instanceof HostUnreachable) throw error
+    }
+    await pause(250)
+  }
 }
 
 /** Removes all remaining link changes, including those without a ledger entry. */

@@ -4,6 +4,7 @@ import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { InjectionFailed, FaultImpossible, NothingToBreak, type FaultEffect } from './fault.ts'
 import { noClaims } from './claims.ts'
@@ -209,6 +210,13 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
       healedMs = performance.now()
     }
     const proof = isKnown ? await orNull(handler.isHealed(world, entry, claimOwners)) : null
+    if (proof === null && world.topology.swarm) {
+      const regions = handler.affectedRegions?.(world.topology, entry.target) ?? world.topology.regions
+      const affected = (await world.containers()).filter(({ site }) => regions.some((each) => each === site))
+      await Promise.try(requireReachable, affected).catch((error: Error) =>
+        Promise.reject(healError(error.message, error)),
+      )
+    }
     if (proof === null) return null
     const atNs = goneNs ?? (await clockNs(world))
     const evidence = hasPods(world) ? [proof, await orNull(proveWanPath(world))] : [proof]

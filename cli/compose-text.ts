@@ -6,12 +6,15 @@ import { composeYaml } from '#world/docker/compose-yaml.ts'
 import { ensureCompose } from '#world/docker/compose.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { defaultAllocation, escapeDollars, worldComposeFile } from '#world/docker/testbed.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { prepareInputs } from '#world/up.ts'
 import { hostConfig, printNotice } from './shared.ts'
 
 /** The compose file of a topology, without passwords. Only the reference stack's can be generated without Docker. */
 export async function composeText(topology: Topology): Promise<string> {
+  if (topology.hosts !== undefined)
+    throw new EnvironmentError('one compose file cannot span several hosts; remove "hosts", or use ./firedrill up')
   const stack = isReference(topology) ? preparedReference(topology) : await prepare(topology)
   const file = worldComposeFile(topology, { ...stack, secrets: [] }, defaultAllocation(stack.networkCount))
   const redact = redactor(stack.secrets.flatMap((secret) => [secret, escapeDollars(secret)]))

@@ -63,7 +63,7 @@ export function findShortLinks(topology: Layout & Placed, roundTripsMs: Readonly
   )
 }
 
-/** The WAN's estimates for a remote host, from one exchange per second (RFC 5905, section 8). */
+/** The WAN's estimates for a remote host, from four exchanges per second (RFC 5905, section 8). */
 export const hostEstimate = z.object({
   /** The shortest recent round trip. The WAN subtracts half of it from the delay of the host's packets. */
   roundTripMs: z.number(),
@@ -90,3 +90,11 @@ export type HostClock = z.infer<typeof hostClock>
 
 /** GET /hosts at the gateway, by host name. A host is absent until its first reply. */
 export const hostsReply = z.object({ atNs: z.string(), hosts: z.record(z.string(), hostEstimate) })
+
+/** The overlay network between the WAN and the uplinks. They read this as JSON from FIREDRILL_TRANSIT. */
+export const transitNetwork = z.object({
+  wan: z.ipv4(),
+  /** `containers` has the addresses of the host's other containers. */
+  uplinks: z.array(z.object({ host: z.string(), address: z.ipv4(), containers: z.array(z.ipv4()) })),
+})
+export type TransitNetwork = z.infer<typeof transitNetwork>

@@ -20,6 +20,9 @@ export function hostsIn(networks: SiteNetworks, site: Site): readonly (readonly 
 /** Host numbers reserved in every site: its steering container, if any, Docker's own bridge (the network's gateway), and the WAN. */
 export const siteHosts = { steering: 13, bridge: 14, wan: 15 } as const
 
+/** Last octet of an uplink in the network of a site on a remote host. It lies above the addresses of all sites. */
+export const uplinkOctet = 254
+
 /** Bits of a host's number: a site has 16 addresses in the /24 of each site, so that 15 sites fit into one. */
 export const hostBits = 4
 

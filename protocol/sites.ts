@@ -54,6 +54,8 @@ export const ports = {
   provisioner: 9002,
   /** The control listener of a steering agent. An edge router shares its address with a load client. */
   steering: 9003,
+  /** UDP: the WAN's clock requests to an uplink. */
+  uplink: 9004,
   /** The gateway, on the WAN's out-of-band network only. */
   gateway: 7000,
 } as const

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { z } from 'zod'
 import { type ClientSettings, clientSettings } from '#protocol/driver.ts'
+import { type TransitNetwork, transitNetwork } from '#protocol/hosts.ts'
 import { areasOf, electorateOf, sitesOf } from '#protocol/layout.ts'
 import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
 import { worldName } from '#protocol/names.ts'
@@ -28,6 +29,7 @@ const environment = z.object({
   FIREDRILL_WORLD: worldName.default('default'),
   FIREDRILL_TOPOLOGY: json.pipe(storedTopology).default(() => referenceTopology.parse({})),
   FIREDRILL_SHARED_NETWORK: json.pipe(sharedNetwork).optional(),
+  FIREDRILL_TRANSIT: json.pipe(transitNetwork).optional(),
   FIREDRILL_HOSTS: json.pipe(hostTable).default({}),
   FIREDRILL_ORIGINS: json.pipe(origins).optional(),
   FIREDRILL_CLIENT: json.pipe(clientSettings).optional(),
@@ -59,6 +61,8 @@ export type TestbedConfig = Readonly<{
   sharedNetwork: SharedNetwork | null
   /** Applies if `sharedNetwork` is null. Only the WAN is given the hosts. */
   siteNetworks: SiteNetworks
+  /** Only for the WAN and the uplinks of a world with remote hosts. */
+  transit: TransitNetwork | null
   secretsFile: string
   logLevel: string
 }>
@@ -115,6 +119,7 @@ export function loadTestbedConfig(source: Source = process.env): TestbedConfig {
       nets: value.FIREDRILL_NETS.split(','),
       hostTable: value.FIREDRILL_HOSTS,
     },
+    transit: value.FIREDRILL_TRANSIT ?? null,
     secretsFile: value.FIREDRILL_SECRETS,
     logLevel: value.FIREDRILL_LOG_LEVEL,
   })

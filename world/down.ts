@@ -1,10 +1,12 @@
 // Removes all Docker resources that carry a world's label.
 import type Dockerode from 'dockerode'
+import { messageOf } from '#runtime/message-of.ts'
 import { removeChild } from '#runtime/remove-child.ts'
 import { pause } from '#runtime/wait.ts'
 import { worldsFolder } from './host/checkout.ts'
 import { EnvironmentError } from './host/environment-error.ts'
-import { containersOf, siteLabel, worldLabel } from './docker/world-containers.ts'
+import { containersOf, recordedHosts, siteLabel, worldFilter } from './docker/world-containers.ts'
+import { requireHost } from './swarm/host-client.ts'
 
 const removalTimeoutMs = 60_000
 /** How long after the last removal to wait for Docker to notice that a network is unused. */
@@ -37,9 +39,43 @@ interface RemovalFailure {
 /**
  * @param settleMs how long the world must stay absent. Docker completes the requests of a client that has exited, so
  *   resources can still appear after an interrupted start.
- * @throws EnvironmentError if resources remain after a minute
+ * @throws EnvironmentError if resources remain after a minute, or after cleaning the other hosts if one is unreachable
  */
-export async function removeWorld(docker: Dockerode, world: string, settleMs = 0): Promise<RemovalResult> {
+export async function removeWorld(hub: Dockerode, world: string, settleMs = 0): Promise<RemovalResult> {
+  const networks = await hub.listNetworks({ filters: worldFilter(world) })
+  const results: RemovalResult[] = []
+  const problems: string[] = []
+  const remote = recordedHosts([...networks, ...(await containersOf(hub, world))]).map(async (host) => {
+    try {
+      const part = { docker: await requireHost(hub, host), world, creationId: host.creationId, keepsOverlays: true }
+      results.push(await removePart(part, settleMs))
+    } catch (error) {
+      if ((await hub.listNodes().catch(() => null))?.every(({ ID }) => ID !== host.nodeId)) return
+      problems.push(
+        `${host.sites.join(', ')} may remain on ${host.name}: ${messageOf(error)}. If that host is gone for good: docker node rm --force ${host.nodeId}`,
+      )
+    }
+  })
+  await Promise.all(remote)
+  // The labels of the overlay networks lead a later attempt to the hosts that remain.
+  results.push(await removePart({ docker: hub, world, keepsOverlays: problems.length > 0 }, settleMs))
+  if (problems.length > 0)
+    throw new EnvironmentError(
+      `world ${world} was only partly removed. The containers and volumes of ${problems.join('; those of ')}. Then run: ./firedrill down --world ${world}`,
+    )
+  await removeChild(worldsFolder, world)
+  return results.reduce((sum, each) => ({
+    containers: sum.containers + each.containers,
+    networks: sum.networks + each.networks,
+    volumes: sum.volumes + each.volumes,
+    stuckNetworks: [...sum.stuckNetworks, ...each.stuckNetworks],
+  }))
+}
+
+/** A world's resources on one host. */
+type Part = Readonly<{ docker: Dockerode; world: string; creationId?: string; keepsOverlays: boolean }>
+
+async function removePart(part: Part, settleMs: number): Promise<RemovalResult> {
   const startedMs = performance.now()
   const removed = { containers: 0, networks: 0, volumes: 0 }
   let lastSeenMs = startedMs
@@ -47,7 +83,7 @@ export async function removeWorld(docker: Dockerode, world: string, settleMs = 0
   let stuckNetworks: readonly string[] = []
   for (;;) {
     const before = removed.containers + removed.networks + removed.volumes
-    const left = await removeOnce(docker, world, removed)
+    const left = await removeOnce(part, removed)
     if (removed.containers + removed.networks + removed.volumes > before) lastRemovalMs = performance.now()
     if (left.length > 0 || lastRemovalMs > lastSeenMs) lastSeenMs = performance.now()
     if (left.length === 0 && performance.now() - lastSeenMs >= settleMs) break
@@ -59,11 +95,10 @@ export async function removeWorld(docker: Dockerode, world: string, settleMs = 0
     }
     if (spentMs > removalTimeoutMs)
       throw new EnvironmentError(
-        `world ${world} could not be removed completely. Remaining: ${left.map((each) => `${each.name} (${each.why})`).join('; ')}; run the same command again`,
+        `world ${part.world} could not be removed completely. Remaining: ${left.map((each) => `${each.name} (${each.why})`).join('; ')}; run the same command again`,
       )
     await pause(200)
   }
-  await removeChild(worldsFolder, world)
   return { ...removed, stuckNetworks }
 }
 
@@ -79,11 +114,10 @@ async function isUnused(network: Dockerode.Network): Promise<boolean> {
 
 /** Removes containers first, because networks and volumes in use cannot be removed. Returns the failures. */
 async function removeOnce(
-  docker: Dockerode,
-  world: string,
+  { docker, world, creationId, keepsOverlays }: Part,
   removed: { containers: number; networks: number; volumes: number },
 ): Promise<RemovalFailure[]> {
-  const label = [`${worldLabel}=${world}`]
+  const filters = worldFilter(world, creationId)
   const left: RemovalFailure[] = []
   const attempt = async (
     kind: 'containers' | 'networks' | 'volumes',
@@ -101,7 +135,7 @@ async function removeOnce(
       left.push({ name, why, isMiscounted })
     }
   }
-  const containers = await containersOf(docker, world)
+  const containers = await containersOf(docker, world, creationId)
   const removeInTurn = async (group: readonly Dockerode.ContainerInfo[]): Promise<void> => {
     for (const { Id, Names } of group)
       await attempt('containers', Names[0] ?? Id, docker.getContainer(Id).remove({ force: true, v: true }))
@@ -115,12 +149,11 @@ async function removeOnce(
   await removeInTurn(bySite.get(null) ?? [])
   bySite.delete(null)
   await Promise.all([...bySite.values()].map(removeInTurn))
-  const [networks, volumes] = await Promise.all([
-    docker.listNetworks({ filters: { label } }),
-    docker.listVolumes({ filters: { label } }),
-  ])
+  const [networks, volumes] = await Promise.all([docker.listNetworks({ filters }), docker.listVolumes({ filters })])
   await Promise.all([
-    ...networks.map(async ({ Id, Name }) => attempt('networks', Name, docker.getNetwork(Id).remove())),
+    ...networks
+      .filter(({ Scope }) => !keepsOverlays || Scope !== 'swarm')
+      .map(async ({ Id, Name }) => attempt('networks', Name, docker.getNetwork(Id).remove())),
     ...(volumes.Volumes ?? []).map(async ({ Name }) => attempt('volumes', Name, docker.getVolume(Name).remove())),
   ])
   return left

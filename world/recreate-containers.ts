@@ -4,7 +4,7 @@ import type Dockerode from 'dockerode'
 import { LineCounter, parseDocument } from 'yaml'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
-import { ensureCompose, composeUp, freeProjectName, saveComposeFile, savedComposePath } from './docker/compose.ts'
+import { ensureCompose, freeProjectName, saveComposeFile, savedComposePath } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { EnvironmentError } from './host/environment-error.ts'
@@ -13,7 +13,16 @@ import { buildImages } from './images/build-images.ts'
 import { waitForWan } from './reach-wan.ts'
 import { recreateCommand } from './topology-environment.ts'
 import { isUnfinished } from './unfinished.ts'
-import { creationIdLabel, missingContainers, readInventory, targetsOf, worldLabel } from './docker/world-containers.ts'
+import { prepareHosts } from './swarm/compose-hosts.ts'
+import { allEngines, requireReachable } from './swarm/host-client.ts'
+import {
+  containerHandle,
+  creationIdLabel,
+  missingContainers,
+  readInventory,
+  targetsOf,
+  worldFilter,
+} from './docker/world-containers.ts'
 import { targetName, type ContainerFacts } from './running-world.ts'
 import { deploymentOf, dormantTargets, findService, includesTarget, listServices } from './deployment.ts'
 import { readComposeRoles } from './docker/compose-roles.ts'
@@ -29,15 +38,18 @@ export interface RecreatedContainer {
   readonly isEmpty: boolean
 }
 
-async function labelsOfVolumes(docker: Dockerode, world: string): Promise<readonly Readonly<Record<string, string>>[]> {
-  const { Volumes } = await docker.listVolumes({ filters: { label: [`${worldLabel}=${world}`] } })
+async function labelsOfVolumes(
+  engines: readonly Dockerode[],
+  world: string,
+): Promise<readonly Readonly<Record<string, string>>[]> {
+  const lists = await Promise.all(engines.map((docker) => docker.listVolumes({ filters: worldFilter(world) })))
   // Podman and old engines return null instead of an empty list.
-  return (Volumes ?? []).map(({ Labels }) => Labels)
+  return lists.flatMap(({ Volumes }) => Volumes ?? []).map(({ Labels }) => Labels)
 }
 
 /** Volumes can outlive all of a world's containers. */
 export async function hasVolumes(docker: Dockerode, world: string): Promise<boolean> {
-  return (await labelsOfVolumes(docker, world)).length > 0
+  return (await labelsOfVolumes([docker], world)).length > 0
 }
 
 /** Returns null if the saved compose file is missing or belongs to an earlier world. */
@@ -71,10 +83,10 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
   const { engine, config, world, say } = options
   const { docker } = engine
   const { containers, topology: existingTopology } = await readInventory(docker, world)
-  const volumes = await labelsOfVolumes(docker, world)
-  const facts = containers[0] && (await docker.getContainer(containers[0].id).inspect())
+  const first = containers.find(({ state }) => state !== 'unreachable')
+  const facts = first && (await containerHandle(docker, first).inspect())
   // All of a world's resources carry the same world-level labels.
-  const labels = facts?.Config.Labels ?? volumes[0] ?? {}
+  const labels = facts?.Config.Labels ?? (await labelsOfVolumes([docker], world))[0] ?? {}
   const { [creationIdLabel]: creationId = '', [tagLabel]: tag = '', [prefixesLabel]: prefixes = '' } = labels
   const savedTopology = await readSavedTopology(world, creationId)
   const topology = existingTopology ?? savedTopology
@@ -86,6 +98,8 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
     )
   const missing = missingContainers(topology, containers)
   if (missing.length === 0) return { topology, recreated: [], revived: [] }
+  requireReachable(containers)
+  const volumes = await labelsOfVolumes(allEngines(docker, topology), world)
   const services = listServices(topology).filter(({ kind }) => kind !== 'job')
   const hasPods = services.some(({ kind }) => kind === 'pod')
   const absent = services.filter((each) => missing.includes(targetName(each)))
@@ -109,19 +123,21 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
   }
   await prepareForCompose(docker, topology, containers)
   const project = labels[projectLabel] ?? (await freeProjectName(docker, world))
-  const composing = { ...context, isRepair, project, onLine: () => undefined }
+  const up = await prepareHosts(topology, { ...context, isRepair, project, onLine: () => undefined })
   // Start the WAN first. Competing with all other containers, it could exceed their startup timeouts.
-  await composeUp({ ...composing, services: ['wan'] })
+  await up({ services: ['wan'] })
   await using reached = await openWorldOn(docker, world)
-  await waitForWan(reached, composing.signal)
+  await waitForWan(reached, context.signal)
   const dormant = await dormantTargets(reached)
   const wanted = services.filter((each) => !includesTarget(dormant, each))
   for (const each of absent.filter((service) => hasPods || includesTarget(dormant, service)))
-    await composeUp({ ...composing, services: [composeKey(each)], start: false })
+    await up({ services: [composeKey(each)], start: false })
   // Compose would wait for the health checks of stopped dependencies, but not for the routes of a pod.
   if (hasPods) await reached.start(wanted, 'normal')
-  else await composeUp({ ...composing, services: wanted.map(composeKey) })
-  const newVolumes = new Set((await labelsOfVolumes(docker, world)).map((each) => each[volumeLabel]))
+  else await up({ services: wanted.map(composeKey) })
+  const newVolumes = new Set(
+    (await labelsOfVolumes(allEngines(docker, topology), world)).map((each) => each[volumeLabel]),
+  )
   for (const each of volumes) newVolumes.delete(each[volumeLabel])
   return {
     topology,
@@ -138,7 +154,7 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
 async function prepareForCompose(docker: Dockerode, topology: Topology, all: readonly ContainerFacts[]): Promise<void> {
   const running = all.filter(({ state }) => state === 'running')
   for (const each of all) {
-    const container = docker.getContainer(each.id)
+    const container = containerHandle(docker, each)
     if (each.state === 'paused') await container.unpause()
     const { sharesNetworkWith: service, pod } = findService(topology, each) ?? {}
     if (service && !pod && !includesTarget(running, { ...each, service })) await container.remove({ force: true })

@@ -6,16 +6,16 @@ import { listServices } from './deployment.ts'
 import { findContainer, readInventory } from './docker/world-containers.ts'
 import { parseVariables } from './topology-environment.ts'
 
-const variable = 'FIREDRILL_REDACT'
+export const redactVariable = 'FIREDRILL_REDACT'
 
 /** Base64 protects the list from compose's interpolation. */
 export function secretsVariable(secrets: readonly string[]): Readonly<Record<string, string>> {
-  return secrets.length === 0 ? {} : { [variable]: Buffer.from(JSON.stringify(secrets)).toString('base64') }
+  return secrets.length === 0 ? {} : { [redactVariable]: Buffer.from(JSON.stringify(secrets)).toString('base64') }
 }
 
 /** @param variables the WAN's environment as `NAME=value` entries */
 export function redactorOf(variables: readonly string[]): Redact {
-  const json = Buffer.from(parseVariables(variables)[variable] ?? '', 'base64').toString()
+  const json = Buffer.from(parseVariables(variables)[redactVariable] ?? '', 'base64').toString()
   return redactor(z.array(z.string()).parse(JSON.parse(json || '[]')))
 }
 

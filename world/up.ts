@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
+import { remoteHostsOf } from '#protocol/hosts.ts'
 import { worldName } from '#protocol/names.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
@@ -16,7 +17,7 @@ import {
   checkAddressRange,
 } from './docker/address-range.ts'
 import { stateFolder } from './host/checkout.ts'
-import { ensureCompose, type Compose, composeUp, freeProjectName, saveComposeFile } from './docker/compose.ts'
+import { ensureCompose, type Compose, freeProjectName, saveComposeFile } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import { readContainerOutput } from './docker/docker-output.ts'
@@ -39,7 +40,11 @@ import { waitForWan } from './reach-wan.ts'
 import { type Target, targetName } from './running-world.ts'
 import { markCreationFinished, markCreationStarted } from './unfinished.ts'
 import { startWan } from './wan-start.ts'
-import { listContainers, parseTarget } from './docker/world-containers.ts'
+import { containerHandle, listContainers, parseTarget, readInventory, worldFilter } from './docker/world-containers.ts'
+import { prepareHosts } from './swarm/compose-hosts.ts'
+import { allEngines, dockerAt, requireReachable } from './swarm/host-client.ts'
+import { placeWorld } from './swarm/placement.ts'
+import { topologyDifferences } from './topology-difference.ts'
 import { deploymentOf, type PrepareContext, type StartContext } from './deployment.ts'
 import { worldComposeFile } from './docker/testbed.ts'
 import { type Redact, redactor } from '#runtime/secrets.ts'
@@ -75,16 +80,21 @@ export interface UpResult {
  * @throws EnvironmentError after removing the partly created world, unless another command has locked it
  */
 export async function bringUp(options: UpOptions): Promise<UpResult> {
-  const { engine, config, world, topology, say, signal } = options
+  const { engine, config, world, say, signal } = options
   const named = worldName.safeParse(world)
   if (!named.success)
     throw new EnvironmentError(`${named.error.issues[0]?.message ?? 'no world name'}, found ${JSON.stringify(world)}`)
+  const { containers, topology: actual } = await readInventory(engine.docker, world)
+  const mayReuse =
+    options.confirmDelete === null && actual && topologyDifferences(options.topology, actual).length === 0
+  if (mayReuse) requireReachable(containers)
+  const topology = mayReuse && actual.swarm ? { ...options.topology, swarm: actual.swarm } : await placeWorld(options)
   // Check prerequisites before spending minutes on building images.
-  if ((await listContainers(engine.docker, world)).length === 0) await requirePrerequisites(engine, topology)
+  if (containers.length === 0) await requirePrerequisites(engine, topology)
   const compose = await ensureCompose(config, say)
   const inputs = await prepareInputs(topology, { engine, config, compose, world, signal })
   try {
-    return await createOrResume(options, inputs, compose)
+    return await createOrResume({ ...options, topology }, inputs, compose)
   } catch (error) {
     const message = redactor(inputs.stack.secrets)(messageOf(error))
     // The original error is not attached, because it contains a password.
@@ -105,7 +115,7 @@ async function createOrResume(options: UpOptions, inputs: WorldInputs, compose: 
   const plan = planStartup(existing, options.confirmDelete !== null)
   if (plan.does === 'refuse') throw new EnvironmentError(`world ${world} was left unchanged: ${plan.why}`)
   if (plan.does !== 'create') return { world: await resumeWorld(options, inputs, existing), created: false }
-  await requireFreeSubnets(engine.docker, inputs.stack, world)
+  for (const docker of allEngines(engine.docker, topology)) await requireFreeSubnets(docker, inputs.stack, world)
   if (plan.instead !== null) {
     if ((await options.confirmDelete?.(describeDeletion(existing))) === false)
       throw new EnvironmentError(`world ${world} was left unchanged: recreating it was not confirmed`)
@@ -215,26 +225,31 @@ async function removeFailed({ engine, world, lock, say, signal }: UpOptions, red
 
 async function start(options: UpOptions, { images, stack }: WorldInputs, compose: Compose): Promise<DockerWorld> {
   const { engine, config, world, topology, lock } = options
+  for (const { name } of remoteHostsOf(topology))
+    if ((await dockerAt(engine.docker, name).listVolumes({ filters: worldFilter(world) })).Volumes?.length > 0)
+      throw new EnvironmentError(
+        `host ${name} already has a world named ${world}; choose another name with --world, or remove it: DOCKER_CONTEXT=${name} ./firedrill down --world ${world}`,
+      )
   await removeStaleReservations()
-  const { range, hold } = await reserveRange(engine.docker, config.networkBase, stack)
+  const { range, hold } = await reserveRange(allEngines(engine.docker, topology), config.networkBase, stack)
   await using _hold = hold
   const prefixes = networkPrefixes(stack.networkCount, range)
   const allocation = { world, creationId: randomUUID(), prefixes, tag: images.tag }
   await saveComposeFile(world, worldComposeFile(topology, stack, allocation, config.port))
   await markCreationStarted(world, allocation.creationId)
+  const project = await freeProjectName(engine.docker, world)
+  const composeUp = await prepareHosts(topology, { ...options, compose, project, onLine: () => {} })
 
   let running: DockerWorld | undefined
   const startContainers = async (note: ProgressCallback): Promise<void> => {
-    const project = await freeProjectName(engine.docker, world)
-    const composing = { compose, engine, config, world, project, onLine: note }
     // Start the WAN first, to detect a busy or unreachable port before starting the rest.
-    await composeUp({ ...composing, services: ['wan'], signal: options.signal })
+    await composeUp({ onLine: note, services: ['wan'] })
     running = await openWorldOn(engine.docker, world)
     await waitForWan(running, options.signal)
     await lock.attach()
     const signal = AbortSignal.any([options.signal, lock.lost])
     const up: StartContext<Topology>['up'] = (request) =>
-      composeUp({ ...composing, ...request, signal: AbortSignal.any([signal, request?.signal ?? signal]) })
+      composeUp({ onLine: note, ...request, signal: AbortSignal.any([signal, request?.signal ?? signal]) })
     await (stack.start?.({ world: running, up, signal, note }) ?? up())
   }
   const waitUntilReady = async (note: ProgressCallback): Promise<void> => {
@@ -262,12 +277,12 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
 async function keepLogs(docker: Dockerode, world: string, redact: Redact, log: (line: string) => void): Promise<void> {
   const folder = join(stateFolder, 'failed-up', world)
   await mkdir(folder, { recursive: true })
-  const containers = await listContainers(docker, world)
+  const containers = (await listContainers(docker, world)).filter(({ state }) => state !== 'unreachable')
   await Promise.all(
     containers.map(async (each) => {
       await writeFile(
         join(folder, `${targetName(each)}.log`),
-        redact(await readContainerOutput(docker.getContainer(each.id), 2000)),
+        redact(await readContainerOutput(containerHandle(docker, each), 2000)),
       )
     }),
   )

@@ -6,6 +6,7 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 import { runInteractively } from '#world/docker/terminal.ts'
 import { findContainer } from '#world/docker/world-containers.ts'
 import { targetName } from '#world/running-world.ts'
+import { dockerAt } from '#world/swarm/host-client.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { createInterruptSignal, hostConfig, integerParser, print, worldOption } from '../shared.ts'
 import { resolveContainerTarget, worldTopology } from '../target.ts'
@@ -31,8 +32,8 @@ export function registerConnect(program: Command): void {
       const topology = await worldTopology(engine, options.world)
       const target = resolveContainerTarget(topology, container)
       await ensureWatchdog(engine, options.world)
-      const { docker } = engine
-      const { id, state } = await findContainer(docker, options.world, target)
+      const { id, host, state } = await findContainer(engine.docker, options.world, target)
+      const docker = dockerAt(engine.docker, host)
       if (state !== 'running')
         throw new EnvironmentError(
           `${name} of world ${options.world} is not running (${state}); run ./firedrill heal --world ${options.world}`,

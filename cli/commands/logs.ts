@@ -5,6 +5,7 @@ import { readContainerOutput } from '#world/docker/docker-output.ts'
 import { followLogs } from '#world/docker/terminal.ts'
 import { findContainer } from '#world/docker/world-containers.ts'
 import { readRedactor } from '#world/redact.ts'
+import { dockerAt } from '#world/swarm/host-client.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, createInterruptSignal, print, worldOption } from '../shared.ts'
 import { resolveContainerTarget, worldTopology } from '../target.ts'
@@ -20,9 +21,9 @@ export function registerLogs(program: Command): void {
       const engine = await requireEngine(hostConfig())
       const target = resolveContainerTarget(await worldTopology(engine, options.world), name)
       await ensureWatchdog(engine, options.world)
-      const { docker } = engine
-      const { id } = await findContainer(docker, options.world, target)
-      const redact = await readRedactor(docker, options.world)
+      const { id, host } = await findContainer(engine.docker, options.world, target)
+      const redact = await readRedactor(engine.docker, options.world)
+      const docker = dockerAt(engine.docker, host)
       if (options.follow === true) await followLogs(docker, id, redact, createInterruptSignal('stopping'))
       else print(redact(await readContainerOutput(docker.getContainer(id))))
     })

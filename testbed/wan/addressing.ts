@@ -32,7 +32,7 @@ export function wanAddress(plan: AddressPlan, site: Site): string {
 
 /** The address at which the WAN reaches each host, by names such as `client.na`. */
 export function hostAddresses(addressing: Addressing): ReadonlyMap<string, string> {
-  if ('hosts' in addressing) return new Map(addressing.hosts.map(({ name, addresses }) => [name, addresses[0]!]))
+  if ('wanAddresses' in addressing) return new Map(addressing.hosts.map(({ name, addresses }) => [name, addresses[0]!]))
   return new Map(
     sitesOf(addressing).flatMap((site) =>
       hostsIn(addressing, site).map(
@@ -43,7 +43,7 @@ export function hostAddresses(addressing: Addressing): ReadonlyMap<string, strin
 }
 
 export function createRouter(table: SharedTable, addressing: Addressing): Router {
-  return 'hosts' in addressing ? lookupRouter(table, addressing) : rewritingRouter(table, addressing)
+  return 'wanAddresses' in addressing ? lookupRouter(table, addressing) : rewritingRouter(table, addressing)
 }
 
 function lookupRouter(table: SharedTable, { hosts }: SharedNetwork): Router {

@@ -1,7 +1,7 @@
 // Classifies, delays, drops and readdresses packets between sites. It uses no device or clock, so tests can drive it.
-import { type Addressing, createRouter, type Router } from './addressing.ts'
+import { type Addressing, createRouter, netNumber, type Router } from './addressing.ts'
 import { DelayQueue, slotBytes } from './delay-queue.ts'
-import { isIpv4Packet } from './rewrite.ts'
+import { ipv4, isIpv4Packet } from './rewrite.ts'
 import {
   classCount,
   counterFields,
@@ -30,6 +30,8 @@ export class Forwarder {
   readonly #table: SharedTable
   readonly #random: () => number
   readonly #route: Router
+  // The uplink of each address on a remote host.
+  readonly #uplinkOf = new Map<number, number>()
   // Per flow: when its last packet is due and the delay under which that was decided.
   readonly #lastDueMs: Float64Array
   readonly #lastDelayMs: Float64Array
@@ -55,6 +57,8 @@ export class Forwarder {
     this.#table = table
     this.#random = random
     this.#route = createRouter(table, addressing)
+    for (const [index, { containers }] of table.uplinks.entries())
+      for (const address of containers) this.#uplinkOf.set(netNumber(address), index)
     this.#lastDueMs = new Float64Array(flowCount)
     this.#lastDelayMs = new Float64Array(flowCount)
     this.#sentAtMs = new Float64Array(flowCount + linkCount)
@@ -68,6 +72,8 @@ export class Forwarder {
   admit(slot: number, length: number, nowMs: number): void {
     const { view } = this.queue
     const at = slot * slotBytes
+    // Routing may rewrite the addresses. The source is real before it, and the destination after it.
+    const inboundMs = this.#realDelayMs(at + ipv4.source)
     const flow = isIpv4Packet(view, at, length) ? this.#route(view, at, length) : -1
     if (flow < 0) {
       this.queue.release(slot)
@@ -81,7 +87,7 @@ export class Forwarder {
     }
     this.queue.lengths[slot] = length
     this.queue.tags[slot] = flow
-    this.queue.push(slot, dueMs)
+    this.queue.push(slot, dueMs - inboundMs - this.#realDelayMs(at + ipv4.destination))
     this.#countInFlight(linkOf(flow), 1)
   }
 
@@ -117,6 +123,12 @@ export class Forwarder {
   drop(slot: number, flow: number): void {
     this.#table.counters[flow * counterWidth + counterFields.dropped]! += 1
     this.queue.release(slot)
+  }
+
+  // The time between the hub and the host of the address at this offset, which counts toward a link's delay.
+  #realDelayMs(offset: number): number {
+    const uplink = this.#uplinkOf.size === 0 ? undefined : this.#uplinkOf.get(this.queue.view.getUint32(offset))
+    return uplink === undefined ? 0 : this.#table.realDelaysMs[uplink]!
   }
 
   // A link may use only as many shared slots as remain free, so a slow link cannot exhaust the pool.

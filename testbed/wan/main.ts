@@ -2,11 +2,13 @@
 // the gateway on the out-of-band network and, for the reference stack, the fence device and the provisioner in the sites.
 import { randomBytes } from 'node:crypto'
 import { Worker } from 'node:worker_threads'
+import { remoteHostsOf } from '#protocol/hosts.ts'
 import { locksFile } from '#protocol/locks.ts'
 import { electorateOf, sitesOf } from '#protocol/layout.ts'
 import { defaultPattern } from '#protocol/reference/patterns/patterns.ts'
 import { isReference } from '#protocol/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
+import { monotonicNs } from '#runtime/clock.ts'
 import { loadSecrets, loadTestbedConfig } from '#runtime/config.ts'
 import { createLog } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -16,9 +18,10 @@ import type { DataPlaneStart } from './data-plane.ts'
 import { failQuery } from './dns-sink.ts'
 import { createOnce } from './durable.ts'
 import { createFenceListener, FenceDevice } from './fence-device.ts'
+import { measureHosts } from './host-clocks.ts'
 import { Ledger } from './ledger.ts'
 import { Links } from './links.ts'
-import { checkSysctls, configureNetwork, findInterfaces, tunDeviceName } from './network.ts'
+import { attachRemoteSites, checkSysctls, configureNetwork, findInterfaces, tunDeviceName } from './network.ts'
 import { createProvisionerListener, Provisioner } from './provisioner.ts'
 import { createSharedMemory, SharedTable } from './shared-table.ts'
 import { openTun } from './tun.ts'
@@ -50,7 +53,9 @@ async function start(): Promise<void> {
 
   checkSysctls()
   const addressing = config.sharedNetwork ?? config.siteNetworks
-  const interfaces = await findInterfaces(addressing, interfacesTimeoutMs)
+  const { topology: layout, transit } = config
+  if (transit && 'nets' in addressing) attachRemoteSites(addressing, remoteHostsOf(layout), transit)
+  const interfaces = await findInterfaces(addressing, interfacesTimeoutMs, transit?.wan)
   const fd = openTun(tunDeviceName)
   configureNetwork(addressing, interfaces)
   for (const { address } of interfaces.inBand)
@@ -58,9 +63,10 @@ async function start(): Promise<void> {
       log.warn({ reason: messageOf(error) }, 'cannot serve DNS, so failed lookups may be slow'),
     )
 
-  const layout = config.topology
-  const memory = createSharedMemory(sitesOf(layout))
-  const links = new Links(layout, new SharedTable(memory), log)
+  const memory = createSharedMemory(sitesOf(layout), transit?.uplinks)
+  const table = new SharedTable(memory)
+  const links = new Links(layout, table, log)
+  const estimates = transit && measureHosts(transit, (index, delayMs) => table.setRealDelay(index, delayMs))
   const device = new FenceDevice(layout, `${stateFolder}/fence.json`, links, log)
   const ledger = new Ledger(`${stateFolder}/ledger.json`)
   const workerData: DataPlaneStart = { memory, fd, addressing, seed: randomBytes(4).readInt32LE() }
@@ -84,6 +90,7 @@ async function start(): Promise<void> {
   const hosts = hostAddresses(addressing)
   const files = { tokenFile, locksFile, intentsFile: `${stateFolder}/intents.json` }
   const gateway = createGateway({ ...files, token, layout, hosts, links, device, provisioner, ledger, log })
+  gateway.get('/hosts', () => ({ atNs: monotonicNs().toString(), hosts: estimates?.() ?? {} }))
   await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })
   log.info({ outOfBand: interfaces.outOfBand, gatewayPort: ports.gateway }, 'wan is up')
 }

@@ -2,8 +2,10 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import { sitesOf } from '#protocol/layout.ts'
-import { addressOf, hostsIn } from '#protocol/site-networks.ts'
+import type { RemoteHost, TransitNetwork } from '#protocol/hosts.ts'
+import { siteIndex, sitesOf } from '#protocol/layout.ts'
+import { addressOf, hostsIn, type SiteNetworks, uplinkOctet } from '#protocol/site-networks.ts'
+import type { Site } from '#protocol/sites.ts'
 import { wanSysctls } from '#protocol/wan.ts'
 import { type Addressing, wanAddress } from './addressing.ts'
 import { announceAddresses } from './arp.ts'
@@ -30,7 +32,7 @@ export interface WanInterfaces {
 }
 
 function attachmentsOf(addressing: Addressing): readonly Attachment[] {
-  if ('hosts' in addressing) return addressing.wanAddresses.map((address) => ({ address, proxied: [] }))
+  if ('wanAddresses' in addressing) return addressing.wanAddresses.map((address) => ({ address, proxied: [] }))
   const sites = sitesOf(addressing)
   return sites.map((site) => ({
     address: wanAddress(addressing, site),
@@ -45,8 +47,13 @@ function attachmentsOf(addressing: Addressing): readonly Attachment[] {
  * Identifies the interfaces by address, because their order differs from the compose file.
  * @throws Error if an interface is missing
  */
-export function classifyInterfaces(all: readonly NetworkInterface[], addressing: Addressing): WanInterfaces {
-  const inBand = attachmentsOf(addressing).map((expected) => {
+export function classifyInterfaces(
+  all: readonly NetworkInterface[],
+  addressing: Addressing,
+  transitAddress?: string,
+): WanInterfaces {
+  const transit = transitAddress === undefined ? [] : [{ address: transitAddress, proxied: [] }]
+  const inBand = [...attachmentsOf(addressing), ...transit].map((expected) => {
     const found = all.find((each) => each.address === expected.address)
     if (found !== undefined) return { ...found, ...expected }
     const actual = all.map((each) => each.address).join(', ')
@@ -70,11 +77,15 @@ function readInterfaces(): readonly NetworkInterface[] {
 }
 
 /** Waits for the interfaces: an engine may attach networks after the start. */
-export async function findInterfaces(addressing: Addressing, timeoutMs: number): Promise<WanInterfaces> {
+export async function findInterfaces(
+  addressing: Addressing,
+  timeoutMs: number,
+  transitAddress?: string,
+): Promise<WanInterfaces> {
   const deadline = performance.now() + timeoutMs
   for (;;) {
     try {
-      return classifyInterfaces(readInterfaces(), addressing)
+      return classifyInterfaces(readInterfaces(), addressing, transitAddress)
     } catch (error) {
       if (performance.now() > deadline) throw error
       await new Promise((resolve) => setTimeout(resolve, 50))
@@ -91,7 +102,9 @@ export function checkSysctls(): void {
 }
 
 /** Runs all commands in one process. One process per command takes over ten seconds while a world is starting. */
-function ip(commands: readonly string[]): void {
+function ip(requested: readonly string[]): void {
+  // The sites on remote hosts share one interface and its rules.
+  const commands = [...new Set(requested)]
   try {
     execFileSync('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n`, stdio: 'pipe' })
   } catch (error) {
@@ -109,7 +122,7 @@ function ip(commands: readonly string[]): void {
  */
 export function configureNetwork(addressing: Addressing, { inBand, outOfBand }: WanInterfaces): void {
   const routed =
-    'hosts' in addressing
+    'wanAddresses' in addressing
       ? addressing.hosts.flatMap(({ addresses }) => addresses)
       : inBand.flatMap(({ proxied }) => proxied)
   ip([
@@ -129,4 +142,33 @@ export function configureNetwork(addressing: Addressing, { inBand, outOfBand }: 
     ]),
   ])
   for (const { name, address, proxied } of inBand) announceAddresses(name, [address, ...proxied])
+}
+
+function deviceWith(address: string): string {
+  const found = readInterfaces().find((each) => each.address === address)
+  if (found === undefined) throw new Error(`no interface has the address ${address}; attach its network`)
+  return found.name
+}
+
+/** Gives the WAN its address in each site on a remote host, and routes the site's network to that host's uplink. */
+export function attachRemoteSites(plan: SiteNetworks, hosts: readonly RemoteHost[], transit: TransitNetwork): void {
+  const attach = (site: Site, uplink: string): string[] => [
+    `address add ${wanAddress(plan, site)}/32 dev ${deviceWith(transit.wan)}`,
+    `route add ${plan.nets[siteIndex(plan, site)]}.0/24 via ${uplink} src ${wanAddress(plan, site)}`,
+  ]
+  ip(hosts.flatMap(({ sites }, index) => sites.flatMap((site) => attach(site, transit.uplinks[index]!.address))))
+}
+
+/** Makes an uplink answer ARP requests in the WAN's place, and forward those packets to the WAN's transit address. */
+export function configureUplink(plan: SiteNetworks, sites: readonly Site[], wan: string): void {
+  for (const index of sites.map((site) => siteIndex(plan, site))) {
+    const device = deviceWith(`${plan.nets[index]}.${uplinkOctet}`)
+    const { address, proxied } = attachmentsOf(plan)[index]!
+    const addresses = [address, ...proxied]
+    ip([
+      `ntable change name arp_cache dev ${device} proxy_delay 0`,
+      ...addresses.flatMap((each) => [`route add ${each} via ${wan}`, `neigh add proxy ${each} dev ${device}`]),
+    ])
+    announceAddresses(device, addresses)
+  }
 }

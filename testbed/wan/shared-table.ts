@@ -1,5 +1,6 @@
 // Memory shared by the main thread and the data plane: effective settings and counters for each link and class.
 // New settings are written to a spare table and activated by one atomic store, so they all take effect together.
+import type { TransitNetwork } from '#protocol/hosts.ts'
 import { linkClasses, type LinkClass, type Site } from '#protocol/sites.ts'
 import type { EffectiveSetting } from './layers.ts'
 
@@ -27,9 +28,11 @@ export interface SharedMemory {
   readonly settings: SharedArrayBuffer
   readonly counters: SharedArrayBuffer
   readonly control: SharedArrayBuffer
+  readonly uplinks: TransitNetwork['uplinks']
+  readonly realDelays: SharedArrayBuffer
 }
 
-export function createSharedMemory(sites: readonly Site[]): SharedMemory {
+export function createSharedMemory(sites: readonly Site[], uplinks: TransitNetwork['uplinks'] = []): SharedMemory {
   const flowCount = sites.length * sites.length * classCount
   return {
     sites,
@@ -37,6 +40,8 @@ export function createSharedMemory(sites: readonly Site[]): SharedMemory {
     counters: new SharedArrayBuffer(flowCount * counterWidth * 8),
     // Two int32 values: the index of the active table and a version counter.
     control: new SharedArrayBuffer(8),
+    uplinks,
+    realDelays: new SharedArrayBuffer(uplinks.length * 8),
   }
 }
 
@@ -48,6 +53,9 @@ export class SharedTable {
   readonly flowCount: number
   readonly settings: Float64Array
   readonly counters: Float64Array
+  readonly uplinks: TransitNetwork['uplinks']
+  /** The one-way delay between the hub and each uplink. */
+  readonly realDelaysMs: Float64Array
   readonly #tableSize: number
   readonly #control: Int32Array
 
@@ -58,6 +66,8 @@ export class SharedTable {
     this.#tableSize = this.flowCount * settingWidth
     this.settings = new Float64Array(memory.settings)
     this.counters = new Float64Array(memory.counters)
+    this.uplinks = memory.uplinks
+    this.realDelaysMs = new Float64Array(memory.realDelays)
     this.#control = new Int32Array(memory.control)
   }
 
@@ -96,6 +106,11 @@ export class SharedTable {
     }
     Atomics.store(this.#control, 0, next)
     Atomics.add(this.#control, 1, 1)
+  }
+
+  /** Ignores changes below 0.1 ms, because each increase can reorder packets. */
+  setRealDelay(uplink: number, delayMs: number): void {
+    if (Math.abs(delayMs - this.realDelaysMs[uplink]!) >= 0.1) this.realDelaysMs[uplink] = delayMs
   }
 
   counter(flow: number, field: keyof typeof counterFields): number {

@@ -64,8 +64,8 @@ export function networkPrefixes(networkCount: number, range: AddressRange): read
 }
 
 /** Ranges used by Docker networks and by this machine's interfaces and routes. */
-async function takenRanges(docker: Dockerode): Promise<AddressRange[]> {
-  return [...(await dockerRanges(docker)), ...machineRanges()]
+async function takenRanges(...engines: readonly Dockerode[]): Promise<AddressRange[]> {
+  return [...(await Promise.all(engines.map((docker) => dockerRanges(docker)))).flat(), ...machineRanges()]
 }
 
 /** Returns why no range is free, or null if one is. @param leaving a world about to be removed; its range counts as free */
@@ -133,13 +133,13 @@ async function lockRange({ first, end }: AddressRange): Promise<AsyncDisposable 
  * @throws EnvironmentError if no range is free
  */
 export async function reserveRange(
-  docker: Dockerode,
+  engines: readonly Dockerode[],
   networkBase: string,
   stack: PreparedStack,
 ): Promise<{ readonly range: AddressRange; readonly hold: AsyncDisposable }> {
   const base = parseNetwork(networkBase)
   const { networkCount } = stack
-  const taken = [...(await takenRanges(docker)), ...statedSubnets(stack).map(({ subnet }) => parseNetwork(subnet))]
+  const taken = [...(await takenRanges(...engines)), ...statedSubnets(stack).map(({ subnet }) => parseNetwork(subnet))]
   for (;;) {
     const range = firstFreeRange(networkCount, base, taken)
     if (range === null) throw new EnvironmentError(`${describeExhaustion(networkBase, networkCount)}; ${freeRangeHint}`)

@@ -76,23 +76,20 @@ export async function composeEnvironment(
   }
 }
 
-export function savedComposePath(world: string): string {
-  return join(worldFolder(world), 'docker-compose.yml')
+/** @param part selects one host's part of the file */
+export function savedComposePath(world: string, part = 'docker-compose'): string {
+  return join(worldFolder(world), `${part}.yml`)
 }
 
 /** The file is private, because it may contain the user's passwords. `heal` recreates containers from it. */
-export async function saveComposeFile(world: string, file: ComposeFile): Promise<void> {
+export async function saveComposeFile(world: string, file: ComposeFile, part?: string): Promise<void> {
   await mkdir(worldFolder(world), { recursive: true })
   // The mode applies only to a new file.
-  await rm(savedComposePath(world), { force: true })
-  await writeFile(savedComposePath(world), composeYaml(file), { mode: 0o600 })
+  await rm(savedComposePath(world, part), { force: true })
+  await writeFile(savedComposePath(world, part), composeYaml(file), { mode: 0o600 })
 }
 
-/**
- * Runs `compose up` on the saved file, without building.
- * @throws EnvironmentError on failure, with a suggested fix for a port or range in use and for a full disk
- */
-export async function composeUp(options: {
+export interface ComposeOptions {
   readonly compose: Compose
   readonly engine: Engine
   readonly config: HostConfig
@@ -107,7 +104,14 @@ export async function composeUp(options: {
   readonly isRepair?: boolean
   readonly onLine: (line: string) => void
   readonly signal: AbortSignal
-}): Promise<void> {
+  readonly part?: string
+}
+
+/**
+ * Runs `compose up` on the saved file, without building.
+ * @throws EnvironmentError on failure, with a suggested fix for a port or range in use and for a full disk
+ */
+export async function composeUp(options: ComposeOptions): Promise<void> {
   const { compose, engine, config, world, services = [], isRepair = false, onLine, signal } = options
   const environment = {
     ...(await composeEnvironment(config.environment, engine.endpoint)),
@@ -117,12 +121,20 @@ export async function composeUp(options: {
     FIREDRILL_WORLD_STATE: isRepair ? 'existing' : 'new',
   }
   const mode = [options.start === false ? '--no-start' : '-d', ...(isRepair ? ['--no-deps'] : [])]
-  const project = ['--project-directory', worldFolder(world), '-f', savedComposePath(world), '-p', options.project]
+  const project = [
+    '--project-directory',
+    worldFolder(world),
+    '-f',
+    savedComposePath(world, options.part),
+    '-p',
+    options.project,
+  ]
   const ended = await runProcess(
     [...compose.command, ...project, 'up', ...mode, '--no-build', '--no-recreate', ...services],
     { environment, onLine, signal, silentMs: longestSilenceMs },
   )
-  if (ended.exitCode !== 0) throw new EnvironmentError(explain(ended.stderr, world))
+  const where = options.part === undefined ? '' : `host ${engine.endpoint.context}: `
+  if (ended.exitCode !== 0) throw new EnvironmentError(where + explain(ended.stderr, world))
 }
 
 function explain(output: string, world: string): string {

@@ -16,7 +16,7 @@ const shape = z.object({
   Actor: z.object({ Attributes: z.record(z.string(), z.string()) }),
 })
 
-interface EventSource {
+export interface EventSource {
   readonly docker: Dockerode
   readonly name: string
   readonly topology: Layout
@@ -29,9 +29,10 @@ export async function followEvents(
   world: EventSource,
   sinceMs: number | null,
   onEvent: (event: DockerEvent) => void,
+  docker = world.docker,
 ): Promise<EventStream> {
   // The declared type omits `destroy`, but the value is an HTTP response.
-  const stream = (await world.docker.getEvents({
+  const stream = (await docker.getEvents({
     // Network events carry no labels, so a label filter would drop them.
     filters: { type: ['container', 'network'], event: watchedActions },
     ...(sinceMs === null ? {} : { since: sinceMs / 1000 }),

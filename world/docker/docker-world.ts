@@ -1,6 +1,7 @@
 // Implements RunningWorld on Docker. Addresses, topology and secrets are all read from Docker, so it does not matter
 // which process started the world, or whether it was started with `up` or with compose.
 import type Dockerode from 'dockerode'
+import { remoteHostsOf } from '#protocol/hosts.ts'
 import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
@@ -32,9 +33,18 @@ import {
   targetName,
 } from '../running-world.ts'
 import { readTopology } from '../topology-environment.ts'
-import { containersOf, findContainer, invalidSettingsError, parseTarget, toContainerFacts } from './world-containers.ts'
+import {
+  creationIdLabel,
+  findContainer,
+  invalidSettingsError,
+  parseTarget,
+  readInventory,
+  worldLabel,
+} from './world-containers.ts'
 import { unsupportedFaults, type EngineInfo, type UnsupportedFault } from './fault-support.ts'
-import { findService, includesTarget, listServices, type Service } from '../deployment.ts'
+import { findService, hostOfTarget, includesTarget, listServices, type Service } from '../deployment.ts'
+import { dockerAt, readHost } from '../swarm/host-client.ts'
+import { followHostEvents } from '../swarm/host-events.ts'
 import { redactorOf } from '../redact.ts'
 import { type Redact } from '#runtime/secrets.ts'
 import { pause, pollFor } from '#runtime/wait.ts'
@@ -43,7 +53,7 @@ import { createJob, runInToolbox } from './toolbox.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
-const secretsFile = '/run/firedrill/secrets.json'
+export const secretsFile = '/run/firedrill/secrets.json'
 const gatewayTokenFile = '/var/lib/firedrill/wan/token'
 const wanTarget: Target = { site: null, service: 'wan' }
 
@@ -81,8 +91,8 @@ export class DockerWorld implements RunningWorld {
   }
 
   async containers(): Promise<readonly ContainerFacts[]> {
-    const found = toContainerFacts(this.topology, await containersOf(this.docker, this.name))
-    this.ids = new Map(found.map((each) => [targetName(each), each.id]))
+    const { containers: found } = await readInventory(this.docker, this.name, this.topology)
+    this.ids = new Map(found.filter(({ state }) => state !== 'unreachable').map((each) => [targetName(each), each.id]))
     return found
   }
 
@@ -103,7 +113,11 @@ export class DockerWorld implements RunningWorld {
   }
 
   async unsupportedFaults(): Promise<readonly UnsupportedFault[]> {
-    return unsupportedFaults((await this.docker.info()) as EngineInfo)
+    const remote = remoteHostsOf(this.topology).map(async ({ name }) => {
+      const info = await readHost<EngineInfo>(this.docker, name, (docker) => docker.info()).catch(() => null)
+      return (info ? unsupportedFaults(info) : []).map((each) => ({ ...each, reason: `host ${name}: ${each.reason}` }))
+    })
+    return [unsupportedFaults((await this.docker.info()) as EngineInfo), ...(await Promise.all(remote))].flat()
   }
 
   async kill(targets: readonly Target[]): Promise<void> {
@@ -252,9 +266,12 @@ export class DockerWorld implements RunningWorld {
   ): ReturnType<RunningWorld['exec']> {
     const pod = findService(this.topology, target)?.pod
     if (pod === undefined) return this.exec(target, argv, limitMs)
-    const { Image: image } = await this.on({ site: target.site, service: pod }, (container) => container.inspect())
+    const { Image: image, Config } = await this.on({ site: target.site, service: pod }, (container) =>
+      container.inspect(),
+    )
     const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
-    return this.on(target, ({ id }) => runInToolbox(this.docker, { world: this.name, image, id, argv, what, limitMs }))
+    const labels = { [worldLabel]: this.name, [creationIdLabel]: Config.Labels[creationIdLabel] ?? '' }
+    return this.on(target, ({ id }, docker) => runInToolbox(docker, { labels, image, id, argv, what, limitMs }))
   }
 
   async prepareJob(image: string, signal: AbortSignal): Promise<Job> {
@@ -268,19 +285,19 @@ export class DockerWorld implements RunningWorld {
   }
 
   async limitsOf(target: Target): Promise<ContainerLimits> {
-    return this.on(target, (container) => readContainerLimits(this.docker, container))
+    return this.on(target, (container, docker) => readContainerLimits(docker, container))
   }
 
   async limit(target: Target, limits: Partial<ContainerLimits>): Promise<void> {
-    await this.on(target, (container) => limitContainer(this.docker, container, limits))
+    await this.on(target, (container, docker) => limitContainer(docker, container, limits))
   }
 
   async statistics(target: Target): Promise<ContainerStatistics> {
-    return this.on(target, (container) => readContainerStatistics(this.docker, container))
+    return this.on(target, (container, docker) => readContainerStatistics(docker, container))
   }
 
   async events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream> {
-    return followEvents(this, sinceMs, onEvent)
+    return (this.topology.swarm ? followHostEvents : followEvents)(this, sinceMs, onEvent)
   }
 
   /** The container that had this id in the latest listing, or null. */
@@ -290,16 +307,22 @@ export class DockerWorld implements RunningWorld {
   }
 
   /** Retries once with a new container ID if another process, such as `heal`, has recreated the container. */
-  private async on<Value>(target: Target, work: (container: Dockerode.Container) => Promise<Value>): Promise<Value> {
+  private async on<Value>(
+    target: Target,
+    work: (container: Dockerode.Container, docker: Dockerode) => Promise<Value>,
+  ): Promise<Value> {
     const id = await this.id(target)
+    const host = hostOfTarget(this.topology, target)
+    const docker = dockerAt(this.docker, host)
     try {
-      return await work(this.docker.getContainer(id))
+      return await work(docker.getContainer(id), docker)
     } catch (error) {
+      if (host !== undefined) await readHost(this.docker, host, () => docker.ping())
       if ((error as { statusCode?: number }).statusCode !== 404) throw error
       await this.containers()
       const now = await this.id(target)
       if (now === id) throw error
-      return work(this.docker.getContainer(now))
+      return work(docker.getContainer(now), docker)
     }
   }
 
@@ -322,9 +345,9 @@ export class DockerWorld implements RunningWorld {
     targets: readonly Target[],
     act: (container: Dockerode.Container) => Promise<void>,
   ): Promise<void> {
-    const change = async (container: Dockerode.Container): Promise<void> => {
+    const change = async (container: Dockerode.Container, docker: Dockerode): Promise<void> => {
       await act(container)
-      await waitUntilListed(this.docker, container)
+      await waitUntilListed(docker, container)
     }
     await settleAllOrThrow(targets.map(async (target) => this.on(target, change)))
   }

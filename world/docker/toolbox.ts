@@ -10,7 +10,7 @@ import { demultiplex } from './docker-output.ts'
 import { worldLabel } from './world-containers.ts'
 
 interface ToolboxRun {
-  readonly world: string
+  readonly labels: Readonly<Record<string, string>>
   readonly image: string
   /** The container whose processes the command can see and signal. */
   readonly id: string
@@ -26,7 +26,7 @@ export async function runInToolbox(docker: Dockerode, run: ToolboxRun): ReturnTy
     Image: run.image,
     Cmd: [...run.argv],
     User: 'root',
-    Labels: { [worldLabel]: run.world, [roleLabel]: 'job' },
+    Labels: { ...run.labels, [roleLabel]: 'job' },
     HostConfig: {
       PidMode: `container:${run.id}`,
       NetworkMode: 'none',

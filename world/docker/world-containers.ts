@@ -1,6 +1,7 @@
 // Finds a world's Docker resources by label, so that any process can inspect or remove even a partial world.
 import type Dockerode from 'dockerode'
 import { z } from 'zod'
+import { type RemoteHost, remoteHostsOf, swarmPlacement } from '#protocol/hosts.ts'
 import { worldName } from '#protocol/names.ts'
 import { siteName } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -8,12 +9,15 @@ import { EnvironmentError } from '../host/environment-error.ts'
 import { roleLabel } from '../failover-roles.ts'
 import { type ContainerFacts, type Target, targetName } from '../running-world.ts'
 import { readTopology, recreateCommand, parseVariables } from '../topology-environment.ts'
-import { jobsOf, listServices } from '../deployment.ts'
+import { hostOfTarget, jobsOf, listServices } from '../deployment.ts'
+import { dockerAt, readHost, requireReachable } from '../swarm/host-client.ts'
 
 export const worldLabel = 'firedrill.world'
 export const siteLabel = 'firedrill.site'
 export const serviceLabel = 'firedrill.service'
 export const creationIdLabel = 'firedrill.made'
+/** The placement as JSON, on the hub's containers and on the overlay networks. */
+export const swarmLabel = 'firedrill.swarm'
 
 /** Every container of a world, the WAN first. */
 export function targetsOf(topology: Topology): readonly Target[] {
@@ -25,10 +29,48 @@ export function parseTarget(topology: Topology, name: string): Target | null {
   return targetsOf(topology).find((each) => targetName(each) === name) ?? null
 }
 
-/** Lists a world's containers, excluding copies made with `docker commit`, which inherit the labels. */
-export async function containersOf(docker: Dockerode, world: string): Promise<readonly Dockerode.ContainerInfo[]> {
-  const found = await docker.listContainers({ all: true, filters: { label: [`${worldLabel}=${world}`] } })
-  return withoutCopies(docker, found)
+/** Another hub may use the same world name on a remote host, so resources there must also match the creation ID. */
+export function worldFilter(world: string, creationId?: string): { label: string[] } {
+  return {
+    label: [`${worldLabel}=${world}`, ...(creationId === undefined ? [] : [`${creationIdLabel}=${creationId}`])],
+  }
+}
+
+/** Lists a world's containers on one engine, excluding copies made with `docker commit`, which inherit the labels. */
+export async function containersOf(
+  docker: Dockerode,
+  world: string,
+  creationId?: string,
+): Promise<readonly Dockerode.ContainerInfo[]> {
+  return withoutCopies(docker, await docker.listContainers({ all: true, filters: worldFilter(world, creationId) }))
+}
+
+/** The remote hosts that these resources of one world name in their labels. */
+export function recordedHosts(
+  resources: readonly { readonly Labels?: Readonly<Record<string, string>> | undefined }[],
+): readonly (RemoteHost & { readonly creationId: string })[] {
+  const labels = resources.find(({ Labels }) => Labels?.[swarmLabel] !== undefined)?.Labels ?? {}
+  const { data: swarm } = swarmPlacement.safeParse(JSON.parse(labels[swarmLabel] ?? 'null'))
+  return remoteHostsOf({ swarm }).map((host) => ({ ...host, creationId: labels[creationIdLabel] ?? '' }))
+}
+
+type Listed = Dockerode.ContainerInfo & { readonly host?: string }
+type Listing = Readonly<{ found: readonly Listed[]; unreachable: readonly string[] }>
+
+async function listAllHosts(hub: Dockerode, world: string): Promise<Listing> {
+  const local = await containersOf(hub, world)
+  const hosts = recordedHosts(local.length > 0 ? local : await hub.listNetworks({ filters: worldFilter(world) }))
+  const unreachable: string[] = []
+  const remote = hosts.map(async ({ name: host, creationId }) => {
+    const found = await readHost(hub, host, (docker) => containersOf(docker, world, creationId)).catch(() => null)
+    if (found === null) unreachable.push(host)
+    return (found ?? []).map((each) => ({ ...each, host }))
+  })
+  return { found: [...local, ...(await Promise.all(remote)).flat()], unreachable }
+}
+
+export function containerHandle(hub: Dockerode, { id, host }: ContainerFacts): Dockerode.Container {
+  return dockerAt(hub, host).getContainer(id)
 }
 
 type ImageLabels = Map<string, Readonly<Record<string, string>> | null>
@@ -59,10 +101,7 @@ async function withoutCopies(
 const labelledTarget = z.object({ site: siteName.nullable(), service: z.string().regex(/^[A-Za-z0-9][\w-]*$/) })
 
 /** Keeps the topology's containers, in `targetsOf` order. Without a topology, keeps all that have valid labels. */
-export function toContainerFacts(
-  topology: Topology | null,
-  found: readonly Dockerode.ContainerInfo[],
-): readonly ContainerFacts[] {
+function toContainerFacts(topology: Topology | null, { found, unreachable }: Listing): readonly ContainerFacts[] {
   const all = found.flatMap((each) => {
     const { data } = labelledTarget.safeParse({
       site: each.Labels[siteLabel] || null,
@@ -72,14 +111,19 @@ export function toContainerFacts(
   })
   if (topology === null) return all.toSorted((left, right) => (left.site ?? '').localeCompare(right.site ?? ''))
   const byName = Map.groupBy(all, targetName)
-  return targetsOf(topology).flatMap((target) => byName.get(targetName(target)) ?? [])
+  return targetsOf(topology).flatMap((target): ContainerFacts[] => {
+    const host = hostOfTarget(topology, target)
+    if (host === undefined || !unreachable.includes(host)) return byName.get(targetName(target)) ?? []
+    return [{ ...target, host, state: 'unreachable', id: '', name: '', image: '', failoverRole: null, networks: [] }]
+  })
 }
 
-function factsOf(target: Target, listed: Dockerode.ContainerInfo): ContainerFacts {
+function factsOf(target: Target, listed: Listed): ContainerFacts {
   const health = /\((?:health: )?(starting|healthy|unhealthy)\)/.exec(listed.Status)?.[1] as ContainerFacts['health']
   const exitCode = /^(?:Exited|Restarting) \((-?\d+)\)/.exec(listed.Status)?.[1]
   return {
     ...target,
+    ...(listed.host !== undefined && { host: listed.host }),
     id: listed.Id,
     name: (listed.Names[0] ?? listed.Id).replace(/^\//, ''),
     image: listed.ImageID,
@@ -97,10 +141,15 @@ export interface WorldInventory {
   readonly topology: Topology | null
 }
 
-export async function readInventory(docker: Dockerode, world: string): Promise<WorldInventory> {
-  const found = await containersOf(docker, world)
-  const topology = await readConfiguredTopology(docker, found)
-  return { containers: toContainerFacts(topology, found), topology }
+/** Covers all hosts. @param known saves reading the topology */
+export async function readInventory(
+  docker: Dockerode,
+  world: string,
+  known?: Topology | null,
+): Promise<WorldInventory> {
+  const listing = await listAllHosts(docker, world)
+  const topology = known ?? (await readConfiguredTopology(docker, listing.found))
+  return { containers: toContainerFacts(topology, listing), topology }
 }
 
 export async function listContainers(docker: Dockerode, world: string): Promise<readonly ContainerFacts[]> {
@@ -108,13 +157,10 @@ export async function listContainers(docker: Dockerode, world: string): Promise<
 }
 
 /** Foreign containers do not have the topology, so this uses the WAN if it exists. */
-async function readConfiguredTopology(
-  docker: Dockerode,
-  containers: readonly Dockerode.ContainerInfo[],
-): Promise<Topology | null> {
+async function readConfiguredTopology(docker: Dockerode, containers: readonly Listed[]): Promise<Topology | null> {
   const wan = containers.filter(({ Labels }) => Labels[serviceLabel] === 'wan')
-  for (const { Id } of wan.length > 0 ? wan : containers) {
-    const facts = await docker
+  for (const { Id, host } of wan.length > 0 ? wan : containers) {
+    const facts = await dockerAt(docker, host)
       .getContainer(Id)
       .inspect()
       .catch(() => null)
@@ -143,12 +189,13 @@ export function listNonRunningContainers(
 
 /**
  * One container of a world, in whatever state it is.
- * @throws EnvironmentError if the world is not up or has no such container
+ * @throws EnvironmentError if the world is not up or has no such container, or if its host is unreachable
  */
 export async function findContainer(docker: Dockerode, world: string, target: Target): Promise<ContainerFacts> {
   const { containers, topology } = await readInventory(docker, world)
   const name = targetName(target)
   const found = containers.find((each) => targetName(each) === name)
+  requireReachable(found ? [found] : [])
   if (found !== undefined) return found
   const upCommand = `./firedrill up --world ${world}`
   if (containers.length > 0)

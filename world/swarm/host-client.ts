@@ -1,7 +1,14 @@
 // Docker clients for a world's remote hosts.
 import type Dockerode from 'dockerode'
+import { type RemoteHost, remoteHostsOf } from '#protocol/hosts.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { withTimeout } from '#runtime/wait.ts'
+import { abortRequests } from '../docker/docker-client.ts'
 import { dockerOf } from '../docker/docker-engine.ts'
+import { EnvironmentError } from '../host/environment-error.ts'
+import type { ContainerFacts } from '../running-world.ts'
 
 /** Selects a Docker context, regardless of DOCKER_HOST and the current context. */
 export function withContext(config: HostConfig, context: string): HostConfig {
@@ -15,4 +22,59 @@ export function dockerAt(hub: Dockerode, host: string | undefined): Dockerode {
   if (host === undefined) return hub
   if (!clients.has(host)) clients.set(host, dockerOf(withContext(loadHostConfig(), host)))
   return clients.get(host)!
+}
+
+export function allEngines(hub: Dockerode, topology: Topology): readonly Dockerode[] {
+  return [hub, ...remoteHostsOf(topology).map(({ name }) => dockerAt(hub, name))]
+}
+
+export class HostUnreachable extends EnvironmentError {
+  constructor(host: string, cause?: unknown) {
+    const reason = cause === undefined ? '' : ` (${messageOf(cause)})`
+    super(`host ${host} is unreachable${reason}; restore it, and check with: docker --context ${host} info`, { cause })
+  }
+}
+
+const respondsWithinMs = 10_000
+const recheckWithinMs = 250
+const outages = new Map<string, { readonly error: HostUnreachable; recheck: Promise<unknown> | null }>()
+
+async function readInTime<Value>(hub: Dockerode, host: string, read: (docker: Dockerode) => Promise<Value>) {
+  try {
+    const value = await withTimeout(read(dockerAt(hub, host)), respondsWithinMs, 'Docker did not respond')
+    outages.delete(host)
+    return value
+  } catch (cause) {
+    const error = new HostUnreachable(host, cause)
+    outages.set(host, { error, recheck: null })
+    if (clients.has(host)) abortRequests(dockerAt(hub, host), error)
+    throw error
+  }
+}
+
+/**
+ * Makes a quick request to a remote host. After a failure, requests fail early until the host answers a ping, so that a
+ * silent host does not delay work on the others.
+ * @throws HostUnreachable, with which the host's other pending requests also fail
+ */
+export async function readHost<Value>(hub: Dockerode, host: string, read: (docker: Dockerode) => Promise<Value>) {
+  const outage = outages.get(host)
+  if (outage !== undefined) {
+    outage.recheck ??= readInTime(hub, host, (docker) => docker.ping())
+    await withTimeout(outage.recheck, recheckWithinMs, 'no response').catch(() => Promise.reject(outage.error))
+  }
+  return readInTime(hub, host, read)
+}
+
+/** @throws HostUnreachable also if the context leads to another node than it did when the world was created */
+export async function requireHost(hub: Dockerode, { name, nodeId }: RemoteHost): Promise<Dockerode> {
+  const { Swarm } = await readHost<{ Swarm: { NodeID: string } }>(hub, name, (docker) => docker.info())
+  if ([nodeId, ''].includes(Swarm.NodeID)) return dockerAt(hub, name)
+  throw new HostUnreachable(name, `its context leads to Swarm node ${Swarm.NodeID} instead of ${nodeId}`)
+}
+
+/** @throws HostUnreachable for the first container whose host did not respond */
+export function requireReachable(containers: readonly ContainerFacts[]): void {
+  const host = containers.find(({ state }) => state === 'unreachable')?.host
+  if (host !== undefined) throw outages.get(host)?.error ?? new HostUnreachable(host)
 }

@@ -11,7 +11,7 @@ import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { inspectWorldLock } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { steeringEventSources } from '#world/steering/agents.ts'
-import { containersOf, toContainerFacts } from '#world/docker/world-containers.ts'
+import { readInventory } from '#world/docker/world-containers.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { dataSetsIn } from '#harness/stack.ts'
 import { readAgent, steeringAgents } from '#world/steering/agents.ts'
@@ -129,7 +129,7 @@ export class WorldWatcher {
   async #isThere(): Promise<boolean> {
     const { observed } = this
     try {
-      observed.containers = toContainerFacts(observed.topology, await containersOf(this.#docker, observed.world))
+      observed.containers = (await readInventory(this.#docker, observed.world, observed.topology)).containers
       await this.#openIfNeeded()
       const doing = await this.#lockingCommand()
       observed.busyWith = doing

@@ -1,10 +1,12 @@
-// Fills a Postgres node's disk (topology `disk: SIZE`). The WAN container also mounts that file system, so it can be
-// filled and emptied even if Postgres hangs or cannot start.
+// Fills a Postgres node's disk (topology `disk: SIZE`). The WAN or the host's uplink also mounts that file system, so it
+// can be filled and emptied even if Postgres hangs or cannot start.
 import { z } from 'zod'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { hostOfSite } from '#protocol/hosts.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { diskFolder } from '../deployment/compose-entries.ts'
+import { uplinkOf } from '#world/deployment.ts'
 import { type Target, targetName } from '#world/running-world.ts'
 import { checkContainersRunning, startStoppedContainers } from '#chaos/proof/containers.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'
@@ -26,7 +28,9 @@ const emptying = `rm -f ${filler} ${oneByte}`
 const statusScript = `stat -f -c 'free %f' .; [ ! -e ${filler} ] && echo emptied`
 
 async function onDisk(world: ReferenceWorld, region: Region, script: string): Promise<string> {
-  const { stdout, stderr } = await world.exec(wan, ['sh', '-c', `cd ${diskFolder(region)} && { ${script}; }`])
+  const host = hostOfSite(world.topology, region)
+  const mounter = host === undefined ? wan : uplinkOf(host)
+  const { stdout, stderr } = await world.exec(mounter, ['sh', '-c', `cd ${diskFolder(region)} && { ${script}; }`])
   return `${stdout}${stderr}`.trim()
 }
 

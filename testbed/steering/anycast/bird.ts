@@ -34,7 +34,7 @@ export function startBird({ topology, site, origins, settings }: SteeringConfig,
   const unresolved = new Set(peering.peers)
   for (const peer of peering.peers)
     void retry(() => lookup(peer.host, 4))
-      .then(({ address }) => ip(tunnelCommands(peering.self, peer, address)))
+      .then(({ address }) => ip(tunnelCommands(peering.self, peer, address, topology.swarm?.mtu)))
       .then(() => unresolved.delete(peer))
   return {
     ...peering,

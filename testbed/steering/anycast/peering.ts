@@ -6,8 +6,8 @@ import { anycastAddress } from '#protocol/steering/agent.ts'
 
 export const tunnelPrefix = 'vx'
 const maxInterfaceName = 15
-/** The WAN's MTU, less the outer IP, UDP and VXLAN headers and the inner Ethernet header. */
-const tunnelMtu = 1500 - 50
+/** The outer IP, UDP and VXLAN headers and the inner Ethernet header. */
+const tunnelOverheadBytes = 50
 
 /** A BGP speaker: a region's router or an area's edge. */
 export interface Speaker {
@@ -45,12 +45,12 @@ const tunnelId = (one: Speaker, other: Speaker): number => Math.min(one.id, othe
 export const tunnelAddress = (end: Speaker, other: Speaker): string => `169.254.${tunnelId(end, other)}.${end.id}`
 
 /** Input for `ip -batch`. The fixed MAC addresses make ARP unnecessary, so a restart or a heal leaves no stale entry. */
-export function tunnelCommands(self: Speaker, peer: Speaker, outerAddress: string): readonly string[] {
+export function tunnelCommands(self: Speaker, peer: Speaker, outerAddress: string, mtu = 1500): readonly string[] {
   const name = tunnelName(peer)
   const [ownMac, peerMac] = [self, peer].map(({ id }) => `02:00:00:00:00:0${id.toString(16)}`)
   const vxlan = `vxlan id ${tunnelId(self, peer)} remote ${outerAddress} dstport 4789 nolearning`
   return [
-    `link add ${name} address ${ownMac} mtu ${tunnelMtu} type ${vxlan}`,
+    `link add ${name} address ${ownMac} mtu ${mtu - tunnelOverheadBytes} type ${vxlan}`,
     `address add ${tunnelAddress(self, peer)}/24 dev ${name}`,
     `link set ${name} up`,
     `neighbor replace ${tunnelAddress(peer, self)} lladdr ${peerMac} dev ${name} nud permanent`,

@@ -1,0 +1,86 @@
+// Runs a world's saved compose file on all of its hosts.
+import { readFile } from 'node:fs/promises'
+import type Dockerode from 'dockerode'
+import { parse } from 'yaml'
+import type { Topology } from '#protocol/topology.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
+import { pause } from '#runtime/wait.ts'
+import { uplinkOf } from '../deployment.ts'
+import { type ComposeOptions, composeUp, saveComposeFile, savedComposePath } from '../docker/compose.ts'
+import { requireEngine } from '../docker/docker-engine.ts'
+import { readContainerFile, writeContainerFile } from '../docker/docker-files.ts'
+import { secretsFile } from '../docker/docker-world.ts'
+import { composeKey, secretsMount } from '../docker/testbed.ts'
+import { containerHandle, findContainer, listContainers } from '../docker/world-containers.ts'
+import { requireHost, requireReachable, withContext } from './host-client.ts'
+import { createOverlay } from './overlay.ts'
+import { sendImages } from './send-images.ts'
+import { mapValues, splitByHost, type WorldFile } from './split-file.ts'
+import { startableServices } from './start-order.ts'
+
+type Request = Partial<Pick<ComposeOptions, 'services' | 'start' | 'onLine' | 'signal'>>
+
+/**
+ * Sends the images and creates the overlay networks, if the world has remote hosts.
+ * @returns a `composeUp` for the whole world. Its first call must request only `wan`, which includes the uplinks.
+ */
+export async function prepareHosts(
+  topology: Topology,
+  options: ComposeOptions,
+): Promise<(request: Request) => Promise<void>> {
+  const { swarm } = topology
+  if (swarm === undefined) return (request) => composeUp({ ...options, ...request })
+  const { engine, config, world, project } = options
+  const hub = engine.docker
+  await settleAllOrThrow(swarm.hosts.map((host) => requireHost(hub, host)))
+  const saved = parse(await readFile(savedComposePath(world), 'utf8'), { merge: true, maxAliasCount: -1 }) as WorldFile
+  const { files, overlays } = splitByHost(saved, topology, swarm, project)
+  const remote = swarm.hosts.map(({ name }) => ({ name, services: Object.values(files.get(name)!.services) }))
+  const wanted = remote.map(({ name, services }) => [name, [...new Set(services.map(({ image }) => image))]] as const)
+  const sent = await sendImages(hub, new Map(wanted), options.signal)
+  const existing = new Set((await hub.listNetworks()).map(({ Name }) => Name))
+  for (const overlay of overlays) if (!existing.has(overlay.name)) await createOverlay(hub, overlay)
+  for (const [host, file] of files) {
+    const services = mapValues(file.services, ({ depends_on: _, image, ...rest }) => ({
+      ...rest,
+      image: host === undefined ? image : sent.get(image),
+    }))
+    await saveComposeFile(world, { ...file, services }, partName(host))
+  }
+
+  const startOnHosts = (keys: readonly string[], request: Request): Promise<void> =>
+    settleAllOrThrow(
+      [...files].map(async ([host, file]) => {
+        const services = keys.filter((key) => key in file.services)
+        if (services.length === 0) return
+        const own = host === undefined ? engine : await requireEngine(withContext(config, host))
+        await composeUp({ ...options, ...request, services, engine: own, part: partName(host) })
+      }),
+    )
+  return async (request) => {
+    const { services: keys = Object.keys(saved.services), signal = options.signal } = request
+    if (request.services?.[0] === 'wan')
+      return startOnHosts(['wan', ...remote.map(({ name }) => composeKey(uplinkOf(name)))], request)
+    for (const { name, services } of remote)
+      if (services.some(({ volumes }) => volumes?.includes(secretsMount))) await sendSecrets(hub, world, name)
+    if (options.isRepair === true || request.start === false) return startOnHosts(keys, request)
+    const pending = new Map(keys.map((key) => [key, saved.services[key] ?? {}]))
+    while (pending.size > 0) {
+      const containers = await listContainers(hub, world)
+      requireReachable(containers)
+      const startable = startableServices(pending, containers)
+      await (startable.length > 0 ? startOnHosts(startable, request) : pause(500, signal))
+      for (const key of startable) pending.delete(key)
+    }
+  }
+}
+
+const partName = (host: string | undefined): string => (host === undefined ? 'hub' : `host-${host}`)
+
+/** Copies the WAN's secrets into the host's `secrets` volume, unless they are already there. */
+async function sendSecrets(hub: Dockerode, world: string, host: string): Promise<void> {
+  const wan = containerHandle(hub, await findContainer(hub, world, { site: null, service: 'wan' }))
+  const uplink = containerHandle(hub, await findContainer(hub, world, uplinkOf(host)))
+  const [secrets, copy] = await Promise.all([wan, uplink].map((each) => readContainerFile(each, secretsFile)))
+  if (secrets && secrets !== copy) await writeContainerFile(uplink, secretsFile, secrets)
+}
