@@ -24,8 +24,14 @@ function addressNumber(viewpoint: Site, site: Site, host: number): number {
   return octets.reduce((sum, octet) => sum * 256 + Number(octet), 0)
 }
 
+const uplinks = [b, c].map((site) => ({
+  host: site,
+  address: '',
+  containers: [addressOf(standardPlan, site, site, 1)],
+}))
+
 class Bench {
-  readonly table = new SharedTable(createSharedMemory(sites))
+  readonly table = new SharedTable(createSharedMemory(sites, uplinks))
   readonly forwarder: Forwarder
   #layers: readonly Layer[] = []
 
@@ -296,4 +302,20 @@ void test('all classes share the bandwidth of a link unless a class has its own 
   }
   assert.equal(arrivals([shared]), 1)
   assert.equal(arrivals([shared, { ...shared, class: 'replication' }]), 2)
+})
+
+void test('the real delay of each end on a remote host is subtracted from the link', () => {
+  // Host 2 stands for a load client, which belongs to a remote region but runs on the hub.
+  for (const [from, to, host, dueMs] of [
+    [a, b, 1, 35],
+    [b, a, 1, 35],
+    [b, c, 1, 33],
+    [b, c, 2, 38],
+  ] as const) {
+    const bench = new Bench()
+    bench.table.setRealDelay(0, 5)
+    bench.table.setRealDelay(1, 2)
+    bench.send(from, to, 0, { host })
+    assert.deepEqual([bench.receive(dueMs - 0.01).length, bench.receive(dueMs).length], [0, 1], `${from} to ${to}`)
+  }
 })

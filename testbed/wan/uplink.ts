@@ -5,7 +5,7 @@ import { ports } from '#protocol/sites.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { loadTestbedConfig } from '#runtime/config.ts'
 import { readCpuTimes } from './cpu-times.ts'
-import type { ClockResponse } from './host-clocks.ts'
+import type { ClockResponse } from './host-estimates.ts'
 import { configureUplink } from './network.ts'
 
 const { topology, transit, sharedNetwork, siteNetworks } = loadTestbedConfig()
