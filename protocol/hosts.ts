@@ -36,7 +36,7 @@ export const swarmPlacement = z.object({
 })
 export type SwarmPlacement = z.infer<typeof swarmPlacement>
 
-type Placed = Readonly<{ swarm?: Pick<SwarmPlacement, 'hosts'> | undefined }>
+type Placed = Layout & Readonly<{ swarm?: Pick<SwarmPlacement, 'hosts'> | undefined }>
 
 export function remoteHostsOf({ swarm }: Placed): readonly RemoteHost[] {
   return swarm?.hosts ?? []
@@ -51,7 +51,7 @@ export function hostOfSite(topology: Placed, site: Site | null): string | undefi
  * Describes each link whose configured delay is shorter than its real path through the hub.
  * @param roundTripsMs between the hub and each remote host
  */
-export function findShortLinks(topology: Layout & Placed, roundTripsMs: ReadonlyMap<string, number>): string[] {
+export function findShortLinks(topology: Placed, roundTripsMs: ReadonlyMap<string, number>): string[] {
   return sitesOf(topology).flatMap((from, _, sites) =>
     sites.flatMap((to) => {
       const hosts = [from, to].flatMap((site) => hostOfSite(topology, site) ?? [])

@@ -1,7 +1,7 @@
 // Finds a world's Docker resources by label, so that any process can inspect or remove even a partial world.
 import type Dockerode from 'dockerode'
 import { z } from 'zod'
-import { type RemoteHost, remoteHostsOf, swarmPlacement } from '#protocol/hosts.ts'
+import { type RemoteHost, swarmPlacement } from '#protocol/hosts.ts'
 import { worldName } from '#protocol/names.ts'
 import { siteName } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -51,7 +51,7 @@ export function recordedHosts(
 ): readonly (RemoteHost & { readonly creationId: string })[] {
   const labels = resources.find(({ Labels }) => Labels?.[swarmLabel] !== undefined)?.Labels ?? {}
   const { data: swarm } = swarmPlacement.safeParse(JSON.parse(labels[swarmLabel] ?? 'null'))
-  return remoteHostsOf({ swarm }).map((host) => ({ ...host, creationId: labels[creationIdLabel] ?? '' }))
+  return (swarm?.hosts ?? []).map((host) => ({ ...host, creationId: labels[creationIdLabel] ?? '' }))
 }
 
 type Listed = Dockerode.ContainerInfo & { readonly host?: string }

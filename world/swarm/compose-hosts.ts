@@ -41,8 +41,9 @@ export async function prepareHosts(
   const existing = new Set((await hub.listNetworks()).map(({ Name }) => Name))
   for (const overlay of overlays) if (!existing.has(overlay.name)) await createOverlay(hub, overlay)
   for (const [host, file] of files) {
-    const services = mapValues(file.services, ({ depends_on: _, image, ...rest }) => ({
+    const services = mapValues(file.services, ({ image, ...rest }) => ({
       ...rest,
+      depends_on: undefined,
       image: host === undefined ? image : sent.get(image),
     }))
     await saveComposeFile(world, { ...file, services }, partName(host))
