@@ -11,8 +11,6 @@ const prctlCall = libc.func(
   'int prctl(int option, unsigned long value, unsigned long a, unsigned long b, unsigned long c)',
 )
 
-const setSchedulingCall = libc.func('int sched_setattr(int thread, const void *attributes, unsigned int flags)')
-
 const readWriteNonBlocking = 0x802
 const setInterface = 0x400454ca
 const tunWithoutHeader = 0x1001
@@ -53,6 +51,8 @@ export function reduceTimerSlack(): void {
  * Since Linux 6.12, a shorter slice means an earlier deadline (EEVDF). Older kernels ignore the request.
  */
 export function shortenSchedulerSlice(): void {
+  // Resolved here so that the module also loads with glibc before 2.41, which lacks this function.
+  const setSchedulingCall = libc.func('int sched_setattr(int thread, const void *attributes, unsigned int flags)')
   const attributes = Buffer.alloc(schedulingAttributesBytes)
   attributes.writeUInt32LE(schedulingAttributesBytes, 0)
   attributes.writeBigUInt64LE(shortestSliceNs, 24)
