@@ -13,8 +13,9 @@ import { targetName } from '#world/running-world.ts'
 export function regionsAffectedBy(
   // Ignore the placement of stores, because a target may name containers that this data set does not use.
   { stores: _stores, ...topology }: Topology & { readonly stores?: unknown },
-  { kind, target }: { readonly kind: string; readonly target: string },
+  { kind, target, regions }: Readonly<{ kind: string; target: string; regions?: readonly Region[] | undefined }>,
 ): readonly Region[] {
+  if (regions !== undefined) return regions
   if (!kind.startsWith('docker-')) return handlerOf(kind).affectedRegions?.(topology, target) ?? []
   const names = target.split(', ')
   // Losing the WAN disconnects every region.

@@ -175,9 +175,9 @@ async function healedByOthers(world: RunningWorld, { id, injectedNs }: LedgerEnt
 
 /**
  * Heals a fault, waits until the heal is verified, and erases the ledger entry. Skips resources that other faults claim.
- * @throws Error if the heal is not verified within `withinMs`; the entry then stays in the ledger
+ * @throws Error if the heal is not verified within `withinMs` or before `signal`; the entry then stays in the ledger
  */
-export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinMs = 60_000): Promise<HealedFault> {
+export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinMs = 60_000, signal?: AbortSignal) {
   const handler = handlerOf(entry.kind)
   const healError = (why: string, cause?: unknown): Error =>
     new Error(`could not heal fault ${entry.id} (${entry.kind} of ${entry.target}): ${why}`, { cause })
@@ -185,6 +185,7 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
   let goneNs: bigint | null = null
   let lastError = ''
   const attempt = async (): Promise<HealedFault | null> => {
+    if (signal?.aborted && healedMs > 0) throw healError(messageOf(signal.reason))
     lastError = ''
     // A service that has just restarted may not respond yet.
     const orNull = <Result>(request: Promise<Result>): Promise<Result | null> =>

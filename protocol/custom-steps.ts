@@ -22,6 +22,7 @@ export const execSpec = z.strictObject({
       description:
         'The container, by service name or role. By default the command runs on the host, which needs `--allow-exec`.',
     }),
+  'loses-host': nonEmptyText.optional().describe('The remote host that the command takes down, until `heal: HOST`.'),
   within,
   expect: z
     .strictObject({

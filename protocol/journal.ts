@@ -92,6 +92,8 @@ export const faultRecord = z.object({
   target: z.string(),
   /** The role that was resolved to `target`, such as `region of primary`. */
   requestedTarget: z.string().optional(),
+  /** For a `host-loss`, the sites on the host. */
+  regions: z.array(regionName).optional(),
   /** The local client areas that the fault took down or cut off together with their region. */
   isolatedAreas: z.array(areaName).default([]),
   background: z.boolean(),
@@ -167,7 +169,7 @@ export const environment = z.object({
 export type Environment = z.infer<typeof environment>
 
 /** The process that waited longest for a CPU in some span (`gate.a`), and its total run-queue delay. */
-const cpuWait = z.object({ host: z.string(), ms: z.number() })
+const cpuWait = z.object({ host: z.string(), remoteHost: z.string().optional(), ms: z.number() })
 export type CpuWait = z.infer<typeof cpuWait>
 
 /** How busy the machine was during the drill, from samples of about a second. */
@@ -175,6 +177,8 @@ export const machineLoad = z.object({
   samples: z.number().int(),
   /** Mean CPU utilization, 0..1. */
   busyShare: z.number().nullable(),
+  /** The same for each remote host. */
+  hosts: z.record(z.string(), z.number().nullable()).optional(),
   /** Over the whole load; `ratio` is the fraction of its duration, 0..1. Null if no process reported its delay. */
   cpuWait: cpuWait.extend({ ratio: z.number() }).nullable().default(null),
   /** Median and maximum event loop lag of the harness. */

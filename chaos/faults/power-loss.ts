@@ -112,15 +112,11 @@ export const powerLoss: FaultHandler<'power-loss'> = {
 
   async prove(world, entry) {
     const region = regionOf(world.topology, entry.target)
-    const facts = await world.containers()
-    const names = containersOf(world.topology, region).map(targetName)
-    const alive = facts
-      .filter((each) => !isDead(each))
-      .map(targetName)
-      .filter((name) => names.includes(name))
+    const facts = await inspectContainers(world, containersOf(world.topology, region))
+    const alive = facts.filter((each) => !isDead(each)).map(targetName)
     if (alive.length > 0)
       throw new FaultUnproven(`could not power off region ${region}; still running: ${alive.join(', ')}`)
-    const cut = hasRunningPeer(world.topology, facts, region)
+    const cut = hasRunningPeer(world.topology, await world.containers(), region)
       ? await proveCut(world, entry, isBetweenRegions(world.topology))
       : 'and no other region is running to send packets to it'
     return `no container of region ${region} runs, ${cut}`

@@ -1,5 +1,6 @@
 // Container status helpers for fault handlers.
 import type { Topology } from '#protocol/topology.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
 import { type ContainerFacts, type RunningWorld, type Target, targetName } from '#world/running-world.ts'
 import { unclaimedTargets, type ClaimOwners } from '../claims.ts'
 import { faultHooksOf } from '../fault-hooks.ts'
@@ -9,8 +10,10 @@ export async function inspectContainers(
   targets: readonly Target[],
 ): Promise<readonly (ContainerFacts & { readonly label: string })[]> {
   const names = new Set(targets.map(targetName))
-  const facts = await world.containers()
-  return facts.filter((each) => names.has(targetName(each))).map((each) => ({ ...each, label: targetName(each) }))
+  const facts = (await world.containers()).filter((each) => names.has(targetName(each)))
+  const lost = facts.find(({ state }) => state === 'unreachable')
+  if (lost) throw new EnvironmentError(`host ${lost.host} of ${targetName(lost)} is unreachable. Restore it first`)
+  return facts.map((each) => ({ ...each, label: targetName(each) }))
 }
 
 /** Starts the targets, except those that another fault keeps stopped. */

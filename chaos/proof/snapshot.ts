@@ -67,8 +67,8 @@ export function containerFaultStatus(
       const event = snapshot.events.find((each) => each.name === name && Object.hasOwn(descriptions, each.action))
       if (event !== undefined)
         return { atNs: event.atNs, why: `container ${name} ${descriptions[event.action]}`, expired: false }
-      if (snapshot.containers === null) return 'unseen'
-      const state = snapshot.containers.get(name)?.state
+      const state = snapshot.containers?.get(name)?.state
+      if (snapshot.containers === null || state === 'unreachable') return 'unseen'
       if (state !== undefined && states.includes(state)) return 'in-force'
       return { atNs: snapshot.atNs, why: `container ${name} is ${state ?? 'gone'}, not ${verb}`, expired: false }
     }),

@@ -14,6 +14,7 @@ import { liveFolder } from '#world/host/world-files.ts'
 import { Collector } from './collector.ts'
 import { executeDrill, type ExecutionResult } from './conduct.ts'
 import { LiveDrillFile } from './live-drill.ts'
+import { watchHosts } from './host-watch.ts'
 import { StepRunner } from './steps.ts'
 import { AbortWatch } from './abort-watch.ts'
 
@@ -103,6 +104,7 @@ async function run(
     step: <Result>(_title: string, work: (note: (text: string) => void) => Promise<Result>) => work(() => {}),
   }
   const steps = new StepRunner({
+    hosts: watchHosts(world, collector),
     world,
     runbook: testRunbook,
     drill: 'drill',

@@ -4,6 +4,7 @@ import '#cli/stacks.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven } from '#chaos/fault.ts'
+import { watchHosts } from './host-watch.ts'
 import { LiveFaults } from './live-faults.ts'
 
 const spec = (fields: object): FaultSpec => faultSpec.parse({ id: 'x', ...fields })
@@ -25,7 +26,12 @@ function createRig(): Rig {
       return Promise.resolve(atNs ?? 0n)
     },
   }
-  return { world, faults: new LiveFaults({ world, drill: 'd', collector }), notes, events }
+  return {
+    world,
+    faults: new LiveFaults({ world, drill: 'd', collector, hosts: watchHosts(world, collector) }),
+    notes,
+    events,
+  }
 }
 
 const noteIn =
@@ -164,7 +170,7 @@ void test('records the exit code and a bounded, escaped log of a container that 
   }
   const details: unknown[] = []
   const note = async (_kind: string, _reason: string, detail?: unknown) => BigInt(details.push(detail))
-  const faults = new LiveFaults({ world, drill: 'd', collector: { note } })
+  const faults = new LiveFaults({ world, drill: 'd', collector: { note }, hosts: watchHosts(world, { note }) })
   await faults.start()
   world.emit('app.b', 'die')
   assert.equal((await faults.stop()).status, 'pass')

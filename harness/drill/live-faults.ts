@@ -19,6 +19,7 @@ import { clockNs } from '#world/wan-calls.ts'
 import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { withTimeout } from '#runtime/wait.ts'
+import type { HostWatch } from './host-watch.ts'
 import type { IsolatingFault } from './isolation.ts'
 import type { Note } from './progress.ts'
 import type { Collector } from './collector.ts'
@@ -42,6 +43,7 @@ const exitLog = { searchedLines: 500, maxLines: 10, maxLineLength: 300, timeoutM
 export interface LiveFaultsContext {
   readonly world: RunningWorld
   readonly drill: string
+  readonly hosts: HostWatch
   readonly collector: Pick<Collector, 'note'>
 }
 
@@ -71,13 +73,14 @@ export class LiveFaults {
         const reason = `${fault?.record.kind} of ${fault?.record.target} ended before it was healed: ${why}`
         this.#recordEvent('fault-ended', reason, atNs, { id: fault?.record.id })
       },
-      onSnapshot: (snapshot) => this.#outside.observe(snapshot),
+      onSnapshot: (snapshot) => this.#outside.observe(context.hosts.withoutLosses(snapshot)),
     })
   }
 
   /** The current records. A record is complete once its fault is healed. */
   get records(): readonly FaultRecord[] {
-    return [...this.#faults.map((fault) => this.#currentRecord(fault)), ...this.#broken, ...this.#outside.faults]
+    const injected = this.#faults.map((fault) => this.#currentRecord(fault))
+    return [...injected, ...this.#broken, ...this.#context.hosts.faults, ...this.#outside.faults]
   }
 
   /** Includes the faults that are still being injected. */
@@ -214,7 +217,7 @@ export class LiveFaults {
   /** Does nothing if the fault was not injected or is already healed. */
   async heal(id: string, note: Note): Promise<void> {
     const fault = this.#faults.find((each) => each.record.id === id)
-    if (fault === undefined || fault.record.healedNs !== null) return
+    if (fault === undefined || fault.record.healedNs !== null) return this.#context.hosts.heal(id, note)
     fault.healing ??= this.#heal(fault, note)
     if (!fault.healsInBackground) note(await fault.healing)
     // `healRest` checks the result at the end of the method.
@@ -222,17 +225,19 @@ export class LiveFaults {
   }
 
   isKnown(id: string): boolean {
-    return this.#faults.some((each) => each.record.id === id)
+    return [...this.#faults.map(({ record }) => record), ...this.#context.hosts.faults].some((each) => each.id === id)
   }
 
   /** Heals all remaining faults, newest first but concurrently, as one may wait for another. @returns error messages */
   async healRest(note: Note): Promise<readonly string[]> {
+    await this.#context.hosts.poll()
+    for (const { id } of this.#context.hosts.faults) await this.#context.hosts.heal(id, note)
     const left = this.#faults.filter(({ record }) => record.healedNs === null).toReversed()
     const errors: string[] = []
     await Promise.all(
       left.map(async (fault) => {
         note(`healing ${fault.record.id}`)
-        await (fault.healing ?? this.#heal(fault, note, undoFaultWithRetry)).catch((error: unknown) => {
+        await (fault.healing ?? this.#heal(fault, note, true)).catch((error: unknown) => {
           errors.push(messageOf(error))
         })
       }),
@@ -240,8 +245,8 @@ export class LiveFaults {
     return errors
   }
 
-  async #heal(fault: LiveFault, note: Note, undo: typeof undoFaultWithRetry = undoFault): Promise<string> {
-    const { world, collector } = this.#context
+  async #heal(fault: LiveFault, note: Note, retries = false): Promise<string> {
+    const { world, collector, hosts } = this.#context
     await this.#watch.end(fault.entry.id)
     const { endedNs, endedBy, firstNs, id } = this.#currentRecord(fault)
     if (endedNs !== null)
@@ -252,7 +257,9 @@ export class LiveFaults {
     const beganNs = fault.record.healBeganNs ?? (await clockNs(world).catch(() => null))?.toString() ?? null
     fault.record = { ...fault.record, healBeganNs: beganNs }
     try {
-      const { proof, atNs } = await undo(world, fault.entry)
+      const { proof, atNs } = await (retries && !hosts.signal.aborted
+        ? undoFaultWithRetry(world, fault.entry)
+        : undoFault(world, fault.entry, undefined, hosts.signal))
       fault.record = { ...fault.record, healedNs: atNs.toString(), healProof: proof }
       await collector.note('healed', proof, { id }, atNs)
       return proof

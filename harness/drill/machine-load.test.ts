@@ -14,3 +14,10 @@ test('CPU utilization covers the time since the last reading, and is null withou
   const shares = readings.map((each) => load.read(each).busyShare)
   assert.deepEqual(shares, [null, 0.75, null, 1, null])
 })
+
+test('each remote host has its own CPU utilization', () => {
+  const load = new MachineLoad()
+  const read = (all: number) => load.read({ all, idle: all }, { 'lab-2': { cpuTimes: { all, idle: 0 } } })
+  read(1000)
+  assert.partialDeepStrictEqual(read(2000), { busyShare: 0, hosts: { 'lab-2': 1 } })
+})

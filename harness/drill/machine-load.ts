@@ -1,4 +1,4 @@
-// Measures the Docker host's CPU utilization and the harness's event loop delay. Both affect how reliable results are.
+// Measures each Docker host's CPU utilization and the harness's event loop delay. Both affect how reliable results are.
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Sample } from '#protocol/sample.ts'
 import type { CpuTimes } from '#protocol/wan.ts'
@@ -8,7 +8,8 @@ const resolutionMs = 50
 
 export class MachineLoad {
   readonly #delays = monitorEventLoopDelay({ resolution: resolutionMs })
-  #before: CpuTimes | null = null
+  /** By remote host; null is the hub. */
+  readonly #before = new Map<string | null, CpuTimes>()
 
   start(): void {
     this.#delays.enable()
@@ -19,18 +20,20 @@ export class MachineLoad {
   }
 
   /** Returns the load since the last call. @param now null if unavailable; the next reading then covers the gap */
-  read(now: CpuTimes | null): Sample['machine'] {
+  read(now: CpuTimes | null, remote?: Record<string, { cpuTimes: CpuTimes }>): Sample['machine'] {
     const lateMs = Math.max(0, this.#delays.max / 1e6 - resolutionMs)
     this.#delays.reset()
-    const busyShare = this.#busySince(now)
-    this.#before = now ?? this.#before
-    return { busyShare: busyShare === null ? null : round(busyShare), lateMs: round(lateMs) }
+    const own = { busyShare: now && this.#busySince(null, now), lateMs: round(lateMs) }
+    const hosts = Object.entries(remote ?? {}).map(
+      ([host, each]) => [host, this.#busySince(host, each.cpuTimes)] as const,
+    )
+    return remote === undefined ? own : { ...own, hosts: Object.fromEntries(hosts) }
   }
 
-  #busySince(now: CpuTimes | null): number | null {
-    if (now === null || this.#before === null) return null
-    const all = now.all - this.#before.all
-    return all <= 0 ? null : 1 - (now.idle - this.#before.idle) / all
+  #busySince(host: string | null, now: CpuTimes): number | null {
+    const before = this.#before.get(host) ?? now
+    this.#before.set(host, now)
+    return now.all <= before.all ? null : round(1 - (now.idle - before.idle) / (now.all - before.all))
   }
 }
 

@@ -3,6 +3,7 @@ import type { DrillRecord } from '#harness/measure/record/record.ts'
 import { type DataSetAdapter, dataSetsIn, waitLimitMs } from '#harness/stack.ts'
 import { dormantTargets } from '#world/deployment.ts'
 import type { Check } from '#protocol/journal.ts'
+import { methodLeaves } from '#harness/runbook/method.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { UserError } from '#runtime/user-error.ts'
@@ -10,6 +11,7 @@ import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 import { linkCounters, readLinksState, readLedger } from '#world/wan-calls.ts'
+import { readHosts } from './host-watch.ts'
 import { loadedAreas } from './load.ts'
 import { checkSharedClock } from './one-clock.ts'
 
@@ -45,6 +47,13 @@ export async function readWanTraffic(world: RunningWorld): Promise<WanTraffic> {
   return { bytes: links.reduce((sum, link) => sum + link.bytes, 0), sinceNs }
 }
 
+/** Allows a few seconds for the first reply of an uplink that has just started. @throws DrillRefused */
+export async function requireHosts(world: RunningWorld, signal: AbortSignal): Promise<void> {
+  const down = async () => (await readHosts(world)).flatMap((it) => (it.isSilent || it.isDockerDown ? it.name : []))
+  const [host] = await waitUntil(down, 10_000, signal)
+  if (host) throw new DrillRefused(`host ${host} is unreachable. Restore it, then run the drill again`)
+}
+
 /** @throws DrillRefused, or Interrupted */
 export async function runPreflight(
   world: RunningWorld,
@@ -57,6 +66,10 @@ export async function runPreflight(
     throw new DrillRefused(
       `world ${world.name} has a different topology: ${differing.map(({ name, actual, wanted }) => `${name} is ${actual}, ${loaded.name} needs ${wanted}`).join('; ')}. Take it down first, or choose another world with --world NAME`,
     )
+  await requireHosts(world, signal)
+  for (const host of methodLeaves(loaded.runbook).flatMap(({ step }) => step.exec?.['loses-host'] ?? []))
+    if (!world.topology.swarm?.hosts.some(({ name }) => name === host))
+      throw new DrillRefused(`${host} is not a remote host of world ${world.name}. Name another host in loses-host`)
   const ledger = await readLedger(world)
   if (ledger.length > 0)
     throw new DrillRefused(

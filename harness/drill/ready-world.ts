@@ -5,6 +5,7 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { healWorld } from './heal-world.ts'
+import { requireHosts } from './preflight.ts'
 import type { Note, Progress } from './progress.ts'
 import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 
@@ -26,6 +27,7 @@ export async function prepareWorld<World extends RunningWorld>(
 ): Promise<World> {
   const { progress, signal, recreate, runbook } = options
   const { healed, left } = await healWorld(world)
+  await requireHosts(world, signal)
   if (healed.length > 0) await progress.step(`Clean up: ${healed.join('; ')}`, () => Promise.resolve())
   const { drills } = stackOf(world.topology)
   const title = `Wait for a healthy world${drills === undefined ? '' : ' with the home region as primary'}`

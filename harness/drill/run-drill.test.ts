@@ -13,6 +13,7 @@ import { areasOf } from '#protocol/layout.ts'
 import { type LoadPlan, type Operation, operation } from '#protocol/operation.ts'
 import { runbook } from '#protocol/runbook.ts'
 import { arrivals } from '#runtime/arrivals.ts'
+import { FakeHost, withRemoteHost } from '#test/fixtures/fake-host.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { liveFolder } from '#world/host/world-files.ts'
@@ -43,9 +44,9 @@ function load(fields: object): LoadedRunbook {
 }
 
 /** A partition cuts off db1, which keeps acknowledging its own area's writes and loses them. `promote` promotes db2. */
-function simulate(claimants: string[]) {
-  const fake = createFakeWorld(topology)
-  const isCut = (): boolean => fake.links.length > 0
+function simulate(claimants: string[], host?: FakeHost) {
+  const fake = createFakeWorld(host ? withRemoteHost(topology) : topology)
+  const isCut = (): boolean => fake.links.length > 0 || host?.isSilent === true
   const [stored, lost] = [new Set<string>(), new Set<string>()]
   const log: Operation[] = []
   const state = { plan: null as LoadPlan | null, untilNs: null as bigint | null, doneNs: 0n }
@@ -107,7 +108,7 @@ function simulate(claimants: string[]) {
     const running = state.plan !== null && state.untilNs === null
     return reply.parse({ running, planned: done, done, inFlight: 0, run: 'run', drill: state.plan?.drill })
   }
-  const world: RunningWorld = {
+  const local: RunningWorld = {
     ...fake,
     name: `test-${randomUUID().slice(0, 8)}`,
     redact: redactor(['stack-s3cret', 'redis']),
@@ -115,6 +116,7 @@ function simulate(claimants: string[]) {
     exec: async (target, argv) =>
       argv[0] === 'promote' ? { exitCode: 0, stdout: promote(), stderr: '' } : fake.exec(target, argv),
   }
+  const world = host?.attach(local) ?? local
   const members = topology.regions.map((site, index) => ({ site, service: `db${index + 1}` }))
   adapters.set(world, {
     name: 'database',
@@ -133,8 +135,8 @@ function simulate(claimants: string[]) {
   return { world, fake, lost }
 }
 
-async function drill(fields: object, claimants = ['db1']) {
-  const { world, fake, lost } = simulate(claimants)
+async function drill(fields: object, claimants = ['db1'], host?: FakeHost) {
+  const { world, fake, lost } = simulate(claimants, host)
   const drillsFolder = await mkdtemp(join(tmpdir(), 'drills-'))
   await using cleanup = new AsyncDisposableStack()
   for (const path of [drillsFolder, liveFolder(world.name)])
@@ -149,7 +151,7 @@ async function drill(fields: object, claimants = ['db1']) {
     approve: () => Promise.resolve(true),
     signal: new AbortController().signal,
   })
-  assert.deepEqual([...fake.ledger, ...fake.links], [])
+  if (!host?.isDockerDown) assert.deepEqual([...fake.ledger, ...fake.links], [])
   for (const parent of [folder, liveFolder(world.name)])
     for (const file of await readdir(parent, { withFileTypes: true }))
       if (file.isFile()) assert.ok(!(await readFile(join(parent, file.name), 'utf8')).includes('s3cret'), file.name)
@@ -226,6 +228,60 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     )
     assert.match(journal.interruption ?? '', /drill.yaml:7:5: 2 members claim to be primary/)
     assert.equal(journal.faults.length, 1)
+  })
+
+  const onHost = (command: string, fields = {}) => ({ exec: { in: 'db2', command: [command], ...fields } })
+  for (const [command, part] of [
+    ['kill-docker', 'Docker'],
+    ['unplug', 'uplink'],
+  ] as const)
+    void test(`ends as unknown when the ${part} of a host stops responding`, async () => {
+      const fields = {
+        objectives: { rpo: '0s' },
+        method: [onHost(command), { hold: '1h' }],
+        rollback: [waitFor('resynced', '1h'), onHost('true')],
+      }
+      const { journal } = await drill(fields, ['db1'], new FakeHost())
+      assert.equal(journal.verdict, 'unknown', JSON.stringify(journal.checks))
+      assert.equal(journal.checks[0]?.reason, `host lab-2 became unreachable: its ${part} does not respond`)
+      assert.partialDeepStrictEqual(journal.steps.at(-1), { at: 'rollback[1]', failed: null })
+    })
+
+  void test('names the host first when a fault cannot reach its Docker', async () => {
+    const kill = { fault: { id: 'kill', kind: 'container-kill', target: 'db1.us-east-1' } }
+    const { journal } = await drill({ method: [onHost('kill-docker'), kill] }, ['db1'], new FakeHost())
+    assert.equal(journal.verdict, 'unknown')
+    assert.match(journal.interruption ?? '', /^host lab-2 became unreachable/)
+  })
+
+  void test('measures a planned host loss as a fault, and starts its containers again', async () => {
+    const loss = onHost('power-off', { 'loses-host': 'lab-2' })
+    const method = [
+      loss,
+      promote,
+      waitFor('failover-complete'),
+      waitFor('steady'),
+      onHost('power-on'),
+      { heal: 'lab-2' },
+      waitFor('steady'),
+    ]
+    const { journal } = await drill({ method, objectives: { rto: '60s' } }, ['db1'], new FakeHost())
+    assert.partialDeepStrictEqual(journal.incidents[0], { id: 'lab-2', cause: 'fault' })
+    assert.partialDeepStrictEqual(journal.faults, [{ outside: false, isolatedAreas: ['us-east-1'] }])
+    assert.deepEqual(
+      // The simulated clients have no clock.
+      journal.checks.filter(
+        ({ status, kind, name }) => kind !== 'safety' && name !== 'times of one clock' && status !== 'pass',
+      ),
+      [],
+    )
+    assert.equal(journal.objectives[0]?.status, 'met')
+  })
+
+  void test('reports a real path that is longer than its link', async () => {
+    const host = Object.assign(new FakeHost(), { roundTripMs: 900 })
+    const { journal } = await drill({ method: [{ hold: '1ms' }] }, ['db1'], host)
+    assert.partialDeepStrictEqual(journal.checks, [{ name: 'link delays', status: 'unknown' }])
   })
 
   const url = 'http://db1:8008/metrics'

@@ -30,6 +30,7 @@ import {
 import { LiveDrillFile, type ConfirmPrompt } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
 import type { Lane } from './awaited-events.ts'
+import { type HostWatch, watchHosts } from './host-watch.ts'
 import type { CountedAreas } from './isolation.ts'
 import { checkLinearizability } from './linearizability.ts'
 import { evaluateProbe } from './probes.ts'
@@ -100,7 +101,8 @@ interface RecordedLane extends Lane, DataSetBaseline {
 interface Run extends ExecutionContext {
   readonly options: DrillOptions
   readonly lanes: readonly [RecordedLane, ...RecordedLane[]]
-  /** Aborted on Ctrl-C or when writing to the drill's folder fails. */
+  readonly hosts: HostWatch
+  /** Aborted on Ctrl-C, on the loss of a host, or when writing to the drill's folder fails. */
   readonly signal: AbortSignal
 }
 
@@ -135,7 +137,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   await live.open()
   const run = await prepare({ options, drill, folder, live, parts, redact })
   for (const { collector } of run.lanes) collector.start(originNs, runbook['abort-when'] !== undefined)
-  const outcome = await perform(run).catch(async (error: unknown) => {
+  const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))
     throw error
   })
@@ -209,13 +211,15 @@ async function prepare({ options, drill, folder: root, live, parts, redact }: Pr
   const abortWatches = lanes.map((lane, place) =>
     createAbortWatch(lane, counted, place === 0 ? { probes } : { of: ` of ${lane.dataSet.name}` }),
   )
+  const hosts = watchHosts(options.world, collector, options.signal)
   // A full disk interrupts the drill like Ctrl-C, because unrecorded data cannot be measured.
-  const signal = AbortSignal.any([options.signal, ...lanes.map((lane) => lane.folder.broken)])
+  const signal = AbortSignal.any([options.signal, hosts.signal, ...lanes.map((lane) => lane.folder.broken)])
   const steps: StepRunner = new StepRunner({
     ...options,
     runbook,
     locations: options.loaded.locations,
     redact,
+    hosts,
     lanes,
     // An abort condition stops only the method. Final reads and checks still run.
     signal: AbortSignal.any([signal, ...abortWatches.map((each) => each.signal)]),
@@ -226,7 +230,7 @@ async function prepare({ options, drill, folder: root, live, parts, redact }: Pr
       return { approved, from: from === 'dashboard' ? 'from the dashboard' : 'from the command line' }
     },
   })
-  return { options, signal, drill, lanes, abortWatches, steps, live }
+  return { options, signal, drill, lanes, abortWatches, steps, live, hosts }
 }
 
 /** Adapts the runbook's load and topology to one data set. The `expect` of a hold step applies only to the first. */
@@ -374,6 +378,15 @@ async function writeLane(
 
 /** Used when the final reads are skipped, e.g. after Ctrl-C. */
 const unread: FinalState = { finalReads: emptyFinalReads, checks: [] }
+
+/** Discards the final reads if a host was lost, because its unreachable stores would look like data loss. */
+async function performOnHosts(run: Run): Promise<Outcome> {
+  const [outcome, ...own] = await run.hosts.during(() => perform(run))
+  const checks = [...outcome.checks, ...own]
+  if (!run.hosts.signal.aborted) return { ...outcome, checks }
+  const reasons = new Set([messageOf(run.hosts.signal.reason), ...(outcome.interruption?.split('; ') ?? [])])
+  return { ...outcome, checks, finalStates: [], interruption: [...reasons].join('; ') }
+}
 
 async function perform(run: Run): Promise<Outcome> {
   const { interruption, ...conducted } = await conductWatched(run)

@@ -12,6 +12,7 @@ import { Collector } from './collector.ts'
 import { fakeAgentStatus, fakeControllerStatus } from '#test/fixtures/fake-view.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
 import type { Failure } from '#runtime/failure.ts'
+import { watchHosts } from './host-watch.ts'
 import { StepRunner, StepFailed } from './steps.ts'
 
 /** Always reports a steady load. */
@@ -80,6 +81,7 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
     },
   }
   const steps = new StepRunner({
+    hosts: watchHosts(world, { note: async () => 0n }),
     world,
     runbook: testRunbook,
     drill: 'drill',

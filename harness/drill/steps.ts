@@ -27,6 +27,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { AwaitedEvents, type Baseline, type Lane } from './awaited-events.ts'
 import { type CustomStep, prepareExec, prepareHttp, runCustomStep, type TargetScope } from './custom-steps.ts'
+import type { HostWatch } from './host-watch.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { moveTraffic } from './move-traffic.ts'
@@ -69,7 +70,7 @@ export interface StepsWatcher {
 /** State of one sequence of steps. `wait-for` considers only events after the branch's latest disturbance. */
 interface Branch {
   readonly progress: Progress
-  readonly signal: AbortSignal
+  signal: AbortSignal
   /** During a rollback, a command is skipped if its target region is already primary. */
   readonly rollingBack: boolean
   /**
@@ -93,6 +94,7 @@ export interface StepsContext {
   readonly redact: Redact
   /** The first lane records all harness events, and roles refer to its data set. */
   readonly lanes: readonly [Lane, ...Lane[]]
+  readonly hosts: HostWatch
   readonly seed: number
   readonly drill: string
   readonly progress: Progress
@@ -171,15 +173,19 @@ export class StepRunner {
    * @param lost aborted when the world lock is lost
    */
   async rollback(lost: AbortSignal = new AbortController().signal): Promise<readonly Failure[]> {
-    const { runbook, progress, collector } = this.#context
+    const { runbook, progress, collector, hosts } = this.#context
     const branch: Branch = { ...this.#last, progress, signal: lost, rollingBack: true, followsFault: false }
     const failures: Failure[] = []
-    for (const leaf of rollbackLeaves(runbook))
+    for (const leaf of rollbackLeaves(runbook)) {
+      // After the loss of a host, skip the steps that would only wait for it.
+      const waits = (leaf.step.hold ?? leaf.step['wait-for'] ?? leaf.step.action) !== undefined
+      branch.signal = waits ? AbortSignal.any([lost, hosts.signal]) : lost
       await this.#perform(leaf, branch).catch(async (error: unknown) => {
-        // Only the loss of the world lock interrupts a rollback.
+        // Only the loss of the world lock or of a host interrupts a rollback.
         const isLost = error instanceof Interrupted
         failures.push(isLost ? { reason: error.message, isExcused: true } : await collector.clock.failureOf(error))
       })
+    }
     return failures
   }
 
@@ -256,7 +262,7 @@ export class StepRunner {
       this.#taken.set(at, {
         at,
         title,
-        kind: kindOf(step),
+        kind: step.exec?.['loses-host'] === undefined ? kindOf(step) : 'fault',
         fromNs: (this.#startedNs.get(at) ?? fromNs).toString(),
         toNs: toNs.toString(),
         failed,
@@ -407,11 +413,13 @@ export class StepRunner {
     branch: Branch,
     note: Note,
   ): Promise<void> {
-    const { collector, redact } = this.#context
-    await this.#beforeDisturbance(branch, branch.isUnsettled, note)
+    const { collector, redact, hosts } = this.#context
+    const host = step.exec?.['loses-host']
+    await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault, note)
     const custom = await prepare()
     const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
     this.#startedNs.set(at, await collector.note(kind, title, detail))
+    const verifyLoss = host === undefined ? null : hosts.expectLoss(host, this.#startedNs.get(at)!)
     const { output, failed } = await runCustomStep(custom, redact, branch.signal)
     const excerpt = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(-200)
     const summary = `${failed ?? 'completed'} on ${custom.target}${excerpt === '' ? '' : `: ${excerpt}`}`
@@ -419,6 +427,7 @@ export class StepRunner {
     branch.disturbedNs = await collector.note(`${kind}-ended`, summary, { ...detail, output })
     throwIfInterrupted(branch.signal)
     if (failed !== null) throw new StepFailed(summary)
+    if (verifyLoss) branch.disturbedNs = await verifyLoss(branch.signal, note)
     note(summary)
   }
 

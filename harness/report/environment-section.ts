@@ -12,9 +12,10 @@ function lateText(ms: number | null): string {
 
 function loadText({ machineLoad }: Journal): string {
   if (machineLoad === null) return 'unknown: the drill ended before the first sample'
-  const { busyShare, cpuWait, medianLateMs, worstLateMs, samples } = machineLoad
+  const { busyShare, cpuWait, medianLateMs, worstLateMs, samples, hosts = {} } = machineLoad
+  const remote = Object.entries(hosts).map(([host, busy]) => `; CPUs of ${host} ${formatPercent(busy)} busy`)
   const wait = cpuWait === null ? 'no data' : `${formatPercent(cpuWait.ratio)} of the time (${cpuWait.host})`
-  return `CPUs ${formatPercent(busyShare)} busy on average over ${samples} samples; highest CPU wait: ${wait}; harness event loop lag: ${lateText(medianLateMs)} (median) to ${lateText(worstLateMs)}`
+  return `CPUs ${formatPercent(busyShare)} busy on average over ${samples} samples${remote.join('')}; highest CPU wait: ${wait}; harness event loop lag: ${lateText(medianLateMs)} (median) to ${lateText(worstLateMs)}`
 }
 
 /** Lists each image once, with shortened digests. */

@@ -1,6 +1,6 @@
 // Formatting helpers shared by all reports.
 import type { Journal, Phases } from '#protocol/journal.ts'
-import { reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
+import { cpuOf, reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
 
 export const phaseNames = ['detect', 'decide', 'fence', 'promote', 'elect', 'steer', 'recover'] as const
 
@@ -53,7 +53,7 @@ export function busyMachineWarning({ machineLoad }: Journal): string | null {
   const isLate = (worstLateMs ?? 0) >= 250
   if (!isStarved && !isLate) return null
   const symptoms = [
-    ...(isStarved ? [`${cpuWait.host} waited for a CPU ${formatPercent(cpuWait.ratio)} of the time`] : []),
+    ...(isStarved ? [`${cpuWait.host} waited for ${cpuOf(cpuWait)} ${formatPercent(cpuWait.ratio)} of the time`] : []),
     ...(isLate ? [`the harness event loop lagged by up to ${Math.round(worstLateMs ?? 0)} ms`] : []),
   ]
   return `The machine was busy: ${symptoms.join(', and ')}. Latency and recovery times may be inflated; before comparing results, ${reduceLoadHint}.`

@@ -81,7 +81,7 @@ function disturbs({ leaf }: PlacedStep): boolean {
 function existenceProblems(runbook: Runbook): readonly Problem[] {
   const steps = stepsOf(runbook)
   const failsBack = steps.some(({ leaf }) => leaf.step.action?.kind === 'failback')
-  const hasFault = steps.some(({ leaf }) => leaf.step.fault?.background === false)
+  const hasFault = steps.some(({ leaf: { step } }) => step.fault?.background === false || step.exec?.['loses-host'])
   const writesNothing = runbook.load.reads === 1
   const awaited = steps.filter(({ leaf }) => leaf.step['wait-for']?.event === 'write-acked')
   return [
@@ -300,9 +300,8 @@ function minSufficientRate(suffices: (rate: number) => boolean, max: number): nu
 function recoveryWindowProblems(runbook: Runbook): readonly Problem[] {
   if (runbook.objectives.rto === undefined) return []
   const rows = rowsOf(runbook)
-  const last = rows
-    .flat(2)
-    .findLast((each) => disturbs(each) && (each.leaf.step.exec ?? each.leaf.step.http) === undefined)
+  const isScript = ({ leaf: { step } }: PlacedStep) => (step.exec ?? step.http) && !step.exec?.['loses-host']
+  const last = rows.flat(2).findLast((each) => disturbs(each) && !isScript(each))
   if (last === undefined) return []
   const { watchedMs, approval } = spanAfter(rows, last)
   const neededMs = Math.max(windowMs, ceilMs(operationsInWindow * meanGaps(runbook).ofAreaMs))

@@ -147,6 +147,15 @@ function stepProblems(
       path: [...path, 'exec'],
       message: 'this command would run on the host. Pass --allow-exec to permit it, or name a container with "in".',
     })
+  const host = step.exec?.['loses-host']
+  if (host !== undefined) {
+    const refuse = (message: string) => problems.push({ path: [...path, 'exec', 'loses-host'], message })
+    if (path[0] === 'rollback') refuse('a rollback cannot lose a host. Move this step to the method.')
+    if (state.ids.has(host)) refuse(`an earlier fault already has the id ${host}. Lose each host only once.`)
+    if (topology.hosts !== 'auto' && !Object.values(topology.hosts ?? {}).includes(host))
+      refuse(`no region runs on ${host}. Use a Docker context from the topology's "hosts".`)
+    for (const ids of [state.ids, state.injected, state.regionFaults]) ids.add(host)
+  }
   if (step.fault !== undefined) {
     const wrong = faultProblems(topology, [...path, 'fault'], nominalTarget(topology, step.fault), state)
     problems.push(...wrong)

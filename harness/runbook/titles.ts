@@ -15,6 +15,7 @@ export function titleOf(step: SingleStep): string {
   if (step.heal !== undefined) return `Heal ${step.heal}`
   if (step.exec !== undefined) {
     const command = truncate([step.exec.command].flat().join(' ').trim().replaceAll(/\s+/g, ' '))
+    if (step.exec['loses-host'] !== undefined) return `Lose host ${step.exec['loses-host']}: ${command}`
     return `Run ${step.exec.in === undefined ? 'on the host' : `in ${step.exec.in}`}: ${command}`
   }
   if (step.http !== undefined) return `${step.http.method} ${step.http.url}`

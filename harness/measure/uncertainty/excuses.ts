@@ -9,8 +9,8 @@ import { spanSince, type Span } from '../span.ts'
 import { Starvation } from './starvation.ts'
 
 export interface Excuses {
-  /** Describes the faults from outside the drill that affect a span; null if there are none. */
-  readonly disturbedBy: (span: Span) => string | null
+  /** Describes the faults from outside the drill that affect a span, except host losses after `limitMs`; else null. */
+  readonly disturbedBy: (span: Span, limitMs?: number) => string | null
   /** Describes the longest WAN or machine stall in a span; null if there was none. */
   readonly describeWanStall: (span: Span) => string | null
   readonly starvation: Starvation
@@ -30,10 +30,11 @@ export function describeExternalFault({ load, originNs }: DrillRecord, fault: Fa
 }
 
 /** Returns a function that describes the external faults whose active or recovery period overlaps a span. */
-function outsideIn(record: DrillRecord): (span: Span) => string | null {
+function outsideIn(record: DrillRecord): Excuses['disturbedBy'] {
   const spans = faultSpans(record).filter(({ fault }) => fault.outside)
-  return ({ fromMs, toMs }) => {
-    const inside = spans.filter((each) => each.fromMs <= toMs && each.toMs + healAftermathMs >= fromMs)
+  return ({ fromMs, toMs }, limitMs = Infinity) => {
+    const timely = spans.filter((each) => each.fault.kind !== 'host-loss' || each.fromMs <= fromMs + limitMs)
+    const inside = timely.filter((each) => each.fromMs <= toMs && each.toMs + healAftermathMs >= fromMs)
     const details = inside.map(({ fault }) => describeExternalFault(record, fault)).join('; ')
     return inside.length === 0 ? null : `but with external interference: ${details}`
   }
@@ -58,7 +59,7 @@ export function gapExcuse({ starvation, disturbedBy }: Excuses, gap: Gap | null)
     const excuses = (gap?.waits ?? [])
       .filter((span) => lengthOf(span) > limitMs)
       .toSorted((left, right) => lengthOf(right) - lengthOf(left))
-      .map((span) => disturbedBy(span) ?? starvation.excuse(span, lengthOf(span) - limitMs))
+      .map((span) => disturbedBy(span, limitMs) ?? starvation.excuse(span, lengthOf(span) - limitMs))
     return excuses.includes(null) ? null : (excuses[0] ?? null)
   }
 }

@@ -6,12 +6,17 @@ import type { Span } from '../span.ts'
 import type { Starvation } from './starvation.ts'
 
 export function machineLoadOf(samples: readonly Sample[], starvation: Starvation, load: Span): MachineLoadSummary {
-  const busy = samples.flatMap(({ machine }) => machine.busyShare ?? [])
+  const meanBusy = (host?: string): number | null => {
+    const busy = samples.flatMap(({ machine }) => (host ? machine.hosts?.[host] : machine.busyShare) ?? [])
+    return busy.length === 0 ? null : round(busy.reduce((sum, each) => sum + each, 0) / busy.length)
+  }
+  const hosts = [...new Set(samples.flatMap(({ machine }) => Object.keys(machine.hosts ?? {})))]
   const late = samples.map(({ machine }) => machine.lateMs)
-  const wait = load.toMs > load.fromMs ? starvation.longestWait(load) : null
+  const wait = load.toMs > load.fromMs ? starvation.longestWait(load, true) : null
   return {
     samples: samples.length,
-    busyShare: busy.length === 0 ? null : round(busy.reduce((sum, each) => sum + each, 0) / busy.length),
+    busyShare: meanBusy(),
+    ...(hosts.length > 0 && { hosts: Object.fromEntries(hosts.map((host) => [host, meanBusy(host)])) }),
     cpuWait: wait === null ? null : { ...wait, ms: round(wait.ms), ratio: round(wait.ms / (load.toMs - load.fromMs)) },
     medianLateMs: percentile(late, 0.5),
     worstLateMs: percentile(late, 1),

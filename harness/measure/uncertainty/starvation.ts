@@ -27,8 +27,8 @@ function excludedSpans(record: DrillRecord, host: string): readonly Span[] {
   const ends = new Map(faultEnds(record).map(({ fault, toMs }) => [fault, toMs]))
   return record.faults
     .filter(
-      ({ target }) =>
-        regionInTarget(target) === site ||
+      ({ target, regions = [] }) =>
+        [regionInTarget(target), ...regions].some((each) => each === site) ||
         servicesInTarget(target).some(({ name }) => name === host || name === `${service}.*`),
     )
     .map((fault) => ({
@@ -41,12 +41,25 @@ function overlapMs(left: Span, right: Span): number {
   return Math.max(0, Math.min(left.toMs, right.toMs) - Math.max(left.fromMs, right.fromMs))
 }
 
+/** False if a primary on another host served throughout the span. A failover involves every host. */
+function isInvolved({ samples, originNs }: DrillRecord, sites: readonly string[], { fromMs, toMs }: Span): boolean {
+  const after = (ms: number): number => firstAfter(samples, ms, ({ atNs }) => sinceMs(originNs, atNs))
+  return samples.slice(Math.max(0, after(fromMs) - 1), after(toMs) + 1).some(({ nodes }) => {
+    const primaries = Object.entries(nodes).filter(([, { role }]) => role === 'primary')
+    return primaries.length === 0 || primaries.some(([site]) => sites.includes(site))
+  })
+}
+
+export const cpuOf = ({ remoteHost }: CpuWait): string => (remoteHost ? `a CPU of host ${remoteHost}` : 'a CPU')
+
 export class Starvation {
   readonly #hosts: readonly { readonly host: string; readonly intervals: readonly Interval[] }[]
   readonly #p99Ms: number
+  readonly #record: DrillRecord
 
   constructor(record: DrillRecord) {
     const batches = record.samples.flatMap(({ cpuWait = {} }) => Object.entries(cpuWait))
+    this.#record = record
     this.#p99Ms = record.runbook['steady-state-hypothesis'].p99
     this.#hosts = [...Map.groupBy(batches, ([host]) => host)].map(([host, own]) => {
       const excluded = excludedSpans(record, host)
@@ -58,9 +71,13 @@ export class Starvation {
   }
 
   /** The process that waited longest in `span`; null without data. Processes wait concurrently, so their delays are never added. */
-  longestWait(span: Span): CpuWait | null {
+  longestWait(span: Span, onAnyHost = false): CpuWait | null {
     let longest: CpuWait | null = null
     for (const { host, intervals } of this.#hosts) {
+      const [service, site] = host.split('.')
+      const remotes = service === 'client' ? [] : this.#record.environment?.hosts
+      const remote = remotes?.find(({ sites }) => sites.some((each) => each === site))
+      if (remote && !onAnyHost && !isInvolved(this.#record, remote.sites, span)) continue
       const inside = intervals.slice(
         firstAfter(intervals, span.fromMs, ({ toMs }) => toMs),
         firstAfter(intervals, span.toMs, ({ fromMs }) => fromMs),
@@ -69,7 +86,8 @@ export class Starvation {
         (sum, each) => sum + (each.waitMs * overlapMs(each, span)) / (each.toMs - each.fromMs),
         0,
       )
-      if (inside.length > 0 && (longest === null || ms > longest.ms)) longest = { host, ms }
+      if (inside.length > 0 && (longest === null || ms > longest.ms))
+        longest = { host, ms, ...(remote && { remoteHost: remote.name }) }
     }
     return longest
   }
@@ -78,7 +96,7 @@ export class Starvation {
   excuse(span: Span, excessMs: number): string | null {
     const wait = this.longestWait(span)
     if (wait === null || wait.ms < excessMs) return null
-    return `but ${wait.host} waited ${formatMs(wait.ms)} for a CPU in that time: ${reduceLoadHint}`
+    return `but ${wait.host} waited ${formatMs(wait.ms)} for ${cpuOf(wait)} in that time: ${reduceLoadHint}`
   }
 
   /** Whether delay can explain why an operation was slow, or why it failed. */

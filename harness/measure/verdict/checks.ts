@@ -178,6 +178,21 @@ export function checkFaultsStayedActive(record: DrillRecord, healed: ReadonlySet
   }
 }
 
+/** Lists an unplanned host loss first, and makes the checks that failed only after it `unknown`. */
+export function excuseHostLoss({ faults, events, steps }: DrillRecord, checks: Check[]): Check[] {
+  const loss = faults.find(({ kind, outside }) => kind === 'host-loss' && outside)
+  if (loss === undefined) return checks
+  const failedNs: Readonly<Record<string, readonly string[]>> = {
+    'abort condition': events.flatMap((it) => (it.source === 'harness' && it.kind === 'aborted' ? it.atNs : [])),
+    rollback: steps.flatMap(({ at, failed, toNs }) => (at.startsWith('rollback') && failed !== null ? toNs : [])),
+    'faults active until healed': faults.flatMap(({ endedNs }) => endedNs ?? []),
+  }
+  const isExcused = ({ name }: Check) => failedNs[name]?.every((ns) => BigInt(ns) >= BigInt(loss.firstNs))
+  return checks
+    .map((each): Check => (each.status === 'fail' && isExcused(each) ? { ...each, status: 'unknown' } : each))
+    .toSorted((left, right) => Number(right.name === 'drill complete') - Number(left.name === 'drill complete'))
+}
+
 /** Checks that every uninterrupted drill must record. */
 const requiredChecks = [nothingFromOutside, everyStoreRead, 'the world equals a fresh one'] as const
 

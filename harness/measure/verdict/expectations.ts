@@ -17,7 +17,8 @@ interface HoldSpan {
   readonly nextMs: number
 }
 
-const isChange = (step: LeafStep['step']): boolean => (step.fault ?? trafficCommandOf(step)) !== undefined
+const isChange = (step: LeafStep['step']): boolean =>
+  (step.fault ?? step.exec?.['loses-host'] ?? trafficCommandOf(step)) !== undefined
 
 /** The sequential or parallel faults and traffic steps that directly precede a step. */
 function changesRightBefore(leaves: readonly LeafStep[], { before }: LeafStep): readonly LeafStep[] {

@@ -62,7 +62,7 @@ function incidentObjectiveInput({ context, excuses }: DrillMetrics, incident: Me
   const timed =
     ({ lowMs }: Timing, span: Span): ExternalCauseFinder =>
     (limitMs) =>
-      disturbedBy(span) ?? starvation.excuse(span, lowMs - limitMs)
+      disturbedBy(span, firstWrite.lowMs > limitMs ? limitMs : Infinity) ?? starvation.excuse(span, lowMs - limitMs)
   const slowest = restored.reduce((left, right) => (right.lowMs > left.lowMs ? right : left))
   return {
     id: cause.id,

@@ -12,6 +12,7 @@ import {
   checkNoUnexplainedOutage,
   checkServiceRecovered,
   checkSteadyState,
+  excuseHostLoss,
   missingChecks,
   recordedChecks,
 } from './checks.ts'
@@ -77,7 +78,7 @@ export function reachVerdict(metrics: DrillMetrics): Journal {
     ...consistencyObjectives(metrics.context),
     ...evaluateExpectations(metrics),
   ]
-  const checks = checksOf(metrics, findings)
+  const checks = excuseHostLoss(record, checksOf(metrics, findings))
   const verdict = verdictOf(objectives, checks)
   const journal: Journal = {
     schemaVersion: 1,

@@ -29,7 +29,7 @@ export interface FaultImpactPeriod {
 /** How long after its end a fault can still cause a failover. */
 function aftermathMs({ kind, target, backNs }: FaultRecord): number {
   // External faults, such as Docker events, have no handler.
-  const hasRestarted = parseOrDefault(() => handlerOf(kind).takesRegion === 'dead', false)
+  const hasRestarted = kind === 'host-loss' || parseOrDefault(() => handlerOf(kind).takesRegion === 'dead', false)
   const isOfVoters = servicesInTarget(target).some(({ service }) => service === 'controller' || service === 'etcd')
   return backNs !== null || hasRestarted || isOfVoters ? restartAftermathMs : maxDetectionLagMs
 }

@@ -4,6 +4,7 @@ import { after, afterEach, before, describe, test } from 'node:test'
 import { healFault, injectFault, renewFault } from '#chaos/inject.ts'
 import { c } from '#test/fixtures/layouts.ts'
 import { clockNs, readLedger, renewLedgerEntry } from '#world/wan-calls.ts'
+import { watchHosts } from '#harness/drill/host-watch.ts'
 import { LiveFaults } from '#harness/drill/live-faults.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
@@ -25,7 +26,7 @@ describe('fault monitoring', () => {
     const collector = {
       note: (_kind: unknown, _reason: unknown, _detail: unknown, atNs?: bigint) => Promise.resolve(atNs ?? 0n),
     }
-    const faults = new LiveFaults({ world, drill, collector })
+    const faults = new LiveFaults({ world, drill, collector, hosts: watchHosts(world, collector) })
     opened.push(faults)
     return faults
   }

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { test } from 'node:test'
+import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
+import { excuseHostLoss } from '#harness/measure/verdict/checks.ts'
+import { parseRunbook } from '#harness/runbook/validate.ts'
+import { referenceTopology } from '#protocol/reference/topology.ts'
+import { FakeHost, withRemoteHost } from '#test/fixtures/fake-host.ts'
+import { createFakeWorld } from '#test/fixtures/fake-world.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
+import { watchHosts } from './host-watch.ts'
+
+const topology = withRemoteHost(referenceTopology.parse({}))
+const snapshot = { atNs: 20n, containers: null, wan: null, ledger: null, events: [] }
+
+function watchWithoutDocker() {
+  const world = Object.assign(new FakeHost(), { isDockerDown: true }).attach(createFakeWorld(topology))
+  return watchHosts(world, { note: async () => 0n }, AbortSignal.abort())
+}
+
+void test('a loss is not verified while the uplink responds, nor healed while Docker is down', async () => {
+  const hosts = watchWithoutDocker()
+  await assert.rejects(hosts.expectLoss('lab-2', 10n)(AbortSignal.abort(), () => {}))
+  await hosts.heal('lab-2', () => {})
+  assert.partialDeepStrictEqual(hosts.faults, [{ proof: 'none', healedNs: null }])
+  assert.match(String(hosts.signal.reason), /lab-2 did not return/)
+})
+
+void test('a loss explains only later events on its own host', () => {
+  const hosts = watchWithoutDocker()
+  hosts.expectLoss('lab-2', 10n)
+  const kill = (name: string, atNs: bigint) => ({
+    name,
+    atNs,
+    action: 'kill',
+    signal: '9',
+    betweenNs: [atNs, atNs] as const,
+  })
+  const events = [kill('app.a', 15n), kill('app.a', 5n), kill('app.b', 15n)]
+  assert.deepEqual(hosts.withoutLosses({ ...snapshot, events }).events, events.slice(1))
+})
+
+void test('an unreachable container neither confirms nor ends a fault', () => {
+  const containers = new Map([['app.a', { state: 'unreachable', networks: [] } as const]])
+  assert.equal(
+    containerFaultStatus([{ site: topology.home, service: 'app' }], 'dead', { ...snapshot, containers }),
+    'unseen',
+  )
+})
+
+void test('a loss excuses a later abort, but neither an earlier one nor a safety violation', async () => {
+  const hosts = watchWithoutDocker()
+  await hosts.during(() => Promise.resolve())
+  const statuses = (atNs: string) => {
+    const events = [{ atNs, source: 'harness', site: 'harness', kind: 'aborted', reason: '', detail: {} } as const]
+    return excuseHostLoss({ ...goodRecord(), faults: hosts.faults, events }, [
+      { name: 'abort condition', kind: 'liveness', status: 'fail', reason: '' },
+      { name: 'no split brain', kind: 'safety', status: 'fail', reason: '' },
+    ]).map(({ status }) => status)
+  }
+  assert.deepEqual(statuses('1'), ['fail', 'fail'])
+  assert.deepEqual(statuses('9000000000'), ['unknown', 'fail'])
+})
+
+void test('loses-host must name a host of the topology', async () => {
+  const text = await readFile(new URL('../../test/fixtures/host-loss.yaml', import.meta.url), 'utf8')
+  const parse = (host: string) =>
+    parseRunbook('book.yaml', text, { topology: { hosts: { a: host } }, set: [], canApprove: true, allowExec: true })
+  parse('lab-2')
+  assert.throws(() => parse('lab-3'), /no region runs on lab-2/)
+})

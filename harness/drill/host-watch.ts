@@ -1,0 +1,113 @@
+// Monitors the remote hosts during a drill and records each loss as a fault. An unplanned loss ends the drill.
+import { claimsOfOtherFaults } from '#chaos/conflicts.ts'
+import { startStoppedContainers } from '#chaos/proof/containers.ts'
+import type { FaultSnapshot } from '#chaos/proof/snapshot.ts'
+import { findShortLinks, remoteHostsOf } from '#protocol/hosts.ts'
+import { type Check, faultRecord, type FaultRecord } from '#protocol/journal.ts'
+import { areasOf } from '#protocol/layout.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { pollEvery } from '#runtime/poll.ts'
+import { retryUntilSuccess, withTimeout } from '#runtime/wait.ts'
+import { dormantTargets, hostOfTarget, includesTarget, listServices } from '#world/deployment.ts'
+import { type RunningWorld, targetName } from '#world/running-world.ts'
+import { clockNs, readHostEstimates, readLedger } from '#world/wan-calls.ts'
+import type { Collector } from './collector.ts'
+import type { Note } from './progress.ts'
+
+const timesMs = { poll: 2000, silence: 3000, verify: 30_000, boot: 300_000 }
+const lastsUntil = ({ healedNs }: FaultRecord, ns: bigint): boolean => ns <= BigInt(healedNs ?? ns)
+
+export async function readHosts(world: RunningWorld) {
+  if (world.topology.swarm === undefined) return []
+  const { atNs, hosts } = await readHostEstimates(world)
+  const containers = await withTimeout(world.containers(), timesMs.poll, 'Docker did not respond').catch(() => [])
+  return world.topology.swarm.hosts.map(({ name }) => {
+    const { silentMs = timesMs.silence, roundTripMs = 0 } = hosts[name] ?? {}
+    const isDockerDown = containers.some(({ host, state }) => host === name && state === 'unreachable')
+    const repliedNs = BigInt(atNs) - BigInt(Math.round(silentMs * 1e6))
+    return { name, atNs: BigInt(atNs), repliedNs, roundTripMs, isDockerDown, isSilent: silentMs >= timesMs.silence }
+  })
+}
+
+export type HostWatch = ReturnType<typeof watchHosts>
+
+export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note'>, ...interrupts: AbortSignal[]) {
+  const { topology } = world
+  const faults: FaultRecord[] = []
+  const [lost, stopping] = [new AbortController(), new AbortController()]
+  const links: Check = { name: 'link delays', kind: 'validity', status: 'pass', reason: 'no real path was too long' }
+  const wasSilent = new Map<string, boolean>()
+  const servicesOn = (host: string) => listServices(topology).filter((each) => hostOfTarget(topology, each) === host)
+  const lostAt = (ns: bigint) => faults.filter((own) => ns >= BigInt(own.firstNs) && lastsUntil(own, ns))
+  const record = (id: string, atNs: bigint, fields: Partial<FaultRecord>): FaultRecord => {
+    const regions: readonly string[] = remoteHostsOf(topology).find(({ name }) => name === id)?.sites ?? []
+    const isolatedAreas = areasOf(topology).filter((area) => regions.includes(area))
+    const active = { firstNs: `${atNs}`, lastNs: `${atNs}`, background: false, healedNs: null, healProof: null }
+    faults.push(faultRecord.parse({ id, kind: 'host-loss', target: id, regions, isolatedAreas, ...active, ...fields }))
+    collector.note(fields.outside ? 'fault-outside' : 'fault', `host-loss of ${id}`, { id }, atNs).catch(() => {})
+    return faults.at(-1)!
+  }
+  const poll = async (): Promise<void> => {
+    const all = await readHosts(world).catch(() => [])
+    const hosts = all.filter(({ name, atNs }) => !faults.some((each) => each.id === name && lastsUntil(each, atNs)))
+    for (const { name, repliedNs, isDockerDown, isSilent } of stopping.signal.aborted ? [] : hosts) {
+      // One reading is not enough, because every host seems silent just after a stall of the hub.
+      if (isDockerDown || (isSilent && wasSilent.get(name))) {
+        const proof = `its ${isDockerDown ? 'Docker' : 'uplink'} does not respond`
+        record(name, repliedNs, { outside: true, proof })
+        lost.abort(new Error(`host ${name} became unreachable: ${proof}`))
+      }
+      wasSilent.set(name, isSilent)
+    }
+    const [reason] = findShortLinks(topology, new Map(hosts.map(({ name, roundTripMs }) => [name, roundTripMs])))
+    if (reason !== undefined) Object.assign(links, { status: 'unknown', reason })
+  }
+  return {
+    faults,
+    poll,
+    /** Aborted when a host is lost unexpectedly, or does not return from a planned loss. */
+    signal: lost.signal,
+    /** Polls during `work` and once more, because a step can fail before the loss that caused it is detected. */
+    async during<Result>(work: () => Promise<Result>): Promise<[Result, ...Check[]]> {
+      if (topology.swarm === undefined) return [await work()]
+      void pollEvery(timesMs.poll, poll, stopping.signal)
+      const finished = work().then((result) => poll().then(() => result))
+      return [await finished.finally(() => stopping.abort()), links]
+    },
+    /** The Docker events of a lost host are not interference, and a listing that it blocks is not a monitoring gap. */
+    withoutLosses({ events, containers, ...rest }: FaultSnapshot): FaultSnapshot {
+      const namesAt = (ns: bigint) => lostAt(ns).flatMap(({ id }) => servicesOn(id).map(targetName))
+      const others = events.filter(({ name, atNs }) => !namesAt(atNs).includes(name))
+      return { ...rest, events: others, containers: containers ?? (lostAt(rest.atNs).length > 0 ? new Map() : null) }
+    },
+    /** Call it before the command that takes the host down. @returns a function that verifies the loss, or throws */
+    expectLoss(host: string, atNs: bigint) {
+      const fault = record(host, atNs, { proof: 'none', endedNs: `${atNs}`, endedBy: 'the loss was not verified' })
+      const verify = async (): Promise<bigint> => {
+        const { isSilent, isDockerDown, repliedNs } = (await readHosts(world)).find(({ name }) => name === host)!
+        if (!isSilent || !isDockerDown) throw new Error(`host ${host} still responds; the command must take it down`)
+        // The first unanswered request follows the last reply by a second.
+        const lastNs = `${(repliedNs > atNs ? repliedNs : atNs) + 1_000_000_000n}`
+        Object.assign(fault, { proof: 'its Docker and uplink do not respond', lastNs, endedNs: null, endedBy: null })
+        return BigInt(lastNs)
+      }
+      return (signal: AbortSignal, note: Note) => retryUntilSuccess(verify, timesMs.verify, signal, note)
+    },
+    /** Waits for a host that was lost on purpose, and starts its containers. A failure aborts `signal`. */
+    async heal(host: string, note: Note): Promise<void> {
+      const fault = faults.find(({ id, outside, healedNs }) => id === host && !outside && healedNs === null)
+      if (fault === undefined) return
+      const attempt = async (): Promise<void> => {
+        fault.healBeganNs ??= `${await clockNs(world)}`
+        const dormant = await dormantTargets(world)
+        const targets = servicesOn(host).filter((each) => !includesTarget(dormant, each))
+        await startStoppedContainers(world, targets, claimsOfOtherFaults(topology, await readLedger(world), null))
+        if ((await readHosts(world)).find(({ name }) => name === host)?.isSilent) throw new Error('its uplink is down')
+        fault.healProof = `host ${host} responds and its containers were started`
+        fault.healedNs = `${await collector.note('healed', fault.healProof, { id: host })}`
+      }
+      const giveUp = (error: unknown) => lost.abort(new Error(`host ${host} did not return: ${messageOf(error)}`))
+      await retryUntilSuccess(attempt, timesMs.boot, AbortSignal.any([...interrupts, lost.signal]), note).catch(giveUp)
+    },
+  }
+}
