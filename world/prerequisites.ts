@@ -121,14 +121,10 @@ function engineFindings({ product, version, endpoint }: Engine): readonly Findin
   return product.caveat === null ? [found] : [found, finding('warning', `${product.name}: ${product.caveat}`)]
 }
 
-export function checkMemory(
-  memoryBytes: number,
-  whole: Topology,
-  host = { sites: whole.regions, isHub: true },
-): Finding {
-  const topology = { ...whole, regions: whole.regions.filter((each) => host.sites.includes(each)) }
+export function checkMemory(memoryBytes: number, whole: Topology, sites = whole.regions, isHub = true): Finding {
+  const topology = { ...whole, regions: whole.regions.filter((each) => sites.includes(each)) }
   const gibOf = (part: Topology): number => deploymentOf(part).memoryGiB?.(part) ?? testbedMemoryGiB
-  const hubOnlyGiB = host.isHub ? 0 : gibOf({ ...whole, regions: [] }) - remoteMemoryGiB
+  const hubOnlyGiB = isHub ? 0 : gibOf({ ...whole, regions: [] }) - remoteMemoryGiB
   const processBytes = (gibOf(topology) - hubOnlyGiB) * gibibyte
   const tmpfsBytes = deploymentOf(topology).tmpfsBytes?.(topology) ?? 0
   // An untrusted runbook can size and fill these disks, so they get at most half of the memory.

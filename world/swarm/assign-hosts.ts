@@ -1,24 +1,15 @@
 // Assigns sites to Docker hosts and checks that the hosts are suitable. Pure.
-import type { RemoteHost } from '#protocol/hosts.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { isLoopback } from '../docker/docker-endpoint.ts'
 import type { Engine } from '../docker/docker-engine.ts'
 import { checkMemory, faultFindings, type Finding, finding } from '../prerequisites.ts'
 
-/** A Docker context that responds. `swarm` is from Docker's `/info`; `NodeID` is empty outside a Swarm. */
-export interface Host {
-  readonly name: string
-  readonly engine: Engine
-  readonly swarm: { NodeID: string; NodeAddr: string; ControlAvailable: boolean; Cluster?: { DataPathPort?: number } }
-}
-
-export type SwarmNode = Readonly<{
-  ID: string
-  Description: { Hostname: string }
-  Spec: { Availability: string }
-  Status: { State: string }
-}>
+/** From Docker's `/info`. `NodeID` is empty outside a Swarm. */
+type Membership = { NodeID: string; NodeAddr: string; ControlAvailable: boolean; Cluster?: { DataPathPort?: number } }
+export type Host = Readonly<{ name: string; engine: Engine; swarm: Membership }>
+type NodeState = { Spec: { Availability: string }; Status: { State: string } }
+export type SwarmNode = NodeState & { ID: string; Description: { Hostname: string } }
 
 const isUsable = ({ Spec, Status }: SwarmNode): boolean => Status.State === 'ready' && Spec.Availability === 'active'
 const identityOf = ({ swarm, engine }: Host): string => swarm.NodeID || engine.endpoint.host
@@ -33,7 +24,7 @@ const joinSwarm = (hub: Host, context: string): string =>
 /** @param contexts in order of preference. @param nodes empty unless the hub is a manager */
 export function assignHosts(topology: Topology, hub: Host, contexts: readonly Host[], nodes: readonly SwarmNode[]) {
   const known = [hub, ...contexts.toSorted((left, right) => Number(isClearText(left)) - Number(isClearText(right)))]
-  const hostOf = (identity?: string): Host | undefined => known.find((each) => identityOf(each) === identity)
+  const hostOf = (identity: string): Host | undefined => known.find((each) => identityOf(each) === identity)
   const others = known.filter((each) => each !== hub && hostOf(identityOf(each)) === each)
   const usable = nodes.filter(isUsable)
   // The hub comes last because it also runs the WAN and the load clients.
@@ -41,18 +32,15 @@ export function assignHosts(topology: Topology, hub: Host, contexts: readonly Ho
   const { hosts: setting } = topology
   const sites = Map.groupBy(electorateOf(topology), (site, index) => {
     if (setting === 'auto') return spread[index % spread.length]
-    return hostOf(identityOf(contexts.find(({ name }) => name === setting?.[site]) ?? hub))
+    const context = setting?.[site] === undefined ? hub : contexts.find(({ name }) => name === setting[site])
+    return context && hostOf(identityOf(context))
   })
   const remotes = others.filter((each) => sites.has(each))
-  const hosts = remotes.map((each): RemoteHost => ({
-    name: each.name,
-    nodeId: each.swarm.NodeID,
-    sites: sites.get(each)!,
-  }))
+  const hosts = remotes.map((each) => ({ name: each.name, nodeId: each.swarm.NodeID, sites: sites.get(each)! }))
   const findings = [hub, ...remotes].flatMap((host) =>
     [
       ...(setting === 'auto' || remotes.length > 0 ? checkHost(host, hub, nodes) : []),
-      checkMemory(host.engine.memoryBytes, topology, { sites: sites.get(host) ?? [], isHub: host === hub }),
+      checkMemory(host.engine.memoryBytes, topology, sites.get(host) ?? [], host === hub),
       ...(host === hub ? [] : faultFindings(host.engine).filter(({ verdict }) => verdict !== 'ok')),
     ].map((each) => ({ ...each, what: `host ${host.name}: ${each.what}` })),
   )
@@ -82,8 +70,5 @@ function* checkHost(host: Host, hub: Host, nodes: readonly SwarmNode[]): Generat
   else if (node !== undefined && node.Status.State !== 'ready')
     yield problem(`its Swarm node is ${node.Status.State}`, openPorts(hub))
   else if (node !== undefined && !isUsable(node))
-    yield problem(
-      `its availability is ${node.Spec.Availability}`,
-      `run: docker node update --availability active ${node.ID}`,
-    )
+    yield problem('its Swarm node is drained or paused', `run: docker node update --availability active ${node.ID}`)
 }

@@ -26,12 +26,10 @@ const swarmOf = async (docker: Engine['docker']) => ((await docker.info()) as { 
 export async function placeWorld(request: Request & { readonly world: string }): Promise<Topology> {
   if (request.topology.hosts === undefined) return request.topology
   const findings: Finding[] = []
-  const placed = await place(request, findings, false).catch((error) => addFailure(findings, error, request.signal))
+  const placed = await place(request, findings, false)
   for (const each of findings) if (each.verdict === 'warning') process.stderr.write(`firedrill: ${format(each)}\n`)
   if (placed !== null) return placed
-  throw new EnvironmentError(
-    `cannot place world ${request.world}: ${findings.filter(isProblem).map(format).join('; ')}`,
-  )
+  throw new EnvironmentError(`world ${request.world}: ${findings.filter(isProblem).map(format).join('; ')}`)
 }
 
 /** The same checks for `doctor`, which also tests encryption that was not requested. */
@@ -41,19 +39,12 @@ export async function checkHosts(config: HostConfig, topology: Topology, signal:
   if (hub.state !== 'ready') return findings
   await place({ engine: hub.engine, config, topology, signal }, findings, true)
     .then((placed) => placed?.swarm && deploymentOf(placed).precheck?.(placed, hub.engine.docker))
-    .catch((error) => addFailure(findings, error, signal))
+    .catch((error: unknown) => findings.push(finding('problem', messageOf(error))))
   return findings
 }
 
-function addFailure(findings: Finding[], error: unknown, signal: AbortSignal): null {
-  if (signal.aborted) throw new EnvironmentError('interrupted while checking the hosts')
-  findings.push(finding('problem', messageOf(error)))
-  return null
-}
-
 async function connectContexts({ config, topology: { hosts = {} } }: Request, findings: Finding[]): Promise<Host[]> {
-  const existing = listContexts(config)
-  const names = hosts === 'auto' ? existing : [...new Set(Object.values(hosts))]
+  const names = hosts === 'auto' ? listContexts(config) : [...new Set(Object.values(hosts))]
   const connecting = names.toSorted().map(async (name) => {
     // No port is published on a remote host. An explicit address disables the check that such ports are reachable.
     const remote = { ...withContext(config, name), host: 'localhost' }
@@ -62,10 +53,8 @@ async function connectContexts({ config, topology: { hosts = {} } }: Request, fi
       const swarm = await swarmOf(createDocker(findEndpoint(remote).options, limits))
       return { name, swarm, engine: await requireEngine(remote) }
     } catch (error) {
-      const [what, fix] = existing.includes(name)
-        ? [`cannot use Docker: ${messageOf(error)}`, `check: docker --context ${name} info`]
-        : ['there is no such Docker context', `run: docker context create ${name} --docker host=ssh://USER@HOST`]
-      if (hosts !== 'auto') findings.push(finding('problem', `host ${name}: ${what}`, fix))
+      const fix = error instanceof EnvironmentError ? null : `start Docker there; see: docker --context ${name} info`
+      if (hosts !== 'auto') findings.push(finding('problem', `host ${name} is unavailable: ${messageOf(error)}`, fix))
       return []
     }
   })
@@ -85,24 +74,22 @@ async function place(request: Request, findings: Finding[], triesEncryption: boo
   const images = await Promise.all([probeImage, toolsImage].map((each) => imageId(engine.docker, each)))
   if (images.includes(null)) await buildImages(engine, config, ['probe'], signal)
   await sendImages(engine.docker, new Map(hosts.map(({ name }) => [name, [probeImage]])), signal)
-  const underlayMtu = await readUnderlayMtu(hub, remotes, signal)
+  const underlayMtu = await readUnderlayMtu({ hub, remotes, signal })
   const probe = async (encrypted: boolean, isRequired: boolean) => {
     const what = `${encrypted ? 'encrypted ' : ''}overlay traffic does not pass between the hub and`
-    const fix = encrypted
-      ? 'load the esp4 kernel module on every host and allow IP protocol 50 (ESP), or use a trusted network without `encrypted`'
-      : openPorts(hub)
+    const fix = encrypted ? 'for `encrypted`, every host needs the esp4 module and IP protocol 50' : openPorts(hub)
     const report = (to: string) => void findings.push(finding(isRequired ? 'problem' : 'warning', `${what} ${to}`, fix))
-    const probing = probeOverlay(hub, remotes, { encrypted, underlayMtu, waitS: isRequired ? 10 : 3 }, signal)
-    const paths = await probing.catch((error: unknown) => report(`the other hosts: ${messageOf(error)}`))
+    const probing = probeOverlay({ hub, remotes, signal }, { encrypted, underlayMtu, waitS: isRequired ? 10 : 3 })
+    const paths = await probing.catch((error: unknown) => messageOf(error))
     signal.throwIfAborted()
-    const working = paths?.flatMap((path, index) => path ?? report(`host ${hosts[index]!.name}`) ?? [])
-    return working?.length === hosts.length ? working : null
+    if (typeof paths === 'string') return report(`the other hosts: ${paths}`) ?? null
+    const working = paths.flatMap((path, index) => path ?? report(`host ${hosts[index]!.name}`) ?? [])
+    return working.length === hosts.length ? working : null
   }
   // The unencrypted probe comes first, to distinguish blocked ports from missing ESP support.
   const plain = await probe(false, true)
   const isEncrypted = topology.encrypted === true
   const secure = plain && (isEncrypted || triesEncryption) ? await probe(true, isEncrypted) : null
-  if (secure !== null) findings.push(finding('ok', 'encrypted overlay networks work'))
   const paths = isEncrypted ? secure : plain
   if (paths === null) return null
 
@@ -114,7 +101,6 @@ async function place(request: Request, findings: Finding[], triesEncryption: boo
     findings.push(finding('ok', `host ${name}: runs ${sites.join(', ')} with an MTU of ${mtu}; ${delay}`))
   }
   const short = findShortLinks(placed, roundTripsMs)
-  if (short.length === 0) return placed
-  findings.push(finding('problem', short.join('; '), 'raise these delays in `links`, or use hosts closer to the hub'))
-  return null
+  if (short.length > 0) findings.push(finding('problem', short.join('; '), 'raise `links`, or use closer hosts'))
+  return short.length > 0 ? null : placed
 }

@@ -4,8 +4,9 @@ import { addAbortListener } from 'node:events'
 import type Dockerode from 'dockerode'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { pollFor, throwIfInterrupted } from '#runtime/wait.ts'
+import { pollFor } from '#runtime/wait.ts'
 import { runInContainer } from '../docker/docker-output.ts'
+import { EnvironmentError } from '../host/environment-error.ts'
 import type { Host } from './assign-hosts.ts'
 import { createOverlay, type Overlay } from './overlay.ts'
 import { probeImage } from './send-images.ts'
@@ -26,32 +27,27 @@ passes $mtu || { for size in $(seq $mtu -10 1000); do passes $size & done; wait;
 const usedAssociations = `ip -s -o xfrm state | grep -E 'bytes., [1-9][0-9]*.packets' | grep -oE '^src [^ ]+ dst [0-9a-f.:]+'`
 
 /** `mtu` is the largest packet that passed, which is `excessBytes` less than the overlay's MTU. */
-export type Path = Readonly<{ roundTripMs: number; mtu: number; excessBytes: number }>
+type Path = Readonly<{ roundTripMs: number; mtu: number; excessBytes: number }>
+type Probe = Readonly<{ hub: Host; remotes: readonly Host[]; signal: AbortSignal }>
+type Options = Pick<Overlay, 'encrypted' | 'underlayMtu'> & { waitS: number }
+type Cleanup = AsyncDisposableStack
 
-async function startShell(
-  cleanup: AsyncDisposableStack,
-  host: Host,
-  network: string,
-  signal: AbortSignal,
-  image = probeImage,
-) {
+async function startShell(cleanup: Cleanup, host: Host, network: string, signal: AbortSignal, image = probeImage) {
   const fail = (cause: unknown): never => {
-    throw new Error(`the network probe failed on host ${host.name}: ${messageOf(cause)}`, { cause })
+    throw new EnvironmentError(`the network probe failed on host ${host.name}: ${messageOf(cause)}`, { cause })
   }
-  throwIfInterrupted(signal)
   const CapAdd = [image === toolsImage ? 'NET_ADMIN' : 'NET_RAW']
   const HostConfig = { NetworkMode: network, AutoRemove: true, CapDrop: ['ALL'], CapAdd }
   const options = { Image: image, Cmd: ['sleep', String(lifetimeS)], Labels: labels, HostConfig }
   const container = await host.engine.docker.createContainer(options).catch(fail)
   cleanup.defer(() => remove(container))
   await container.start().catch(fail)
+  signal.throwIfAborted()
   cleanup.use(addAbortListener(signal, () => void container.kill().catch(() => {})))
   const limits = { what: 'it did not finish', limitMs: lifetimeS * 1000, variables: [], maxBytes: undefined }
-  return {
-    address: (await container.inspect().catch(fail)).NetworkSettings.Networks[network]?.IPAddress ?? '',
-    run: async (script: string, ...args: string[]) =>
-      (await runInContainer(container, ['sh', '-c', script, 'sh', ...args], limits).catch(fail)).stdout.trim(),
-  }
+  const run = async (script: string, ...args: string[]): Promise<string> =>
+    (await runInContainer(container, ['sh', '-c', script, 'sh', ...args], limits).catch(fail)).stdout.trim()
+  return { run, address: (await container.inspect().catch(fail)).NetworkSettings.Networks[network]?.IPAddress ?? '' }
 }
 
 /** Swarm considers a network in use for a moment after its last container is gone. */
@@ -61,7 +57,7 @@ async function remove(resource: Dockerode.Container | Dockerode.Network): Promis
 }
 
 /** Returns the smallest MTU of the interfaces between the hub and the remote hosts, at most 1500. */
-export async function readUnderlayMtu(hub: Host, remotes: readonly Host[], signal: AbortSignal): Promise<number> {
+export async function readUnderlayMtu({ hub, remotes, signal }: Probe): Promise<number> {
   const mtus = [hub, ...remotes].map(async (host) => {
     await using cleanup = new AsyncDisposableStack()
     const peers = (host === hub ? remotes : [hub]).map(({ swarm }) => swarm.NodeAddr)
@@ -72,12 +68,7 @@ export async function readUnderlayMtu(hub: Host, remotes: readonly Host[], signa
 }
 
 /** Returns the path to each remote host; null if packets do not arrive within `waitS`, or are not encrypted as required. */
-export async function probeOverlay(
-  hub: Host,
-  remotes: readonly Host[],
-  options: Pick<Overlay, 'encrypted' | 'underlayMtu'> & { waitS: number },
-  signal: AbortSignal,
-): Promise<readonly (Path | null)[]> {
+export async function probeOverlay({ hub, remotes, signal }: Probe, options: Options): Promise<(Path | null)[]> {
   const stale = { filters: { label: Object.keys(labels), until: [`${lifetimeS}s`] } }
   // Docker refuses to prune while another client does.
   await Promise.allSettled([hub, ...remotes].map(({ engine }) => engine.docker.pruneContainers(stale)))

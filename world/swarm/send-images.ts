@@ -18,10 +18,9 @@ const imageSettings = /^(Cmd|Entrypoint|Env|ExposedPorts|Healthcheck|Labels|Stop
 
 /** An image's ID, and the way in which empty settings are reported, depend on the engine's image store. */
 function contentTag({ RootFS, Config }: Dockerode.ImageInspectInfo): string {
-  const stated = Object.entries(Config).filter(
-    ([key, value]) => imageSettings.test(key) && Object.keys(value ?? {}).length > 0,
-  )
-  const content = JSON.stringify([RootFS.Layers, stated.map((each) => JSON.stringify(each)).toSorted()])
+  const stated = Object.entries(Config).filter(([, value]) => Object.keys(value ?? {}).length > 0)
+  const settings = stated.flatMap((each) => (imageSettings.test(each[0]) ? JSON.stringify(each) : []))
+  const content = JSON.stringify([RootFS.Layers, settings.toSorted()])
   return `content-${createHash('sha256').update(content).digest('hex').slice(0, 16)}`
 }
 
@@ -34,16 +33,8 @@ async function identify(hub: Dockerode, reference: string) {
   return { reference, id: image.Id, repo: `firedrill-${own ?? sentImageName}`, content, tag }
 }
 
-/**
- * Sends each host the images that it lacks. Sets only `firedrill-*` tags there.
- * @param wanted references on the hub, by host
- * @returns the name of each reference on the remote hosts
- */
-export async function sendImages(
-  hub: Dockerode,
-  wanted: ReadonlyMap<string, readonly string[]>,
-  signal: AbortSignal,
-): Promise<ReadonlyMap<string, string>> {
+/** Sends each host the references that it lacks, and returns their remote names. Sets only `firedrill-*` tags. */
+export async function sendImages(hub: Dockerode, wanted: ReadonlyMap<string, readonly string[]>, signal: AbortSignal) {
   const all = await Promise.all([...new Set([...wanted.values()].flat())].map((each) => identify(hub, each)))
   const ended = new AbortController()
   const send = async (host: string, note: ProgressCallback): Promise<string> => {
@@ -71,9 +62,9 @@ export async function sendImages(
       try {
         rename(`images for host ${host}: ${await send(host, note)}`)
       } catch (cause) {
+        signal.throwIfAborted()
         const fix = `check its connection and disk space: docker --context ${host} system df`
-        const problem = `could not send images to host ${host}: ${signal.aborted ? 'interrupted' : `${messageOf(cause)}; ${fix}`}`
-        throw new EnvironmentError(problem, { cause })
+        throw new EnvironmentError(`could not send images to host ${host}: ${messageOf(cause)}; ${fix}`, { cause })
       }
     },
   }))
