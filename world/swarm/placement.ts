@@ -90,6 +90,7 @@ async function place(request: Request, findings: Finding[], triesEncryption: boo
   const plain = await probe(false, true)
   const isEncrypted = topology.encrypted === true
   const secure = plain && (isEncrypted || triesEncryption) ? await probe(true, isEncrypted) : null
+  if (secure !== null) findings.push(finding('ok', 'encrypted overlay networks work'))
   const paths = isEncrypted ? secure : plain
   if (paths === null) return null
 
@@ -101,6 +102,7 @@ async function place(request: Request, findings: Finding[], triesEncryption: boo
     findings.push(finding('ok', `host ${name}: runs ${sites.join(', ')} with an MTU of ${mtu}; ${delay}`))
   }
   const short = findShortLinks(placed, roundTripsMs)
-  if (short.length > 0) findings.push(finding('problem', short.join('; '), 'raise `links`, or use closer hosts'))
+  if (short.length > 4) short.push(`${short.splice(3).length} more links are too short`)
+  if (short.length > 0) findings.push(finding('problem', short.join('; '), 'raise the delays in `links`'))
   return short.length > 0 ? null : placed
 }

@@ -24,7 +24,8 @@ function contentTag({ RootFS, Config }: Dockerode.ImageInspectInfo): string {
   return `content-${createHash('sha256').update(content).digest('hex').slice(0, 16)}`
 }
 
-async function identify(hub: Dockerode, reference: string) {
+/** Chooses the tags of an image on remote hosts. */
+export async function identify(hub: Dockerode, reference: string) {
   const image = await hub.getImage(reference).inspect()
   const own = imageNames.find((name) => reference.split(':')[0] === `firedrill-${name}`)
   const keepsTag = reference === probeImage || (own !== undefined && /:[\da-f]{12}$/.test(reference))
