@@ -41,9 +41,8 @@ class Report implements HealReport {
 /** A failed heal does not throw or stop the others. It is listed in the report's `left`. */
 export async function healAll(world: RunningWorld): Promise<HealReport> {
   const report = new Report()
-  // Start the WAN first, because it stores the ledger and controls the links.
-  await report.attempt(() => wake(world, (each) => each.service === 'wan'))
-  if (world.topology.swarm) await report.attempt(() => wake(world, (each) => each.failoverRole === 'wan'))
+  // Start the WAN and its uplinks first, because they lead to the ledger, the links and the sites.
+  await report.attempt(() => wake(world, (each) => each.service === 'wan' || each.failoverRole === 'wan'))
   const entries = await readLedger(world).catch((error: unknown) => {
     report.left.push(`the ledger could not be read: ${messageOf(error)}`)
     return []

@@ -4,6 +4,7 @@ import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { uplinkOf } from '#world/deployment.ts'
 import { requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { InjectionFailed, FaultImpossible, NothingToBreak, type FaultEffect } from './fault.ts'
@@ -225,6 +226,8 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
     await deleteLedgerEntry(world, entry.id)
     return { proof: evidence.join('; '), atNs }
   }
+  // The uplink of a host that has restarted is stopped.
+  for (const { name } of world.topology.swarm?.hosts ?? []) await world.start([uplinkOf(name)]).catch(() => {})
   const result = await pollFor(attempt, withinMs, 200)
   if (result === null) throw healError(`waited ${withinMs / 1000} s${lastError}`)
   return result

@@ -16,7 +16,7 @@ import { type Origins, origins } from '#protocol/steering/agent.ts'
 import { cacheLifetimeMs, steeringOf, type SteeringSettings } from '#protocol/steering/settings.ts'
 import { storedTopology, type Topology } from '#protocol/topology.ts'
 
-const json = z.string().transform((text, context): unknown => {
+export const jsonText = z.string().transform((text, context): unknown => {
   try {
     return JSON.parse(text)
   } catch {
@@ -27,12 +27,12 @@ const json = z.string().transform((text, context): unknown => {
 
 const environment = z.object({
   FIREDRILL_WORLD: worldName.default('default'),
-  FIREDRILL_TOPOLOGY: json.pipe(storedTopology).default(() => referenceTopology.parse({})),
-  FIREDRILL_SHARED_NETWORK: json.pipe(sharedNetwork).optional(),
-  FIREDRILL_TRANSIT: json.pipe(transitNetwork).optional(),
-  FIREDRILL_HOSTS: json.pipe(hostTable).default({}),
-  FIREDRILL_ORIGINS: json.pipe(origins).optional(),
-  FIREDRILL_CLIENT: json.pipe(clientSettings).optional(),
+  FIREDRILL_TOPOLOGY: jsonText.pipe(storedTopology).default(() => referenceTopology.parse({})),
+  FIREDRILL_SHARED_NETWORK: jsonText.pipe(sharedNetwork).optional(),
+  FIREDRILL_TRANSIT: jsonText.pipe(transitNetwork).optional(),
+  FIREDRILL_HOSTS: jsonText.pipe(hostTable).default({}),
+  FIREDRILL_ORIGINS: jsonText.pipe(origins).optional(),
+  FIREDRILL_CLIENT: jsonText.pipe(clientSettings).optional(),
   /** How long a failover waits for a standby to read a pushed timeline history file. Postgres otherwise fetches it itself. */
   FIREDRILL_TIMELINE_LOOK_MS: z.string().regex(/^\d+$/, 'expected a whole number').transform(Number).default(150),
   /** The world's address prefixes by site, `198.18.0,198.18.1,…`: the regions', then the areas'. */

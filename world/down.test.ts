@@ -160,14 +160,14 @@ test('a network that disappears during inspection is not stuck', async () => {
 })
 
 test('chooses a project name that has no leftover network', async () => {
-  assert.equal(await freeProjectName(docker.port, 'x'), 'firedrill-x')
+  assert.equal(await freeProjectName([docker.port], 'x'), 'firedrill-x')
   has({ name: 'firedrill-x_site-a', containers: 0, refusals: Infinity })
-  assert.equal(await freeProjectName(docker.port, 'x'), 'firedrill-x-2')
+  assert.equal(await freeProjectName([docker.port], 'x'), 'firedrill-x-2')
   has({ name: 'firedrill-x-2_site-c', containers: 0, refusals: Infinity })
-  assert.equal(await freeProjectName(docker.port, 'x'), 'firedrill-x-3')
+  assert.equal(await freeProjectName([docker.port], 'x'), 'firedrill-x-3')
 })
 
 test('networks of a world with a similar name do not block the project name', async () => {
   has({ name: 'firedrill-x-y_site-a', containers: 0, refusals: 0 })
-  assert.equal(await freeProjectName(docker.port, 'x'), 'firedrill-x')
+  assert.equal(await freeProjectName([docker.port], 'x'), 'firedrill-x')
 })

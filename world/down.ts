@@ -5,7 +5,7 @@ import { removeChild } from '#runtime/remove-child.ts'
 import { pause } from '#runtime/wait.ts'
 import { worldsFolder } from './host/checkout.ts'
 import { EnvironmentError } from './host/environment-error.ts'
-import { containersOf, recordedHosts, siteLabel, worldFilter } from './docker/world-containers.ts'
+import { containersOf, ownNetworks, recordedHosts, siteLabel, worldFilter } from './docker/world-containers.ts'
 import { requireHost } from './swarm/host-client.ts'
 
 const removalTimeoutMs = 60_000
@@ -13,14 +13,14 @@ const removalTimeoutMs = 60_000
 const stuckAfterMs = 5000
 
 export interface RemovalResult {
-  readonly containers: number
-  readonly networks: number
-  readonly volumes: number
+  containers: number
+  networks: number
+  volumes: number
   /**
    * Unused networks that Docker refuses to remove. Docker 20.10 can miscount endpoints when many containers exit at
    * once. These networks are harmless and disappear when Docker restarts.
    */
-  readonly stuckNetworks: readonly string[]
+  readonly stuckNetworks: string[]
 }
 
 /** Returns null if no network is stuck. */
@@ -42,13 +42,13 @@ interface RemovalFailure {
  * @throws EnvironmentError if resources remain after a minute, or after cleaning the other hosts if one is unreachable
  */
 export async function removeWorld(hub: Dockerode, world: string, settleMs = 0): Promise<RemovalResult> {
-  const networks = await hub.listNetworks({ filters: worldFilter(world) })
-  const results: RemovalResult[] = []
+  const networks = await ownNetworks(hub, worldFilter(world))
+  const removed: RemovalResult = { containers: 0, networks: 0, volumes: 0, stuckNetworks: [] }
   const problems: string[] = []
   const remote = recordedHosts([...networks, ...(await containersOf(hub, world))]).map(async (host) => {
     try {
       const part = { docker: await requireHost(hub, host), world, creationId: host.creationId, keepsOverlays: true }
-      results.push(await removePart(part, settleMs))
+      await removePart(part, settleMs, removed)
     } catch (error) {
       if ((await hub.listNodes().catch(() => null))?.every(({ ID }) => ID !== host.nodeId)) return
       problems.push(
@@ -58,29 +58,22 @@ export async function removeWorld(hub: Dockerode, world: string, settleMs = 0): 
   })
   await Promise.all(remote)
   // The labels of the overlay networks lead a later attempt to the hosts that remain.
-  results.push(await removePart({ docker: hub, world, keepsOverlays: problems.length > 0 }, settleMs))
+  await removePart({ docker: hub, world, keepsOverlays: problems.length > 0 }, settleMs, removed)
   if (problems.length > 0)
     throw new EnvironmentError(
       `world ${world} was only partly removed. The containers and volumes of ${problems.join('; those of ')}. Then run: ./firedrill down --world ${world}`,
     )
   await removeChild(worldsFolder, world)
-  return results.reduce((sum, each) => ({
-    containers: sum.containers + each.containers,
-    networks: sum.networks + each.networks,
-    volumes: sum.volumes + each.volumes,
-    stuckNetworks: [...sum.stuckNetworks, ...each.stuckNetworks],
-  }))
+  return removed
 }
 
 /** A world's resources on one host. */
 type Part = Readonly<{ docker: Dockerode; world: string; creationId?: string; keepsOverlays: boolean }>
 
-async function removePart(part: Part, settleMs: number): Promise<RemovalResult> {
+async function removePart(part: Part, settleMs: number, removed: RemovalResult): Promise<void> {
   const startedMs = performance.now()
-  const removed = { containers: 0, networks: 0, volumes: 0 }
   let lastSeenMs = startedMs
   let lastRemovalMs = startedMs
-  let stuckNetworks: readonly string[] = []
   for (;;) {
     const before = removed.containers + removed.networks + removed.volumes
     const left = await removeOnce(part, removed)
@@ -90,7 +83,7 @@ async function removePart(part: Part, settleMs: number): Promise<RemovalResult> 
     const spentMs = performance.now() - startedMs
     const isStuck = left.length > 0 && left.every((each) => each.isMiscounted)
     if (isStuck && performance.now() - lastRemovalMs > stuckAfterMs) {
-      stuckNetworks = left.map((each) => each.name)
+      removed.stuckNetworks.push(...left.map((each) => each.name))
       break
     }
     if (spentMs > removalTimeoutMs)
@@ -99,7 +92,6 @@ async function removePart(part: Part, settleMs: number): Promise<RemovalResult> 
       )
     await pause(200)
   }
-  return { ...removed, stuckNetworks }
 }
 
 /** Also false if the network no longer exists, which the next pass detects. */
@@ -115,7 +107,7 @@ async function isUnused(network: Dockerode.Network): Promise<boolean> {
 /** Removes containers first, because networks and volumes in use cannot be removed. Returns the failures. */
 async function removeOnce(
   { docker, world, creationId, keepsOverlays }: Part,
-  removed: { containers: number; networks: number; volumes: number },
+  removed: RemovalResult,
 ): Promise<RemovalFailure[]> {
   const filters = worldFilter(world, creationId)
   const left: RemovalFailure[] = []
@@ -149,7 +141,7 @@ async function removeOnce(
   await removeInTurn(bySite.get(null) ?? [])
   bySite.delete(null)
   await Promise.all([...bySite.values()].map(removeInTurn))
-  const [networks, volumes] = await Promise.all([docker.listNetworks({ filters }), docker.listVolumes({ filters })])
+  const [networks, volumes] = await Promise.all([ownNetworks(docker, filters), docker.listVolumes({ filters })])
   await Promise.all([
     ...networks
       .filter(({ Scope }) => !keepsOverlays || Scope !== 'swarm')

@@ -122,7 +122,7 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
     await saveComposeFile(world, worldComposeFile(topology, stack, allocation, config.port))
   }
   await prepareForCompose(docker, topology, containers)
-  const project = labels[projectLabel] ?? (await freeProjectName(docker, world))
+  const project = labels[projectLabel] ?? (await freeProjectName([docker], world))
   const up = await prepareHosts(topology, { ...context, isRepair, project, onLine: () => undefined })
   // Start the WAN first. Competing with all other containers, it could exceed their startup timeouts.
   await up({ services: ['wan'] })

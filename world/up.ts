@@ -130,7 +130,9 @@ async function createOrResume(options: UpOptions, inputs: WorldInputs, compose: 
   try {
     return { world: await start(options, inputs, compose), created: true }
   } catch (error) {
-    await removeFailed(options, redactor(inputs.stack.secrets))
+    await removeFailed(options, redactor(inputs.stack.secrets)).catch((cause: unknown) => {
+      throw new EnvironmentError(`${messageOf(error)}\n${messageOf(cause)}`, { cause })
+    })
     if (options.signal.aborted) throw new EnvironmentError(`interrupted; world ${world} was removed`, { cause: error })
     throw error
   }
@@ -237,7 +239,7 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
   const allocation = { world, creationId: randomUUID(), prefixes, tag: images.tag }
   await saveComposeFile(world, worldComposeFile(topology, stack, allocation, config.port))
   await markCreationStarted(world, allocation.creationId)
-  const project = await freeProjectName(engine.docker, world)
+  const project = await freeProjectName(allEngines(engine.docker, topology), world)
   const composeUp = await prepareHosts(topology, { ...options, compose, project, onLine: () => {} })
 
   let running: DockerWorld | undefined

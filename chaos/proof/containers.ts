@@ -1,6 +1,6 @@
 // Container status helpers for fault handlers.
 import type { Topology } from '#protocol/topology.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { requireReachable } from '#world/swarm/host-client.ts'
 import { type ContainerFacts, type RunningWorld, type Target, targetName } from '#world/running-world.ts'
 import { unclaimedTargets, type ClaimOwners } from '../claims.ts'
 import { faultHooksOf } from '../fault-hooks.ts'
@@ -11,8 +11,7 @@ export async function inspectContainers(
 ): Promise<readonly (ContainerFacts & { readonly label: string })[]> {
   const names = new Set(targets.map(targetName))
   const facts = (await world.containers()).filter((each) => names.has(targetName(each)))
-  const lost = facts.find(({ state }) => state === 'unreachable')
-  if (lost) throw new EnvironmentError(`host ${lost.host} of ${targetName(lost)} is unreachable. Restore it first`)
+  requireReachable(facts)
   return facts.map((each) => ({ ...each, label: targetName(each) }))
 }
 

@@ -16,7 +16,7 @@ export const copiesFolder = '/var/lib/firedrill/copies'
 /** The key of the driver's /workload folder in `Copies.paths`. */
 export const driverFiles = 'workload'
 
-export const systemPath = /^\/((proc|sys|dev|run|var\/run|var\/lib\/docker)(\/.*)?|usr|var|etc|home|tmp)?$/
+export const systemPath = /^\/((proc|sys|dev|run|var\/run|var\/lib\/docker|lib\/modules)(\/.*)?|usr|var|etc|home|tmp)?$/
 export const isWithin = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`)
 
 /** Also resolves the links in a path that does not exist, because Docker would follow their copies out of the volume. */
@@ -100,7 +100,8 @@ export async function copyBindSources(wan: Dockerode.Container, copies: Readonly
   const paths = [...new Set(copies.values())].filter(existsSync)
   for (const path of paths.filter((each) => !paths.some((other) => other !== each && isWithin(other, each)))) {
     const map = (header: Headers): Headers => ({ ...header, name: join('.', dirname(path), header.name) })
-    const options = { entries: [basename(path)], map, umask: 0, strict: false }
+    const ignore = (file: string) => path === copies.get(driverFiles) && ['.git', 'drills'].includes(basename(file))
+    const options = { entries: [basename(path)], map, ignore, umask: 0, strict: false }
     const archive = pack(dirname(path), options) as unknown as NodeJS.ReadableStream
     await new Promise((resolve, reject) => {
       archive.on('error', reject)

@@ -92,7 +92,7 @@ test('services on different hosts cannot share writable files or namespaces', as
   await check('volumes: [./a:/a:ro, ./data:/d, /anonymous]', 'volumes: [./a:/a:ro, data:/d, /anonymous]')
 })
 
-test('a system path must exist on the host of its service', async (context) => {
+test('a system path must exist on the host of its service, and any other path must not exist only there', async (context) => {
   const remove = context.mock.fn()
   const createContainer = async (options: object) =>
     JSON.stringify(options).includes('/dev/absent') ? Promise.reject(new Error('does not exist')) : { remove }
@@ -103,4 +103,8 @@ test('a system path must exist on the host of its service', async (context) => {
     /compose.yml:7:5: .*\/dev\/absent on host lab-south/,
   )
   assert.equal(remove.mock.callCount(), 1)
+  await assert.rejects(
+    checkHosts(await define(context, 'volumes: [/srv/only-there:/d:ro]'), docker, () => docker),
+    /only-there exists only on host lab-south/,
+  )
 })

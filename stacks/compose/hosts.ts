@@ -1,5 +1,6 @@
 // Refuses compose settings that cannot work when a stack's regions are on different Docker hosts.
-import { dirname, resolve } from 'node:path'
+import { existsSync } from 'node:fs'
+import { dirname, isAbsolute, resolve } from 'node:path'
 import type Dockerode from 'dockerode'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
@@ -36,7 +37,7 @@ export function refuseSharing({ topology, outline, settings }: Definition, servi
     }
 }
 
-/** @throws RunbookInvalid also if a mounted system path, which is never copied, is missing on a remote host */
+/** @throws RunbookInvalid also if a mounted path is missing on one machine. Only system paths are not copied. */
 export async function checkHosts(definition: Definition, hub: Dockerode, connect = dockerAt): Promise<void> {
   const { topology, outline } = definition
   // Only Compose resolves relative paths from several folders, so `prepareStack` repeats this check.
@@ -44,13 +45,20 @@ export async function checkHosts(definition: Definition, hub: Dockerode, connect
   for (const { source: service, site } of topology.instances)
     for (const mount of outline.services.get(service)!.volumes) {
       const [host, Source = ''] = [hostOfSite(topology, site), mount.source]
-      if (host === undefined || !(systemPath.test(Source) || isDockerSocket(mount))) continue
+      const isCopied = !systemPath.test(Source) && !isDockerSocket(mount)
+      if (host === undefined || (isCopied && (!isAbsolute(Source) || existsSync(Source)))) continue
+      const refuse = (message: string): never => {
+        throw new RunbookInvalid([outline.describe(service, ['volumes'], `${message}, or remove the mount.`)])
+      }
       const HostConfig = { Mounts: [{ Type: 'bind' as const, Source, Target: '/mnt', ReadOnly: true }] }
       const created = connect(hub, host).createContainer({ Image: 'firedrill-probe', Cmd: ['true'], HostConfig })
-      const container = await created.catch((error: unknown) => {
-        const message = `cannot mount ${Source} on host ${host} (${messageOf(error).trim()}). Create it there, or remove the mount.`
-        throw new RunbookInvalid([outline.describe(service, ['volumes'], message)])
-      })
-      await container.remove()
+      const container = await created.catch((error: unknown) =>
+        isCopied
+          ? null
+          : refuse(`cannot mount ${Source} on host ${host} (${messageOf(error).trim()}). Create it there`),
+      )
+      await container?.remove()
+      if (container && isCopied)
+        refuse(`${Source} exists only on host ${host}. Copy it to this machine, which sends mounted files to the hosts`)
     }
 }

@@ -46,8 +46,8 @@ export async function ensureCompose(config: HostConfig, log: (line: string) => v
 }
 
 /** Returns the first of `firedrill-NAME`, `firedrill-NAME-2`, ... that has no leftover Docker network. */
-export async function freeProjectName(docker: Dockerode, world: string): Promise<string> {
-  const taken = (await docker.listNetworks()).map(({ Name }) => Name)
+export async function freeProjectName(engines: readonly Dockerode[], world: string): Promise<string> {
+  const taken = (await Promise.all(engines.map((docker) => docker.listNetworks()))).flat().map(({ Name }) => Name)
   for (let number = 1; ; number += 1) {
     const name = number === 1 ? `firedrill-${world}` : `firedrill-${world}-${number}`
     if (!taken.some((each) => each.startsWith(`${name}_`))) return name
@@ -104,6 +104,7 @@ export interface ComposeOptions {
   readonly isRepair?: boolean
   readonly onLine: (line: string) => void
   readonly signal: AbortSignal
+  /** One host's part of the file. The caller starts the services' dependencies. */
   readonly part?: string
 }
 
@@ -120,7 +121,7 @@ export async function composeUp(options: ComposeOptions): Promise<void> {
     FIREDRILL_PORT: String(config.port ?? ''),
     FIREDRILL_WORLD_STATE: isRepair ? 'existing' : 'new',
   }
-  const mode = [options.start === false ? '--no-start' : '-d', ...(isRepair ? ['--no-deps'] : [])]
+  const mode = [options.start === false ? '--no-start' : '-d', ...(isRepair || options.part ? ['--no-deps'] : [])]
   const project = [
     '--project-directory',
     worldFolder(world),

@@ -5,12 +5,13 @@ import { type RemoteHost, swarmPlacement } from '#protocol/hosts.ts'
 import { worldName } from '#protocol/names.ts'
 import { siteName } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { jsonText } from '#runtime/config.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import { roleLabel } from '../failover-roles.ts'
 import { type ContainerFacts, type Target, targetName } from '../running-world.ts'
 import { readTopology, recreateCommand, parseVariables } from '../topology-environment.ts'
 import { hostOfTarget, jobsOf, listServices } from '../deployment.ts'
-import { dockerAt, readHost, requireReachable } from '../swarm/host-client.ts'
+import { dockerAt, nodeIdOf, readHost, requireReachable } from '../swarm/host-client.ts'
 
 export const worldLabel = 'firedrill.world'
 export const siteLabel = 'firedrill.site'
@@ -18,6 +19,8 @@ export const serviceLabel = 'firedrill.service'
 export const creationIdLabel = 'firedrill.made'
 /** The placement as JSON, on the hub's containers and on the overlay networks. */
 export const swarmLabel = 'firedrill.swarm'
+/** The Swarm node ID of the hub that created an overlay network. */
+export const hubLabel = 'firedrill.hub'
 
 /** Every container of a world, the WAN first. */
 export function targetsOf(topology: Topology): readonly Target[] {
@@ -45,12 +48,19 @@ export async function containersOf(
   return withoutCopies(docker, await docker.listContainers({ all: true, filters: worldFilter(world, creationId) }))
 }
 
+/** Lists networks, except the overlays of other hubs in the same Swarm. */
+export async function ownNetworks(docker: Dockerode, filters: { label: string[] }) {
+  const networks = await docker.listNetworks({ filters })
+  const self = networks.some(({ Scope }) => Scope === 'swarm') ? await nodeIdOf(docker) : ''
+  return networks.filter(({ Labels }) => (Labels?.[hubLabel] ?? self) === self)
+}
+
 /** The remote hosts that these resources of one world name in their labels. */
 export function recordedHosts(
   resources: readonly { readonly Labels?: Readonly<Record<string, string>> | undefined }[],
 ): readonly (RemoteHost & { readonly creationId: string })[] {
   const labels = resources.find(({ Labels }) => Labels?.[swarmLabel] !== undefined)?.Labels ?? {}
-  const { data: swarm } = swarmPlacement.safeParse(JSON.parse(labels[swarmLabel] ?? 'null'))
+  const { data: swarm } = jsonText.pipe(swarmPlacement).safeParse(labels[swarmLabel])
   return (swarm?.hosts ?? []).map((host) => ({ ...host, creationId: labels[creationIdLabel] ?? '' }))
 }
 
@@ -59,7 +69,7 @@ type Listing = Readonly<{ found: readonly Listed[]; unreachable: readonly string
 
 async function listAllHosts(hub: Dockerode, world: string): Promise<Listing> {
   const local = await containersOf(hub, world)
-  const hosts = recordedHosts(local.length > 0 ? local : await hub.listNetworks({ filters: worldFilter(world) }))
+  const hosts = recordedHosts(local.length > 0 ? local : await ownNetworks(hub, worldFilter(world)))
   const unreachable: string[] = []
   const remote = hosts.map(async ({ name: host, creationId }) => {
     const found = await readHost(hub, host, (docker) => containersOf(docker, world, creationId)).catch(() => null)
@@ -225,7 +235,7 @@ export async function listWorlds(docker: Dockerode): Promise<readonly string[]> 
   const filters = { label: [worldLabel] }
   const [containers, networks, volumes] = await Promise.all([
     docker.listContainers({ all: true, filters }),
-    docker.listNetworks({ filters }),
+    ownNetworks(docker, filters),
     docker.listVolumes({ filters: { label: [worldLabel] } }),
   ])
   const labelled: readonly { readonly Labels?: Readonly<Record<string, string>> | null | undefined }[] = [

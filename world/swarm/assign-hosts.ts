@@ -8,7 +8,7 @@ import { checkMemory, faultFindings, type Finding, finding } from '../prerequisi
 /** From Docker's `/info`. `NodeID` is empty outside a Swarm. */
 type Membership = { NodeID: string; NodeAddr: string; ControlAvailable: boolean; Cluster?: { DataPathPort?: number } }
 export type Host = Readonly<{ name: string; engine: Engine; swarm: Membership }>
-type NodeState = { Spec: { Availability: string }; Status: { State: string } }
+type NodeState = { Spec: { Availability: string; Role?: string }; Status: { State: string } }
 export type SwarmNode = NodeState & { ID: string; Description: { Hostname: string } }
 
 const isUsable = ({ Spec, Status }: SwarmNode): boolean => Status.State === 'ready' && Spec.Availability === 'active'
@@ -61,6 +61,8 @@ function* checkHost(host: Host, hub: Host, nodes: readonly SwarmNode[]): Generat
     yield problem(`${engine.endpoint.host} would receive secrets in clear text`, 'use ssh:// or TLS in this context')
   if (engine.arch !== hub.engine.arch)
     yield problem(`its architecture is ${engine.arch}, but the hub's is ${hub.engine.arch}`, 'choose another host')
+  if (host !== hub && node?.Spec.Role === 'manager' && nodes.filter(({ Spec }) => Spec.Role === 'manager').length < 3)
+    yield finding('warning', 'its loss would leave the Swarm without a quorum', `run: docker node demote ${node.ID}`)
   if (host === hub && !swarm.ControlAvailable) {
     const fix = swarm.NodeID ? "switch to a manager's context" : 'run: docker swarm init --advertise-addr HUB_ADDRESS'
     yield problem('the current Docker context (the hub) is not a Swarm manager', fix)

@@ -11,8 +11,9 @@ import { requireEngine } from '../docker/docker-engine.ts'
 import { readContainerFile, writeContainerFile } from '../docker/docker-files.ts'
 import { secretsFile } from '../docker/docker-world.ts'
 import { composeKey, secretsMount } from '../docker/testbed.ts'
-import { containerHandle, findContainer, listContainers } from '../docker/world-containers.ts'
-import { requireHost, requireReachable, withContext } from './host-client.ts'
+import { containerHandle, findContainer, hubLabel, listContainers } from '../docker/world-containers.ts'
+import { EnvironmentError } from '../host/environment-error.ts'
+import { nodeIdOf, requireHost, requireReachable, withContext } from './host-client.ts'
 import { createOverlay } from './overlay.ts'
 import { sendImages } from './send-images.ts'
 import { mapValues, splitByHost, type WorldFile } from './split-file.ts'
@@ -33,29 +34,33 @@ export async function prepareHosts(
   const { engine, config, world, project } = options
   const hub = engine.docker
   await settleAllOrThrow(swarm.hosts.map((host) => requireHost(hub, host)))
+  const hubId = await nodeIdOf(hub)
+  if (swarm.hosts.some(({ nodeId }) => nodeId === hubId))
+    throw new EnvironmentError(`this is a remote host of world ${world}; switch to the Docker context of its hub`)
   const saved = parse(await readFile(savedComposePath(world), 'utf8'), { merge: true, maxAliasCount: -1 }) as WorldFile
   const { files, overlays } = splitByHost(saved, topology, swarm, project)
   const remote = swarm.hosts.map(({ name }) => ({ name, services: Object.values(files.get(name)!.services) }))
   const wanted = remote.map(({ name, services }) => [name, [...new Set(services.map(({ image }) => image))]] as const)
   const sent = await sendImages(hub, new Map(wanted), options.signal)
   const existing = new Set((await hub.listNetworks()).map(({ Name }) => Name))
-  for (const overlay of overlays) if (!existing.has(overlay.name)) await createOverlay(hub, overlay)
-  for (const [host, file] of files) {
+  for (const each of overlays.filter(({ name }) => !existing.has(name)))
+    await createOverlay(hub, { ...each, labels: { ...each.labels, [hubLabel]: hubId } })
+  const parts = await Array.fromAsync(files, async ([host, file]) => {
     const services = mapValues(file.services, ({ image, ...rest }) => ({
       ...rest,
       depends_on: undefined,
       image: host === undefined ? image : sent.get(image),
     }))
-    await saveComposeFile(world, { ...file, services }, partName(host))
-  }
+    const part = host === undefined ? 'hub' : `host-${host}`
+    await saveComposeFile(world, { ...file, services }, part)
+    return { file, part, engine: host === undefined ? engine : await requireEngine(withContext(config, host)) }
+  })
 
   const startOnHosts = (keys: readonly string[], request: Request): Promise<void> =>
     settleAllOrThrow(
-      [...files].map(async ([host, file]) => {
+      parts.map(async ({ file, ...own }) => {
         const services = keys.filter((key) => key in file.services)
-        if (services.length === 0) return
-        const own = host === undefined ? engine : await requireEngine(withContext(config, host))
-        await composeUp({ ...options, ...request, services, engine: own, part: partName(host) })
+        if (services.length > 0) await composeUp({ ...options, ...request, ...own, services })
       }),
     )
   return async (request) => {
@@ -75,8 +80,6 @@ export async function prepareHosts(
     }
   }
 }
-
-const partName = (host: string | undefined): string => (host === undefined ? 'hub' : `host-${host}`)
 
 /** Copies the WAN's secrets into the host's `secrets` volume, unless they are already there. */
 async function sendSecrets(hub: Dockerode, world: string, host: string): Promise<void> {

@@ -10,9 +10,9 @@ import { dockerOf } from '../docker/docker-engine.ts'
 import { EnvironmentError } from '../host/environment-error.ts'
 import type { ContainerFacts } from '../running-world.ts'
 
-/** Selects a Docker context, regardless of DOCKER_HOST and the current context. */
+/** Selects a Docker context, regardless of DOCKER_HOST and the current context. `host` disables the check of published ports. */
 export function withContext(config: HostConfig, context: string): HostConfig {
-  return { ...config, dockerHost: null, dockerContext: context }
+  return { ...config, dockerHost: null, dockerContext: context, host: 'localhost' }
 }
 
 const clients = new Map<string, Dockerode>()
@@ -35,13 +35,19 @@ export class HostUnreachable extends EnvironmentError {
   }
 }
 
-const respondsWithinMs = 10_000
+const respondsWithinMs = 5000
 const recheckWithinMs = 250
 const outages = new Map<string, { readonly error: HostUnreachable; recheck: Promise<unknown> | null }>()
 
 async function readInTime<Value>(hub: Dockerode, host: string, read: (docker: Dockerode) => Promise<Value>) {
   try {
-    const value = await withTimeout(read(dockerAt(hub, host)), respondsWithinMs, 'Docker did not respond')
+    const docker = dockerAt(hub, host)
+    const within = <Result>(ms: number, work: Promise<Result>) => withTimeout(work, ms, 'Docker did not respond')
+    // A slow or failed request is not an outage if the daemon still answers pings.
+    const value = await within(respondsWithinMs, read(docker)).catch(async () => {
+      await within(respondsWithinMs, docker.ping())
+      return within(4 * respondsWithinMs, read(docker))
+    })
     outages.delete(host)
     return value
   } catch (cause) {
@@ -66,11 +72,16 @@ export async function readHost<Value>(hub: Dockerode, host: string, read: (docke
   return readInTime(hub, host, read)
 }
 
+/** Empty outside a Swarm. */
+export async function nodeIdOf(docker: Dockerode): Promise<string> {
+  return ((await docker.info()) as { Swarm: { NodeID: string } }).Swarm.NodeID
+}
+
 /** @throws HostUnreachable also if the context leads to another node than it did when the world was created */
 export async function requireHost(hub: Dockerode, { name, nodeId }: RemoteHost): Promise<Dockerode> {
-  const { Swarm } = await readHost<{ Swarm: { NodeID: string } }>(hub, name, (docker) => docker.info())
-  if ([nodeId, ''].includes(Swarm.NodeID)) return dockerAt(hub, name)
-  throw new HostUnreachable(name, `its context leads to Swarm node ${Swarm.NodeID} instead of ${nodeId}`)
+  const actual = await readHost(hub, name, nodeIdOf)
+  if ([nodeId, ''].includes(actual)) return dockerAt(hub, name)
+  throw new HostUnreachable(name, `its context leads to Swarm node ${actual} instead of ${nodeId}`)
 }
 
 /** @throws HostUnreachable for the first container whose host did not respond */

@@ -25,7 +25,8 @@ export async function followHostEvents(
     if (offsetMs === undefined) return null
     const convert = (event: DockerEvent): void => onEvent({ ...event, wallMs: event.wallMs - offsetMs })
     const since = sinceMs === null ? null : sinceMs + offsetMs
-    return readHost(world.docker, name, (docker) => followEvents(world, since, convert, docker)).catch(() => null)
+    const docker = await readHost(world.docker, name, (own) => own.ping().then(() => own)).catch(() => null)
+    return docker && followEvents(world, since, convert, docker).catch(() => null)
   })
   const streams = [local, ...(await Promise.all(remote))]
   const close = (): void => {

@@ -46,8 +46,7 @@ export async function checkHosts(config: HostConfig, topology: Topology, signal:
 async function connectContexts({ config, topology: { hosts = {} } }: Request, findings: Finding[]): Promise<Host[]> {
   const names = hosts === 'auto' ? listContexts(config) : [...new Set(Object.values(hosts))]
   const connecting = names.toSorted().map(async (name) => {
-    // No port is published on a remote host. An explicit address disables the check that such ports are reachable.
-    const remote = { ...withContext(config, name), host: 'localhost' }
+    const remote = withContext(config, name)
     const limits = { ...dockerTimeouts, readMs: hosts === 'auto' ? 5000 : 15_000 }
     try {
       const swarm = await swarmOf(createDocker(findEndpoint(remote).options, limits))

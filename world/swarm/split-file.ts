@@ -17,9 +17,9 @@ export type ServiceEntry = Labelled &
     image: string
     environment?: Table<string>
     networks?: Table<{ ipv4_address?: string }>
-    network_mode?: string
+    volumes_from?: readonly string[]
     volumes?: readonly (string | { source?: string })[]
-    depends_on?: Table<{ condition: string }>
+    depends_on?: Table<{ condition: string; required?: boolean }>
   }>
 type NetworkEntry = Labelled &
   Readonly<{

@@ -9,10 +9,10 @@ import type { ServiceEntry } from './split-file.ts'
  * @throws EnvironmentError if a dependency has failed
  */
 export function startableServices(
-  pending: ReadonlyMap<string, Pick<ServiceEntry, 'depends_on' | 'network_mode'>>,
+  pending: ReadonlyMap<string, Partial<ServiceEntry>>,
   containers: readonly ContainerFacts[],
 ): readonly string[] {
-  const isSatisfied = (key: string, condition: string): boolean => {
+  const isSatisfied = (key: string, condition: string, isRequired = true): boolean => {
     const facts = containers.find((each) => composeKey(each) === key)
     if (pending.has(key) || facts === undefined) return false
     const { state, health, exitCode } = facts
@@ -20,13 +20,14 @@ export function startableServices(
     const needsHealth = condition === 'service_healthy'
     if (needsHealth ? health === 'healthy' : state === 'exited' && exitCode === 0) return true
     if (state !== 'exited' && !(needsHealth && state === 'running' && health !== 'starting')) return false
+    if (!isRequired) return true
     throw new EnvironmentError(`${targetName(facts)} does not meet the condition ${condition} of a dependent service`)
   }
-  // Compose starts the owner of a network namespace together with its guest.
-  const canStart = (key: string): boolean => {
-    const { depends_on: dependencies = {}, network_mode: mode } = pending.get(key) ?? {}
-    if (mode?.startsWith('service:') === true && !canStart(mode.slice('service:'.length))) return false
-    return Object.entries(dependencies).every(([other, { condition }]) => isSatisfied(other, condition))
-  }
-  return [...pending.keys()].filter(canStart)
+  return [...pending].flatMap(([key, { depends_on: stated = {}, volumes_from: lenders = [], ...entry }]) => {
+    const owners = ['network_mode', 'pid', 'ipc'].flatMap(
+      (mode) => /^service:(.+)/.exec(String(entry[mode]))?.[1] ?? [],
+    )
+    if ([...owners, ...lenders].some((other) => pending.has(other.split(':')[0]!))) return []
+    return Object.entries(stated).every(([other, each]) => isSatisfied(other, each.condition, each.required)) ? key : []
+  })
 }

@@ -4,6 +4,7 @@ import { pollFor } from '#runtime/wait.ts'
 import { patterns } from '#protocol/reference/patterns/patterns.ts'
 import { nextJobReply, type ProvisionJob } from '#protocol/provisioner.ts'
 import { type Target, targetName } from '#world/running-world.ts'
+import { HostUnreachable } from '#world/swarm/host-client.ts'
 import { dormantTargets, memoryLimitedTargets, hasStandbySize, cpuLimitedTargets } from '../control/sizes.ts'
 import { readLedger } from '#world/wan-calls.ts'
 import { claimOn, type ClaimType } from '#chaos/claims.ts'
@@ -88,6 +89,8 @@ async function drainGate({ gateway }: ReferenceWorld, gate: Target, forMs: numbe
   await gateway.control(targetName(gate), call).catch(() => {})
 }
 
+const deferIfUnreachable = (error: Error) => (error instanceof HostUnreachable ? false : Promise.reject(error))
+
 /** Executes provisioner requests until one fails. Returns immediately if the world's pattern never scales. */
 export async function serveProvisioner(world: ReferenceWorld, log: (line: string) => void): Promise<void> {
   if (!hasStandbySize(world.topology)) return
@@ -100,10 +103,8 @@ export async function serveProvisioner(world: ReferenceWorld, log: (line: string
   }
   for (;;) {
     const request = await next()
-    if (
-      request === null ||
-      !(await executeProvisionRequest(world, request, async () => (await next())?.id === request.id))
-    ) {
+    const isCurrent = async (): Promise<boolean> => (await next())?.id === request?.id
+    if (request === null || !(await executeProvisionRequest(world, request, isCurrent).catch(deferIfUnreachable))) {
       deferredIds = request === null ? [] : [...deferredIds, request.id]
       continue
     }
