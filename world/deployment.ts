@@ -1,6 +1,6 @@
 // The part of a stack that `world/` needs in order to create, inspect and repair its containers.
 import { hostOfSite, remoteHostsOf } from '#protocol/hosts.ts'
-import type { LinkClass } from '#protocol/sites.ts'
+import type { LinkClass, Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import type { Compose } from './docker/compose.ts'
@@ -26,6 +26,8 @@ export interface Service extends Target {
   readonly pod?: string
   /** A container in the same site, other than a pod, whose network namespace it uses. */
   readonly sharesNetworkWith?: string
+  /** A job that prepares a region's files runs on that region's host. */
+  readonly runsWith?: Region
   /** Its `cpu_shares`. Only a container that states them is started at a lower priority. */
   readonly cpuShares?: number
 }
@@ -157,12 +159,12 @@ export function uplinkOf(host: string): Service {
   return { site: null, service, kind: 'wan', linkClass: 'app', role: 'wan', port: null, hostname: service }
 }
 
-/** The remote host of a container, or undefined for the hub, which runs all load clients and containers without a site. */
+/** The remote host of a container, or undefined for the hub, which runs all load clients. */
 export function hostOfTarget(topology: Topology, target: Target): string | undefined {
-  if (target.site === null)
-    return remoteHostsOf(topology).find(({ name }) => uplinkOf(name).service === target.service)?.name
-  const host = hostOfSite(topology, target.site)
-  return host === undefined || findService(topology, target)?.role === 'client' ? undefined : host
+  const own = topology.swarm && findService(topology, target)
+  if (own?.kind === 'wan')
+    return remoteHostsOf(topology).find(({ name }) => uplinkOf(name).service === own.service)?.name
+  return own?.role === 'client' ? undefined : hostOfSite(topology, own?.runsWith ?? target.site)
 }
 
 export function findService(topology: Topology, { site, service }: Target): Service | undefined {

@@ -57,7 +57,7 @@ export type Copies = Readonly<{ host?: string | undefined; root: string; paths: 
  */
 export function planCopies(project: ComposeProject, definition: Definition, isRemote: boolean, host?: string) {
   const { topology, outline } = definition
-  const local = topology.instances.filter(({ site }) => hostOfSite(topology, site) === host)
+  const local = topology.instances.filter(({ site, runsWith }) => hostOfSite(topology, runsWith ?? site) === host)
   const mounts = bindMountsOf(project).filter(({ service }) => local.some(({ source }) => source === service))
   const changed = mounts.filter(
     ({ source, isWritable }) => isWritable || ((isRemote || !existsSync(source)) && !systemPath.test(source)),

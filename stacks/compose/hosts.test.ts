@@ -89,6 +89,8 @@ test('services on different hosts cannot share writable files or namespaces', as
       /compose.yml:7:5: .*db3 on lab-south cannot share .* init on the hub/,
     )
   await assert.rejects(check('', 'network_mode: service:db3'), /init on the hub cannot share a namespace/)
+  // A job follows the region whose volume it prepares.
+  await check('volumes: [data:/d]', 'volumes: [data:/d]')
   await check('volumes: [./a:/a:ro, ./data:/d, /anonymous]', 'volumes: [./a:/a:ro, data:/d, /anonymous]')
 })
 

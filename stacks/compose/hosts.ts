@@ -12,7 +12,10 @@ import type { Definition } from './definition.ts'
 
 /** @throws RunbookInvalid if containers on different hosts share writable files or a namespace */
 export function refuseSharing({ topology, outline, settings }: Definition, services = outline.services): void {
-  const placed = topology.instances.map((each) => ({ ...each, host: hostOfSite(topology, each.site) ?? 'the hub' }))
+  const placed = topology.instances.map((each) => ({
+    ...each,
+    host: hostOfSite(topology, each.runsWith ?? each.site) ?? 'the hub',
+  }))
   const pathOf = ({ type, source = '' }: Mount): string =>
     type === 'bind' ? resolve(dirname(settings.compose[0]!), source) : source
   const overlap = (a: Mount, b: Mount): boolean => isWithin(pathOf(a), pathOf(b)) || isWithin(pathOf(b), pathOf(a))
@@ -21,7 +24,7 @@ export function refuseSharing({ topology, outline, settings }: Definition, servi
   for (const { service, source, host } of placed)
     for (const other of placed.filter((each) => each.host !== host)) {
       const refuse = (key: string, what: string, fix = 'Remove this setting'): never => {
-        const message = `${service} on ${host} cannot share ${what} with ${other.service} on ${other.host}. ${fix}, or place both on one host. Jobs and "outside" services run on the hub (the current Docker context).`
+        const message = `${service} on ${host} cannot share ${what} with ${other.service} on ${other.host}. ${fix}, or place both on one host. The hub is the current Docker context.`
         throw new RunbookInvalid([outline.describe(source, [key], message)])
       }
       for (const mount of mountsOf(source))
@@ -42,9 +45,9 @@ export async function checkHosts(definition: Definition, hub: Dockerode, connect
   const { topology, outline } = definition
   // Only Compose resolves relative paths from several folders, so `prepareStack` repeats this check.
   if (new Set(outline.files.map(({ path }) => dirname(path))).size === 1) refuseSharing(definition)
-  for (const { source: service, site } of topology.instances)
+  for (const { source: service, site, runsWith } of topology.instances)
     for (const mount of outline.services.get(service)!.volumes) {
-      const [host, Source = ''] = [hostOfSite(topology, site), mount.source]
+      const [host, Source = ''] = [hostOfSite(topology, runsWith ?? site), mount.source]
       const isCopied = !systemPath.test(Source) && !isDockerSocket(mount)
       if (host === undefined || (isCopied && (!isAbsolute(Source) || existsSync(Source)))) continue
       const refuse = (message: string): never => {

@@ -88,9 +88,16 @@ export function placeInstances(file: SourceFile, settings: TopologySettings, out
       ['regions'],
       `not placed: ${unplaced.map(({ service }) => service).join(', ')}. Add each service to a region, to "jobs" if it runs once and exits, or to "outside" if no delay or fault should affect it.`,
     )
+  const volumesOf = ({ source }: Instance) => outline.services.get(source)!.volumes
+  const asJob = (job: Instance): Instance => {
+    const written = new Set(volumesOf(job).flatMap((each) => (each.read_only === true ? [] : (each.source ?? []))))
+    const readers = instances.filter((each) => volumesOf(each).some(({ source = '' }) => written.has(source)))
+    const runsWith = readers.map(({ service }) => listOf.get(service)?.site).find(Boolean)
+    return { ...job, role: 'job', ...(runsWith && { runsWith }) }
+  }
   return instances.map((instance) => {
     const list = listOf.get(instance.service)
-    if (list === undefined || instance.role === 'job' || list.path[0] === 'jobs') return { ...instance, role: 'job' }
+    if (list === undefined || instance.role === 'job' || list.path[0] === 'jobs') return asJob(instance)
     if (listOf.get(instance.networkOwner) !== list)
       reject(
         file,

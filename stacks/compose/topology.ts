@@ -17,6 +17,7 @@ export interface Instance {
   readonly service: string
   /** Null for jobs and for services listed under `outside`. */
   readonly site: Region | null
+  readonly runsWith?: Region
   /** A `replica` is a database member. */
   readonly role: 'replica' | 'service' | 'job'
   /** The instance whose network namespace it uses; usually itself. */
@@ -46,7 +47,7 @@ export function membersOf({ instances }: ComposeTopology): readonly (Instance & 
   return instances.flatMap(({ site, ...rest }) => (rest.role === 'replica' && site !== null ? [{ ...rest, site }] : []))
 }
 
-export function serviceOf({ service, site, role, networkOwner }: Instance): Service {
+export function serviceOf({ service, site, role, networkOwner, runsWith }: Instance): Service {
   return {
     service,
     site,
@@ -55,6 +56,7 @@ export function serviceOf({ service, site, role, networkOwner }: Instance): Serv
     linkClass: role === 'replica' ? 'replication' : 'app',
     port: null,
     hostname: networkOwner,
+    ...(runsWith && { runsWith }),
     ...(site === null ? {} : { pod: podOf(networkOwner) }),
   }
 }

@@ -69,6 +69,7 @@ export function createDocker({ ssh, ...options }: ClientOptions, limits = docker
     let isOver = false
     let stream: Readable | undefined
     const abort = (error: Error): void => {
+      open.delete(abort)
       // The listener prevents a crash if the stream has no reader yet.
       stream?.on('error', () => {}).destroy(error)
       settle(error, null)

@@ -1,0 +1,36 @@
+// Runs the CLI against one world in a Swarm that lasts for the test file.
+import assert from 'node:assert/strict'
+import { after } from 'node:test'
+import { runProcess } from '#world/host/child-process.ts'
+import { firedrillWith } from './firedrill.ts'
+import { startSwarm } from './swarm.ts'
+import { testWorldName } from './world-name.ts'
+
+export async function swarmWorld(name: string, variables: Readonly<Record<string, string>> = {}) {
+  const [world, rig] = [testWorldName(name), await startSwarm()]
+  const control = `"${process.execPath}" "${import.meta.dirname}/swarm.ts"`
+  // test/fixtures/host-loss.yaml runs these two commands.
+  const env = { ...rig.env, HOST_OFF: `${control} power-off lab-2`, HOST_ON: `${control} start lab-2`, ...variables }
+  const attempt = (command: string, ...argv: readonly string[]) =>
+    firedrillWith(env, command, '--world', world, ...argv)
+  after(async () => {
+    await using _rig = rig
+    await attempt('down')
+  })
+  const succeed = async (command: string, ...argv: readonly string[]): Promise<string> => {
+    const { exitCode, stdout, stderr } = await attempt(command, ...argv)
+    assert.equal(exitCode, 0, `${command}: ${stderr}${stdout.slice(0, 2000)}`)
+    return stdout
+  }
+  /** The names of all containers, networks and volumes on all engines, labeled or not. */
+  const resources = async (): Promise<string> => {
+    const list = `for host in lab-1 lab-2 lab-3; do export DOCKER_CONTEXT=$host; echo $host
+      docker ps -a --format '{{.Names}}'; docker network ls --format '{{.Name}}'; docker volume ls -q; done`
+    const { exitCode, stdout, stderr } = await runProcess(['sh', '-ec', list], {
+      environment: { ...process.env, ...env },
+    })
+    assert.equal(exitCode, 0, stderr)
+    return stdout
+  }
+  return { rig, attempt, succeed, resources }
+}
