@@ -63,6 +63,10 @@ export function findShortLinks(topology: Placed, roundTripsMs: ReadonlyMap<strin
   )
 }
 
+export const clockRequestIntervalMs = 250
+/** An uplink that has not replied for this long is down, and its estimates may predate a reboot. */
+export const maxSilenceMs = 3000
+
 /** The WAN's estimates for a remote host, from four exchanges per second (RFC 5905, section 8). */
 export const hostEstimate = z.object({
   /** The shortest recent round trip. The WAN subtracts half of it from the delay of the host's packets. */
@@ -77,6 +81,8 @@ export const hostEstimate = z.object({
   cpuTimes,
   /** Time since the latest reply. */
   silentMs: z.number(),
+  /** The latest run of unanswered requests, from the reply before it, on the hub's monotonic clock. It may continue. */
+  outage: z.object({ fromMs: z.number(), toMs: z.number() }).optional(),
 })
 export type HostEstimate = z.infer<typeof hostEstimate>
 

@@ -45,3 +45,16 @@ void test('the first reply after a reboot replaces more accurate earlier samples
   exchange(filter, 5000, 9, 9, -4000)
   assert.equal(filter.estimate(5100, 0).offsetNs, '-4000000000')
 })
+
+void test('six unanswered requests are an outage, even if answered later, but a stall of the hub is not', () => {
+  const filter = new ClockFilter()
+  const outageAfter = (fromMs: number, requests: number) => {
+    for (let index = 0; index < requests; index += 1) filter.request(fromMs + index * 250)
+    exchange(filter, fromMs, (requests - 1) * 250, 1, 0)
+    return filter.estimate(fromMs + requests * 250, 0).outage
+  }
+  assert.equal(outageAfter(0, 20), undefined, 'the uplink is starting')
+  assert.equal(outageAfter(60_000, 6), undefined)
+  assert.deepEqual(outageAfter(61_500, 7), { fromMs: 61_254, toMs: 63_000 })
+  assert.deepEqual(outageAfter(63_250, 1), { fromMs: 61_254, toMs: 63_000 })
+})

@@ -2,7 +2,7 @@
 // and 10). The exchanges take the same path as the world's packets.
 import { createSocket } from 'node:dgram'
 import { z } from 'zod'
-import type { HostEstimate, TransitNetwork } from '#protocol/hosts.ts'
+import { clockRequestIntervalMs, type HostEstimate, type TransitNetwork } from '#protocol/hosts.ts'
 import { ports } from '#protocol/sites.ts'
 import { cpuTimes } from '#protocol/wan.ts'
 import { monotonicMs } from '#runtime/clock.ts'
@@ -17,7 +17,8 @@ const clockResponse = z.object({
 })
 export type ClockResponse = z.infer<typeof clockResponse>
 
-const intervalMs = 250
+/** Requests are counted instead of time, because a stalled hub sends none. */
+const outageRequests = 6
 /** A longer real delay is noticed after this time. */
 const windowMs = 10_000
 /** Assumed limit on the difference between two clocks' rates; quartz oscillators are specified to ±50 ppm. */
@@ -30,8 +31,19 @@ const errorAt = (nowMs: number, { roundTripMs, atMs }: Sample): number => roundT
 /** Pure. Times are on the hub's monotonic clock. */
 export class ClockFilter {
   #samples: readonly Sample[] = []
+  #unanswered = 0
+  #outage: HostEstimate['outage']
+
+  /** Counts a request and returns its payload. */
+  request(nowMs: number): string {
+    const last = this.#samples.at(-1)
+    if (last && this.#unanswered >= outageRequests) this.#outage = { fromMs: last.atMs, toMs: nowMs }
+    this.#unanswered += 1
+    return String(nowMs)
+  }
 
   add(response: ClockResponse, atMs: number): void {
+    this.#unanswered = 0
     const [outMs, backMs] = [response.receivedMs - response.originMs, atMs - response.sentMs]
     const sample = { atMs, roundTripMs: outMs + backMs, offsetMs: (outMs - backMs) / 2, response }
     // A sample that contradicts the new one predates a reboot.
@@ -51,6 +63,7 @@ export class ClockFilter {
       errorMs: errorAt(nowMs, best),
       cpuTimes: response.cpuTimes,
       silentMs: nowMs - atMs,
+      outage: this.#outage,
     }
   }
 }
@@ -77,7 +90,7 @@ export function measureHosts(
     // An ICMP error means that the uplink is down, which shows as silence.
     socket.on('error', () => {})
     socket.bind(0, wan).connect(ports.uplink, address, () => {
-      setInterval(() => socket.send(String(monotonicMs())), intervalMs)
+      setInterval(() => socket.send(filter.request(monotonicMs())), clockRequestIntervalMs)
     })
   }
   return () => Object.fromEntries([...filters].map(([host, each]) => [host, each.estimate(monotonicMs(), Date.now())]))

@@ -1,12 +1,10 @@
 // The state of a world's remote hosts, for `status` and the dashboard. Pure.
-import { type HostEstimate, type RemoteHost, remoteHostsOf } from '#protocol/hosts.ts'
+import { type HostEstimate, maxSilenceMs, type RemoteHost, remoteHostsOf } from '#protocol/hosts.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { ContainerFacts } from '../running-world.ts'
 
 /** `problem` includes a fix, and is null if the host works. */
 export type HostStatus = RemoteHost & Readonly<{ estimate: HostEstimate | null; problem: string | null }>
-
-const maxSilenceMs = 3000
 
 /** @param estimates undefined if the WAN did not respond */
 export function hostStatuses(
